@@ -75,6 +75,8 @@ export abstract class Call extends Waiting {
   isOwing = false;
   /** The signal by which its caller may give it up, while `Aborts` listens to it. */
   signal: AbortSignal | null = null;
+  /** The place of its class in {@link CALL_CLASSES}. */
+  readonly classIndex: number;
 
   /** Whether the outcome matters to the data. */
   abstract readonly mutates: boolean;
@@ -94,6 +96,7 @@ export abstract class Call extends Waiting {
     readonly callClass: CallClass,
   ) {
     super();
+    this.classIndex = CALL_CLASSES.indexOf(callClass);
   }
 
   /** Whether the caller gave the operation a name. */

@@ -186,6 +186,13 @@ export const SUCCESS_REFUND_TOKENS = 1;
 export const EXTRA_ATTEMPTS_SHARE = 0.2;
 export const EXTRA_ATTEMPTS_MIN = 3;
 
+/** How long a call of a busy client may wait for others to share its frame: so far apart are the answers of busy nodes. */
+export const LINGER_MS = 20;
+/** With fewer calls of a class under way, none waits. */
+export const LINGER_FROM_CALLS = 16;
+/** With so many calls, a frame costs about as much for them as for itself (`npm run bench -- --concurrency 1,256`). */
+export const FULL_FRAME_CALLS = 32;
+
 /** Hedging after the p99 costs about one request in a hundred (Dean and Barroso, "The Tail at Scale", 2013). */
 export const HEDGE_QUANTILE = 0.99;
 export const HEDGE_DELAY_MIN_MS = 10;

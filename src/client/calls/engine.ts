@@ -13,6 +13,7 @@ import { Gate, type GateKeeper, type GateOptions } from './gate.js';
 import { Hedging, type HedgeSettings } from './hedging.js';
 import { metricsOf, Observers, type ObserverOptions } from './observers.js';
 import type { ClientMetrics } from '../metrics.js';
+import { Linger } from '../nodes/linger.js';
 import type { NodePipeParts } from '../nodes/node-pipe.js';
 import { Nodes, type NodesSettings } from '../nodes/nodes.js';
 import type { RetryBudgetOptions } from '../resilience/retry-budget.js';
@@ -24,11 +25,12 @@ import { TurnClock } from './turn-clock.js';
 
 export interface EngineOptions extends NodesSettings, GateOptions, ObserverOptions {
   readonly attemptTimeoutMs: number;
+  readonly lingerMs: number;
   readonly hedge: HedgeSettings;
   readonly retryBudget: RetryBudgetOptions;
 }
 
-export type EngineParts = Omit<NodePipeParts, 'sink' | 'events' | 'breaker'>;
+export type EngineParts = Omit<NodePipeParts, 'sink' | 'events' | 'breaker' | 'linger'>;
 
 export class Engine implements AttemptSink, GateKeeper {
   readonly nodes: Nodes;
@@ -42,6 +44,7 @@ export class Engine implements AttemptSink, GateKeeper {
   readonly #aborts = new Aborts((call, reason) => this.#aborted(call, reason));
   readonly #retries: Retries;
   readonly #hedging: Hedging;
+  readonly #linger: Linger;
   readonly #stragglers = new Stragglers();
   #closed: Promise<void> | undefined;
   #drained: (() => void) | undefined;
@@ -58,11 +61,9 @@ export class Engine implements AttemptSink, GateKeeper {
     this.#gate = new Gate(options, parts.clock, this.events, this);
     this.#retries = new Retries(options.retryBudget, parts.random);
     this.#hedging = new Hedging(options.hedge);
-    this.nodes = new Nodes(
-      options,
-      { ...parts, sink: this, events: this.events, breaker: options.breaker },
-      this.#time,
-    );
+    this.#linger = new Linger(options.lingerMs, parts.clock);
+    const shared = { sink: this, events: this.events, breaker: options.breaker, linger: this.#linger };
+    this.nodes = new Nodes(options, { ...parts, ...shared }, this.#time);
   }
 
   /** The monotonic clock; the same reading serves several uses. */
@@ -170,6 +171,7 @@ export class Engine implements AttemptSink, GateKeeper {
     call.last = attempt;
     call.phase = 'asked';
     this.#observers.meters.attempts += 1;
+    this.#linger.began(attempt);
     carrier.send(attempt);
     return attempt;
   }
@@ -231,7 +233,7 @@ export class Engine implements AttemptSink, GateKeeper {
     const now = this.now();
     let late = call.last!;
     for (let attempt = call.last; attempt !== null; attempt = attempt.previous) {
-      // One that waits for the end of this turn has not been sent.
+      // One that is still queued has not been sent.
       if (!isOut(attempt) || attempt.sentMs === 0) continue;
       late = attempt;
       if (isLate(attempt, this.#attemptTimeoutMs, now)) this.#report(attempt, 'failed');
@@ -251,10 +253,8 @@ export class Engine implements AttemptSink, GateKeeper {
     const carrier = this.nodes.routeHedge(call, now);
     call.hedges += 1;
     if (carrier === undefined || !this.#retries.tryHedge(call, this.#gate.inFlight)) return;
-    if (this.events.isHeard) {
-      const { name: node } = carrier;
-      this.events.tell({ kind: 'hedge', operation: call.title, node, afterMs: waitedMs });
-    }
+    const { name: node } = carrier;
+    if (this.events.isHeard) this.events.tell({ kind: 'hedge', operation: call.title, node, afterMs: waitedMs });
     this.#observers.meters.hedges += 1;
     this.#send(call, carrier, now).isHedge = true;
   }
@@ -301,7 +301,10 @@ export class Engine implements AttemptSink, GateKeeper {
   }
 
   #report(attempt: Attempt, verdict: Verdict): boolean {
-    return isOut(attempt) && report(attempt, verdict, this.now(), this.#hedging);
+    if (!isOut(attempt)) return false;
+    const now = this.now();
+    this.#linger.ended(attempt, now);
+    return report(attempt, verdict, now, this.#hedging);
   }
 
   /** Which nodes the others hear from: looked at once a turn. */

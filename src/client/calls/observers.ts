@@ -113,17 +113,18 @@ class Meters {
   retries = 0;
   hedges = 0;
   hedgesWon = 0;
-  readonly #classes = new Map(CALL_CLASSES.map((callClass) => [callClass, new ClassMeter()]));
+  readonly #classes = CALL_CLASSES.map(() => new ClassMeter());
 
   ended(call: Call, error: FulcrumError | undefined, nowMs: number): void {
-    const meter = this.#classes.get(call.callClass)!;
+    const meter = this.#classes[call.classIndex]!;
     if (error === undefined) meter.record(nowMs - call.startedMs);
     else meter.failed.set(error.code, (meter.failed.get(error.code) ?? 0) + 1);
   }
 
   calls(): CallMetrics[] {
-    const used = [...this.#classes].filter(([, { latency, failed }]) => latency.count + failed.size > 0);
-    return used.map(([callClass, meter]) => callMetrics(callClass, meter));
+    return this.#classes.flatMap((meter, index) =>
+      meter.latency.count + meter.failed.size > 0 ? [callMetrics(CALL_CLASSES[index]!, meter)] : [],
+    );
   }
 }
 

@@ -15,6 +15,12 @@ export interface ClientOptions {
   readonly timeoutMs?: number | undefined;
   /** How long one node may take before another one is asked, in milliseconds; 1000 by default. */
   readonly attemptTimeoutMs?: number | undefined;
+  /**
+   * How long a call may wait for others to share its frame, in whole milliseconds; 20 by default, 0: never. Only one waits
+   * that is made upon an answer while 16 or more of its kind and level are under way: until most of those are answered, and
+   * no longer than the last answer took.
+   */
+  readonly lingerMs?: number | undefined;
   /** Calls under way at once, 10000 by default; further ones wait in order, within their own timeout. */
   readonly maxInFlight?: number | undefined;
   /** Keys and values under way at once, in bytes; 128 MiB by default. */
@@ -44,7 +50,7 @@ export interface ClientOptions {
   readonly retryBudget?: false | RetryBudgetOptions | undefined;
   /** When calls are kept away from a node that fails most of them; false: never. */
   readonly breaker?: false | Omit<CircuitBreakerOptions, 'onChange'> | undefined;
-  /** How reads at ONE are spread over a key's home replicas; `primary` by default. Everything else asks the primary. */
+  /** How reads at ONE are spread over a key's home replicas; `primary` by default. Writes ask the primary. */
   readonly balance?: Balance | undefined;
   /** Names of nodes near this client: reads ask them first where they have the key. */
   readonly preferNodes?: readonly string[] | undefined;
@@ -198,6 +204,7 @@ export const CLIENT: OptionNames<ClientOptions> = {
   level: true,
   timeoutMs: true,
   attemptTimeoutMs: true,
+  lingerMs: true,
   maxInFlight: true,
   maxInFlightBytes: true,
   maxWaiting: true,

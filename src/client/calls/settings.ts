@@ -3,6 +3,7 @@ import { NODE_NAME_LENGTH_MAX } from '../../core/register/ballot.js';
 import {
   ATTEMPT_TIMEOUT_MS,
   CLIENT_NAME_DEFAULT,
+  LINGER_MS,
   OPERATION_LIFETIME_MS,
   TOTAL_TIMEOUT_MS,
 } from '../../core/defaults.js';
@@ -75,6 +76,7 @@ export function settingsOf(options: ClientOptions, given: readonly GivenNode[]):
     timeoutMs: checkTimeout('timeoutMs', options.timeoutMs ?? TOTAL_TIMEOUT_MS),
     ...resilienceOf(options),
     ...watchedBy(options),
+    lingerMs: checkCount('lingerMs', options.lingerMs ?? LINGER_MS, 0),
     maxInFlight: checkCount('maxInFlight', options.maxInFlight ?? MAX_IN_FLIGHT, 1),
     maxInFlightBytes: checkCount('maxInFlightBytes', options.maxInFlightBytes ?? MAX_IN_FLIGHT_BYTES, 1),
     maxWaiting: checkCount('maxWaiting', options.maxWaiting ?? MAX_WAITING, 0),

@@ -1,6 +1,7 @@
 /** Whom to ask: which of a key's home replicas, and which node where none of them can be asked. */
 import type { ClientEvent, Events } from '../events.js';
 import { isWell, isUsable } from './node-problems.js';
+import type { Linger } from './linger.js';
 import type { NodePipe } from './node-pipe.js';
 import type { Random } from '../../ports/random.js';
 import type { Attempt, Call } from '../call.js';
@@ -23,10 +24,11 @@ export interface BalancerOptions {
 }
 
 /**
- * Writes, and whatever a majority decides, go to the key's primary, which needs one round trip where others need two
+ * Writes go to the key's primary, which needs one round trip where others need two
  * (PROTOCOL.md rule 6). Where that cannot be asked, or was asked already, a read takes the better of two others by
  * their load; a write takes the next one in ring order, as other clients do: several coordinators of one key would have
- * to take it from each other.
+ * to take it from each other. A read of a majority takes one round trip at any home replica: where many are under way, it
+ * joins a frame that is being filled.
  */
 export class Balancer {
   readonly #preferred: ReadonlySet<string>;
@@ -34,7 +36,11 @@ export class Balancer {
   readonly #better: Picker;
   readonly #own: string | undefined;
 
-  constructor({ balance, preferNodes, own }: BalancerOptions, random: Random) {
+  constructor(
+    { balance, preferNodes, own }: BalancerOptions,
+    random: Random,
+    private readonly linger: Linger,
+  ) {
     this.#own = own;
     this.#preferred = new Set(preferNodes);
     this.#better = new PowerOfTwo(random);
@@ -73,11 +79,27 @@ export class Balancer {
 
   #pickOf(call: Call, homes: readonly NodePipe[], nowMs: number): NodePipe | undefined {
     if (call.mutates) return firstOf(call, homes, nowMs);
+    const joined = call.callClass === 'get ONE' ? undefined : this.#filling(call, homes, nowMs);
+    if (joined !== undefined) return joined;
     const spread = call.callClass === 'get ONE' ? this.#spread : undefined;
     const [primary] = homes;
     if (spread === undefined && primary !== undefined && isFree(call, primary, nowMs)) return primary;
     const free = homes.filter((pipe) => isFree(call, pipe, nowMs));
     return (spread ?? this.#better).pick<NodePipe & Scored>(free, nowMs) ?? firstOf(call, homes, nowMs);
+  }
+
+  /** The home replica with the fullest frame that has room. */
+  #filling(call: Call, homes: readonly NodePipe[], nowMs: number): NodePipe | undefined {
+    const { frameCalls } = this.linger;
+    let fullest: NodePipe | undefined;
+    let most = 0;
+    for (const pipe of homes) {
+      const { queued } = pipe;
+      if (queued <= most || queued >= frameCalls || !isFree(call, pipe, nowMs)) continue;
+      fullest = pipe;
+      most = queued;
+    }
+    return fullest;
   }
 }
 

@@ -103,6 +103,11 @@ export class NodePipe implements Carrier, ConnectionOwner, Scored {
     return this.#open && this.#connection!.ready;
   }
 
+  /** Attempts in the frame that is being filled for it. */
+  get queued(): number {
+    return this.#connection?.queued ?? 0;
+  }
+
   /** Open, but it has said nothing for a while: asked only where nobody else can be. */
   get isSilent(): boolean {
     return this.#open && this.#connection!.isSilent;

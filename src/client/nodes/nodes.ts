@@ -62,7 +62,7 @@ export class Nodes implements NodePipeOwner {
     this.#options = options;
     this.#parts = parts;
     this.#time = time;
-    this.#balancer = new Balancer(options, parts.random);
+    this.#balancer = new Balancer(options, parts.random, parts.linger);
     this.#contact = new FirstContact(parts.clock, () => this.#pipes);
     this.#heartbeat = new PipeHeartbeat(parts.clock, () => this.#pipes);
     for (const { id, address } of options.given) this.#add({ id, address, fixed: id === undefined });

@@ -1,4 +1,4 @@
-/** One life of one pipe: what is queued for this turn of the event loop, and what was sent and not answered yet. */
+/** One life of one pipe: what is queued for its next frame, and what was sent and not answered yet. */
 import type { Micros, ProcessId } from '../../core/register/ballot.js';
 import { LINK_QUEUE_BYTES_MAX, PIPE_LOST_AFTER_MS } from '../../core/defaults.js';
 import { IdTable } from './id-table.js';
@@ -7,6 +7,7 @@ import type { Hello, Pipe, PipeEvents, PipeReply, PipeTransport } from '../../po
 import type { Attempt, AttemptSink } from '../call.js';
 import type { ClockExchange } from '../cluster-clock.js';
 import { Silence } from './heartbeat.js';
+import type { Linger } from './linger.js';
 
 /** The shortest thing that a node sends back. */
 const QUESTION = [{ id: 0, key: '', value: new Uint8Array(0) }];
@@ -16,6 +17,7 @@ export interface ConnectionParts {
   readonly clock: Clock;
   readonly client: ProcessId;
   readonly sink: AttemptSink;
+  readonly linger: Linger;
 }
 
 export interface ConnectionOwner {
@@ -39,7 +41,6 @@ export class PipeConnection implements PipeEvents {
   #startedMs = 0;
   #connectTimer: Timer | undefined;
   #queue: Attempt[] = [];
-  #flushing = false;
   #congested = false;
   #nextId = 1;
   readonly #silence = new Silence();
@@ -90,14 +91,16 @@ export class PipeConnection implements PipeEvents {
     this.#pipe.echo(QUESTION);
   }
 
-  /** Sent with everything else of this turn of the event loop, as one batch. */
+  /** Attempts in the frame that is being filled. */
+  get queued(): number {
+    return this.#queue.length;
+  }
+
+  /** Sent with everything else that is queued by then, as one batch. */
   send(attempt: Attempt): void {
     attempt.id = this.#nextId;
     this.#nextId += 1;
-    this.#queue.push(attempt);
-    if (this.#flushing) return;
-    this.#flushing = true;
-    this.parts.clock.defer(this.#flush);
+    if (this.#queue.push(attempt) === 1) this.parts.linger.whenDue(this.#flush);
   }
 
   forget(attempt: Attempt): void {
@@ -155,7 +158,6 @@ export class PipeConnection implements PipeEvents {
   }
 
   readonly #flush = (): void => {
-    this.#flushing = false;
     if (this.#phase !== 'open' || this.#pipe === undefined) return;
     // A late answer to an earlier attempt may have ended the call meanwhile.
     const batch = this.#queue.filter(isWanted);

@@ -81,6 +81,6 @@ export class LoadScore implements Scored {
   }
 
   #remembered(nowMs: number): number {
-    return Math.exp(-Math.max(0, nowMs - this.#updatedMs) / this.#decayMs);
+    return nowMs > this.#updatedMs ? Math.exp((this.#updatedMs - nowMs) / this.#decayMs) : 1;
   }
 }

@@ -1,0 +1,80 @@
+/** Callers who go on when they have their answer keep their frames full, and nobody else waits for that. */
+import test from 'ava';
+import type { ClientOptions } from '../../../src/client/calls/options.js';
+import { LINGER_FROM_CALLS, LINGER_MS } from '../../../src/core/defaults.js';
+import { answersAfter, askedOf, connected, keyOf, type Connected } from '../connected.js';
+
+const AT_N1 = keyOf(['n1', 'n2', 'n3']);
+const AT_N2 = keyOf(['n2', 'n3', 'n1']);
+
+async function passMs({ clock }: Connected, ms: number): Promise<void> {
+  for (let passed = 0; passed < ms; passed += 1) await clock.pass(1);
+}
+
+async function callsAFrame(options: ClientOptions): Promise<number> {
+  const here = await connected(options);
+  answersAfter(here, { n1: 7, n2: 9, n3: 11 });
+  let next = 0;
+  const caller = async (): Promise<void> => {
+    while (next < 1_280) await here.client.put(`key-${next++}`, 1);
+  };
+  const done = Promise.all(Array.from({ length: 64 }, caller));
+  await passMs(here, 400);
+  await done;
+  return next / here.cluster.pipes.flatMap(({ batches }) => batches).length;
+}
+
+interface Waiting extends ClientOptions {
+  /** Puts that n2 does not answer. */
+  readonly others?: number;
+  /** What n1 takes for the put upon whose answer the call is made. */
+  readonly answerMs?: number;
+  readonly call?: (here: Connected) => unknown;
+}
+
+/** Milliseconds from the answer to a put until the next call of its caller has left. */
+async function waitedMs({ others = 30, answerMs = 8, call, ...options }: Waiting): Promise<number> {
+  const here = await connected(options);
+  answersAfter(here, { n1: answerMs });
+  for (let i = 0; i < others; i += 1) void here.client.put(AT_N2, i);
+  void here.client.put(AT_N1, 0).then(() => (call === undefined ? here.client.put(AT_N1, 1) : call(here)));
+  const { nowMs } = here.clock;
+  while ((askedOf(here)['n1'] ?? 0) < 2) await here.clock.pass(1);
+  return here.clock.nowMs - nowMs - answerMs;
+}
+
+test('64 callers in a loop share frames of about a third of them; without waiting, of a few', async (t) => {
+  t.true((await callsAFrame({})) > 18);
+  t.true((await callsAFrame({ lingerMs: 0 })) < 6);
+});
+
+test('a node that hangs holds a call up no longer than the last answer took, nor than lingerMs', async (t) => {
+  t.is(await waitedMs({}), 8);
+  t.is(await waitedMs({ answerMs: 200 }), LINGER_MS);
+  t.is(await waitedMs({ lingerMs: 3 }), 3);
+});
+
+test('nobody waits where few calls are under way', async (t) => {
+  t.is(await waitedMs({ others: LINGER_FROM_CALLS - 2 }), 0);
+});
+
+test('a call waits for none of another level, nor with a large value or little time', async (t) => {
+  t.is(await waitedMs({ call: ({ client }) => client.put(AT_N1, 1, { level: 'ONE' }) }), 0);
+  t.is(await waitedMs({ call: ({ client }) => client.put(AT_N1, new Uint8Array(100_000)) }), 0);
+  t.is(await waitedMs({ call: ({ client }) => client.put(AT_N1, 1, { timeoutMs: 100 }) }), 0);
+});
+
+test('a call that is not made upon an answer leaves at once', async (t) => {
+  t.is(await waitedMs({ call: ({ client, clock }) => clock.setTimer(2, () => void client.put(AT_N1, 1)) }), 2);
+});
+
+test('many reads at QUORUM join one frame; reads at ONE stay with the primary, which sees writes first', async (t) => {
+  const askedAt = async (level: 'ONE' | 'QUORUM'): Promise<number[]> => {
+    const here = await connected();
+    for (let i = 0; i < 32; i += 1) void here.client.get(i % 2 === 0 ? AT_N1 : AT_N2, { level });
+    await here.clock.turn();
+    return Object.values(askedOf(here));
+  };
+  t.deepEqual(await askedAt('ONE'), [16, 16]);
+  t.deepEqual(await askedAt('QUORUM'), [28, 4]);
+});
