@@ -151,7 +151,7 @@ export function conditionFailed(found: Found): ErrorReply {
   const message = found.existed
     ? 'the key has another version than expected. Nothing was changed; read it and decide again'
     : 'the key has no value. Nothing was changed';
-  return { kind: 'error', error: { code: 'CONDITION_FAILED', message, definite: true, retryable: false }, ...found };
+  return { ...found, kind: 'error', error: { code: 'CONDITION_FAILED', message, definite: true, retryable: false } };
 }
 
 /** Which clocks disagree, and by how much; with two of them nobody can tell which is wrong. */

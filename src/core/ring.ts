@@ -290,14 +290,11 @@ function homesAt({ replicas, ends, owners }: Circle, end: number): readonly stri
 
 /** The first end at or after a place on the ring; the first one of all comes after the last. */
 function placeOf(ends: Uint32Array, at: number): number {
-  let low = 0;
-  let high = ends.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (ends[middle]! < at) low = middle + 1;
-    else high = middle;
-  }
-  return low === ends.length ? 0 : low;
+  // Ends are hashes, and so spread evenly: it is near where it would be if they were equally far apart.
+  let place = Math.floor((at / 2 ** 32) * ends.length);
+  while (place > 0 && ends[place - 1]! >= at) place -= 1;
+  while (place < ends.length && ends[place]! < at) place += 1;
+  return place === ends.length ? 0 : place;
 }
 
 interface Point {

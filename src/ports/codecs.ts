@@ -21,12 +21,18 @@ export interface FollowCodec {
   unpack(bytes: Uint8Array): Follows;
 }
 
-/** A record as bytes on disk. */
+/** A record as bytes: on disk with a checksum, in memory without. */
 export interface RecordCodec {
   /** Short-lived bytes: write them out or copy them. Throws for a record that cannot be. */
   encode(record: Record): Uint8Array;
   /** Keeps nothing of `bytes`. Throws for what was not encoded so. */
   decode(bytes: Uint8Array): Record;
+  /** How many bytes `write` takes. */
+  sizeOf(record: Record): number;
+  /** Throws for a record that cannot be. */
+  write(record: Record, bytes: Uint8Array, at: number): void;
+  /** What `write` has put there in this process, which is trusted. Keeps nothing of `bytes`. */
+  read(bytes: Uint8Array, at: number, end: number): Record;
 }
 
 /** What a node notes beside its records, as bytes. Unpacking throws for what was not packed so. */

@@ -50,7 +50,7 @@ interface WriteFrame extends FrameHead {
 /** A frame that is answered as a whole ({@link AgreedFrame}). */
 export type WholeFrame = FollowFrame | CompareFrame | WriteFrame;
 
-export interface FrameHead {
+interface FrameHead {
   /** Chosen by the sender; replies name it. */
   readonly id: number;
   readonly bulk: boolean;

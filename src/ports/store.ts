@@ -11,6 +11,8 @@ export interface StoreEntry {
 export interface StoreChange {
   readonly key: string;
   readonly record: Record | null;
+  /** True: the key had a value and has one now, so that listings of keys are as they were. */
+  readonly overwrites?: boolean;
 }
 
 /**

@@ -10,7 +10,8 @@ import { crc32 } from 'node:zlib';
 import { BALLOT_SUB_MAX, isNone, NO_BALLOT, sameBallot, type Ballot } from '../../core/register/ballot.js';
 import { INCARNATION_BYTES, readUint32, writeUint32 } from '../../core/register/packed-numbers.js';
 import type { Record } from '../../core/register/register.js';
-import { slabAllocator } from '../../core/register/small-bytes.js';
+import { SHARED_STATE_BYTES_MAX, slabAllocator } from '../../core/register/small-bytes.js';
+import type { State } from '../../core/register/state.js';
 import type { RecordCodec } from '../../ports/codecs.js';
 import { CodecError } from '../wire/codec-error.js';
 import {
@@ -18,11 +19,12 @@ import {
   readIncarnation,
   unpackName,
   writeIncarnation,
+  writeName,
   readTime,
   TIME_BYTES,
   writeTime,
 } from '../wire/packed-fields.js';
-import { decodeState, encodeState } from '../wire/state-codec.js';
+import { decodeState, encodeState, ownState, stateBytes, writeState } from '../wire/state-codec.js';
 
 const FORMAT = 1;
 
@@ -35,62 +37,78 @@ const KNOWN_FLAGS = 15;
 const CHECKSUM_AT = 1;
 /** The checksum covers everything from here to the end. */
 const FLAGS_AT = 5;
-const MAX_OP_TIME_AT = 6;
-const HEAD_BYTES = MAX_OP_TIME_AT + TIME_BYTES;
+/** Flags and maxOpTime: in memory a record begins with these. */
+const FIXED_BYTES = 1 + TIME_BYTES;
+const HEAD_BYTES = FLAGS_AT + FIXED_BYTES;
 
 const SUB_AT = TIME_BYTES;
 const INCARNATION_AT = SUB_AT + 4;
 const NAME_LENGTH_AT = INCARNATION_AT + INCARNATION_BYTES;
 const NAME_AT = NAME_LENGTH_AT + 1;
 
-const allocateBytes = slabAllocator(64 * 1024);
+const allocateBytes = slabAllocator(16 * 1024);
 
 /** Short-lived bytes: write them out or copy them. Throws {@link CodecError} for a record that cannot be. */
 export function encodeRecord(record: Record): Uint8Array {
-  const { promised, accepted, state } = record;
-  if ((state === null) !== isNone(accepted)) throw new CodecError('a record has a state exactly where it has accepted');
-  const flags = flagsOf(record);
-  const packed = state === null ? null : encodeState(state);
-  const bytes = allocateBytes(
-    HEAD_BYTES +
-      ((flags & PROMISED) === 0 ? 0 : ballotBytes(promised)) +
-      ((flags & ACCEPTED) === 0 ? 0 : ballotBytes(accepted)) +
-      (packed === null ? 0 : packed.length),
-  );
+  // A large state lives on as it is: packed, it lets go of the frame and the slab that its value and window are in.
+  if (record.state !== null && record.state.size > SHARED_STATE_BYTES_MAX) encodeState(record.state);
+  const bytes = allocateBytes(FLAGS_AT + recordBytes(record));
   bytes[0] = FORMAT;
-  bytes[FLAGS_AT] = flags;
-  writeTime(bytes, MAX_OP_TIME_AT, record.maxOpTime);
-  let at = HEAD_BYTES;
-  if ((flags & PROMISED) !== 0) at = writeBallot(bytes, at, promised);
-  if ((flags & ACCEPTED) !== 0) at = writeBallot(bytes, at, accepted);
-  if (packed !== null) bytes.set(packed, at);
+  writeRecord(record, bytes, FLAGS_AT);
   writeUint32(bytes, CHECKSUM_AT, checksum(bytes));
   return bytes;
 }
 
 /** Throws {@link CodecError} for anything that {@link encodeRecord} did not make; keeps nothing of `bytes`. */
 export function decodeRecord(bytes: Uint8Array): Record {
-  const flags = verify(bytes);
-  const maxOpTime = readTime(bytes, MAX_OP_TIME_AT);
-  let at = HEAD_BYTES;
+  verify(bytes);
+  return readRecord(bytes, FLAGS_AT, bytes.length, decodeState);
+}
+
+export const recordCodec: RecordCodec = {
+  encode: encodeRecord,
+  decode: decodeRecord,
+  sizeOf: recordBytes,
+  write: writeRecord,
+  read: (bytes, at, end) => readRecord(bytes, at, end, ownState),
+};
+
+function recordBytes(record: Record): number {
+  const { promised, accepted, state } = record;
+  if ((state === null) !== isNone(accepted)) throw new CodecError('a record has a state exactly where it has accepted');
+  const promise = (flagsOf(record) & PROMISED) === 0 ? 0 : ballotBytes(promised);
+  return FIXED_BYTES + promise + (state === null ? 0 : ballotBytes(accepted) + stateBytes(state));
+}
+
+function writeRecord(record: Record, bytes: Uint8Array, start: number): void {
+  const flags = flagsOf(record);
+  bytes[start] = flags;
+  writeTime(bytes, start + 1, record.maxOpTime);
+  let at = start + FIXED_BYTES;
+  if ((flags & PROMISED) !== 0) at = writeBallot(bytes, at, record.promised);
+  if (record.state !== null) writeState(record.state, bytes, writeBallot(bytes, at, record.accepted));
+}
+
+function readRecord(bytes: Uint8Array, start: number, end: number, stateIn: (bytes: Uint8Array) => State): Record {
+  const flags = bytes[start]!;
+  const maxOpTime = readTime(bytes, start + 1);
+  let at = start + FIXED_BYTES;
   let promised = NO_BALLOT;
   if ((flags & PROMISED) !== 0) {
     promised = readBallot(bytes, at);
     at += NAME_AT + bytes[at + NAME_LENGTH_AT]!;
   }
   if ((flags & ACCEPTED) === 0) {
-    if (at !== bytes.length) throw new CodecError('a record without a state is followed by other bytes');
+    if (at !== end) throw new CodecError('a record without a state is followed by other bytes');
     return { promised, accepted: NO_BALLOT, state: null, maxOpTime };
   }
   const accepted = readBallot(bytes, at);
   at += NAME_AT + bytes[at + NAME_LENGTH_AT]!;
   if ((flags & PROMISED_IS_ACCEPTED) !== 0) promised = accepted;
-  const state = decodeState(bytes.subarray(at));
+  const state = stateIn(bytes.subarray(at, end));
   if (state.hasValue !== ((flags & HAS_VALUE) !== 0)) throw new CodecError('a record contradicts its state');
   return { promised, accepted, state, maxOpTime };
 }
-
-export const recordCodec: RecordCodec = { encode: encodeRecord, decode: decodeRecord };
 
 /** Whether there is a value, found without decoding it; false for a tombstone or a mere promise. */
 export function recordHasValue(bytes: Uint8Array): boolean {
@@ -126,13 +144,10 @@ function writeBallot(bytes: Uint8Array, at: number, ballot: Ballot): number {
   if (!Number.isInteger(ballot.sub) || ballot.sub < 0 || ballot.sub > BALLOT_SUB_MAX) {
     throw new CodecError(`not the sub of a ballot: ${ballot.sub}`);
   }
-  const name = packName(ballot.node);
   writeTime(bytes, at, ballot.time);
   writeUint32(bytes, at + SUB_AT, ballot.sub);
   writeIncarnation(bytes, at + INCARNATION_AT, ballot.incarnation);
-  bytes[at + NAME_LENGTH_AT] = name.length;
-  bytes.set(name, at + NAME_AT);
-  return at + NAME_AT + name.length;
+  return writeName(bytes, at + NAME_LENGTH_AT, ballot.node);
 }
 
 function readBallot(bytes: Uint8Array, at: number): Ballot {

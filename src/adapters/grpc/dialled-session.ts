@@ -123,9 +123,9 @@ class DialledStream {
     stream.on('close', () => this.#end(lost('the other side closed it')));
   }
 
-  /** False: the stream has more than it sends at once. `taken` is called when it has sent this. */
-  write(message: Buffer, taken: () => void): boolean {
-    return this.#stream.write(withLength(message), taken);
+  /** `taken` is called when the stream has sent this. */
+  write(message: Buffer, taken: () => void): void {
+    this.#stream.write(withLength(message), taken);
   }
 
   #end(why: unknown): void {

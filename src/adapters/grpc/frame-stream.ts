@@ -8,10 +8,12 @@ import { CodecError } from '../wire/codec-error.js';
 
 /** A stream with more than this waiting is asked for no more, and not read from where it is being served. */
 const STREAM_QUEUE_BYTES_HIGH = 1024 * 1024;
+const STREAM_QUEUE_FRAMES_HIGH = 16;
 
 /** Sends frames on one stream and knows how much of them the stream has not taken yet. */
 export class FrameStream {
   #queuedBytes = 0;
+  #queuedFrames = 0;
   #isBackedUp = false;
 
   /** @param onRoom - called when a stream that had been backed up takes frames again */
@@ -30,14 +32,17 @@ export class FrameStream {
 
   send(frame: Buffer): void {
     this.#queuedBytes += frame.length;
-    const taken = this.duplex.write(frame, () => {
+    this.#queuedFrames += 1;
+    this.duplex.write(frame, () => {
       this.#taken(frame.length);
     });
-    if (!taken || this.#queuedBytes > STREAM_QUEUE_BYTES_HIGH) this.#isBackedUp = true;
+    if (this.#queuedFrames >= STREAM_QUEUE_FRAMES_HIGH || this.#queuedBytes > STREAM_QUEUE_BYTES_HIGH)
+      this.#isBackedUp = true;
   }
 
   #taken(bytes: number): void {
     this.#queuedBytes -= bytes;
+    this.#queuedFrames -= 1;
     if (!this.#isBackedUp || this.#queuedBytes > STREAM_QUEUE_BYTES_HIGH / 2) return;
     this.#isBackedUp = false;
     this.onRoom();
@@ -47,7 +52,7 @@ export class FrameStream {
 /** The server's end of a Pipe or a Link. */
 export type FrameCall = ServerDuplexStream<Buffer, Buffer>;
 interface FrameDuplex {
-  write(frame: Buffer, taken: () => void): boolean;
+  write(frame: Buffer, taken: () => void): void;
 }
 
 export const PIPE_PATH = '/fulcrum.v1.Kv/Pipe';

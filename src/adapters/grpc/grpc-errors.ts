@@ -4,6 +4,7 @@ import { FulcrumError, messageOf, withoutStop, type ErrorCode, type ErrorDetails
 import { formatVersion } from '../../core/register/version.js';
 import type { ErrorReply } from '../../core/request.js';
 import { CodecError } from '../wire/codec-error.js';
+import { OversizedMessage } from './messages.js';
 import { tlsProblem } from './tls.js';
 
 const STATUS_OF: Record<ErrorCode, status> = {
@@ -60,6 +61,8 @@ export function refusal(code: ErrorCode, reason: string): CallStatus {
 
 /** What is wrong with a frame is the sender's fault; anything else thrown over it is ours. */
 export function frameRefusal(error: unknown): CallStatus {
+  if (error instanceof OversizedMessage)
+    return { code: status.RESOURCE_EXHAUSTED, details: error.message, metadata: new Metadata() };
   if (error instanceof CodecError)
     return refusal('INVALID_ARGUMENT', `Malformed frame: ${error.message}. The stream is closed.`);
   const metadata = new Metadata();

@@ -3,12 +3,14 @@ import { CodecError } from '../wire/codec-error.js';
 
 const HEAD_BYTES = 5;
 
+export class OversizedMessage extends CodecError {}
+
 /** The message as it is sent: a copy. */
 export function withLength(message: Buffer): Buffer {
   const sent = Buffer.allocUnsafe(HEAD_BYTES + message.length);
   sent[0] = 0;
   sent.writeUInt32BE(message.length, 1);
-  message.copy(sent, HEAD_BYTES);
+  sent.set(message, HEAD_BYTES);
   return sent;
 }
 
@@ -48,7 +50,7 @@ export class MessageReader {
     if (all[at] !== 0) throw new CodecError('a message is compressed, which was not asked for');
     const length = all.readUInt32BE(at + 1);
     if (length > this.maxBytes)
-      throw new CodecError(`a message of ${length} bytes: at most ${this.maxBytes} are taken`);
+      throw new OversizedMessage(`a message of ${length} bytes is larger than max, ${this.maxBytes}`);
     this.#needed += length;
     return all.length - at >= this.#needed;
   }

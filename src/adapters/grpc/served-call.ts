@@ -1,4 +1,5 @@
 /** The server's end of one stream of frames. */
+import { CallMessages } from './call-messages.js';
 import type { CallerLog } from './caller-log.js';
 import { CodecError } from '../wire/codec-error.js';
 import { FrameStream, type FrameCall } from './frame-stream.js';
@@ -26,6 +27,7 @@ export class ServedCall {
   /** Who is at the other end: host:port. */
   readonly remote: string;
   readonly #call: FrameCall;
+  readonly #messages: CallMessages;
   readonly #stream: FrameStream;
   readonly #events: ServedCallEvents;
   readonly #log: CallerLog;
@@ -41,17 +43,17 @@ export class ServedCall {
     this.#log = log;
     this.#events = events;
     this.#turns = turns;
-    this.#stream = new FrameStream(call, () => {
+    this.#messages = new CallMessages(call, {
+      received: (frame) => this.#inTurn((sinceMs) => this.#received(frame, sinceMs)),
+      broken: (why) => this.#failed(why),
+      ended: () =>
+        this.#inTurn(() => {
+          this.#closed('the other side ended it');
+          call.end();
+        }),
+    });
+    this.#stream = new FrameStream(this.#messages, () => {
       if (!this.#isClosed) this.#events.hasRoom();
-    });
-    call.on('data', (frame: Buffer) => {
-      this.#inTurn((sinceMs) => this.#received(frame, sinceMs));
-    });
-    call.on('end', () => {
-      this.#inTurn(() => {
-        this.#closed('the other side ended it');
-        call.end();
-      });
     });
     call.on('cancelled', () => {
       this.#closed('the connection is gone');
@@ -114,10 +116,7 @@ export class ServedCall {
 
   /** What waits for its turn waits at the other side: here is at most one frame of it. */
   #readOrNot(): void {
-    const isReading = this.#isClosed || (!this.#isPaused && this.#waiting === 0);
-    if (isReading !== this.#call.isPaused()) return;
-    if (isReading) this.#call.resume();
-    else this.#call.pause();
+    this.#messages.pause(this.#isPaused || this.#waiting > 0);
   }
 
   #received(frame: Buffer, sinceMs: number): void {
@@ -125,18 +124,21 @@ export class ServedCall {
     try {
       this.#events.received(frame, sinceMs);
     } catch (error) {
-      if (error instanceof CodecError)
-        this.#log.warn(this.remote, { reason: error.message }, 'Closed a stream over a malformed frame');
-      else this.#log.error(this.remote, { error }, 'Closed a stream over a frame that could not be handled');
-      this.refuse(frameRefusal(error));
+      this.#failed(error);
     }
   }
 
-  /** What is still to come is read and thrown away, so that the connection goes on for other calls. */
+  #failed(error: unknown): void {
+    if (error instanceof CodecError)
+      this.#log.warn(this.remote, { reason: error.message }, 'Closed a stream over a malformed frame');
+    else this.#log.error(this.remote, { error }, 'Closed a stream over a frame that could not be handled');
+    this.refuse(frameRefusal(error));
+  }
+
   #closed(reason: string): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#events.closed(reason);
-    this.#readOrNot();
+    this.#messages.discard();
   }
 }

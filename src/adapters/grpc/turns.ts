@@ -23,7 +23,7 @@ interface Caller {
 }
 
 export class Turns {
-  readonly #callers = new Map<string, Caller>();
+  #callers = new Map<string, Caller>();
   readonly #waiting = new Set<Caller>();
   /** What whoever was served last had had by then: where newcomers begin. */
   #levelMs = 0;
@@ -68,7 +68,7 @@ export class Turns {
    * saves the event loop a round, and costs far more where others would have gone along at the end of the turn.
    */
   afterReading(who: string, work: () => void): void {
-    queueMicrotask(() => this.#count(this.#callerNamed(who), work));
+    process.nextTick(() => this.#count(this.#callerNamed(who), work));
   }
 
   later(who: string, work: Work): void {
@@ -125,7 +125,7 @@ export class Turns {
     }
     this.#usedMs = 0;
     // With nobody waiting, all are equal again.
-    if (this.#waiting.size === 0) this.#callers.clear();
+    if (this.#waiting.size === 0) this.#callers = new Map();
   }
 
   #next(): Caller {

@@ -8,7 +8,10 @@ import type { Clock, Timer } from '../../ports/clock.js';
 /** How many uses one reading serves within a call: some ten microseconds of work. */
 const USES_OF_A_READING = 32;
 
+const RESOLVED = Promise.resolve();
+
 export class BusyClock implements Clock {
+  /** 0: nobody has asked since the monotonic clock was read. */
   #physical: Micros = 0;
   #monotonicMs = 0;
   #usesLeft = 0;
@@ -18,6 +21,7 @@ export class BusyClock implements Clock {
 
   physicalMicros(): Micros {
     this.#use();
+    if (this.#physical === 0) this.#physical = this.clock.physicalMicros();
     return this.#physical;
   }
 
@@ -39,13 +43,13 @@ export class BusyClock implements Clock {
       this.#usesLeft -= 1;
       return;
     }
-    this.#physical = this.clock.physicalMicros();
+    this.#physical = 0;
     this.#monotonicMs = this.clock.monotonicMs();
     this.#usesLeft = USES_OF_A_READING;
     if (this.#isForgetting) return;
     this.#isForgetting = true;
     // A microtask, since what is deferred while deferred work runs costs the event loop a round of its own.
-    queueMicrotask(this.#forget);
+    void RESOLVED.then(this.#forget);
   }
 
   readonly #forget = (): void => {

@@ -1,3 +1,5 @@
+// The global of this name is a getter.
+import { performance } from 'node:perf_hooks';
 import type { Micros } from '../../core/register/ballot.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 

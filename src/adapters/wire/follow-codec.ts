@@ -1,5 +1,6 @@
 /** The writes of an owner as they travel and as they are logged: their context once, then operations and parents as columns. */
 import { FRAME_OPERATIONS_MAX } from '../../core/defaults.js';
+import { WINDOW_ENTRIES_MAX } from '../../core/register/op-window.js';
 import type { FollowMessage } from '../../core/register/owner-path.js';
 import { requestProblem, type MutateRequest } from '../../core/request.js';
 import type { FollowCodec, Follows } from '../../ports/codecs.js';
@@ -8,9 +9,6 @@ import { readRequests, writeRequests } from './columns/request-columns.js';
 import { CodecError } from './codec-error.js';
 import { readFrame, type FrameReader } from './frame-reader.js';
 import { FrameWriter } from './frame-writer.js';
-
-/** A window keeps at most so many operations (core/register/window-packing). */
-const WINDOW_SIZE_MAX = 127;
 
 const writer = new FrameWriter();
 
@@ -34,7 +32,7 @@ export const followCodec: FollowCodec = {
 function readFollows(reader: FrameReader): Follows {
   const context = {
     now: reader.uint(Number.MAX_SAFE_INTEGER),
-    windowSize: reader.uint(WINDOW_SIZE_MAX),
+    windowSize: reader.uint(WINDOW_ENTRIES_MAX),
     lifetime: reader.uint(Number.MAX_SAFE_INTEGER),
   };
   const count = reader.uint(FRAME_OPERATIONS_MAX);

@@ -5,6 +5,10 @@
  */
 import { CodecError } from './codec-error.js';
 import { ENVELOPE_TAG } from './frame-writer.js';
+import { nameAt } from './packed-fields.js';
+
+/** Texts as short as this are names of nodes and processes, the same in frame after frame. */
+const NAME_BYTES_MAX = 31;
 
 /** What `read` makes of the whole of a serialized `message Frame { bytes payload = 1; }`. */
 export function readFrame<T>(message: Buffer, read: (reader: FrameReader) => T): T {
@@ -87,7 +91,7 @@ export class FrameReader {
     const length = (token & 0xe0) === 0xa0 ? token & 0x1f : this.#length(token, 0xd9, 'a text');
     if (length > max) throw new CodecError(`a text of ${length} bytes where at most ${max} are allowed`);
     const at = this.#take(length);
-    return this.#bytes.toString('utf8', at, at + length);
+    return length <= NAME_BYTES_MAX ? nameAt(this.#bytes, at, length) : this.getUtf8(at, at + length);
   }
 
   /** The length of an array of at most `max` items, which follow. */
@@ -143,6 +147,12 @@ export class FrameReader {
     return new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset + at, length);
   }
 
+  isAscii(at: number, end: number): boolean {
+    let bits = 0;
+    for (let i = at; i < end; i += 1) bits |= this.#bytes[i]!;
+    return bits < 0x80;
+  }
+
   getLatin1(at: number, end: number): string {
     return this.#bytes.toString('latin1', at, end);
   }
@@ -180,11 +190,11 @@ export class FrameReader {
   #openEnvelope(): void {
     if (this.#token() !== ENVELOPE_TAG) throw new CodecError('not a Frame message with a payload');
     let length = 0;
-    for (let shift = 0; ; shift += 7) {
+    for (let weight = 1; ; weight *= 0x80) {
       const byte = this.#token();
-      length += (byte & 0x7f) * 2 ** shift;
+      length += (byte & 0x7f) * weight;
       if (byte < 0x80) break;
-      if (shift > 28) throw new CodecError('a payload length that does not end');
+      if (weight > 2 ** 28) throw new CodecError('a payload length that does not end');
     }
     if (length !== this.#bytes.length - this.#at)
       throw new CodecError('a payload length that is not the length of the payload');

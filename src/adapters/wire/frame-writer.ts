@@ -57,11 +57,10 @@ export class FrameWriter {
   }
 
   text(value: string): void {
-    const length = Buffer.byteLength(value);
+    const length = utf8Bytes(value);
     if (length < 32) this.#byte(0xa0 | length);
     else this.#header(length, 0xd9);
-    const at = this.#take(length);
-    this.#bytes.write(value, at, length);
+    this.putText(this.#take(length) - this.#start, value, length);
   }
 
   array(length: number): void {
@@ -90,6 +89,11 @@ export class FrameWriter {
     this.#view.setUint32(this.#start + at, value, true);
   }
 
+  /** What `putUint` has put there. */
+  getUint(at: number): number {
+    return this.#view.getUint32(this.#start + at, true);
+  }
+
   putFloat(at: number, value: number): void {
     this.#view.setFloat64(this.#start + at, value, true);
   }
@@ -98,9 +102,12 @@ export class FrameWriter {
     this.#bytes.set(value, this.#start + at);
   }
 
-  /** Returns how many bytes it took; the caller has reserved enough. */
-  putText(at: number, value: string): number {
-    return this.#bytes.write(value, this.#start + at);
+  /** `length`: its {@link utf8Bytes}. */
+  putText(at: number, value: string, length: number): void {
+    const bytes = this.#bytes;
+    const start = this.#start + at;
+    if (length !== value.length || length > SHORT_TEXT) bytes.write(value, start, length);
+    else for (let i = 0; i < length; i += 1) bytes[start + i] = value.charCodeAt(i);
   }
 
   #header(length: number, first: number): void {
@@ -120,7 +127,9 @@ export class FrameWriter {
   }
 
   #byte(value: number): void {
-    this.#bytes[this.#take(1)] = value;
+    // Not in one expression: taking may replace the bytes.
+    const at = this.#take(1);
+    this.#bytes[at] = value;
   }
 
   #take(length: number): number {
@@ -143,6 +152,15 @@ export class FrameWriter {
     this.#start = 0;
     this.#at = written.length;
   }
+}
+
+/** To leave JavaScript costs more than to go through a text of this length. */
+const SHORT_TEXT = 48;
+
+export function utf8Bytes(text: string): number {
+  if (text.length > SHORT_TEXT) return Buffer.byteLength(text);
+  for (let i = 0; i < text.length; i += 1) if (text.charCodeAt(i) >= 0x80) return Buffer.byteLength(text);
+  return text.length;
 }
 
 function viewOf(bytes: Buffer): DataView {

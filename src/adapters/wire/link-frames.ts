@@ -191,25 +191,29 @@ function readLinkRequest(reader: FrameReader): LinkRequest {
 
 function readRequestFrame(reader: FrameReader, kind: number): RequestFrame | Heartbeat {
   if (kind === HEARTBEAT) return { kind: 'heartbeat', sentMs: reader.number() };
-  const head = { id: reader.uint(FRAME_ID_MAX), bulk: reader.bool(), epochs: readEpochs(reader) };
+  const id = reader.uint(FRAME_ID_MAX);
+  const bulk = reader.bool();
+  const epochs = readEpochs(reader);
   const count = reader.uint(FRAME_OPERATIONS_MAX);
   switch (kind) {
     case PREPARE:
-      return { kind: 'prepare', ...head, messages: readPeerMessages(reader, count, 'prepare') };
+      return { kind: 'prepare', id, bulk, epochs, messages: readPeerMessages(reader, count, 'prepare') };
     case ACCEPT:
-      return { kind: 'accept', ...head, messages: readPeerMessages(reader, count, 'accept') };
+      return { kind: 'accept', id, bulk, epochs, messages: readPeerMessages(reader, count, 'accept') };
     case READ:
-      return { kind: 'read', ...head, messages: readPeerMessages(reader, count, 'read') };
+      return { kind: 'read', id, bulk, epochs, messages: readPeerMessages(reader, count, 'read') };
     case COMPARE:
-      return { kind: 'compare', ...head, messages: readCompared(reader, count) };
+      return { kind: 'compare', id, bulk, epochs, messages: readCompared(reader, count) };
     case WRITE:
-      return { kind: 'write', ...head, messages: readWrites(reader, count) };
-    case FOLLOW:
-      return { kind: 'follow', ...head, ...readPackedFollows(reader, count) };
+      return { kind: 'write', id, bulk, epochs, messages: readWrites(reader, count) };
+    case FOLLOW: {
+      const { context, messages, packed } = readPackedFollows(reader, count);
+      return { kind: 'follow', id, bulk, epochs, context, messages, packed };
+    }
     case FORWARD:
-      return { kind: 'forward', ...head, messages: readRequests(reader, count).map(checkForwarded) };
+      return { kind: 'forward', id, bulk, epochs, messages: readRequests(reader, count).map(checkForwarded) };
     case REPAIR:
-      return { kind: 'repair', ...head, messages: readMessages(reader, repairRequests, count) };
+      return { kind: 'repair', id, bulk, epochs, messages: readMessages(reader, repairRequests, count) };
     default:
       throw new CodecError(`a frame of unknown kind ${kind}`);
   }
@@ -246,9 +250,9 @@ function readWrites(reader: FrameReader, count: number): WriteMessage[] {
 function readPackedFollows(reader: FrameReader, count: number): PackedFollows {
   const { at, length } = reader.openColumn();
   const packed = reader.getBytes(at, length);
-  const follows = followCodec.unpack(packed);
-  if (follows.messages.length !== count) throw new CodecError('a frame of an owner that miscounts its writes');
-  return { ...follows, packed };
+  const { context, messages } = followCodec.unpack(packed);
+  if (messages.length !== count) throw new CodecError('a frame of an owner that miscounts its writes');
+  return { context, messages, packed };
 }
 
 function checkForwarded(request: Request): Request {

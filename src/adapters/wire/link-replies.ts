@@ -94,15 +94,16 @@ function readReplyFrame(reader: FrameReader, kind: number): ReplyFrame {
     const told = { sentMs: reader.number(), clock: reader.uint(Number.MAX_SAFE_INTEGER) };
     return { kind: 'heartbeat', ...told, users: reader.uint(Number.MAX_SAFE_INTEGER) };
   }
-  const head = { to: reader.uint(FRAME_ID_MAX), bulk: reader.bool() };
+  const to = reader.uint(FRAME_ID_MAX);
+  const bulk = reader.bool();
   const indexes = reader.nil() ? null : readNumbers(reader, INDEX_MAX);
-  if (kind === UNIFORM) return { kind: 'uniform', ...head, indexes, reply: reader.bool() ? 'accepted' : 'same' };
-  if (kind === AGREED) return { kind: 'agreed', ...head, exceptions: indexes ?? [] };
+  if (kind === UNIFORM) return { kind: 'uniform', to, bulk, indexes, reply: reader.bool() ? 'accepted' : 'same' };
+  if (kind === AGREED) return { kind: 'agreed', to, bulk, exceptions: indexes ?? [] };
   if (indexes === null) throw new CodecError('replies without the indexes of their messages');
-  if (kind === REPLIES) return { kind: 'replies', ...head, indexes, replies: readPeerReplies(reader, indexes.length) };
-  if (kind === FORWARDED) return { kind: 'forwarded', ...head, indexes, replies: readReplies(reader, indexes.length) };
+  if (kind === REPLIES) return { kind: 'replies', to, bulk, indexes, replies: readPeerReplies(reader, indexes.length) };
+  if (kind === FORWARDED) return { kind: 'forwarded', to, bulk, indexes, replies: readReplies(reader, indexes.length) };
   if (kind === REPAIRED)
-    return { kind: 'repaired', ...head, indexes, replies: readMessages(reader, repairReplies, indexes.length) };
+    return { kind: 'repaired', to, bulk, indexes, replies: readMessages(reader, repairReplies, indexes.length) };
   throw new CodecError(`a frame of unknown kind ${kind}`);
 }
 

@@ -4,15 +4,11 @@
  * invented names costs time and never memory.
  */
 import { NODE_NAME_LENGTH_MAX, type Micros } from '../../core/register/ballot.js';
-import { INCARNATION_BYTES, incarnationAt as decodeIncarnation } from '../../core/register/packed-numbers.js';
-import { readUint32, readUint64, writeUint64 } from '../../core/register/packed-numbers.js';
+import { incarnationAt, packedIncarnation } from '../../core/register/packed-numbers.js';
+import { readUint32, readUint64, writeUint32, writeUint64 } from '../../core/register/packed-numbers.js';
 import { CodecError } from './codec-error.js';
 
 const SLOTS = 1024;
-const NOT_HEX = 0xff;
-
-const hexDigits = new Uint8Array(128).fill(NOT_HEX);
-for (let digit = 0; digit < 16; digit += 1) hexDigits[digit.toString(16).charCodeAt(0)] = digit;
 
 const incarnationHighs = new Uint32Array(SLOTS);
 const incarnationLows = new Uint32Array(SLOTS);
@@ -20,15 +16,10 @@ const incarnationTexts: string[] = Array.from({ length: SLOTS }, () => '00000000
 
 /** Writes 16 hexadecimal digits as 8 bytes. */
 export function writeIncarnation(bytes: Uint8Array, at: number, incarnation: string): void {
-  if (incarnation.length !== 16) throw new CodecError(`not an incarnation: ${incarnation}`);
-  let digits = 0;
-  for (let i = 0; i < INCARNATION_BYTES; i += 1) {
-    const high = hexDigits[incarnation.charCodeAt(2 * i)] ?? NOT_HEX;
-    const low = hexDigits[incarnation.charCodeAt(2 * i + 1)] ?? NOT_HEX;
-    digits |= high | low;
-    bytes[at + i] = (high << 4) | low;
-  }
-  if (digits > 0xf) throw new CodecError(`not an incarnation: ${incarnation}`);
+  const { high, low, isWellFormed } = packedIncarnation(incarnation);
+  if (!isWellFormed) throw new CodecError(`not an incarnation: ${incarnation}`);
+  writeUint32(bytes, at, high);
+  writeUint32(bytes, at + 4, low);
 }
 
 /** The caller has checked that 8 bytes are there. */
@@ -37,7 +28,7 @@ export function readIncarnation(bytes: Uint8Array, at: number): string {
   const low = readUint32(bytes, at + 4);
   const slot = (high ^ (high >>> 15) ^ low) & (SLOTS - 1);
   if (incarnationHighs[slot] === high && incarnationLows[slot] === low) return incarnationTexts[slot]!;
-  const text = decodeIncarnation(bytes, at);
+  const text = interned(incarnationAt(bytes, at));
   incarnationHighs[slot] = high;
   incarnationLows[slot] = low;
   incarnationTexts[slot] = text;
@@ -52,11 +43,30 @@ interface InternedName {
 const names: (InternedName | undefined)[] = new Array<InternedName | undefined>(SLOTS).fill(undefined);
 /** Packed names, by name. Only names that this process writes are in it; emptied when it is full. */
 const packedNames = new Map<string, Uint8Array>();
+let lastName: InternedName | undefined;
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const toUtf8 = new TextEncoder();
 
 /** A node's name in UTF-8, at most 255 bytes. The same array for the same name: not to be changed. */
 export function packName(name: string): Uint8Array {
+  if (name !== lastName?.text) lastName = { bytes: bytesOfName(name), text: name };
+  return lastName.bytes;
+}
+
+/** Writes its length and its bytes, and says where they end. */
+export function writeName(bytes: Uint8Array, at: number, name: string): number {
+  const packed = packName(name);
+  bytes[at] = packed.length;
+  for (let i = 0; i < packed.length; i += 1) bytes[at + 1 + i] = packed[i]!;
+  return at + 1 + packed.length;
+}
+
+/** The one string of this text that V8 keeps for names of properties: two of those are compared without a look at them. */
+function interned(text: string): string {
+  return Object.keys({ [text]: true })[0]!;
+}
+
+function bytesOfName(name: string): Uint8Array {
   const known = packedNames.get(name);
   if (known !== undefined) return known;
   if (name.length === 0 || name.length > NODE_NAME_LENGTH_MAX || !name.isWellFormed()) {
@@ -68,28 +78,32 @@ export function packName(name: string): Uint8Array {
   return bytes;
 }
 
-/** The caller has checked that `length` bytes are there. */
-export function unpackName(bytes: Uint8Array, at: number, length: number): string {
+/** A short text of UTF-8 that comes again and again. The caller has checked that `length` bytes are there. */
+export function nameAt(bytes: Uint8Array, at: number, length: number): string {
   let hash = length;
   for (let i = at; i < at + length; i += 1) hash = (Math.imul(hash, 31) + bytes[i]!) | 0;
   const slot = (hash ^ (hash >>> 11)) & (SLOTS - 1);
   const known = names[slot];
   if (known !== undefined && isAt(bytes, at, length, known.bytes)) return known.text;
   const packed = Uint8Array.from(bytes.subarray(at, at + length));
-  const text = decodeName(packed);
+  const text = interned(decodeName(packed));
   names[slot] = { bytes: packed, text };
   return text;
 }
 
-function decodeName(packed: Uint8Array): string {
-  let text: string;
-  try {
-    text = utf8.decode(packed);
-  } catch (cause) {
-    throw new CodecError("a node's name is not UTF-8", { cause });
-  }
+/** The same for the name of a node. */
+export function unpackName(bytes: Uint8Array, at: number, length: number): string {
+  const text = nameAt(bytes, at, length);
   if (text.length === 0 || text.length > NODE_NAME_LENGTH_MAX) throw new CodecError("a node's name has a wrong length");
   return text;
+}
+
+function decodeName(packed: Uint8Array): string {
+  try {
+    return utf8.decode(packed);
+  } catch (cause) {
+    throw new CodecError('a name is not UTF-8', { cause });
+  }
 }
 
 function isAt(bytes: Uint8Array, at: number, length: number, name: Uint8Array): boolean {

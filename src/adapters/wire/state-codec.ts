@@ -1,5 +1,5 @@
 /**
- * A register's state as bytes: the same ones in a frame and on disk, made once for each state.
+ * A register's state as bytes: the same ones in a frame and on disk.
  *
  *   format 2 | flags 1 | version 22 | windowFloor 8 | [expiresAt 8] | [owner: length 1, name, incarnation 8]
  *   | window length 4, window | [value length 4, value]
@@ -14,7 +14,7 @@ import {
   writeUint16,
   writeUint32,
 } from '../../core/register/packed-numbers.js';
-import { slabAllocator } from '../../core/register/small-bytes.js';
+import { SHARED_STATE_BYTES_MAX, slabAllocator } from '../../core/register/small-bytes.js';
 import { State } from '../../core/register/state.js';
 import type { Version } from '../../core/register/version.js';
 import { CodecError } from './codec-error.js';
@@ -23,6 +23,7 @@ import {
   readIncarnation,
   unpackName,
   writeIncarnation,
+  writeName,
   readTime,
   TIME_BYTES,
   writeTime,
@@ -46,8 +47,8 @@ const FLOOR_AT = VERSION_AT + VERSION_BYTES;
 const HEAD_BYTES = FLOOR_AT + TIME_BYTES;
 const LENGTH_BYTES = 4;
 
-/** A state that lives on keeps 2 KiB at worst. */
-const allocateBytes = slabAllocator(2048);
+/** States that share a slab are short-lived: what a node keeps of them is a copy (node/records). */
+const allocateBytes = slabAllocator(SHARED_STATE_BYTES_MAX);
 
 /** The bytes of a state; the same array every time, and not to be changed. */
 export function encodeState(state: State): Uint8Array {
@@ -59,6 +60,14 @@ export function encodeState(state: State): Uint8Array {
  * Throws {@link CodecError} for anything that {@link encodeState} did not make.
  */
 export function decodeState(bytes: Uint8Array): State {
+  const state = ownState(bytes);
+  if (OpWindow.fromBytes(state.window.bytes) === undefined)
+    throw new CodecError('the operation window of a state is damaged');
+  return state;
+}
+
+/** The same of bytes that this process has written: the window is not gone through. */
+export function ownState(bytes: Uint8Array): State {
   const packed = allocateBytes(bytes.length);
   packed.set(bytes);
   return unpack(packed);
@@ -73,31 +82,35 @@ function readState(bytes: Uint8Array): State {
   return state;
 }
 
-function pack(state: State): Uint8Array {
+/** How many bytes {@link writeState} takes. */
+export function stateBytes({ expiresAt, owner, hasValue, size }: State): number {
+  const ownerBytes = owner === null ? 0 : 1 + packName(owner.node).length + INCARNATION_BYTES;
+  return HEAD_BYTES + (expiresAt === 0 ? 0 : TIME_BYTES) + ownerBytes + LENGTH_BYTES * (hasValue ? 2 : 1) + size;
+}
+
+export function writeState(state: State, bytes: Uint8Array, start: number): void {
+  if (state.packed !== null) return bytes.set(state.packed, start);
   const { value, owner } = state;
-  const name = owner === null ? null : packName(owner.node);
-  const window = state.window.bytes;
-  const bytes = allocateBytes(
-    HEAD_BYTES +
-      (state.expiresAt === 0 ? 0 : TIME_BYTES) +
-      (name === null ? 0 : 1 + name.length + INCARNATION_BYTES) +
-      (LENGTH_BYTES + window.length) +
-      (value === null ? 0 : LENGTH_BYTES + value.length),
-  );
-  bytes[0] = FORMAT;
-  bytes[FLAGS_AT] = flagsOf(state);
-  writeVersion(bytes, VERSION_AT, state.version);
-  writeTime(bytes, FLOOR_AT, state.windowFloor);
-  let at = HEAD_BYTES;
+  bytes[start] = FORMAT;
+  bytes[start + FLAGS_AT] = flagsOf(state);
+  writeVersion(bytes, start + VERSION_AT, state.version);
+  writeTime(bytes, start + FLOOR_AT, state.windowFloor);
+  let at = start + HEAD_BYTES;
   if (state.expiresAt !== 0) {
     writeTime(bytes, at, state.expiresAt);
     at += TIME_BYTES;
   }
-  if (owner !== null && name !== null) at = writeOwner(bytes, at, name, owner.incarnation);
-  const windowEnd = writeBlock(bytes, at, window);
-  if (value !== null) writeBlock(bytes, windowEnd, value);
-  const valueAt = value === null ? -1 : windowEnd + LENGTH_BYTES;
-  state.keepPacked({ bytes, windowAt: windowEnd - window.length, windowEnd, valueAt });
+  if (owner !== null) at = writeOwner(bytes, at, owner);
+  at = writeBlock(bytes, at, state.window.bytes);
+  if (value !== null) writeBlock(bytes, at, value);
+}
+
+function pack(state: State): Uint8Array {
+  const bytes = allocateBytes(stateBytes(state));
+  writeState(state, bytes, 0);
+  const valueAt = state.hasValue ? bytes.length - state.valueLength : -1;
+  const windowEnd = state.hasValue ? valueAt - LENGTH_BYTES : bytes.length;
+  state.keepPacked({ bytes, windowAt: windowEnd - state.window.bytes.length, windowEnd, valueAt });
   return bytes;
 }
 
@@ -120,7 +133,6 @@ function unpack(bytes: Uint8Array): State {
   }
   const windowAt = at + LENGTH_BYTES;
   const windowEnd = endOfBlock(bytes, at);
-  checkWindow(bytes.subarray(windowAt, windowEnd));
   const hasValue = (flags & HAS_VALUE) !== 0;
   const end = hasValue ? endOfBlock(bytes, windowEnd) : windowEnd;
   if (end !== bytes.length) throw new CodecError('a state is followed by other bytes');
@@ -163,11 +175,10 @@ function readVersion(bytes: Uint8Array, at: number): Version {
   };
 }
 
-function writeOwner(bytes: Uint8Array, at: number, name: Uint8Array, incarnation: string): number {
-  bytes[at] = name.length;
-  bytes.set(name, at + 1);
-  writeIncarnation(bytes, at + 1 + name.length, incarnation);
-  return at + 1 + name.length + INCARNATION_BYTES;
+function writeOwner(bytes: Uint8Array, start: number, { node, incarnation }: ProcessId): number {
+  const at = writeName(bytes, start, node);
+  writeIncarnation(bytes, at, incarnation);
+  return at + INCARNATION_BYTES;
 }
 
 function readOwner(bytes: Uint8Array, at: number): ProcessId {
@@ -175,10 +186,6 @@ function readOwner(bytes: Uint8Array, at: number): ProcessId {
   const length = bytes[at]!;
   requireBytes(bytes, at, 1 + length + INCARNATION_BYTES);
   return { node: unpackName(bytes, at + 1, length), incarnation: readIncarnation(bytes, at + 1 + length) };
-}
-
-function checkWindow(bytes: Uint8Array): void {
-  if (OpWindow.fromBytes(bytes) === undefined) throw new CodecError('the operation window of a state is damaged');
 }
 
 function writeBlock(bytes: Uint8Array, at: number, block: Uint8Array): number {

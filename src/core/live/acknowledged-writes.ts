@@ -4,7 +4,7 @@
  */
 import type { Micros } from '../register/ballot.js';
 import { hashText } from '../hash.js';
-import { NO_VERSION, type Version } from '../register/version.js';
+import type { Version } from '../register/version.js';
 
 export interface AcknowledgedWrite {
   readonly version: Version;
@@ -16,40 +16,50 @@ const SLOTS = 2 ** 14;
 /** Acknowledged writes that are remembered of one key. */
 export const ACKNOWLEDGED_KEPT = 8;
 
-/** The writes of a key before its last one: a ring, in which the oldest is replaced. */
-interface Older {
-  readonly writes: AcknowledgedWrite[];
-  next: number;
-}
+/** A write as numbers: when, and its version. No object is kept of it, since every write comes here. */
+const AT = 0;
+const TIME = 1;
+const SUB = 2;
+const INDEX = 3;
+const FIELDS = 4;
 
 export class AcknowledgedWrites {
-  // The last write of each slot, without an object for it: most keys are written once before another takes the slot.
-  readonly #keys = new Array<string | undefined>(SLOTS).fill(undefined);
-  readonly #versions = new Array<Version>(SLOTS).fill(NO_VERSION);
-  readonly #times = new Float64Array(SLOTS);
-  readonly #older = new Array<Older | undefined>(SLOTS).fill(undefined);
+  /** Two words a slot: a second hash of its key, and how many writes that key has had there. */
+  readonly #slots = new Uint32Array(SLOTS * 2);
+  /** A ring for each slot, in which the oldest is replaced. */
+  readonly #numbers = new Float64Array(SLOTS * ACKNOWLEDGED_KEPT * FIELDS);
+  readonly #incarnations = new Array<string>(SLOTS * ACKNOWLEDGED_KEPT);
 
   add(key: string, version: Version, at: Micros): void {
     const slot = hashText(key) % SLOTS;
-    if (this.#keys[slot] === key) this.#keep(slot);
-    else {
-      this.#keys[slot] = key;
-      this.#older[slot] = undefined;
-    }
-    this.#versions[slot] = version;
-    this.#times[slot] = at;
+    const mark = hashText(key, 1);
+    const count = this.#countAt(slot, mark);
+    this.#slots[slot * 2] = mark;
+    this.#slots[slot * 2 + 1] = count + 1;
+    const place = slot * ACKNOWLEDGED_KEPT + (count % ACKNOWLEDGED_KEPT);
+    this.#numbers[place * FIELDS + AT] = at;
+    this.#numbers[place * FIELDS + TIME] = version.time;
+    this.#numbers[place * FIELDS + SUB] = version.sub;
+    this.#numbers[place * FIELDS + INDEX] = version.index;
+    this.#incarnations[place] = version.incarnation;
   }
 
   /** What is remembered of a key's writes, in no order. */
   of(key: string): readonly AcknowledgedWrite[] {
     const slot = hashText(key) % SLOTS;
-    if (this.#keys[slot] !== key) return [];
-    return [...(this.#older[slot]?.writes ?? []), { version: this.#versions[slot]!, at: this.#times[slot]! }];
+    const length = Math.min(this.#countAt(slot, hashText(key, 1)), ACKNOWLEDGED_KEPT);
+    return Array.from({ length }, (_, i) => {
+      const place = slot * ACKNOWLEDGED_KEPT + i;
+      const field = (name: number): number => this.#numbers[place * FIELDS + name]!;
+      const incarnation = this.#incarnations[place]!;
+      return {
+        version: { time: field(TIME), incarnation, sub: field(SUB) >>> 0, index: field(INDEX) | 0 },
+        at: field(AT),
+      };
+    });
   }
 
-  #keep(slot: number): void {
-    const older = (this.#older[slot] ??= { writes: [], next: 0 });
-    older.writes[older.next] = { version: this.#versions[slot]!, at: this.#times[slot]! };
-    older.next = (older.next + 1) % (ACKNOWLEDGED_KEPT - 1);
+  #countAt(slot: number, mark: number): number {
+    return this.#slots[slot * 2] === mark ? this.#slots[slot * 2 + 1]! : 0;
   }
 }

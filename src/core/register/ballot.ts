@@ -4,6 +4,7 @@
  * A ballot is never packed into one number: two processes may mint at the same microsecond, and the
  * tie must be broken the same way everywhere.
  */
+import { packedIncarnation } from './packed-numbers.js';
 
 /** Integer microseconds of a hybrid logical clock. A safe integer until the year 2255. */
 export type Micros = number;
@@ -67,7 +68,7 @@ export function sameProcess(a: ProcessId, b: ProcessId): boolean {
 }
 
 export function isIncarnation(text: unknown): text is string {
-  return typeof text === 'string' && /^[0-9a-f]{16}$/.test(text);
+  return typeof text === 'string' && text.length === 16 && packedIncarnation(text).isWellFormed;
 }
 
 /** Whether a ballot that came from outside may be compared at all (rule 1: malformed or above the hard cap). */

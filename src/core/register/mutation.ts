@@ -49,14 +49,15 @@ type Draft = { -readonly [Field in keyof StateFields]: StateFields[Field] };
 /** Applies operations in order, each to the result of the one before, each looked up in the window first. */
 export function applyOperations(base: State, operations: readonly Operation[], context: ApplyContext): Applied {
   const draft = draftOf(base, context.owner);
-  const outcomes: Outcome[] = [];
+  const outcomes = new Array<Outcome>(operations.length);
   let changed = false;
-  for (const [index, op] of operations.entries()) {
+  for (let index = 0; index < operations.length; index += 1) {
+    const op = operations[index]!;
     const known = recall(draft, op);
     changed ||= known === undefined;
     // A latency write has one version, whether it was prepared in the end or not.
     const version = op.form === 'latency' ? versionOf(op.id, 0) : versionOf(context.ballot, index);
-    outcomes.push(known ?? applyOne(draft, op, version, context));
+    outcomes[index] = known ?? applyOne(draft, op, version, context);
   }
   return { state: changed ? new State(draft) : base, outcomes };
 }

@@ -65,8 +65,10 @@ export function follow(record: Record, operation: Operation, context: FollowCont
   const { state: base } = record;
   const ballot = nextBallot(record);
   if (base === null || base.blind || ballot === undefined) return undefined;
-  const { state, outcomes } = applyOperations(base, [operation], { ballot, owner: base.owner, ...context });
-  const [outcome] = outcomes;
+  const { now, windowSize, lifetime } = context;
+  const terms = { ballot, owner: base.owner, now, windowSize, lifetime };
+  const { state, outcomes } = applyOperations(base, [operation], terms);
+  const outcome = outcomes[0];
   if (state === base || (outcome?.kind !== 'applied' && outcome?.kind !== 'mismatch')) return undefined;
   const maxOpTime = Math.max(record.maxOpTime, operation.id.time, state.windowFloor);
   return { record: { promised: ballot, accepted: ballot, state, maxOpTime }, outcome };

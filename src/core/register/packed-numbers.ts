@@ -3,7 +3,7 @@
  * digits. Nothing is checked here.
  */
 
-export const WORD = 0x1_0000_0000;
+const WORD = 0x1_0000_0000;
 
 export function writeUint16(bytes: Uint8Array, at: number, value: number): void {
   bytes[at] = value >>> 8;
@@ -41,13 +41,23 @@ const WORD_DIGITS = 8;
 const DIGIT_NINE = '9'.charCodeAt(0);
 
 /** The two words of an incarnation. */
-export interface PackedIncarnation {
+interface PackedIncarnation {
   readonly high: number;
   readonly low: number;
+  readonly text: string;
+  /** False: the text is no incarnation, and the words mean nothing. */
+  readonly isWellFormed: boolean;
 }
 
-export function packedIncarnation(incarnation: string): PackedIncarnation {
-  return { high: hexWord(incarnation, 0), low: hexWord(incarnation, WORD_DIGITS) };
+/** Few processes write most states: a newcomer replaces whoever held its slot. */
+const known = new Array<PackedIncarnation | undefined>(1_024).fill(undefined);
+
+export function packedIncarnation(text: string): PackedIncarnation {
+  const slot = ((text.charCodeAt(13) * 31 + text.charCodeAt(14)) * 31 + text.charCodeAt(15)) & (known.length - 1);
+  const found = known[slot];
+  if (found?.text === text) return found;
+  const isWellFormed = /^[0-9a-f]{16}$/.test(text);
+  return (known[slot] = { high: hexWord(text, 0), low: hexWord(text, WORD_DIGITS), text, isWellFormed });
 }
 
 export function isIncarnationAt(bytes: Uint8Array, at: number, { high, low }: PackedIncarnation): boolean {
@@ -61,14 +71,10 @@ export function putIncarnation(bytes: Uint8Array, at: number, incarnation: strin
 }
 
 export function incarnationAt(bytes: Uint8Array, at: number): string {
-  return readIncarnationWords(readUint32(bytes, at), readUint32(bytes, at + 4));
+  return hexDigits(readUint32(bytes, at)) + hexDigits(readUint32(bytes, at + 4));
 }
 
-export function readIncarnationWords(high: number, low: number): string {
-  return hexDigits(high) + hexDigits(low);
-}
-
-/** Digit by digit: parsing a slice costs several times as much, and this is done for every mutation. */
+/** Digit by digit: parsing a slice costs several times as much. */
 function hexWord(digits: string, from: number): number {
   let word = 0;
   for (let i = from; i < from + WORD_DIGITS; i += 1) {

@@ -44,7 +44,6 @@ export class State implements StateFields {
   readonly weak: boolean;
   readonly windowFloor: Micros;
   // Value and window as they were made, until there is a packed form: then views of that are made when somebody asks.
-  // A node keeps a state for each key, and a view is larger than most values.
   #value: Uint8Array | null = null;
   #window: OpWindow | null = null;
   #packed: Uint8Array | null = null;
@@ -75,7 +74,7 @@ export class State implements StateFields {
   }
 
   get window(): OpWindow {
-    return this.#window ?? OpWindow.view(this.#packed!.subarray(this.#windowAt, this.#windowEnd));
+    return this.#window ?? new OpWindow(this.#packed!.subarray(this.#windowAt, this.#windowEnd));
   }
 
   get hasValue(): boolean {
@@ -88,9 +87,9 @@ export class State implements StateFields {
     return this.#valueAt < 0 ? 0 : this.#packed.length - this.#valueAt;
   }
 
-  /** What value and window take in memory, roughly, in bytes. */
+  /** What value and window take, in bytes. */
   get size(): number {
-    return this.valueLength + (this.#window?.heldBytes ?? this.#windowEnd - this.#windowAt);
+    return this.valueLength + (this.#window?.bytes.length ?? this.#windowEnd - this.#windowAt);
   }
 
   /** A codec's memo of the encoded form, so that a state is encoded once whoever stores and sends it. */

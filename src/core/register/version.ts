@@ -36,22 +36,22 @@ function formatSmall(value: number): string {
   return SMALL[value] ?? value.toString(36);
 }
 
-/** Five digits of base 36: both halves of a time are then small integers, whose conversion is cheap. */
+/** Five digits of base 36: a time of these decades has ten, and both its halves are small integers. */
 const LOW = 36 ** 5;
-
-/** The upper half is the same for a minute. */
-let lastHigh = 0;
-let lastHighText = '';
 
 function formatTime(time: Micros): string {
   const high = Math.floor(time / LOW);
-  const low = (time - high * LOW).toString(36);
-  if (high === 0) return low;
-  if (high !== lastHigh) {
-    lastHigh = high;
-    lastHighText = high.toString(36);
-  }
-  return lastHighText + (low.length === 5 ? low : low.padStart(5, '0'));
+  const low = (time - high * LOW) | 0;
+  return high < LOW / 36 || high >= LOW ? time.toString(36) : fiveDigits(high) + fiveDigits(low);
+}
+
+/** Every answer has a version, and `toString` leaves JavaScript for a radix other than ten. */
+function fiveDigits(n: number): string {
+  return String.fromCharCode(digit(n / 36 ** 4), digit(n / 36 ** 3), digit(n / 36 ** 2), digit(n / 36), digit(n));
+}
+
+function digit(value: number): number {
+  return '0123456789abcdefghijklmnopqrstuvwxyz'.charCodeAt((value | 0) % 36);
 }
 
 /** The version behind a string made by {@link formatVersion}; undefined for any other string. */

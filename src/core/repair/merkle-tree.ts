@@ -117,7 +117,7 @@ export function leafPrefix(leaf: number): string {
 
 /** The ballot's node is left out, as in a version: its incarnation already tells processes apart. */
 function lane(keyHash: number, { time, sub, incarnation }: Ballot): number {
-  return hashText(incarnation, fold(fold(fold(keyHash, time % HIGH), Math.floor(time / HIGH)), sub));
+  return hashText(incarnation, fold(fold(fold(keyHash, time | 0), Math.floor(time / HIGH)), sub));
 }
 
 /** The finalizer of MurmurHash3, over one more word. */

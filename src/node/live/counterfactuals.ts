@@ -38,7 +38,7 @@ export interface Acknowledged {
 export class Counterfactuals {
   readonly log: CounterfactualLog;
   readonly #parts: CounterfactualParts;
-  /** Takes half a megabyte, which a node that samples nothing does without. */
+  /** Takes up to five megabytes, which a node that samples nothing does without. */
   readonly #acknowledged: AcknowledgedWrites | undefined;
   readonly #reads: Sampler;
   readonly #writes: Sampler;

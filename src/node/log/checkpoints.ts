@@ -29,6 +29,8 @@ export class Checkpoints {
   readonly #jobs: Job[] = [];
   #isBringing = false;
   #isRunning = false;
+  /** A slice was not written: from then on, nobody can be told that the store behind has everything. */
+  #failure: Error | null = null;
   #timer: Timer | undefined;
 
   constructor(options: CheckpointsOptions) {
@@ -80,17 +82,16 @@ export class Checkpoints {
     const job = this.#jobs.shift();
     this.#isBringing = job !== undefined;
     if (job === undefined) return;
-    const { value: slice } = job.slices.next();
+    const slice = this.#failure === null ? job.slices.next().value : undefined;
     if (slice === undefined) {
-      job.done(null);
+      job.done(this.#failure);
       return this.#bringNext();
     }
     const { store, pending } = this.#options;
     store.write(slice, (error) => {
-      if (error === null) {
-        pending.written(slice);
-        this.#jobs.push(job);
-      } else job.done(error);
+      if (error === null) pending.written(slice);
+      else this.#failure = error;
+      this.#jobs.push(job);
       this.#bringNext();
     });
   }

@@ -89,9 +89,8 @@ export class LogStore implements LoggedStore {
   scan(after: string, limit: number, done: Done<RecordPage>): void {
     const { store, pending } = this.#parts;
     this.#after(pending.unlisted(), done, NO_RECORDS, () => {
-      const end = pending.readBehind();
+      const newest = pending.readBehind();
       store.scan(after, limit, (error, { entries, more }) => {
-        const newest = end();
         done(error, { entries: entries.map(({ key, record }) => ({ key, record: newest(key) ?? record })), more });
       });
     });

@@ -1,4 +1,5 @@
 /** Opens the log of a node and the store behind it, and brings back what the store does not have yet. */
+import { hashText } from '../../core/hash.js';
 import { PayloadReader } from '../../core/log/payload.js';
 import type { Record } from '../../core/register/register.js';
 import type { Clock } from '../../ports/clock.js';
@@ -41,7 +42,7 @@ export function openLogStore(options: LogStoreOptions, done: (opened: LogStore |
     } catch (error) {
       return done(error instanceof Error ? error : new Error(String(error)));
     }
-    replay(batches, options, (pending) => {
+    replay(batches, checkpoint, options, (pending) => {
       done(pending instanceof Error ? pending : new LogStore({ ...options, log, pending }));
     });
   });
@@ -70,10 +71,11 @@ function findCheckpoint(
 /** Everything after the checkpoint, in order, over whatever the store behind has by now: that is never older. */
 function replay(
   batches: readonly LoggedBatch[],
-  { store, frames }: LogStoreOptions,
+  { id }: Checkpoint,
+  { store, frames, codec }: LogStoreOptions,
   done: (replayed: PendingChanges | Error) => void,
 ): void {
-  const pending = new PendingChanges();
+  const pending = new PendingChanges(codec, hashText(id));
   const framed = batches.flatMap((batch) => batch.frames);
   if (framed.length > 0 && frames === undefined)
     return done(new Error('there are frames in the log, and nobody reads them'));

@@ -4,7 +4,9 @@
  */
 import type { Micros } from '../../core/register/ballot.js';
 import type { Record } from '../../core/register/register.js';
+import type { RecordCodec } from '../../ports/codecs.js';
 import { NOTE_SPACES, type NoteChange, type NoteSpace, type StoreBatch, type StoreChange } from '../../ports/store.js';
+import { RecordTable } from '../records/record-table.js';
 
 /** About half a millisecond of encoding. */
 const SLICE_CHANGES = 128;
@@ -12,19 +14,31 @@ const SLICE_BYTES = 256 * 1024;
 
 export type Slices = Generator<StoreBatch, void>;
 
+/** The records that changed between the beginnings of two checkpoints. They are let go together. */
+interface Generation {
+  readonly records: RecordTable;
+  readonly removed: Set<string>;
+  next: Generation | undefined;
+}
+
 export class PendingChanges {
-  readonly #records = new Map<string, Record | null>();
+  /** The same as the newest, unless a checkpoint is under way. */
+  #oldest: Generation;
+  #newest: Generation;
   readonly #notes = new Map(NOTE_SPACES.map((space) => [space, new Map<string, Uint8Array | null>()]));
   /** Keys of which a listing of the store behind would not say what it should. */
   readonly #unlisted = new Set<string>();
-  readonly #expiring = new Set<string>();
+  readonly #expiring = new Map<string, Micros>();
   /** No value among them expires before this. */
   #earliestExpiry = Infinity;
-  /** Keys that the store behind is known to have with a value: those of this checkpoint, and of the one before. */
-  #listed = new Set<string>();
-  #listedBefore = new Set<string>();
-  /** For each reader of the store behind, the records that have gone there since it began. */
-  readonly #gone = new Set<Map<string, Record | null>>();
+
+  /** @param seed - of the hashes of keys */
+  constructor(
+    private readonly codec: RecordCodec,
+    private readonly seed: number,
+  ) {
+    this.#oldest = this.#newest = this.#generation();
+  }
 
   add({ frames = [], records, notes }: StoreBatch): void {
     for (const { changes } of frames) for (const change of changes) this.#addRecord(change);
@@ -34,30 +48,25 @@ export class PendingChanges {
 
   /** null: it was removed. undefined: the store behind has it as it is. */
   record(key: string): Record | null | undefined {
-    return this.#records.get(key);
+    return newestFrom(this.#oldest, key);
   }
 
   /**
-   * Somebody begins to read the store behind, whose answer may be older than what goes there meanwhile. Called at its end,
-   * what is returned tells the newest record of a key, as `record` does.
+   * Somebody begins to read the store behind, whose answer may be older than what goes there meanwhile. What is returned
+   * tells the newest record of a key, as `record` does, also if that has gone there since.
    */
-  readBehind(): () => (key: string) => Record | null | undefined {
-    const gone = new Map<string, Record | null>();
-    this.#gone.add(gone);
-    return () => {
-      this.#gone.delete(gone);
-      return (key) => {
-        const record = this.#records.get(key);
-        return record === undefined ? gone.get(key) : record;
-      };
-    };
+  readBehind(): (key: string) => Record | null | undefined {
+    const oldest = this.#oldest;
+    return (key) => newestFrom(oldest, key);
   }
 
-  /** Everything that is here now, and of what changes meanwhile the newest. */
+  /** Everything that is here now, and of what changes meanwhile the newest. Each slice is written before the next is taken. */
   *all(): Slices {
-    this.#listedBefore = this.#listed;
-    this.#listed = new Set();
-    yield* this.#recordsOf(this.#records.keys(), this.#records.size);
+    const { records, removed } = this.#newest;
+    this.#newest = this.#newest.next = this.#generation();
+    yield* this.#recordsOf(records.keys(), Infinity);
+    yield* this.#recordsOf(removed, Infinity);
+    this.#oldest = this.#newest;
     for (const space of NOTE_SPACES) yield* this.notesOf(space);
   }
 
@@ -71,10 +80,9 @@ export class PendingChanges {
     const due: string[] = [];
     if (this.#earliestExpiry <= until) {
       this.#earliestExpiry = Infinity;
-      for (const key of this.#expiring) {
-        const expiresAt = this.#records.get(key)?.state?.expiresAt ?? 0;
-        if (expiresAt > 0) this.#earliestExpiry = Math.min(this.#earliestExpiry, expiresAt);
-        if (expiresAt > 0 && expiresAt <= until) due.push(key);
+      for (const [key, expiresAt] of this.#expiring) {
+        this.#earliestExpiry = Math.min(this.#earliestExpiry, expiresAt);
+        if (expiresAt <= until) due.push(key);
       }
     }
     return this.#recordsOf(due, due.length);
@@ -87,44 +95,47 @@ export class PendingChanges {
       yield { records: [], notes };
   }
 
-  /** A slice is in the store behind, synced. What has changed since stays here. */
-  written({ records, notes }: StoreBatch): void {
-    for (const { key, record } of records) {
-      for (const gone of this.#gone) gone.set(key, record);
-      if (record?.state?.hasValue === true) this.#listed.add(key);
-      else {
-        this.#listed.delete(key);
-        this.#listedBefore.delete(key);
-      }
-      if (this.#records.get(key) !== record) continue;
-      this.#records.delete(key);
-      this.#unlisted.delete(key);
-      this.#expiring.delete(key);
-    }
+  /** A slice is in the store behind, synced. Notes that have changed since stay here. */
+  written({ notes }: StoreBatch): void {
     for (const { space, name, bytes } of notes) {
       const pending = this.#notes.get(space)!;
       if (pending.get(name) === bytes) pending.delete(name);
     }
   }
 
-  #addRecord({ key, record }: StoreChange): void {
-    this.#records.set(key, record);
-    const isListed = this.#listed.has(key) || this.#listedBefore.has(key);
-    if (!isListed || record?.state?.hasValue !== true) this.#unlisted.add(key);
+  #generation(): Generation {
+    return { records: new RecordTable(Infinity, this.codec, this.seed), removed: new Set(), next: undefined };
+  }
+
+  #addRecord({ key, record, overwrites }: StoreChange): void {
+    const { records, removed } = this.#newest;
+    if (record === null) {
+      records.delete(key);
+      removed.add(key);
+    } else records.set(key, record);
+    if (overwrites !== true) this.#unlisted.add(key);
     const expiresAt = record?.state?.expiresAt ?? 0;
     if (expiresAt === 0) return;
-    this.#expiring.add(key);
+    this.#expiring.set(key, expiresAt);
     this.#earliestExpiry = Math.min(this.#earliestExpiry, expiresAt);
   }
 
   *#recordsOf(keys: Iterable<string>, count: number): Slices {
     const changeOf = (key: string): StoreChange | undefined => {
-      const record = this.#records.get(key);
+      this.#unlisted.delete(key);
+      this.#expiring.delete(key);
+      const record = this.record(key);
       return record === undefined ? undefined : { key, record };
     };
     for (const records of inSlices(keys, count, changeOf, ({ record }) => record?.state?.size ?? 0))
       yield { records, notes: [] };
   }
+}
+
+function newestFrom({ records, removed, next }: Generation, key: string): Record | null | undefined {
+  const newer = next && newestFrom(next, key);
+  if (newer !== undefined) return newer;
+  return records.get(key)?.record ?? (removed.has(key) ? null : undefined);
 }
 
 /**

@@ -42,7 +42,8 @@ export class HeardLogs {
   /** The log of a process that has been met reaches up to here. */
   heard({ node, incarnation }: ProcessId, position: number): void {
     const known = this.#logs.get(node);
-    if (known?.incarnation === incarnation && position > known.position) this.#note(node, { ...known, position });
+    if (known?.incarnation === incarnation && position > known.position)
+      this.#note(node, { log: known.log, position, incarnation });
   }
 
   /** What speaks against a process that has been met; undefined: nothing. */

@@ -18,7 +18,7 @@ export interface Draft {
 }
 
 export class Outbox {
-  readonly #open = new Map<string, Draft>();
+  #open = new Map<string, Draft>();
   #closed: Draft[] = [];
 
   /** Adds a message; true if it is the first since the last {@link take}. */
@@ -35,9 +35,10 @@ export class Outbox {
   }
 
   take(): readonly Draft[] {
+    if (this.#open.size + this.#closed.length === 0) return [];
     const drafts = [...this.#closed, ...this.#open.values()];
     this.#closed = [];
-    this.#open.clear();
+    this.#open = new Map();
     return drafts;
   }
 

@@ -12,7 +12,7 @@ import type { Request } from '../../core/request.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type {
-  FrameHead,
+  Epochs,
   Heartbeat,
   LinkEnd,
   LinkReceiver,
@@ -28,8 +28,8 @@ import { PeerClocks } from './peer-clocks.js';
 import { answerFrame, type PeerService } from './peer-service.js';
 import { SentFrames } from './sent-frames.js';
 
-/** A frame as its sender knows it. */
-export type AskedFrame = WholeFrame extends infer F ? (F extends FrameHead ? Omit<F, 'id' | 'epochs'> : never) : never;
+/** Makes a frame, once it has its number. */
+export type AskedFrame = (id: number, epochs: Epochs) => WholeFrame;
 
 interface PeerLinksOptions {
   readonly self: string;
@@ -152,7 +152,7 @@ export class PeerLinks implements LinkReceiver {
     const { transport, clock } = this.#options;
     const id = this.#nextFrame++;
     const awaited = new AwaitedFrame(targets, sink, clock.monotonicMs());
-    transport.send(targets, { ...frame, id, epochs: this.#service.epochs() });
+    transport.send(targets, frame(id, this.#service.epochs()));
     this.#sent.add(id, awaited, this.#lostOf(targets));
   }
 

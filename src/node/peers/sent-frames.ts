@@ -4,44 +4,59 @@ import type { AnswerFrame, AwaitedAnswers, AwaitedFrame } from './awaited-answer
 
 type Awaited = AwaitedAnswers | AwaitedFrame;
 
+/** Emptied when it leaves: the tables that a long-lived map has outgrown keep what was in them from the garbage collector. */
+interface Slot {
+  awaited: Awaited | undefined;
+}
+
 export class SentFrames {
-  readonly #sent = new Map<number, Awaited>();
+  readonly #sent = new Map<number, Slot>();
 
   /** `lost`: those of its targets that cannot be reached. */
   add(id: number, awaited: Awaited, lost: readonly string[]): void {
-    this.#sent.set(id, awaited);
+    this.#sent.set(id, { awaited });
     for (const target of lost) awaited.lost(target);
-    if (awaited.isDone) this.#sent.delete(id);
+    if (awaited.isDone) this.#drop(id);
   }
 
   answered(peer: string, frame: AnswerFrame): void {
-    const awaited = this.#sent.get(frame.to);
+    const awaited = this.#sent.get(frame.to)?.awaited;
     awaited?.deliver(peer, frame);
-    if (awaited?.isDone === true) this.#sent.delete(frame.to);
+    if (awaited?.isDone === true) this.#drop(frame.to);
   }
 
   /** Nothing more will come from this peer. */
   lost(peer: string): void {
-    for (const [id, awaited] of this.#sent) {
+    for (const [id, awaited] of this.#all()) {
       awaited.lost(peer);
-      if (awaited.isDone) this.#sent.delete(id);
+      if (awaited.isDone) this.#drop(id);
     }
   }
 
   /** Rule 18a: what was asked in the epoch before counts no more. */
   newEpoch(): void {
-    for (const [id, awaited] of this.#sent) {
+    for (const [id, awaited] of this.#all()) {
       if (!awaited.isVote) continue;
-      this.#sent.delete(id);
+      this.#drop(id);
       awaited.refuse({ kind: 'refused', code: 'STALE_EPOCH' });
     }
   }
 
   /** Whoever asked has long given up (rule 14: no attempt outlives an operation's lifetime). */
   dropForgotten(nowMs: number): void {
-    for (const [id, { sentMs }] of this.#sent) {
-      if (nowMs - sentMs < OPERATION_LIFETIME_MS) return;
-      this.#sent.delete(id);
+    for (const [id, { sentMs }] of this.#all()) {
+      if (nowMs - sentMs < OPERATION_LIFETIME_MS) break;
+      this.#drop(id);
     }
+  }
+
+  *#all(): Generator<[id: number, awaited: Awaited]> {
+    for (const [id, { awaited }] of this.#sent) yield [id, awaited!];
+  }
+
+  #drop(id: number): void {
+    const slot = this.#sent.get(id);
+    if (slot !== undefined) slot.awaited = undefined;
+    this.#sent.delete(id);
   }
 }

@@ -5,11 +5,13 @@
 import type { Clock } from '../../ports/clock.js';
 import { compareBallots, isNone, type Ballot } from '../../core/register/ballot.js';
 import type { Record } from '../../core/register/register.js';
-import type { NoteChange, Store, StoreFrame } from '../../ports/store.js';
-import type { CachedRecord } from './register-cache.js';
+import type { NoteChange, Store, StoreChange, StoreFrame } from '../../ports/store.js';
+import type { RecordTable } from '../records/record-table.js';
 
 interface GroupCommitOptions {
   readonly store: Store;
+  /** Has every record from the moment in which it is added here. */
+  readonly cache: RecordTable;
   /** F: a record that says no more than this is removed. */
   readonly floor: () => Ballot;
   /** What is to be written along with the next commit, whatever that is for; it asks for none. */
@@ -19,14 +21,24 @@ interface GroupCommitOptions {
   readonly onFatal: (error: Error) => void;
 }
 
+/** What a replica has made of a key's record. */
+export interface NewRecord extends StoreChange {
+  readonly record: Record;
+  readonly overwrites: boolean;
+}
+
+export function newRecord(key: string, before: Record, record: Record): NewRecord {
+  return { key, record, overwrites: before.state?.hasValue === true && record.state?.hasValue === true };
+}
+
 export class GroupCommit {
   /** The commit being formed. */
   #number = 1;
-  #entries = new Map<string, CachedRecord>();
+  #entries = new Map<string, NewRecord>();
   #notes: NoteChange[] = [];
-  /** Frames, and the entries that they have changed. */
+  /** Frames, and how many records they have changed. */
   #frames: StoreFrame[] = [];
-  #framed: CachedRecord[] = [];
+  #framed = 0;
   #closing: (() => void)[] = [];
   #waiting: (() => void)[] = [];
   #writing = false;
@@ -38,18 +50,21 @@ export class GroupCommit {
 
   constructor(private readonly options: GroupCommitOptions) {}
 
-  /** This entry has changed and has to become durable. */
-  add(key: string, entry: CachedRecord): void {
-    entry.commit = this.#number;
-    this.#entries.set(key, entry);
-    this.#arm();
+  /** This is the key's record from now on, and has to become durable. Says in which commit. */
+  add(change: NewRecord): number {
+    const { key, record } = change;
+    const isListedAnew = this.#entries.get(key)?.overwrites === false;
+    this.#entries.set(key, isListedAnew ? { key, record, overwrites: false } : change);
+    this.#install(change);
+    return this.#number;
   }
 
-  /** The same of an entry whose change a frame tells: `addFrame` brings it before this commit is written. */
-  addFramed(entry: CachedRecord): void {
-    entry.commit = this.#number;
-    this.#framed.push(entry);
-    this.#arm();
+  /** The same of a change that a frame tells: `addFrame` brings it before this commit is written. */
+  addFramed(change: NewRecord): void {
+    this.#framed += 1;
+    // Records are replayed after frames, so the one that is logged has to be the newest.
+    if (this.#entries.size > 0 && this.#entries.has(change.key)) this.add(change);
+    else this.#install(change);
   }
 
   addFrame(frame: StoreFrame): void {
@@ -74,10 +89,10 @@ export class GroupCommit {
     else run();
   }
 
-  /** Calls back once the entry as it is now is durable: at once if it is. Never, if the disk fails. */
-  whenDurable(entry: CachedRecord, run: () => void): void {
-    if (entry.commit === 0) run();
-    else if (entry.commit === this.#number) this.#waiting.push(run);
+  /** Calls back once this commit is durable: at once if it is. Never, if the disk fails. */
+  whenDurable(commit: number, run: () => void): void {
+    if (commit <= this.options.cache.durable) run();
+    else if (commit === this.#number) this.#waiting.push(run);
     else this.#written.push(run);
   }
 
@@ -88,58 +103,65 @@ export class GroupCommit {
   }
 
   get #hasChanges(): boolean {
-    return this.#entries.size + this.#framed.length + this.#notes.length > 0;
+    return this.#entries.size + this.#framed + this.#notes.length > 0;
   }
 
   /** Waiting for the commit that is being written now. */
   #written: (() => void)[] = [];
 
+  #install({ key, record }: NewRecord): void {
+    this.options.cache.set(key, record, this.#number);
+    this.#arm();
+  }
+
   #arm(): void {
     if (this.#armed || this.#writing) return;
     this.#armed = true;
-    this.options.clock.defer(() => {
-      this.#armed = false;
-      this.#write();
-    });
+    this.options.clock.defer(this.#write);
   }
 
-  #write(): void {
+  readonly #write = (): void => {
+    this.#armed = false;
     if (this.#failed || this.#writing) return;
-    for (const run of this.#closing.splice(0)) run();
+    const closing = this.#closing;
+    this.#closing = [];
+    for (const run of closing) run();
     const number = this.#number;
-    const [entries, frames, framed] = [this.#entries, this.#frames, this.#framed];
-    this.#number += 1;
-    const notes = this.#notes;
+    const count = this.#entries.size + this.#framed;
+    const batch = { frames: this.#frames, records: this.#takeRecords(), notes: this.#notes };
     const besides = this.options.besides();
-    if (besides !== undefined) notes.push(besides);
-    this.#entries = new Map();
+    if (besides !== undefined) batch.notes.push(besides);
+    this.#number += 1;
     this.#frames = [];
-    this.#framed = [];
+    this.#framed = 0;
     this.#notes = [];
     this.#written = this.#waiting;
     this.#waiting = [];
     this.#writing = true;
-    const floor = this.options.floor();
-    const records = Array.from(entries, ([key, { record }]) => ({
-      key,
-      record: saysNothing(record, floor) ? null : record,
-    }));
-    this.options.store.write({ frames, records, notes }, (error) => {
+    this.options.store.write(batch, (error) => {
       if (error !== null) this.#fail(error);
-      else this.#onWritten(number, [...entries.values(), ...framed]);
+      else this.#onWritten(number, count);
     });
+  };
+
+  #takeRecords(): StoreChange[] {
+    if (this.#entries.size === 0) return [];
+    const floor = this.options.floor();
+    const changes = [...this.#entries.values()];
+    this.#entries = new Map();
+    return changes.map((change) => (saysNothing(change.record, floor) ? { key: change.key, record: null } : change));
   }
 
-  #onWritten(number: number, entries: readonly CachedRecord[]): void {
+  #onWritten(number: number, records: number): void {
     this.commits += 1;
-    this.recordsCommitted += entries.length;
-    for (const entry of entries) if (entry.commit === number) entry.commit = 0;
+    this.recordsCommitted += records;
+    this.options.cache.durable = number;
     this.#writing = false;
     const waiting = this.#written;
     this.#written = [];
     for (const run of waiting) run();
     if (this.#hasChanges) this.#arm();
-    else for (const run of this.#idle.splice(0)) run();
+    else if (this.#idle.length > 0) for (const run of this.#idle.splice(0)) run();
   }
 
   #fail(error: Error): void {

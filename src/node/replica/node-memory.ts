@@ -1,4 +1,6 @@
 /** What a node remembers besides its records: the floor of its range (rule 17), its policy (rule 19), who votes (rule 18). */
+import { utf8Length } from '../../core/limits.js';
+import { slabAllocator } from '../../core/register/small-bytes.js';
 import { isIncarnation, isWellFormed, NO_BALLOT, type Ballot, type Micros } from '../../core/register/ballot.js';
 import type { Membership } from '../../core/ring.js';
 import type { HeardLog } from '../../core/members/log-mark.js';
@@ -101,8 +103,15 @@ function noteNamed(notes: readonly Note[], name: string): unknown {
   }
 }
 
+/** What was heard is noted with nearly every commit, and memory of its own would cost more than all the rest. */
+const allocateBytes = slabAllocator(1_024);
+const toUtf8 = new TextEncoder();
+
 function encoded(value: object | string): Uint8Array {
-  return new TextEncoder().encode(JSON.stringify(value));
+  const text = JSON.stringify(value);
+  const bytes = allocateBytes(utf8Length(text));
+  toUtf8.encodeInto(text, bytes);
+  return bytes;
 }
 
 function damaged(name: string): Error {

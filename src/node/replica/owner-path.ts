@@ -14,8 +14,8 @@ import {
 import type { Record } from '../../core/register/register.js';
 import type { FollowCodec, Follows, PackedFollows } from '../../ports/codecs.js';
 import type { FrameReplay, StoreChange } from '../../ports/store.js';
-import type { GroupCommit } from './group-commit.js';
-import type { CachedRecord } from './register-cache.js';
+import type { CachedRecord } from '../records/record-table.js';
+import { newRecord, type GroupCommit, type NewRecord } from './group-commit.js';
 import type { Registers } from './registers.js';
 import type { RecordStep } from './record-watcher.js';
 
@@ -32,6 +32,7 @@ interface OwnerPathParts {
 export interface OwnWrite extends Followed {
   /** The ballot under which the record was accepted before. */
   readonly parent: Ballot;
+  readonly change: NewRecord;
 }
 
 export class OwnerPath {
@@ -48,8 +49,8 @@ export class OwnerPath {
     const { accepted: parent } = entry.record;
     const followed = follow(entry.record, terms.operation, context);
     if (followed === undefined) return undefined;
-    this.#replace(key, entry, followed.record, this.parts.self.node);
-    return { parent, ...followed };
+    const { record, outcome } = followed;
+    return { record, outcome, parent, change: this.#replace(key, entry.record, record, this.parts.self.node) };
   }
 
   /** The frame with all that was made by `own` since the last one, and the records that it was made to. */
@@ -60,7 +61,7 @@ export class OwnerPath {
   }
 
   pack(follows: Follows): PackedFollows {
-    return { ...follows, packed: this.parts.followCodec.pack(follows) };
+    return { context: follows.context, messages: follows.messages, packed: this.parts.followCodec.pack(follows) };
   }
 
   /** Calls back before the next commit is written. */
@@ -82,12 +83,13 @@ export class OwnerPath {
       left -= 1;
       if (left === 0) done(exceptions);
     };
-    for (const [index, message] of messages.entries()) {
+    for (let index = 0; index < messages.length; index += 1) {
+      const message = messages[index]!;
       const { key } = message;
       const entry = this.parts.registers.cached(key);
-      const record = entry === undefined ? undefined : this.#followed(entry, message, context, from);
-      if (record !== undefined) {
-        changes.push({ key, record });
+      const change = entry === undefined ? undefined : this.#followed(entry, message, context, from);
+      if (change !== undefined) {
+        changes.push(change);
         applied.push(message);
       } else if (entry !== undefined) {
         if (!isThere(entry.record, message)) exceptions.push(index);
@@ -109,26 +111,23 @@ export class OwnerPath {
 
   /** One whose record had to be fetched: it is logged by itself. */
   #followAlone(entry: CachedRecord, message: FollowMessage, context: FollowContext, from: string): boolean {
-    const record = this.#followed(entry, message, context, from);
-    if (record !== undefined) this.parts.commit.add(message.key, entry);
-    return record !== undefined || isThere(entry.record, message);
+    const change = this.#followed(entry, message, context, from);
+    if (change !== undefined) this.parts.commit.add(change);
+    return change !== undefined || isThere(entry.record, message);
   }
 
-  #followed(entry: CachedRecord, message: FollowMessage, context: FollowContext, from: string): Record | undefined {
+  #followed(entry: CachedRecord, message: FollowMessage, context: FollowContext, from: string): NewRecord | undefined {
     const { key, parent, operation } = message;
     if (!sameBallot(entry.record.accepted, parent)) return undefined;
     const followed = follow(entry.record, operation, context);
-    if (followed !== undefined) this.#replace(key, entry, followed.record, from);
-    return followed?.record;
+    return followed && this.#replace(key, entry.record, followed.record, from);
   }
 
-  #replace(key: string, entry: CachedRecord, after: Record, from: string): void {
-    const { registers, commit, followed } = this.parts;
-    const before = entry.record;
-    entry.record = after;
-    commit.addFramed(entry);
-    followed({ key, before, after, from });
-    registers.resized(key, entry);
+  #replace(key: string, before: Record, after: Record, from: string): NewRecord {
+    const change = newRecord(key, before, after);
+    this.parts.commit.addFramed(change);
+    this.parts.followed({ key, before, after, from });
+    return change;
   }
 }
 

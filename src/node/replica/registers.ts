@@ -2,24 +2,20 @@
 import { LOADED_AT_ONCE_MAX } from '../../core/defaults.js';
 import type { Record } from '../../core/register/register.js';
 import type { Clock } from '../../ports/clock.js';
-import type { RecordCodec } from '../../ports/codecs.js';
-import type { Random } from '../../ports/random.js';
 import type { Store } from '../../ports/store.js';
-import { RegisterCache, type CachedRecord } from './register-cache.js';
+import type { CachedRecord, RecordTable } from '../records/record-table.js';
 
 interface RegistersOptions {
   readonly store: Store;
   readonly clock: Clock;
-  readonly cacheBytesMax: number;
-  readonly recordCodec: RecordCodec;
-  readonly random: Random;
+  readonly cache: RecordTable;
   readonly onFatal: (error: Error) => void;
 }
 
 export class Registers {
   readonly #options: RegistersOptions;
   readonly #empty: () => Record;
-  readonly #cache: RegisterCache;
+  readonly #cache: RecordTable;
   readonly #loading = new Map<string, ((entry: CachedRecord) => void)[]>();
   #toLoad: string[] = [];
   /** Keys whose records are on their way from the disk. */
@@ -31,7 +27,7 @@ export class Registers {
   constructor(options: RegistersOptions, empty: () => Record) {
     this.#options = options;
     this.#empty = empty;
-    this.#cache = new RegisterCache(options.cacheBytesMax, options.recordCodec, options.random.unit() * 2 ** 32);
+    this.#cache = options.cache;
   }
 
   /** What is kept in memory, roughly. */
@@ -67,11 +63,6 @@ export class Registers {
       });
   }
 
-  /** The record of an entry that was just given out was replaced. */
-  resized(key: string, entry: CachedRecord): void {
-    this.#cache.resized(key, entry);
-  }
-
   #readBatch(): void {
     const keys = this.#toLoad.splice(0, LOADED_AT_ONCE_MAX - this.#beingRead);
     if (keys.length === 0) return;
@@ -86,17 +77,12 @@ export class Registers {
     });
   }
 
-  #readmit(key: string, entry: CachedRecord): CachedRecord {
-    this.#cache.add(key, entry);
-    return entry;
-  }
-
   #onLoaded(key: string, record: Record | undefined): void {
-    const entry: CachedRecord = { record: record ?? this.#empty(), commit: 0, bytes: 0 };
-    this.#cache.add(key, entry);
-    // Each looks the key up again: what one of them does may rotate the cache and drop a clean entry. If it
+    const entry: CachedRecord = { record: record ?? this.#empty(), commit: 0 };
+    this.#cache.set(key, entry.record);
+    // Each looks the key up again: what one of them does may change it, or push it out while it is unchanged. If it
     // then asks for this key, it joins the end of this same list: a second load would bring an older record.
-    for (const use of this.#loading.get(key) ?? []) use(this.#cache.get(key) ?? this.#readmit(key, entry));
+    for (const use of this.#loading.get(key) ?? []) use(this.#cache.get(key) ?? entry);
     this.#loading.delete(key);
   }
 }

@@ -41,9 +41,9 @@ import type { FollowCodec, RecordCodec } from '../../ports/codecs.js';
 import type { Random } from '../../ports/random.js';
 import type { NoteChange, Store } from '../../ports/store.js';
 import { floorNote } from './node-memory.js';
-import { GroupCommit } from './group-commit.js';
+import { GroupCommit, newRecord } from './group-commit.js';
 import { OwnerPath } from './owner-path.js';
-import type { CachedRecord } from './register-cache.js';
+import { RecordTable, type CachedRecord } from '../records/record-table.js';
 import type { RecordStep, RecordWatcher } from './record-watcher.js';
 import { Registers } from './registers.js';
 import type { ReplySink } from '../peers/awaited-answers.js';
@@ -77,8 +77,9 @@ export class Replica {
   constructor(options: ReplicaOptions) {
     this.#options = options;
     this.#floor = options.floor;
-    this.#registers = new Registers(options, () => emptyRecord(this.#floor));
-    this.#commit = new GroupCommit({ ...options, floor: () => this.#floor });
+    const cache = new RecordTable(options.cacheBytesMax, options.recordCodec, options.random.unit() * 2 ** 32);
+    this.#registers = new Registers({ ...options, cache }, () => emptyRecord(this.#floor));
+    this.#commit = new GroupCommit({ ...options, cache, floor: () => this.#floor });
     const followed = (step: RecordStep): void => this.#watcher.followed(step);
     this.ownerPath = new OwnerPath({ ...options, registers: this.#registers, commit: this.#commit, followed });
     this.#context = new Context(options.clock, () => this.#floor);
@@ -134,8 +135,7 @@ export class Replica {
       this.#floor = maxBallot(this.#floor, floor);
       this.#commit.addNote(floorNote(this.#floor));
       this.#change(key, entry, emptyRecord(this.#floor), this.#options.self.node);
-      this.#registers.resized(key, entry);
-      this.#commit.whenDurable(entry, () => {
+      this.#commit.whenDurable(entry.commit, () => {
         done(true);
       });
     });
@@ -155,11 +155,8 @@ export class Replica {
   learn(key: string, change: (record: Record, floor: Ballot) => Record, done: () => void): void {
     this.#registers.load(key, (entry) => {
       const after = change(entry.record, this.#floor);
-      if (after !== entry.record) {
-        this.#change(key, entry, after, this.#options.self.node);
-        this.#registers.resized(key, entry);
-      }
-      this.#commit.whenDurable(entry, done);
+      if (after !== entry.record) this.#change(key, entry, after, this.#options.self.node);
+      this.#commit.whenDurable(entry.commit, done);
     });
   }
 
@@ -180,7 +177,7 @@ export class Replica {
       const { record } = entry;
       if (entry.commit === 0) use(record);
       else
-        this.#commit.whenDurable(entry, () => {
+        this.#commit.whenDurable(entry.commit, () => {
           use(record);
         });
     });
@@ -238,7 +235,6 @@ export class Replica {
     const result = accept(entry.record, ballot, state, this.#context, precedent);
     if (result.kind === 'changed') {
       this.#change(key, entry, result.record, from, base);
-      this.#registers.resized(key, entry);
       return ACCEPTED;
     }
     if (result.kind === 'unchanged') return ACCEPTED;
@@ -267,8 +263,7 @@ export class Replica {
   #change(key: string, entry: CachedRecord, after: Record, from: string, base?: Ballot): void {
     const before = entry.record;
     entry.record = after;
-    // Noted before anything else may move the cache: an entry that is not durable is never dropped from it.
-    this.#commit.add(key, entry);
+    entry.commit = this.#commit.add(newRecord(key, before, after));
     this.#watcher.changed({ key, before, after, from, base });
   }
 
@@ -281,7 +276,7 @@ export class Replica {
       sink.onReply(token, node, reply);
     };
     if (mayTellFloor) this.#commit.whenWritten(answer);
-    else this.#commit.whenDurable(entry, answer);
+    else this.#commit.whenDurable(entry.commit, answer);
   }
 }
 

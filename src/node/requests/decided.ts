@@ -3,7 +3,7 @@ import type { Ballot } from '../../core/register/ballot.js';
 import { countBits, replicasIn, requiredReplicas } from '../../core/level.js';
 import type { Decided } from '../../core/register/mutation.js';
 import type { Guarantee, ReceiptShape } from '../../core/receipt.js';
-import type { MutateRequest } from '../../core/request.js';
+import type { MutateReply, MutateRequest } from '../../core/request.js';
 import type { Pending } from './pending.js';
 import type { Found, Shortfall } from '../../core/refusals.js';
 import { serverMicros, unreachableOf, type Tools } from './tools.js';
@@ -46,8 +46,8 @@ export function foundBy(
   { version, existed }: Decided,
   accepted: Ballot,
   receipt: ReceiptShape,
-): Found {
-  return { version, existed, receipt, accepted, serverMicros: serverMicros(clock, startedMs) };
+): MutateReply & Found {
+  return { kind: 'mutated', version, accepted, existed, receipt, serverMicros: serverMicros(clock, startedMs) };
 }
 
 /** What is missing for the level; `acknowledged`: who holds the write, as bits in ring order, 0 where that is not known. */

@@ -45,7 +45,7 @@ export class LatencyRound extends Round<LatencyRow> {
         operation: request.operation,
         base,
       }));
-      return { kind: 'write', bulk: this.bulk, messages };
+      return (id, epochs) => ({ kind: 'write', id, bulk: this.bulk, epochs, messages });
     });
   }
 

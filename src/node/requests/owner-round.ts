@@ -57,6 +57,7 @@ export class OwnerRound extends Round<OwnerRow> implements ReplySink {
   }
 
   override onAgreed(from: string, exceptions: readonly number[]): void {
+    if (exceptions.length === 0) return super.onAgreed(from, exceptions);
     /** Keys that the peer is behind with, and what it is sent of them. */
     const behind = new Map<string, Ballot>();
     const rows = this.askedOf(from);
@@ -88,11 +89,11 @@ export class OwnerRound extends Round<OwnerRow> implements ReplySink {
   protected send(): void {
     const { counters, replica } = this.tools;
     counters.ownerRounds += this.rows.length;
-    const changes = this.rows.map(({ pending, write }) => ({ key: pending.key, record: write.record }));
+    const changes = this.rows.map(({ write }) => write.change);
     const logged = replica.ownerPath.sent(this.#followsOf(this.rows), changes);
     this.askAll((rows) => {
-      const follows = rows === this.rows ? logged : replica.ownerPath.pack(this.#followsOf(rows));
-      return { kind: 'follow', bulk: this.bulk, ...follows };
+      const { context, messages, packed } = rows === this.rows ? logged : replica.ownerPath.pack(this.#followsOf(rows));
+      return (id, epochs) => ({ kind: 'follow', id, bulk: this.bulk, epochs, context, messages, packed });
     });
   }
 
@@ -154,7 +155,7 @@ export class OwnerRound extends Round<OwnerRow> implements ReplySink {
 
   #decided({ pending, write }: OwnerRow, receipt: ReceiptShape): Reply {
     const found = foundBy(this.tools, pending, write.outcome, write.record.accepted, receipt);
-    return write.outcome.kind === 'applied' ? { kind: 'mutated', ...found } : refusals.conditionFailed(found);
+    return write.outcome.kind === 'applied' ? found : refusals.conditionFailed(found);
   }
 
   protected receiptOf(

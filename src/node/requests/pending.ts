@@ -60,7 +60,23 @@ export class Pending<R extends GetRequest | MutateRequest = GetRequest | MutateR
   ): ReceiptShape {
     const { operation, level, homes, unreachable } = this;
     const required = requiredReplicas(level, homes.length);
-    return shapes.of(homes, { operation, level, required, unreachable, ...end });
+    // Field by field: a spread costs more than to find the shape.
+    return shapes.of(homes, {
+      operation,
+      level,
+      required,
+      unreachable,
+      guarantee: end.guarantee,
+      answered: end.answered,
+      durableCopies: end.durableCopies,
+      rounds: end.rounds,
+      hinted: end.hinted,
+      degraded: end.degraded,
+      replayed: end.replayed,
+      superseded: end.superseded,
+      afterLatencyWrite: end.afterLatencyWrite,
+      decided: end.decided,
+    });
   }
 
   answer(reply: Reply): void {

@@ -50,7 +50,7 @@ export class ReadRound extends Round<ReadRow> {
     const { links, random, ring, self } = this.tools;
     for (const row of this.rows) {
       row.holding = bitOf(row, self.node);
-      row.lost = 2 ** row.pending.homes.length - 1 - row.holding;
+      row.lost = (1 << row.pending.homes.length) - 1 - row.holding;
     }
     const others = ring.othersThan(self.node).filter((id) => links.reachable(id) && links.canSend(id));
     const first = Math.floor(random.unit() * others.length);
@@ -66,7 +66,7 @@ export class ReadRound extends Round<ReadRow> {
         key,
         known: record.accepted,
       }));
-      return { kind: 'compare', bulk: false, messages };
+      return (id, epochs) => ({ kind: 'compare', id, bulk: false, epochs, messages });
     });
   }
 

@@ -34,6 +34,9 @@ export interface Row<R extends GetRequest | MutateRequest = GetRequest | MutateR
   isAnswered: boolean;
 }
 
+/** Three nodes stand in six orders. */
+const RECEIPTS_KEPT = 8;
+
 export abstract class Round<R extends Row> implements FrameSink, Ticking {
   /** False: it has been sent. */
   isOpen = true;
@@ -46,12 +49,13 @@ export abstract class Round<R extends Row> implements FrameSink, Ticking {
   #unanswered = 0;
   readonly #ringVersion: number;
   #endsMs = Infinity;
-  #last: { readonly row: R; readonly receipt: ReceiptShape } | undefined;
+  /** Those that were made for this answer of a replica, each with the row that it was made for. */
+  #receipts: { readonly row: R; readonly receipt: ReceiptShape }[] = [];
 
   /** `bulk`: for large values, which travel on a stream of their own. */
   constructor(
     protected readonly tools: Tools,
-    protected readonly bulk: boolean,
+    readonly bulk: boolean,
   ) {
     this.#ringVersion = tools.ring.version;
     tools.clock.defer(() => this.close());
@@ -101,7 +105,8 @@ export abstract class Round<R extends Row> implements FrameSink, Ticking {
     if (this.rows.length >= FRAME_OPERATIONS_MAX || this.#bytes >= FRAME_BYTES_MAX) this.close();
   }
 
-  protected close(): void {
+  /** Sends it. */
+  close(): void {
     if (!this.isOpen) return;
     this.isOpen = false;
     if (this.rows.length === 0) return;
@@ -161,6 +166,7 @@ export abstract class Round<R extends Row> implements FrameSink, Ticking {
   /** Answers what can be answered by now, and lets go on alone what cannot be any more. */
   protected decide(): void {
     if (this.#unanswered === 0) return;
+    this.#receipts = [];
     for (const row of this.rows) if (!row.isAnswered) this.decideOn(row);
     this.#endIfDone();
   }
@@ -194,11 +200,11 @@ export abstract class Round<R extends Row> implements FrameSink, Ticking {
     this.#unanswered -= 1;
   }
 
-  /** Mostly the one that was made last. */
+  /** Mostly that of a row before it. */
   protected receipt(row: R): ReceiptShape {
-    if (this.#last !== undefined && isAlike(this.#last.row, row)) return this.#last.receipt;
+    for (const made of this.#receipts) if (isAlike(made.row, row)) return made.receipt;
     const receipt = this.receiptOf(row);
-    this.#last = { row: { ...row }, receipt };
+    if (this.#receipts.length < RECEIPTS_KEPT) this.#receipts.push({ row, receipt });
     return receipt;
   }
 
@@ -218,7 +224,7 @@ export abstract class Round<R extends Row> implements FrameSink, Ticking {
 /** The replica among the home replicas of a row; nothing, where it is none of them. */
 export function bitOf({ pending: { homes } }: Row, replica: string): number {
   const place = homes.indexOf(replica);
-  return place < 0 ? 0 : 2 ** place;
+  return place < 0 ? 0 : 1 << place;
 }
 
 /** Whether their receipts can only be the same. */
@@ -234,19 +240,27 @@ function isAlike(a: Row, b: Row): boolean {
   );
 }
 
-/** The rounds of one kind that are being filled: keys that have as many home replicas go together, large values by themselves. */
+/**
+ * The round of one kind that is being filled: keys that have as many home replicas go together, large values by themselves.
+ * One at a time, so that frames reach the log in the order in which their rows were applied.
+ */
 export class OpenRounds<R extends Row> {
-  readonly #small: Round<R>[] = [];
-  readonly #large: Round<R>[] = [];
+  #round: Round<R> | undefined;
+  #replicas = 0;
 
   constructor(private readonly begin: (replicas: number, bulk: boolean) => Round<R>) {}
 
   /** False: it has to go by itself. Nothing was done. */
   take(pending: R['pending']): boolean {
     const bulk = sizeOf(pending.request) > LARGE_VALUE_BYTES;
-    const rounds = bulk ? this.#large : this.#small;
     const replicas = pending.homes.length;
-    const open = rounds[replicas];
-    return (open?.isOpen === true ? open : (rounds[replicas] = this.begin(replicas, bulk))).take(pending);
+    // A loop, since what goes on alone when a round is sent may begin the next one.
+    while (this.#round?.isOpen === true) {
+      if (this.#round.bulk === bulk && this.#replicas === replicas) return this.#round.take(pending);
+      this.#round.close();
+    }
+    this.#round = this.begin(replicas, bulk);
+    this.#replicas = replicas;
+    return this.#round.take(pending);
   }
 }

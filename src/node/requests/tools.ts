@@ -52,7 +52,7 @@ export interface Ticking {
 
 /** Lets every call look at the time from its begin to its end. */
 export class CallsInProgress {
-  readonly #calls = new Set<Ticking>();
+  #calls = new Set<Ticking>();
   #ticking = false;
 
   constructor(private readonly clock: Clock) {}
@@ -72,6 +72,8 @@ export class CallsInProgress {
     this.clock.setTimer(TICK_MS, () => {
       const nowMs = this.clock.monotonicMs();
       for (const call of this.#calls) call.tick(nowMs);
+      // A set that has grown old keeps what passes through it from the collector of young objects.
+      this.#calls = new Set(this.#calls);
       this.#tick();
     });
   }
@@ -80,7 +82,7 @@ export class CallsInProgress {
 /** The home replicas of a key that cannot be reached, as bits in ring order. */
 export function unreachableOf({ links, self }: Tools, homes: readonly string[]): number {
   let mask = 0;
-  for (let i = 0; i < homes.length; i += 1) if (homes[i] !== self.node && !links.reachable(homes[i]!)) mask |= 2 ** i;
+  for (let i = 0; i < homes.length; i += 1) if (homes[i] !== self.node && !links.reachable(homes[i]!)) mask |= 1 << i;
   return mask;
 }
 

@@ -61,7 +61,7 @@ test('a decoded state keeps nothing of the buffer it came from', (t) => {
     frame.fill(0xee);
     t.true(sameState(decoded, stateOf({ value })));
     for (const bytes of [decoded.value!, decoded.window.bytes, decoded.packed!]) t.not(bytes.buffer, frame.buffer);
-    t.true(decoded.packed!.buffer.byteLength <= Math.max(2048, decoded.packed!.length));
+    t.true(decoded.packed!.buffer.byteLength <= Math.max(24 * 1024, decoded.packed!.length));
   }
 });
 

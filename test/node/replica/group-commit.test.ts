@@ -1,37 +1,40 @@
 import test from 'ava';
 import { NO_BALLOT, type Ballot } from '../../../src/core/register/ballot.js';
 import { emptyRecord } from '../../../src/core/register/register.js';
-import { GroupCommit } from '../../../src/node/replica/group-commit.js';
-import type { CachedRecord } from '../../../src/node/replica/register-cache.js';
+import { GroupCommit, type NewRecord } from '../../../src/node/replica/group-commit.js';
+import { recordCodec } from '../../../src/adapters/disk/record-codec.js';
+import { RecordTable } from '../../../src/node/records/record-table.js';
 import { ballotAt } from '../../core/register/operations.js';
 import { FakeStore } from '../fake-store.js';
 import { Timeline } from '../timeline.js';
+
+function promiseOf(key: string, promised: Ballot, overwrites = false): NewRecord {
+  return { key, record: { ...emptyRecord(NO_BALLOT), promised }, overwrites };
+}
 
 class Bench {
   readonly timeline = new Timeline();
   readonly store = new FakeStore(this.timeline);
   readonly fatal: Error[] = [];
   readonly log: string[] = [];
+  readonly cache = new RecordTable(1 << 16, recordCodec, 1);
   readonly commit = new GroupCommit({
+    cache: this.cache,
     besides: () => undefined,
     store: this.store,
     floor: () => NO_BALLOT,
     clock: this.timeline.clock(),
     onFatal: (error) => this.fatal.push(error),
   });
-  readonly #entries = new Map<string, CachedRecord>();
 
   /** This key changes; what has to wait for that is logged. */
   change(key: string, promised: Ballot, note: string): void {
-    const entry = this.#entries.get(key) ?? { record: emptyRecord(NO_BALLOT), commit: 0, bytes: 0 };
-    this.#entries.set(key, entry);
-    entry.record = { ...entry.record, promised };
-    this.commit.add(key, entry);
+    this.commit.add(promiseOf(key, promised));
     this.wait(key, note);
   }
 
   wait(key: string, note: string): void {
-    this.commit.whenDurable(this.#entries.get(key)!, () => this.log.push(note));
+    this.commit.whenDurable(this.cache.get(key)!.commit, () => this.log.push(note));
   }
 
   /** Each batch as its keys with the promised times. */
@@ -174,4 +177,13 @@ test('idle is when nothing is left to write', (t) => {
   bench.store.release();
   bench.timeline.settle();
   t.deepEqual(bench.log, ['idle from the start', 'a1', 'b1', 'idle']);
+});
+
+test('a key that changes by itself and then by a frame is written as it is in the end, and listed anew', (t) => {
+  const bench = new Bench();
+  bench.commit.add(promiseOf('a', ballotAt(1)));
+  bench.commit.addFramed(promiseOf('a', ballotAt(2), true));
+  bench.timeline.settle();
+  t.deepEqual(bench.batches, [['a@2']]);
+  t.false(bench.store.writes[0]!.records[0]!.overwrites);
 });

@@ -1,6 +1,6 @@
 /** Writes and reads of one turn of the event loop, which go as one frame. */
 import test from 'ava';
-import { ATTEMPT_TIMEOUT_MS } from '../../../src/core/defaults.js';
+import { ATTEMPT_TIMEOUT_MS, LARGE_VALUE_BYTES } from '../../../src/core/defaults.js';
 import type { FollowFrame } from '../../../src/ports/peers.js';
 import { text } from '../../core/register/operations.js';
 import { isAccept, type Sent } from '../fake-network.js';
@@ -45,6 +45,21 @@ test('several writes of one key in a frame are applied in order, each under its 
   const answers = putAll(cluster, [key!, key!, key!], 'v').map((answer) => cluster.mutated(answer));
   t.is(new Set(answers.map(({ accepted }) => accepted.sub)).size, 3);
   t.is(followsTo(cluster, 'n2').length, 1);
+});
+
+test('large and small values of one key in one turn are logged in the order in which they were applied', (t) => {
+  const [small, large] = ['small', 'large'.padEnd(LARGE_VALUE_BYTES + 1)];
+  for (const values of [
+    [small, large, small],
+    [large, small, large],
+  ]) {
+    const cluster = new TestCluster();
+    const [key] = keysOf(cluster, 1);
+    const answers = values.flatMap((value) => putAll(cluster, [key!], value));
+    const { accepted } = answers.map((answer) => cluster.mutated(answer)).at(-1)!;
+    cluster.timeline.settle();
+    for (const { store } of cluster.members.values()) t.deepEqual(store.records.get(key!)?.accepted, accepted);
+  }
 });
 
 test('a replica that has missed a write names the key, is sent its state, and follows again from then on', (t) => {

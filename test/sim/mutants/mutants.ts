@@ -20,8 +20,8 @@ const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a record dropped from the cache before it is on disk',
-    file: 'node/replica/register-cache',
-    find: 'entry.commit === 0',
+    file: 'node/records/record-table',
+    find: 'commit <= this.durable',
     by: 'true',
   },
   {

@@ -96,9 +96,9 @@ export const PATH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'owner path sent before the local install',
-    file: 'node/replica/owner-path',
-    find: 'entry.record = after;',
-    by: 'queueMicrotask(() => { entry.record = after; });',
+    file: 'node/replica/group-commit',
+    find: 'else this.#install(change);',
+    by: 'else this.#arm();',
   },
   {
     name: 'blind write retried at or below its ballot',

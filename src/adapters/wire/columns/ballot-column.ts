@@ -12,7 +12,7 @@ import { CodecError } from '../codec-error.js';
 import { Dictionary } from './dictionary.js';
 import type { FrameReader } from '../frame-reader.js';
 import type { FrameWriter } from '../frame-writer.js';
-import { indexAt, readIndexes, readUints, writeIndexes, writeUints } from './number-column.js';
+import { indexAt, readIndexes, readUints, writeIndexes, writeNothing, writeUints } from './number-column.js';
 
 /** One frame holds at most this many processes: as many as it has ballots. */
 const PROCESSES_MAX = 0x1_0000;
@@ -21,6 +21,7 @@ const NODE_NAME_BYTES_MAX = NODE_NAME_LENGTH_MAX * 3;
 
 export function writeBallots(writer: FrameWriter, ballots: readonly Ballot[]): void {
   const count = ballots.length;
+  if (count === 0) return writeNothing(writer, 2);
   const processes = new Dictionary<ProcessId>(sameProcess, (process) => `${process.incarnation}${process.node}`);
   const indexes = ballots.map((ballot) => processes.indexOf(ballot));
   writer.array(processes.entries.length * 2);

@@ -8,15 +8,14 @@ export const UINT_MAX = 0xffff_ffff;
 
 /** Integers from 0 to 2^32-1. */
 export function writeUints(writer: FrameWriter, values: readonly number[]): void {
-  const first = values[0];
-  if (first !== undefined && values.every((value) => value === first)) return writer.number(first);
+  if (values.length > 0 && risesBy(0, values)) return writer.number(values[0]!);
   const at = writer.column(values.length * 4);
   for (let i = 0; i < values.length; i += 1) writer.putUint(at + i * 4, values[i]!);
 }
 
 export function readUints(reader: FrameReader, count: number, max = UINT_MAX): number[] {
+  if (count > 0 && !reader.atColumn()) return rising(0, reader.uint(max), count);
   const values = new Array<number>(count);
-  if (count > 0 && !reader.atColumn()) return values.fill(reader.uint(max));
   const at = reader.column(count * 4);
   for (let i = 0; i < count; i += 1) {
     const value = reader.getUint(at + i * 4);
@@ -70,23 +69,35 @@ export function indexAt(reader: FrameReader, indexes: number, i: number): number
 
 /** As many integers as a frame has messages. Consecutive ones travel as the first of them. */
 export function writeNumbers(writer: FrameWriter, numbers: readonly number[]): void {
-  const first = numbers[0] ?? 0;
   writer.number(numbers.length);
-  if (numbers.every((number, i) => number === first + i)) writer.number(first);
+  if (risesBy(1, numbers)) writer.number(numbers[0] ?? 0);
   else writeIntegers(writer, numbers);
 }
 
 /** What {@link writeNumbers} wrote, each `max` at most. */
 export function readNumbers(reader: FrameReader, max: number): number[] {
   const count = reader.uint(FRAME_OPERATIONS_MAX);
-  if (!reader.atColumn()) {
-    const first = reader.uint(max - Math.max(0, count - 1));
-    const consecutive = new Array<number>(count);
-    for (let i = 0; i < count; i += 1) consecutive[i] = first + i;
-    return consecutive;
-  }
+  if (!reader.atColumn()) return rising(1, reader.uint(max - Math.max(0, count - 1)), count);
   const numbers = readIntegers(reader, count);
   const wrong = numbers.find((number) => number > max);
   if (wrong !== undefined) throw new CodecError(`${wrong} where at most ${max} is allowed`);
   return numbers;
+}
+
+function risesBy(step: number, numbers: readonly number[]): boolean {
+  for (let i = 1; i < numbers.length; i += 1) if (numbers[i] !== numbers[i - 1]! + step) return false;
+  return true;
+}
+
+function rising(step: number, first: number, count: number): number[] {
+  const numbers = new Array<number>(count);
+  for (let i = 0; i < count; i += 1) numbers[i] = first + i * step;
+  return numbers;
+}
+
+/** A column of nothing: an empty dictionary, no positions in it, and so many columns of no numbers. */
+export function writeNothing(writer: FrameWriter, columns: number): void {
+  writer.array(0);
+  writer.nil();
+  for (let i = 0; i < columns; i += 1) writer.column(0);
 }

@@ -1,8 +1,8 @@
 /** Texts and values of a frame: the lengths of all in bytes, then their bytes one after the other. */
-import { isAscii, isUtf8 } from 'node:buffer';
+import { isUtf8 } from 'node:buffer';
 import { CodecError } from '../codec-error.js';
 import type { FrameReader } from '../frame-reader.js';
-import type { FrameWriter } from '../frame-writer.js';
+import { utf8Bytes, type FrameWriter } from '../frame-writer.js';
 
 /**
  * ASCII texts are cut out of strings of about this many characters. A cut keeps the string alive that it was
@@ -14,26 +14,28 @@ const RUN_CHARACTERS = 256;
 const NOT_UTF8 = '\ud800';
 
 export function writeTexts(writer: FrameWriter, texts: readonly string[]): void {
-  const joined = texts.join('');
   const lengths = writer.column(texts.length * 4);
-  if (Buffer.byteLength(joined) === joined.length) {
-    writer.putText(writer.column(joined.length), joined);
-    for (let i = 0; i < texts.length; i += 1) writer.putUint(lengths + i * 4, texts[i]!.length);
-    return;
-  }
-  // Counted text by text: in the joined one, halves of a surrogate pair on both sides of a seam would join up.
-  let end = writer.column(texts.reduce((sum, text) => sum + Buffer.byteLength(text), 0));
+  let total = 0;
   for (let i = 0; i < texts.length; i += 1) {
-    const length = writer.putText(end, texts[i]!);
+    const length = utf8Bytes(texts[i]!);
     writer.putUint(lengths + i * 4, length);
-    end += length;
+    total += length;
+  }
+  for (let i = 0, at = writer.column(total); i < texts.length; i += 1) {
+    const length = writer.getUint(lengths + i * 4);
+    writer.putText(at, texts[i]!, length);
+    at += length;
   }
 }
 
 export function readTexts(reader: FrameReader, count: number): string[] {
   const column = openItems(reader, count);
-  if (!isAscii(reader.getBytes(column.at, column.length))) return readEach(reader, column);
-  return cutRuns(reader, column, RUN_CHARACTERS, (from, to) => reader.getLatin1(from, to), cutText);
+  if (!reader.isAscii(column.at, column.at + column.length)) return readEach(reader, column);
+  return cutRuns(reader, column, RUN_CHARACTERS, copyText, cutText);
+}
+
+function copyText(reader: FrameReader, from: number, to: number): string {
+  return reader.getLatin1(from, to);
 }
 
 function cutText(run: string, from: number, to: number): string {
@@ -76,8 +78,7 @@ export function writeByteArrays(writer: FrameWriter, values: readonly Uint8Array
 
 /** Values that may be kept: copied out of the frame. */
 export function readByteArrays(reader: FrameReader, count: number): Uint8Array[] {
-  const copy = (from: number, to: number): ArrayBuffer => copyOf(reader.getBytes(from, to - from));
-  return cutRuns(reader, openItems(reader, count), RUN_BYTES, copy, cutBytes);
+  return cutRuns(reader, openItems(reader, count), RUN_BYTES, copyBytes, cutBytes);
 }
 
 function cutBytes(run: ArrayBuffer, from: number, to: number): Uint8Array {
@@ -85,9 +86,9 @@ function cutBytes(run: ArrayBuffer, from: number, to: number): Uint8Array {
 }
 
 /** A copy outside the pool that Node shares out: a value that is kept would keep its neighbours there. */
-function copyOf(bytes: Uint8Array): ArrayBuffer {
-  const copy = Buffer.allocUnsafeSlow(bytes.length);
-  copy.set(bytes);
+function copyBytes(reader: FrameReader, from: number, to: number): ArrayBuffer {
+  const copy = Buffer.allocUnsafeSlow(to - from);
+  copy.set(reader.getBytes(from, to - from));
   return copy.buffer;
 }
 
@@ -114,7 +115,7 @@ function cutRuns<R, T>(
   reader: FrameReader,
   { count, lengths, at: start }: Items,
   most: number,
-  copy: (from: number, to: number) => R,
+  copy: (reader: FrameReader, from: number, to: number) => R,
   cut: (run: R, from: number, to: number) => T,
 ): T[] {
   const items = new Array<T>(count);
@@ -126,7 +127,7 @@ function cutRuns<R, T>(
       at += reader.getUint(lengths + i * 4);
       i += 1;
     } while (i < count && at - runStart + reader.getUint(lengths + i * 4) <= most);
-    const run = copy(runStart, at);
+    const run = copy(reader, runStart, at);
     let from = 0;
     for (let j = first; j < i; j += 1) {
       const to = from + reader.getUint(lengths + j * 4);

@@ -1,0 +1,208 @@
+/**
+ * Small records as bytes in a ring. One that changes is written over where it is, as long as it fits; whatever has been in
+ * the ring for longest leaves when it is full.
+ *
+ *   an entry, in words of 4 bytes: commit 2 | size | hash of the key | its length | length of the record
+ *   | key, 2 bytes a unit | record
+ */
+import { hashText } from '../../core/hash.js';
+import type { Record } from '../../core/register/register.js';
+import type { RecordCodec } from '../../ports/codecs.js';
+import { PlaceIndex } from './place-index.js';
+
+const SIZE = 2;
+const HASH = 3;
+const KEY_LENGTH = 4;
+/** 0: the entry is a hole. */
+const RECORD_LENGTH = 5;
+const HEAD_WORDS = 6;
+
+/** Entries are whole lines of the processor's cache, which also leaves most records room to grow. Places count lines. */
+const LINE_WORDS = 16;
+const LINE_BYTES = LINE_WORDS * 4;
+/** The ring is made of blocks, each when it is first reached. */
+const BLOCK_LINES = 2 ** 14;
+const RING_LINES_MAX = 2 ** 29;
+/** Holes of one size that are remembered, to be filled; others wait until the ring comes round. */
+const HOLES_MAX = 16_384;
+
+/** The same memory four times. */
+interface Block {
+  readonly numbers: Float64Array;
+  readonly words: Int32Array;
+  readonly units: Uint16Array;
+  readonly bytes: Uint8Array;
+}
+
+export class PackedRecords {
+  readonly #blocks: Block[] = [];
+  readonly #blockLines: number;
+  readonly #ringLines: number;
+  readonly #index = new PlaceIndex((place, key) => this.#isAt(place, key));
+  /** Where the next entry begins and the oldest one does, in lines that were ever written: places are these modulo the ring. */
+  #head = 0;
+  #tail = 0;
+  /** By their lines; counted like head and tail, so that those are known which the tail has passed. */
+  readonly #holes: number[][] = [];
+
+  /**
+   * @param seed - of the hashes, so that nobody can choose keys by them
+   * @param leaves - is told of each entry that makes room, while it can still be read
+   */
+  constructor(
+    bytesMax: number,
+    private readonly codec: RecordCodec,
+    private readonly seed: number,
+    private readonly leaves: (place: number) => void,
+  ) {
+    const lines = Math.min(Math.floor(bytesMax / LINE_BYTES), RING_LINES_MAX);
+    this.#blockLines = Math.min(BLOCK_LINES, lines);
+    this.#ringLines = lines < BLOCK_LINES ? lines : lines - (lines % BLOCK_LINES);
+  }
+
+  get bytes(): number {
+    return this.#blocks.length * this.#blockLines * LINE_BYTES + this.#index.bytes;
+  }
+
+  /** Good until the next change; negative: the key is not here. */
+  placeOf(key: string): number {
+    return this.#index.find(key, hashText(key, this.seed) | 0);
+  }
+
+  keyAt(place: number): string {
+    const from = (wordAt(place) + HEAD_WORDS) * 2;
+    const units = this.#blockOf(place).units.subarray(from, from + this.#word(place, KEY_LENGTH));
+    return Reflect.apply(String.fromCharCode, undefined, units) as string;
+  }
+
+  recordAt(place: number): Record {
+    const { words, bytes } = this.#blockOf(place);
+    const at = wordAt(place);
+    const from = recordStart(at, words[at + KEY_LENGTH]!);
+    return this.codec.read(bytes, from, from + words[at + RECORD_LENGTH]!);
+  }
+
+  commitAt(place: number): number {
+    return this.#blockOf(place).numbers[wordAt(place) / 2]!;
+  }
+
+  /** Takes the place of what is there of this key. False: it cannot be kept, and nothing is left of the key. */
+  put(key: string, record: Record, commit: number): boolean {
+    const hash = hashText(key, this.seed) | 0;
+    const length = this.codec.sizeOf(record);
+    const lines = Math.ceil((recordStart(0, key.length) + length) / LINE_BYTES);
+    let place = this.#index.find(key, hash);
+    if (place < 0 || this.#word(place, SIZE) < lines) {
+      if (place >= 0) this.#vacate(place);
+      place = this.#add(key, hash, lines);
+      if (place < 0) return false;
+    }
+    const { numbers, words, bytes } = this.#blockOf(place);
+    const at = wordAt(place);
+    numbers[at / 2] = commit;
+    words[at + RECORD_LENGTH] = length;
+    this.codec.write(record, bytes, recordStart(at, key.length));
+    return true;
+  }
+
+  delete(key: string): void {
+    const place = this.placeOf(key);
+    if (place >= 0) this.#vacate(place);
+  }
+
+  /** Nothing may change meanwhile. */
+  *keys(): Generator<string> {
+    for (let line = this.#tail; line < this.#head; line += this.#word(line % this.#ringLines, SIZE)) {
+      const place = line % this.#ringLines;
+      if (this.#word(place, RECORD_LENGTH) > 0) yield this.keyAt(place);
+    }
+  }
+
+  #blockOf(place: number): Block {
+    return this.#blocks[Math.floor(place / BLOCK_LINES)]!;
+  }
+
+  #word(place: number, field: number): number {
+    return this.#blockOf(place).words[wordAt(place) + field]!;
+  }
+
+  #isAt(place: number, key: string): boolean {
+    const { words, units } = this.#blockOf(place);
+    const at = wordAt(place);
+    if (words[at + KEY_LENGTH] !== key.length) return false;
+    const from = (at + HEAD_WORDS) * 2;
+    for (let i = 0; i < key.length; i += 1) if (units[from + i] !== key.charCodeAt(i)) return false;
+    return true;
+  }
+
+  /** The place of a new entry for the key; negative: there is none. */
+  #add(key: string, hash: number, lines: number): number {
+    const place = this.#hole(lines) ?? this.#atHead(lines);
+    if (place < 0 || !this.#index.add(hash, place)) return -1;
+    const { words, units } = this.#blockOf(place);
+    const at = wordAt(place);
+    words[at + HASH] = hash;
+    words[at + KEY_LENGTH] = key.length;
+    for (let i = 0; i < key.length; i += 1) units[(at + HEAD_WORDS) * 2 + i] = key.charCodeAt(i);
+    return place;
+  }
+
+  #vacate(place: number): void {
+    this.#index.remove(this.#word(place, HASH), place);
+    this.#blockOf(place).words[wordAt(place) + RECORD_LENGTH] = 0;
+    const holes = (this.#holes[this.#word(place, SIZE)] ??= []);
+    const afterTail = (place - (this.#tail % this.#ringLines) + this.#ringLines) % this.#ringLines;
+    if (holes.length < HOLES_MAX) holes.push(this.#tail + afterTail);
+  }
+
+  #hole(lines: number): number | undefined {
+    const holes = this.#holes[lines] ?? [];
+    for (let line = holes.pop(); line !== undefined; line = holes.pop())
+      if (line >= this.#tail) return line % this.#ringLines;
+    return undefined;
+  }
+
+  /** Makes a hole of so many lines at the head, after one for the rest of a block that is too short. */
+  #atHead(lines: number): number {
+    if (lines > this.#blockLines) return -1;
+    const rest = this.#blockLines - (this.#head % this.#blockLines);
+    if (rest < lines) this.#atHead(rest);
+    while (this.#head + lines - this.#tail > this.#ringLines) this.#dropOldest();
+    const place = this.#head % this.#ringLines;
+    if (place === this.#blocks.length * this.#blockLines) this.#blocks.push(blockOf(this.#blockLines));
+    const { words } = this.#blockOf(place);
+    words[wordAt(place) + SIZE] = lines;
+    words[wordAt(place) + RECORD_LENGTH] = 0;
+    this.#head += lines;
+    return place;
+  }
+
+  #dropOldest(): void {
+    const place = this.#tail % this.#ringLines;
+    if (this.#word(place, RECORD_LENGTH) > 0) {
+      this.leaves(place);
+      this.#index.remove(this.#word(place, HASH), place);
+    }
+    this.#tail += this.#word(place, SIZE);
+  }
+}
+
+function blockOf(lines: number): Block {
+  const buffer = new ArrayBuffer(lines * LINE_BYTES);
+  return {
+    numbers: new Float64Array(buffer),
+    words: new Int32Array(buffer),
+    units: new Uint16Array(buffer),
+    bytes: new Uint8Array(buffer),
+  };
+}
+
+/** The first word of an entry in its block. */
+function wordAt(place: number): number {
+  return (place & (BLOCK_LINES - 1)) * LINE_WORDS;
+}
+
+/** The first byte of the record in the entry at this word. */
+function recordStart(at: number, keyLength: number): number {
+  return (at + HEAD_WORDS) * 4 + keyLength * 2;
+}

@@ -1,0 +1,18 @@
+import test from 'ava';
+import { PlaceIndex } from '../../../src/node/records/place-index.js';
+
+const indexOf = (): PlaceIndex => new PlaceIndex((place, key) => String(place) === key);
+
+test('keys whose hashes meet at the end of the index are found, also when others between them have gone', (t) => {
+  const index = indexOf();
+  const places = Array.from({ length: 100 }, (_, place) => place);
+  const hashOf = (place: number): number => 2 - (place % 5);
+  for (const place of places) index.add(hashOf(place), place);
+  for (const place of places) if (place % 3 === 0) index.remove(hashOf(place), place);
+  for (const place of places) t.is(index.find(String(place), hashOf(place)), place % 3 === 0 ? -1 : place);
+});
+
+test('of keys that all have one hash only so many are taken', (t) => {
+  const index = indexOf();
+  t.is(Array.from({ length: 1_000 }, (_, place) => index.add(7, place)).filter(Boolean).length, 256);
+});
