@@ -34,6 +34,12 @@ export interface BenchOptions {
   readonly edge?: boolean;
   /** What callers lose while keys move, and nothing else. */
   readonly moving?: boolean;
+  /** How soon a node without its disk is whole again, and nothing else. */
+  readonly lostDisk?: boolean;
+  /** More keys and more nodes beside the usual ones, and nothing else. */
+  readonly growth?: boolean;
+  /** For so many minutes the same keys are overwritten, and nothing else. */
+  readonly endurance?: number;
   /** Redis' own benchmark on the Redis doors and on Redis, and nothing else. */
   readonly redis?: boolean;
   /** What streams and disks alone can do, and nothing else. */
@@ -81,6 +87,9 @@ Examples:
   npm run bench -- --watching
   npm run bench -- --edge
   npm run bench -- --moving --keys 100000 --seconds 10
+  npm run bench -- --lost-disk --keys 1000000
+  npm run bench -- --growth --keys 1000000 --nodes 9
+  npm run bench -- --endurance 60 --keys 10000
   npm run bench -- --redis --warmup 5
   npm run bench -- --bare --seconds 5
   npm run bench -- --startup --keys 1000000
@@ -134,6 +143,13 @@ function bench(): Command {
     .option('--security', 'only what rights and TLS cost, beside a cluster without either')
     .option('--edge', "only what the gateway's cache saves: reads given by it, validated, and fetched")
     .option('--moving', 'only what callers lose while keys move to a node that is added, or that has a new disk')
+    .option('--lost-disk', 'only how soon a node that has lost --keys keys is whole again')
+    .option('--growth', 'only a cluster with --keys keys and one of --nodes nodes, beside three with 10,000')
+    .option(
+      '--endurance <minutes>',
+      'only speed, memory and disk while the same keys are overwritten',
+      number(0.01, 1_440),
+    )
     .option('--redis', "only Redis' own benchmark on a node's Redis port and on fulcrum redis, beside Redis")
     .option('--bare', 'only puts and reads at QUORUM beside what the same streams and disks can do without a store')
     .option('--startup', 'only how soon a node that was killed with --keys keys serves again')
@@ -141,7 +157,7 @@ function bench(): Command {
     .option('--large-values', 'only puts of 1 MiB by 1 to 64 callers, beside the best of them')
     .option('--peers', 'only Redis, etcd and NATS JetStream, those that are installed, beside this store')
     .option('--baseline <folder>', 'only another checkout of this project, built already, beside this one')
-    .option('--rounds <number>', 'rounds of --peers, --baseline and --redis', whole(1, ROUNDS_MAX), 5)
+    .option('--rounds <number>', 'rounds of --peers, --baseline, --growth and --redis', whole(1, ROUNDS_MAX), 5)
     .option('--warmup <seconds>', 'load before the rounds, for each side', number(0, SECONDS_MAX), 30)
     .option('--profile <folder>', 'instead of measuring, record where each process spends its time')
     .helpOption('--help', 'print this help')

@@ -8,6 +8,9 @@ import { baselineLines, measureBaseline } from './measures/baseline.js';
 import { benchmark } from './benchmark.js';
 import { changesLines, measureChanges } from './measures/changes.js';
 import { edgeLines, measureEdge } from './measures/edge.js';
+import { enduranceLines, measureEndurance } from './measures/endurance.js';
+import { growthLines, measureGrowth } from './measures/growth.js';
+import { lostDiskLines, measureLostDisk } from './measures/lost-disk.js';
 import { bareLines, measureBare } from './measures/bare.js';
 import { liveCostLines, measureLiveCost } from './measures/live-cost.js';
 import { pagingSvg } from './report/paging-chart.js';
@@ -44,6 +47,10 @@ async function chosen(options: BenchOptions): Promise<number> {
   if (options.security === true) return printing(options, measureSecurity(options), securityLines);
   if (options.edge === true) return printing(options, measureEdge(options), edgeLines);
   if (options.moving === true) return printing(options, measureMoving(options), movingLines);
+  if (options.lostDisk === true) return printing(options, measureLostDisk(options), lostDiskLines);
+  if (options.endurance !== undefined)
+    return printing(options, measureEndurance(options.endurance, options), enduranceLines);
+  if (options.growth === true) return growth(options);
   if (options.redis === true) return printing(options, measureRedisDoors(options), redisDoorLines);
   if (options.bare === true) return printing(options, measureBare(options), bareLines);
   if (options.startup === true) return printing(options, measureStartup(options), startupLines);
@@ -74,6 +81,11 @@ async function balancing(options: BenchOptions): Promise<number> {
 async function peers(options: BenchOptions): Promise<number> {
   const measured = await measurePeers(options);
   return compared(options, measured, peersLines(measured), 'Fulcrum beside other stores');
+}
+
+async function growth(options: BenchOptions): Promise<number> {
+  const measured = await measureGrowth(options);
+  return compared(options, measured, growthLines(measured), 'More keys, more nodes');
 }
 
 async function baseline(options: BenchOptions, folder: string): Promise<number> {

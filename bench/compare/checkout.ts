@@ -1,5 +1,5 @@
 /**
- * Three nodes and the SDK of a checkout of this project, this one or another: found by the exports of its package, which
+ * The nodes and the SDK of a checkout of this project, this one or another: found by the exports of its package, which
  * stay when its folders move. Nothing else of it is touched, as nodes and clients of different versions do not talk.
  */
 import { createRequire } from 'node:module';
@@ -10,10 +10,10 @@ import type { Call, Store } from './store.js';
 
 export const THIS_CHECKOUT = fileURLToPath(new URL('../../../', import.meta.url));
 
-export async function openCheckout(folder: string): Promise<Store> {
+export async function openCheckout(folder: string, nodes = 3): Promise<Store> {
   const entry = createRequire(join(folder, 'package.json')).resolve('fulcrum-kv/cluster');
   const { startCluster } = (await import(pathToFileURL(entry).href)) as typeof ClusterLibrary;
-  const cluster = await startCluster({ nodes: 3, replicas: 3, policy: 'PC/EC' });
+  const cluster = await startCluster({ nodes, replicas: 3, policy: 'PC/EC' });
   const client = await cluster.connect();
   const get = (level: 'ONE' | 'QUORUM'): Call => ({
     start: (key) => client.get(key, { level }),

@@ -36,8 +36,10 @@ export interface Comparison {
   readonly warnings: readonly string[];
 }
 
-export interface PlannedSide extends Pick<SideOptions, 'peer' | 'checkout'> {
+export interface PlannedSide extends Pick<SideOptions, 'peer' | 'checkout' | 'nodes'> {
   readonly name: string;
+  /** As many as the other sides have, unless told. */
+  readonly keys?: number;
   readonly cases: readonly Omit<ComparedCase, 'side'>[];
 }
 
@@ -56,7 +58,7 @@ export async function compare(
   const keys = Math.min(KEYS_MAX, rest.keys);
   const run = new ComparisonRun();
   try {
-    for (const { name, peer, checkout } of planned) await run.open(name, { peer, checkout, keys, seed });
+    for (const side of planned) await run.open(side.name, { keys, seed, ...side });
     const cases = planned.map((side) => side.cases.map((one) => ({ ...one, side: side.name })));
     const turns = interleaved(cases, rounds);
     const progress = new Progress(cases.flat().length + turns.length);

@@ -16,9 +16,9 @@ import { PEERS } from './peers.js';
 import type { Answer, MeasureRequest, SideOptions } from './side.js';
 import type { Store } from './store.js';
 
-function open({ peer, checkout }: SideOptions): Promise<Store> {
+function open({ peer, checkout, nodes }: SideOptions): Promise<Store> {
   const found = PEERS.find(({ name }) => name === peer);
-  return found === undefined ? openCheckout(checkout) : found.open(installClient(found));
+  return found === undefined ? openCheckout(checkout, nodes) : found.open(installClient(found));
 }
 
 function operationsOf({ calls }: Store, call: string, keys: KeyPicks, values: Values): Operations {

@@ -11,6 +11,8 @@ export interface SideOptions {
   readonly peer?: string;
   /** The checkout of the project whose nodes and client are used. */
   readonly checkout: string;
+  /** Of the project's cluster; 3 unless told. */
+  readonly nodes?: number | undefined;
   readonly keys: number;
   readonly seed: number;
 }

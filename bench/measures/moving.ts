@@ -13,7 +13,6 @@ import { alignedTable, type Column } from '../text/aligned-table.js';
 import { share, thousands } from '../text/figures.js';
 
 const CALLERS = 64;
-const WARMUP_MS = 3_000;
 
 interface MovingRow {
   readonly change: 'add' | 'replace';
@@ -25,7 +24,7 @@ interface MovingRow {
   readonly atRest: Span;
 }
 
-type Options = Pick<BenchOptions, 'seconds' | 'keys' | 'seed' | 'nodes' | 'replicas' | 'policy'>;
+type Options = Pick<BenchOptions, 'seconds' | 'warmup' | 'keys' | 'seed' | 'nodes' | 'replicas' | 'policy'>;
 
 export async function measureMoving(options: Options): Promise<readonly MovingRow[]> {
   await using bench = await BenchCluster.start(options);
@@ -33,7 +32,7 @@ export async function measureMoving(options: Options): Promise<readonly MovingRo
   const material = { keys: new KeyPicks(space, 'uniform', options.seed), values, seed: options.seed };
   const operations = clientOperations(bench.client, { ...workloadNamed('ycsb-a'), level: 'QUORUM' }, material);
   const load = new Seconds(operations, () => bench.processes);
-  await sleep(WARMUP_MS);
+  await sleep(options.warmup * 1_000);
   const steadyMs = options.seconds * 1_000;
   const rows: MovingRow[] = [];
   for (const change of ['add', 'replace'] as const) {

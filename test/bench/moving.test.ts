@@ -4,6 +4,7 @@ import { measureMoving, movingLines } from '../../bench/measures/moving.js';
 test('calls are counted before, during and after a node is added, and after another one gets a new disk', async (t) => {
   t.timeout(180_000);
   const rows = await measureMoving({
+    warmup: 1,
     seconds: 0.5,
     keys: 2_000,
     seed: 1,

@@ -1,0 +1,95 @@
+/** The same keys overwritten at full speed for a long time: whether speed, memory and disk stay as they are. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { BenchOptions } from '../arguments.js';
+import { BenchCluster } from '../bench-cluster.js';
+import { folderMiB, residentMiB } from '../footprint.js';
+import { KeyPicks } from '../load/key-picks.js';
+import { clientOperations } from '../load/operations.js';
+import { workloadNamed } from '../load/workloads.js';
+import { measure, type Measure } from '../measure.js';
+import { VALUE_BYTES_USUAL } from '../plan.js';
+import { cpuMicrosOf } from '../process-cpu.js';
+import { alignedTable } from '../text/aligned-table.js';
+import { errorCounts, milliseconds, thousands } from '../text/figures.js';
+import { Progress } from '../text/progress.js';
+
+const CALLERS = 256;
+/** Where the first stretches end, in seconds: short while code is being compiled. */
+const FIRST_ENDS = [3, 6, 12, 30, 60, 120];
+const STRETCH_SECONDS = 300;
+const IDLE_SECONDS_MAX = 30;
+
+interface Stretch extends Measure {
+  readonly untilSeconds: number;
+  /** Of the node that has the most, at its end. */
+  readonly memoryMiB: number;
+  readonly diskMiB: number;
+}
+
+interface Endurance {
+  readonly stretches: readonly Stretch[];
+  /** Of one core, what a node takes once nobody has called for a while. */
+  readonly idleShare: number;
+}
+
+type Options = Pick<BenchOptions, 'keys' | 'seed' | 'nodes' | 'replicas' | 'policy'>;
+
+export async function measureEndurance(minutes: number, options: Options): Promise<Endurance> {
+  await using bench = await BenchCluster.start(options);
+  const { seed } = options;
+  const { nodes } = bench.cluster;
+  const { space, values } = await bench.load(VALUE_BYTES_USUAL, options.keys, seed);
+  const keys = new KeyPicks(space, 'uniform', seed);
+  const operations = clientOperations(bench.client, workloadNamed('put-quorum'), { keys, values, seed });
+  const ends = endsUntil(minutes * 60);
+  const progress = new Progress(ends.length);
+  const stretches: Stretch[] = [];
+  for (const untilSeconds of ends) {
+    const measureMs = (untilSeconds - (stretches.at(-1)?.untilSeconds ?? 0)) * 1_000;
+    const measured = await measure(operations, {
+      concurrency: CALLERS,
+      warmupMs: 0,
+      measureMs,
+      processes: bench.processes,
+    });
+    bench.checkNodes();
+    const memoryMiB = Math.max(...nodes.map(({ pid }) => residentMiB(pid)));
+    const diskMiB = Math.max(...nodes.map(({ folder }) => folderMiB(folder)));
+    stretches.push({ ...measured, untilSeconds, memoryMiB, diskMiB });
+    progress.ended(`until ${untilSeconds} s`, measured);
+  }
+  progress.stop();
+  return { stretches, idleShare: await idleShareOf(nodes[0]!.pid, Math.min(IDLE_SECONDS_MAX, minutes * 30)) };
+}
+
+function endsUntil(seconds: number): number[] {
+  const later = Array.from({ length: seconds / STRETCH_SECONDS }, (_, i) => (i + 1) * STRETCH_SECONDS);
+  return [...[...FIRST_ENDS, ...later].filter((end) => end < seconds), seconds];
+}
+
+async function idleShareOf(pid: number, seconds: number): Promise<number> {
+  await sleep(seconds * 1_000);
+  const before = cpuMicrosOf(pid) ?? NaN;
+  await sleep(seconds * 1_000);
+  return ((cpuMicrosOf(pid) ?? NaN) - before) / (seconds * 1e6);
+}
+
+const COLUMNS = ['until s', 'puts/s', 'p99 ms', 'memory MiB', 'data folder MiB', 'errors'].map(
+  (title) => [title, true] as const,
+);
+
+export function enduranceLines({ stretches, idleShare }: Endurance): string[] {
+  const cells = stretches.map(({ untilSeconds, opsPerSecond, latencyMs, memoryMiB, diskMiB, errors }) => [
+    ...[untilSeconds, opsPerSecond].map(thousands),
+    milliseconds(latencyMs.p99),
+    ...[memoryMiB, diskMiB].map(thousands),
+    errorCounts(errors).join(', '),
+  ]);
+  return [
+    `${CALLERS} puts at QUORUM under way; memory and disk of the node that has the most.`,
+    '',
+    ...alignedTable(COLUMNS, cells),
+    '',
+    `Idle afterwards, a node takes ${(idleShare * 100).toFixed(1)} % of a core.`,
+  ];
+}
