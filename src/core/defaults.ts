@@ -94,6 +94,12 @@ export const ANTI_ENTROPY_KEYS = 512;
 export const ANTI_ENTROPY_LEAVES_MAX = 128;
 /** Keys of one comparison that are mended at once; with the largest values, half of what a link may have queued. */
 export const ANTI_ENTROPY_MENDS = 32;
+/**
+ * A node that gives keys to another one rests so many times as long as it works for that, where it answers so many calls a
+ * second; with fewer, less. Callers then keep two thirds of their throughput (`npm run bench -- --moving`).
+ */
+export const GIVING_REST = 6;
+export const GIVING_BUSY_CALLS_PER_SECOND = 1_000;
 
 /** Items of a page where none are asked for, and at most. */
 export const PAGE_ITEMS = 50;
@@ -188,7 +194,7 @@ export const EXTRA_ATTEMPTS_MIN = 3;
 
 /** How long a call of a busy client may wait for others to share its frame: so far apart are the answers of busy nodes. */
 export const LINGER_MS = 20;
-/** With fewer calls of a class under way, none waits. */
+/** With fewer calls at its level under way, none waits. */
 export const LINGER_FROM_CALLS = 16;
 /** With so many calls, a frame costs about as much for them as for itself (`npm run bench -- --concurrency 1,256`). */
 export const FULL_FRAME_CALLS = 32;

@@ -38,6 +38,7 @@ export function takingPart(parts: TakingPartParts): TakingPart {
     learner,
     register,
     onSeats: () => {
+      learner.forgetEarlier();
       mover.look();
       parts.onSeats();
     },
@@ -51,6 +52,7 @@ export function takingPart(parts: TakingPartParts): TakingPart {
     mender,
     members,
     mover,
+    givingWay: background.givingWay,
     epoch: () => members.seats.epoch,
     others: (request, done) => background.answer(request, done),
   });

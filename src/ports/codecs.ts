@@ -1,4 +1,5 @@
 /** What a node keeps and sends, as bytes. */
+import type { Ballot } from '../core/register/ballot.js';
 import type { Conflict } from '../core/repair/conflict-ledger.js';
 import type { FollowContext, FollowMessage } from '../core/register/owner-path.js';
 import type { KeptHint } from '../core/repair/hints.js';
@@ -33,6 +34,8 @@ export interface RecordCodec {
   write(record: Record, bytes: Uint8Array, at: number): void;
   /** What `write` has put there in this process, which is trusted. Keeps nothing of `bytes`. */
   read(bytes: Uint8Array, at: number, end: number): Record;
+  /** The same of its accepted ballot alone. */
+  readAccepted(bytes: Uint8Array, at: number): Ballot;
 }
 
 /** What a node notes beside its records, as bytes. Unpacking throws for what was not packed so. */

@@ -71,6 +71,7 @@ export const recordCodec: RecordCodec = {
   sizeOf: recordBytes,
   write: writeRecord,
   read: (bytes, at, end) => readRecord(bytes, at, end, ownState),
+  readAccepted,
 };
 
 function recordBytes(record: Record): number {
@@ -89,22 +90,29 @@ function writeRecord(record: Record, bytes: Uint8Array, start: number): void {
   if (record.state !== null) writeState(record.state, bytes, writeBallot(bytes, at, record.accepted));
 }
 
+function readAccepted(bytes: Uint8Array, start: number): Ballot {
+  return (bytes[start]! & ACCEPTED) === 0 ? NO_BALLOT : readBallot(bytes, afterPromise(bytes, start));
+}
+
+function afterPromise(bytes: Uint8Array, start: number): number {
+  return (bytes[start]! & PROMISED) === 0 ? start + FIXED_BYTES : afterBallot(bytes, start + FIXED_BYTES);
+}
+
+function afterBallot(bytes: Uint8Array, at: number): number {
+  return at + NAME_AT + bytes[at + NAME_LENGTH_AT]!;
+}
+
 function readRecord(bytes: Uint8Array, start: number, end: number, stateIn: (bytes: Uint8Array) => State): Record {
   const flags = bytes[start]!;
   const maxOpTime = readTime(bytes, start + 1);
-  let at = start + FIXED_BYTES;
-  let promised = NO_BALLOT;
-  if ((flags & PROMISED) !== 0) {
-    promised = readBallot(bytes, at);
-    at += NAME_AT + bytes[at + NAME_LENGTH_AT]!;
+  const promise = (flags & PROMISED) === 0 ? NO_BALLOT : readBallot(bytes, start + FIXED_BYTES);
+  const accepted = readAccepted(bytes, start);
+  if (isNone(accepted)) {
+    if (afterPromise(bytes, start) !== end) throw new CodecError('a record without a state is followed by other bytes');
+    return { promised: promise, accepted, state: null, maxOpTime };
   }
-  if ((flags & ACCEPTED) === 0) {
-    if (at !== end) throw new CodecError('a record without a state is followed by other bytes');
-    return { promised, accepted: NO_BALLOT, state: null, maxOpTime };
-  }
-  const accepted = readBallot(bytes, at);
-  at += NAME_AT + bytes[at + NAME_LENGTH_AT]!;
-  if ((flags & PROMISED_IS_ACCEPTED) !== 0) promised = accepted;
+  const promised = (flags & PROMISED_IS_ACCEPTED) === 0 ? promise : accepted;
+  const at = afterBallot(bytes, afterPromise(bytes, start));
   const state = stateIn(bytes.subarray(at, end));
   if (state.hasValue !== ((flags & HAS_VALUE) !== 0)) throw new CodecError('a record contradicts its state');
   return { promised, accepted, state, maxOpTime };

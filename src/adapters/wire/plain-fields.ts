@@ -144,7 +144,9 @@ export function group<T extends object>(fields: { readonly [F in keyof T]: Field
     pack: (value) => entries.map(([name, field]) => field.pack(value[name as keyof T])),
     unpack: (raw) => {
       if (!Array.isArray(raw) || raw.length !== entries.length) return fail(`a list of ${entries.length}`);
-      return Object.fromEntries(entries.map(([name, field], index) => [name, field.unpack(raw[index])])) as T;
+      const value: { [name: string]: unknown } = {};
+      entries.forEach(([name, field], index) => (value[name] = field.unpack(raw[index])));
+      return value as T;
     },
   };
 }

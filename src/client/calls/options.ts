@@ -17,7 +17,7 @@ export interface ClientOptions {
   readonly attemptTimeoutMs?: number | undefined;
   /**
    * How long a call may wait for others to share its frame, in whole milliseconds; 20 by default, 0: never. Only one waits
-   * that is made upon an answer while 16 or more of its kind and level are under way: until most of those are answered, and
+   * that is made upon an answer while 16 or more at its level are under way: until most of those are answered, and
    * no longer than the last answer took.
    */
   readonly lingerMs?: number | undefined;

@@ -7,8 +7,9 @@
  * timer only bounds it. Calls that come by themselves, not upon an answer, have nobody to wait for and leave at once.
  */
 import { FULL_FRAME_CALLS, LARGE_VALUE_BYTES, LINGER_FROM_CALLS } from '../../core/defaults.js';
+import { perLevel } from '../../core/level.js';
 import type { Clock, Timer } from '../../ports/clock.js';
-import { CALL_CLASSES, type Attempt } from '../call.js';
+import type { Attempt, Call } from '../call.js';
 
 /** Calls wait until they are so many times as many as those that they wait for. */
 const OUTNUMBER = 8;
@@ -17,7 +18,7 @@ const TIME_SHARE = 0.1;
 /** No timer is shorter. */
 const TIMER_LEAST_MS = 1;
 
-/** The attempts of one class of calls: a quick call never waits for slow ones. */
+/** The attempts at one level: who has asked for less never waits for those who have asked for more. */
 interface Lane {
   /** Queued, or sent and not answered. */
   open: number;
@@ -27,7 +28,7 @@ interface Lane {
 }
 
 export class Linger {
-  readonly #lanes = CALL_CLASSES.map((): Lane => ({ open: 0, queued: 0, latencyMs: 0 }));
+  readonly #lanes = perLevel((): Lane => ({ open: 0, queued: 0, latencyMs: 0 }));
   /** The lanes of what is queued. */
   #waiting: Lane[] = [];
   /** Each sends one frame. */
@@ -53,7 +54,7 @@ export class Linger {
 
   /** An attempt is about to be queued; `ended` follows. */
   began({ call, previous, request }: Attempt): void {
-    const lane = this.#lanes[call.classIndex]!;
+    const lane = this.#laneOf(call);
     if (lane.queued === 0) this.#waiting.push(lane);
     lane.open += 1;
     lane.queued += 1;
@@ -70,7 +71,7 @@ export class Linger {
 
   /** Nothing is expected of this attempt any more. */
   ended({ call, sentMs }: Attempt, nowMs: number): void {
-    const lane = this.#lanes[call.classIndex]!;
+    const lane = this.#laneOf(call);
     lane.open -= 1;
     this.#open -= 1;
     if (sentMs > 0) lane.latencyMs = nowMs - sentMs;
@@ -81,6 +82,12 @@ export class Linger {
   /** Calls back once, when what is queued is to be sent. */
   whenDue(flush: () => void): void {
     this.#flushes.push(flush);
+  }
+
+  /** A listing asks one node. */
+  #laneOf({ level }: Call): Lane {
+    const lanes = this.#lanes;
+    return level === 'QUORUM' ? lanes.QUORUM : level === 'ALL' ? lanes.ALL : lanes.ONE;
   }
 
   #lookLater(): void {

@@ -36,7 +36,7 @@ export class AcknowledgedWrites {
     const count = this.#countAt(slot, mark);
     this.#slots[slot * 2] = mark;
     this.#slots[slot * 2 + 1] = count + 1;
-    const place = slot * ACKNOWLEDGED_KEPT + (count % ACKNOWLEDGED_KEPT);
+    const place = (count % ACKNOWLEDGED_KEPT) * SLOTS + slot;
     this.#numbers[place * FIELDS + AT] = at;
     this.#numbers[place * FIELDS + TIME] = version.time;
     this.#numbers[place * FIELDS + SUB] = version.sub;
@@ -49,7 +49,7 @@ export class AcknowledgedWrites {
     const slot = hashText(key) % SLOTS;
     const length = Math.min(this.#countAt(slot, hashText(key, 1)), ACKNOWLEDGED_KEPT);
     return Array.from({ length }, (_, i) => {
-      const place = slot * ACKNOWLEDGED_KEPT + i;
+      const place = i * SLOTS + slot;
       const field = (name: number): number => this.#numbers[place * FIELDS + name]!;
       const incarnation = this.#incarnations[place]!;
       return {

@@ -41,6 +41,8 @@ class Cell {
 }
 
 export class RequestLog {
+  /** Requests of clients since the start. */
+  calls = 0;
   readonly #cells = new Map<string, Cell>();
   #last: Cell | undefined;
   /** Reads that were answered in the present second, by level, and compared with all home replicas. */
@@ -48,6 +50,7 @@ export class RequestLog {
 
   /** `isFromClient`: a client asked this node, and no peer; only these are in samples. */
   add(operation: OperationKind, level: Level, reply: Reply, seconds: number, isFromClient: boolean): void {
+    if (isFromClient) this.calls += 1;
     const cell = this.#cell(operation, level, reply.kind === 'error' ? reply.error.code : 'ok');
     cell.add('receipt' in reply && reply.receipt?.degraded === true, seconds, isFromClient);
   }

@@ -57,6 +57,11 @@ export class Live implements LiveSource {
     this.#watchers.end();
   }
 
+  /** How many requests of clients were answered so far. */
+  get calls(): number {
+    return this.#requests.calls;
+  }
+
   /** A request has its answer. */
   answered(pending: Pending, reply: Reply): void {
     const { operation, level, startedMs, homes } = pending;

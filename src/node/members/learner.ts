@@ -5,11 +5,12 @@
 import { ANTI_ENTROPY_KEYS, ANTI_ENTROPY_MENDS, LINK_QUEUE_BYTES_MAX } from '../../core/defaults.js';
 import { NO_BALLOT } from '../../core/register/ballot.js';
 import { caughtUp, exchanged } from '../../core/register/learning.js';
+import type { KeyBallot } from '../../core/repair/merkle-comparison.js';
 import type { Arc, Ring } from '../../core/ring.js';
 import { askPeer, askReplica } from '../repair/ask-once.js';
 import { fewAtOnce } from '../repair/few-at-once.js';
 import type { KeyMender } from '../repair/key-mender.js';
-import { TreeComparison } from '../repair/tree-comparison.js';
+import { TreeComparison, type Mend } from '../repair/tree-comparison.js';
 import type { TreeKeeper } from '../repair/tree-keeper.js';
 import { repairing, type Tools } from '../requests/tools.js';
 
@@ -42,6 +43,9 @@ export interface Lesson {
 /** What is left by then is soon settled. */
 const COPIED_AGAIN_FROM = 1_000;
 
+/** Beyond so many, a key may be settled once for each peer. */
+const SETTLED_KEPT_MAX = 500_000;
+
 export class Learner {
   /** Records taken from others since the start. */
   learnt = 0;
@@ -50,6 +54,13 @@ export class Learner {
   #comparison: TreeComparison | undefined;
   /** What is compared now was compared before. */
   #isAgain = false;
+  /** In which epoch the keys of each group were copied: one peer is enough for that. */
+  readonly #copied = new Map<string, number>();
+  /**
+   * Keys of which this node has what a majority had settled in this epoch, which is all that rule 18d asks for. Where they
+   * differ at the next peer, they were written since: to fetch them again would be to run after the callers.
+   */
+  #settled = { epoch: 0, keys: new Set<string>() };
 
   constructor(parts: LearnerParts) {
     this.#parts = parts;
@@ -66,6 +77,12 @@ export class Learner {
     return this.#isAgain ? 1 : (this.#comparison?.progress ?? 0);
   }
 
+  /** What was settled under earlier seats counts no more. */
+  forgetEarlier(): void {
+    const epoch = this.#parts.epoch();
+    if (epoch !== this.#settled.epoch) this.#settled = { epoch, keys: new Set() };
+  }
+
   /** `done` is told whether nothing was left out. */
   learn(lesson: Lesson, done: (whole: boolean) => void): void {
     this.#isAgain = false;
@@ -74,20 +91,26 @@ export class Learner {
     if (lesson.until === 'copied') return this.#copy(lesson, Infinity, done);
     if (lesson.until !== 'settled') return this.#learnOnce(lesson, done);
     // Rule 18h: others wait for what is settled, not for copies.
-    this.#copy(lesson, Infinity, (isWhole) => {
+    this.#copy(lesson, 0, (isWhole) => {
       if (isWhole) this.#learnOnce(lesson, done);
       else done(false);
     });
   }
 
-  /** `before`: records that the last time took. */
+  /** `before`: records that the last time took; 0: once is enough. */
   #copy(lesson: Lesson, before: number, done: (whole: boolean) => void): void {
     const began = this.learnt;
-    this.#compare({ ...lesson, until: 'latest' }, (isWhole) => {
+    const epoch = this.#parts.epoch();
+    // Keys that move are copied in one epoch and settled in the next.
+    const isMeant = (arc: Arc): boolean =>
+      lesson.isMeant(arc) && (this.#copied.get(arc.group) ?? -Infinity) < epoch - 1;
+    const arcs = this.#parts.ring.arcs.filter(isMeant);
+    this.#compare({ ...lesson, isMeant, until: 'latest' }, (isWhole) => {
       const taken = this.learnt - began;
-      this.#isAgain = true;
-      if (isWhole && taken >= COPIED_AGAIN_FROM && taken < before / 2) this.#copy(lesson, taken, done);
-      else done(isWhole);
+      this.#isAgain = arcs.length > 0;
+      if (isWhole && taken >= COPIED_AGAIN_FROM && taken < before / 2) return this.#copy(lesson, taken, done);
+      if (isWhole) for (const { group } of arcs) this.#copied.set(group, epoch);
+      done(isWhole);
     });
   }
 
@@ -112,13 +135,16 @@ export class Learner {
 
   #learnAhead(lesson: Lesson, after: string, done: (whole: boolean) => void): void {
     const { tools } = this.#parts;
+    // What the peer settles counts for this epoch once it has said that it goes by it.
+    this.forgetEarlier();
+    const settled = lesson.until === 'settled' ? this.#settled.keys : undefined;
     askPeer(tools, lesson.peer, { kind: 'ahead', after, epoch: this.#parts.epoch() }, 'ahead', (reply) => {
       if (reply === undefined) return done(false);
       tools.replica.raiseFloor(reply.floor);
       this.#takeAll(lesson, this.#meant(lesson, reply.keys), (isWhole) => {
         if (!isWhole) done(false);
         else if (reply.more) this.#learnAhead(lesson, reply.keys.at(-1)!, done);
-        else this.#compare(lesson, done);
+        else this.#compare(lesson, done, settled);
       });
     });
   }
@@ -127,8 +153,18 @@ export class Learner {
     return keys.filter((key) => isMeant(this.#parts.ring.arcOf(key)));
   }
 
-  #compare(lesson: Lesson, done: (whole: boolean) => void): void {
+  /** `settled`: keys that are left out, which those join that are taken. */
+  #compare(lesson: Lesson, done: (whole: boolean) => void, settled?: Set<string>): void {
     const { tools, trees } = this.#parts;
+    const mendOf =
+      ({ key }: KeyBallot): Mend =>
+      (mended) => {
+        if (settled?.has(key) === true) return mended(true);
+        this.#take(lesson, key, (isTaken) => {
+          if (isTaken && settled !== undefined && settled.size < SETTLED_KEPT_MAX) settled.add(key);
+          mended(isTaken);
+        });
+      };
     this.#comparison = new TreeComparison({
       tools,
       trees,
@@ -137,12 +173,7 @@ export class Learner {
       youngFrom: Infinity,
       portions: PORTIONS,
       atOnce: () => this.#atOnce,
-      mendsOf: ({ push, pull }) =>
-        [...(lesson.until === 'latest' ? [] : push), ...pull].map(
-          ({ key }) =>
-            (mended) =>
-              this.#take(lesson, key, mended),
-        ),
+      mendsOf: ({ push, pull }) => [...(lesson.until === 'latest' ? [] : push), ...pull].map(mendOf),
       onEnd: done,
     });
     this.#comparison.begin();

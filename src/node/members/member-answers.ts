@@ -3,6 +3,7 @@ import { inspect } from '../../core/repair/collection.js';
 import type { Learnt } from '../../core/register/learning.js';
 import type { MemberRequest, RepairReply, RepairRequest } from '../../core/repair/repair-message.js';
 import type { TreeKeeper } from '../repair/tree-keeper.js';
+import type { GivingWay } from '../repair/giving-way.js';
 import type { Members } from './members.js';
 import type { Mover } from './mover.js';
 import { settledRecord, type SettlingParts } from './settled-record.js';
@@ -11,6 +12,7 @@ interface MemberAnswersParts extends SettlingParts {
   readonly trees: TreeKeeper;
   readonly members: Members;
   readonly mover: Mover;
+  readonly givingWay: GivingWay;
   /** Answers everything else that is asked in the background. */
   readonly others: (request: Exclude<RepairRequest, MemberRequest>, done: Done) => void;
 }
@@ -24,6 +26,12 @@ export class MemberAnswers {
   constructor(private readonly parts: MemberAnswersParts) {}
 
   answer(from: string, request: RepairRequest, done: Done): void {
+    const isBulk = request.kind === 'leaves' || request.kind === 'record';
+    if (isBulk) this.parts.givingWay.run(() => this.#answer(from, request, done));
+    else this.#answer(from, request, done);
+  }
+
+  #answer(from: string, request: RepairRequest, done: Done): void {
     const { members, mover, trees, tools, others } = this.parts;
     switch (request.kind) {
       case 'seats':

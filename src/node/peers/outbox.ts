@@ -59,7 +59,7 @@ export class Outbox {
 }
 
 function nameOf(kind: FrameKind, bulk: boolean, targets: readonly string[]): string {
-  return `${bulk ? '!' : ''}${kind} ${targets.length === 1 ? targets[0]! : targets.join(' ')}`;
+  return `${bulk ? '!' : ''}${kind} ${targets.length === 1 ? targets[0]! : targets.toSorted().join(' ')}`;
 }
 
 function bytesOf(message: LinkMessage): number {

@@ -6,6 +6,7 @@
  *   | key, 2 bytes a unit | record
  */
 import { hashText } from '../../core/hash.js';
+import type { Ballot } from '../../core/register/ballot.js';
 import type { Record } from '../../core/register/register.js';
 import type { RecordCodec } from '../../ports/codecs.js';
 import { PlaceIndex } from './place-index.js';
@@ -44,6 +45,10 @@ export class PackedRecords {
   #tail = 0;
   /** By their lines; counted like head and tail, so that those are known which the tail has passed. */
   readonly #holes: number[][] = [];
+  /** What was looked for last: a write looks at its record first. */
+  #lastKey: string | undefined;
+  #lastHash = 0;
+  #lastPlace = -1;
 
   /**
    * @param seed - of the hashes, so that nobody can choose keys by them
@@ -66,7 +71,10 @@ export class PackedRecords {
 
   /** Good until the next change; negative: the key is not here. */
   placeOf(key: string): number {
-    return this.#index.find(key, hashText(key, this.seed) | 0);
+    if (key === this.#lastKey) return this.#lastPlace;
+    this.#lastKey = key;
+    this.#lastHash = hashText(key, this.seed) | 0;
+    return (this.#lastPlace = this.#index.find(key, this.#lastHash));
   }
 
   keyAt(place: number): string {
@@ -82,19 +90,25 @@ export class PackedRecords {
     return this.codec.read(bytes, from, from + words[at + RECORD_LENGTH]!);
   }
 
+  acceptedAt(place: number): Ballot {
+    return this.codec.readAccepted(
+      this.#blockOf(place).bytes,
+      recordStart(wordAt(place), this.#word(place, KEY_LENGTH)),
+    );
+  }
+
   commitAt(place: number): number {
     return this.#blockOf(place).numbers[wordAt(place) / 2]!;
   }
 
   /** Takes the place of what is there of this key. False: it cannot be kept, and nothing is left of the key. */
   put(key: string, record: Record, commit: number): boolean {
-    const hash = hashText(key, this.seed) | 0;
     const length = this.codec.sizeOf(record);
     const lines = Math.ceil((recordStart(0, key.length) + length) / LINE_BYTES);
-    let place = this.#index.find(key, hash);
+    let place = this.placeOf(key);
     if (place < 0 || this.#word(place, SIZE) < lines) {
       if (place >= 0) this.#vacate(place);
-      place = this.#add(key, hash, lines);
+      place = this.#lastPlace = this.#add(key, this.#lastHash, lines);
       if (place < 0) return false;
     }
     const { numbers, words, bytes } = this.#blockOf(place);
@@ -108,6 +122,7 @@ export class PackedRecords {
   delete(key: string): void {
     const place = this.placeOf(key);
     if (place >= 0) this.#vacate(place);
+    this.#lastPlace = -1;
   }
 
   /** Nothing may change meanwhile. */

@@ -1,4 +1,5 @@
 /** Records by their keys: small ones packed, large ones as the objects that they came as, which all readers share. */
+import type { Ballot } from '../../core/register/ballot.js';
 import type { Record } from '../../core/register/register.js';
 import { SHARED_STATE_BYTES_MAX } from '../../core/register/small-bytes.js';
 import type { RecordCodec } from '../../ports/codecs.js';
@@ -48,6 +49,12 @@ export class RecordTable {
     if (entry === undefined) return undefined;
     this.#keep(key, entry);
     return this.#entryOf(entry.record, entry.commit);
+  }
+
+  /** The accepted ballot, where the record is packed and durable: it is not unpacked for that. */
+  durablyAccepted(key: string): Ballot | undefined {
+    const place = this.#packed.placeOf(key);
+    return place < 0 || this.#packed.commitAt(place) > this.durable ? undefined : this.#packed.acceptedAt(place);
   }
 
   set(key: string, record: Record, commit = 0): void {

@@ -15,6 +15,7 @@ import type { NoteCodec } from '../../ports/codecs.js';
 import type { Store } from '../../ports/store.js';
 import { AntiEntropy } from './anti-entropy.js';
 import type { Acknowledged } from '../live/counterfactuals.js';
+import { GivingWay } from './giving-way.js';
 import { HintKeeper } from './hint-keeper.js';
 import { askPeer } from './ask-once.js';
 import { ExpirySweeper } from './expiry-sweeper.js';
@@ -38,6 +39,8 @@ interface BackgroundParts {
   readonly graceMs: number;
   /** Writes of this key that this node acknowledged. */
   readonly acknowledgedOf: (key: string) => Acknowledged;
+  /** How many calls of clients this node has answered so far. */
+  readonly calls: () => number;
   /** The node works under another policy, or may claim more, from now on. */
   readonly onStand: (stand: PolicyStand) => void;
   /** The store cannot be read. */
@@ -49,6 +52,7 @@ interface BackgroundParts {
 export class Background implements RecordWatcher, Hinting {
   readonly #parts: BackgroundParts;
   readonly #marks: SettledMarks;
+  readonly givingWay: GivingWay;
   readonly trees: TreeKeeper;
   readonly #hints: HintKeeper;
   readonly #ledger: Ledger;
@@ -64,7 +68,8 @@ export class Background implements RecordWatcher, Hinting {
     const { tools, ring, store, codec, memory, onStand } = parts;
     this.#parts = parts;
     this.#marks = new SettledMarks(memory.marks);
-    this.trees = new TreeKeeper(parts);
+    this.givingWay = new GivingWay(tools.clock, parts.calls);
+    this.trees = new TreeKeeper({ ...parts, givingWay: this.givingWay });
     this.mender = new KeyMender(tools, ring);
     this.#hints = new HintKeeper({ tools, store, codec, mender: this.mender });
     this.#ledger = new Ledger({ tools, store, codec });
@@ -84,6 +89,7 @@ export class Background implements RecordWatcher, Hinting {
   }
 
   stop(): void {
+    this.givingWay.stop();
     this.trees.stop();
     for (const work of this.#works) work.stop();
   }

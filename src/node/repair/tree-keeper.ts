@@ -14,6 +14,7 @@ import { compareKeys } from '../../core/scan/key-range.js';
 import type { Timer } from '../../ports/clock.js';
 import type { Store } from '../../ports/store.js';
 import { fewAtOnce } from './few-at-once.js';
+import type { GivingWay } from './giving-way.js';
 import type { RecordStep } from '../replica/record-watcher.js';
 import type { Tools } from '../requests/tools.js';
 
@@ -21,6 +22,7 @@ interface TreeKeeperParts {
   readonly tools: Tools;
   readonly ring: Ring;
   readonly store: Store;
+  readonly givingWay: GivingWay;
   /** The store cannot be read: without its trees this node could neither learn nor repair. */
   readonly onFatal: (error: Error) => void;
 }
@@ -154,7 +156,7 @@ export class TreeKeeper {
 
   #ballotsOf(keys: readonly string[], add: (key: string, accepted: Ballot) => void, done: () => void): void {
     const read = (key: string, isRead: () => void): void => {
-      this.#parts.tools.replica.durable(key, ({ accepted }) => {
+      this.#parts.tools.replica.accepted(key, (accepted) => {
         if (!isNone(accepted)) add(key, accepted);
         isRead();
       });
@@ -179,9 +181,7 @@ export class TreeKeeper {
         forest.scanEnded();
         return this.#maybeDrop();
       }
-      tools.clock.defer(() => {
-        this.#scan(forest, entries.at(-1)!.key);
-      });
+      tools.clock.defer(() => this.#parts.givingWay.run(() => this.#scan(forest, entries.at(-1)!.key)));
     });
   }
 

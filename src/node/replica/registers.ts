@@ -1,5 +1,6 @@
 /** The records of a node by their keys: those in memory at once, the others from the store, each once. */
 import { LOADED_AT_ONCE_MAX } from '../../core/defaults.js';
+import type { Ballot } from '../../core/register/ballot.js';
 import type { Record } from '../../core/register/register.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Store } from '../../ports/store.js';
@@ -46,6 +47,14 @@ export class Registers {
     const entry = this.#cache.get(key);
     if (entry !== undefined) this.hits += 1;
     return entry;
+  }
+
+  /** As `load`, for whoever needs the accepted ballot alone. */
+  loadAccepted(key: string, use: (accepted: Ballot, commit: number) => void): void {
+    const accepted = this.#cache.durablyAccepted(key);
+    if (accepted === undefined) return this.load(key, ({ record, commit }) => use(record.accepted, commit));
+    this.hits += 1;
+    use(accepted, 0);
   }
 
   /** Reads a key that is not in memory. */

@@ -185,9 +185,12 @@ export class Replica {
 
   /** Whether this is the accepted ballot here, and whether that is durable. */
   compare({ key, known }: ReadMessage, done: (same: boolean, isDurable: boolean) => void): void {
-    this.#registers.load(key, ({ record, commit }) => {
-      done(sameBallot(record.accepted, known), commit === 0);
-    });
+    this.#registers.loadAccepted(key, (accepted, commit) => done(sameBallot(accepted, known), commit === 0));
+  }
+
+  /** The accepted ballot as it is now, once it is durable. */
+  accepted(key: string, use: (accepted: Ballot) => void): void {
+    this.#registers.loadAccepted(key, (accepted, commit) => this.#commit.whenDurable(commit, () => use(accepted)));
   }
 
   /** What this replica held before it took a latency write that it coordinates; undefined: it does not take it at once. */
