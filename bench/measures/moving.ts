@@ -26,7 +26,12 @@ interface MovingRow {
 
 type Options = Pick<BenchOptions, 'seconds' | 'warmup' | 'keys' | 'seed' | 'nodes' | 'replicas' | 'policy'>;
 
+/** Each on a cluster of its own: what one change leaves behind would make the next one look cheap. */
 export async function measureMoving(options: Options): Promise<readonly MovingRow[]> {
+  return [await measureChange('add', options), await measureChange('replace', options)];
+}
+
+async function measureChange(change: MovingRow['change'], options: Options): Promise<MovingRow> {
   await using bench = await BenchCluster.start(options);
   const { space, values } = await bench.load(VALUE_BYTES_USUAL, options.keys, options.seed);
   const material = { keys: new KeyPicks(space, 'uniform', options.seed), values, seed: options.seed };
@@ -34,19 +39,15 @@ export async function measureMoving(options: Options): Promise<readonly MovingRo
   const load = new Seconds(operations, () => bench.processes);
   await sleep(options.warmup * 1_000);
   const steadyMs = options.seconds * 1_000;
-  const rows: MovingRow[] = [];
-  for (const change of ['add', 'replace'] as const) {
-    const before = await load.whileIt(() => sleep(steadyMs));
-    const during = await load.whileIt(() =>
-      change === 'add' ? bench.cluster.add() : bench.cluster.replace(bench.cluster.nodes.at(-1)!.id),
-    );
-    const after = await load.whileIt(() => sleep(steadyMs));
-    await sleep(2 * steadyMs);
-    const atRest = await load.whileIt(() => sleep(steadyMs));
-    rows.push({ change, before, during, after, atRest });
-  }
+  const before = await load.whileIt(() => sleep(steadyMs));
+  const during = await load.whileIt(() =>
+    change === 'add' ? bench.cluster.add() : bench.cluster.replace(bench.cluster.nodes.at(-1)!.id),
+  );
+  const after = await load.whileIt(() => sleep(steadyMs));
+  await sleep(5 * steadyMs);
+  const atRest = await load.whileIt(() => sleep(steadyMs));
   await load.stop();
-  return rows;
+  return { change, before, during, after, atRest };
 }
 
 interface Span {

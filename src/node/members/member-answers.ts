@@ -26,8 +26,11 @@ export class MemberAnswers {
   constructor(private readonly parts: MemberAnswersParts) {}
 
   answer(from: string, request: RepairRequest, done: Done): void {
+    const { ring, tools, givingWay } = this.parts;
+    // Repair among voters does not rest: a copy that is behind costs callers more than its repair does.
+    const isLearning = ring.isMoving || !tools.links.isVoter(from);
     const isBulk = request.kind === 'leaves' || request.kind === 'record';
-    if (isBulk) this.parts.givingWay.run(() => this.#answer(from, request, done));
+    if (isLearning && isBulk) givingWay.run(() => this.#answer(from, request, done));
     else this.#answer(from, request, done);
   }
 

@@ -1,6 +1,7 @@
 /**
  * Reads at one level: as many other replicas as it needs are asked whether these are still their accepted ballots
- * (PROTOCOL.md rule 9). Where one of them has another, the read goes on by itself and asks all.
+ * (PROTOCOL.md rule 9). Where one of them has another, the read goes on by itself and asks all. Where one is slow, all
+ * are asked in a second round: to send each read by itself would be most work when there is least time for it.
  */
 import { LARGE_VALUE_BYTES, READ_SPREAD_AFTER_MS } from '../../core/defaults.js';
 import { countBits } from '../../core/level.js';
@@ -20,10 +21,16 @@ interface ReadRow extends Row<GetRequest> {
   readonly record: Record;
 }
 
+/** A second round has nobody else to ask, and waits so many times as long. */
+const SECOND_PATIENCE = 5;
+
 export class ReadRound extends Round<ReadRow> {
+  #second: ReadRound | undefined;
+
   constructor(
     tools: Tools,
     private readonly plan: ReadPlan,
+    private readonly asksAll = false,
   ) {
     super(tools, false);
   }
@@ -40,25 +47,40 @@ export class ReadRound extends Round<ReadRow> {
     return true;
   }
 
-  /** Whoever is asked takes long: each read asks for itself, and then the others, too. */
   protected override get patienceMs(): number {
-    return READ_SPREAD_AFTER_MS;
+    return READ_SPREAD_AFTER_MS * (this.asksAll ? SECOND_PATIENCE : 1);
   }
 
-  /** Each row is asked of as many replicas as it needs: the first of them in an order that is another one each time. */
+  protected override slow(row: ReadRow): void {
+    const { pending } = row;
+    if (this.asksAll || !this.tools.ring.isAt(pending.key, pending.homes)) return this.goOnAlone(row);
+    if (this.#second?.isOpen !== true) this.#second = new ReadRound(this.tools, this.plan, true);
+    this.leave(row);
+    if (!this.#second.take(pending)) this.startAlone(row);
+  }
+
+  /** Nobody else is waited for: that may be the one that is slow. */
+  protected override except(row: ReadRow): void {
+    row.lost = othersOf(row);
+  }
+
+  /** Each row is asked of as many replicas as it needs, in few frames: first of those that keep most of the keys. */
   protected send(): void {
     const { links, random, ring, self } = this.tools;
     for (const row of this.rows) {
       row.holding = bitOf(row, self.node);
-      row.lost = (1 << row.pending.homes.length) - 1 - row.holding;
+      row.lost = othersOf(row);
     }
     const others = ring.othersThan(self.node).filter((id) => links.reachable(id) && links.canSend(id));
     const first = Math.floor(random.unit() * others.length);
     const asked = new Map<string, ReadRow[]>();
-    for (const peer of [...others.slice(first), ...others.slice(0, first)]) {
-      const rows = this.rows.filter((row) => this.#mayAsk(row) && bitOf(row, peer) !== 0);
+    // Of those that keep equally many, another one comes first each time.
+    for (let left = [...others.slice(first), ...others.slice(0, first)]; ;) {
+      const [peer, rows] = this.#mostUseful(left);
+      if (rows.length === 0) break;
       for (const row of rows) row.lost &= ~bitOf(row, peer);
-      if (rows.length > 0) asked.set(peer, rows);
+      asked.set(peer, rows);
+      left = left.filter((other) => other !== peer);
     }
     this.ask(asked, (rows) => {
       const messages = rows.map(({ pending: { key }, record }): ReadMessage => ({
@@ -70,8 +92,20 @@ export class ReadRound extends Round<ReadRow> {
     });
   }
 
+  /** Who can be asked for most of the rows that need somebody, and for which. */
+  #mostUseful(peers: readonly string[]): [peer: string, rows: ReadRow[]] {
+    const needy = this.rows.filter((row) => this.#mayAsk(row));
+    let most: [string, ReadRow[]] = ['', []];
+    for (const peer of peers) {
+      if (most[1].length === needy.length) break;
+      const rows = needy.filter((row) => bitOf(row, peer) !== 0);
+      if (rows.length > most[1].length) most = [peer, rows];
+    }
+    return most;
+  }
+
   #mayAsk({ pending, lost }: ReadRow): boolean {
-    return pending.homes.length - countBits(lost) < this.plan.required;
+    return this.asksAll || pending.homes.length - countBits(lost) < this.plan.required;
   }
 
   protected reply(row: ReadRow): ValueReply {
@@ -90,4 +124,9 @@ export class ReadRound extends Round<ReadRow> {
   protected startAlone({ pending }: ReadRow): void {
     new ReadCall(this.tools, pending, this.plan).start(Infinity);
   }
+}
+
+/** The home replicas that are not known to hold it. */
+function othersOf({ pending, holding }: ReadRow): number {
+  return (1 << pending.homes.length) - 1 - holding;
 }

@@ -94,7 +94,7 @@ export abstract class Round<R extends Row> implements FrameSink, Ticking {
     for (const row of this.rows) {
       if (row.isAnswered) continue;
       if (nowMs >= row.pending.deadlineMs) this.late(row);
-      else if (nowMs >= this.#endsMs) this.goOnAlone(row);
+      else if (nowMs >= this.#endsMs) this.slow(row);
     }
     this.#endIfDone();
   }
@@ -179,6 +179,11 @@ export abstract class Round<R extends Row> implements FrameSink, Ticking {
   /** This replica does not go along with a row, which stands at this place in its frame. */
   protected except(row: R, from: string, _index: number): void {
     row.lost |= bitOf(row, from);
+  }
+
+  /** Those that were asked have had their time. */
+  protected slow(row: R): void {
+    this.goOnAlone(row);
   }
 
   protected late(row: R): void {

@@ -161,3 +161,15 @@ test('each of the others gets one frame, with the keys that it keeps', (t) => {
   const asked = cluster.network.log.flatMap(({ frame }) => (frame.kind === 'compare' ? frame.messages : []));
   t.deepEqual(asked.map(({ key }) => key).sort(), [...keys].sort(), 'one other replica of each key');
 });
+
+test('reads whose replica is slow ask the others together, not each by itself', (t) => {
+  const cluster = new TestCluster();
+  const keys = keysOf(cluster);
+  let slow: string | undefined;
+  cluster.network.passes = ({ to, frame }) => frame.kind !== 'compare' || to !== (slow ??= to);
+  for (const answer of keys.map((key) => cluster.get('n1', key, { level: 'QUORUM' }))) {
+    const { guarantee, replicas } = cluster.value(answer).receipt;
+    t.deepEqual([guarantee, replicas.length, replicas.includes(slow!)], ['linearizable', 2, false]);
+  }
+  t.false(cluster.requestKinds().includes('read'));
+});

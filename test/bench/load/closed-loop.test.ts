@@ -1,7 +1,7 @@
 import test from 'ava';
-import { ClosedLoop, WRONG_ANSWER, type Operations } from '../../bench/load/closed-loop.js';
-import { waitUntil } from '../../cluster/processes/wait.js';
-import { FulcrumError } from '../../src/core/errors.js';
+import { ClosedLoop, WRONG_ANSWER, type Operations } from '../../../bench/load/closed-loop.js';
+import { waitUntil } from '../../../cluster/processes/wait.js';
+import { FulcrumError } from '../../../src/core/errors.js';
 
 const WAIT_MS = 30_000;
 

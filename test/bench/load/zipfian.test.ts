@@ -1,8 +1,8 @@
 import test from 'ava';
-import { KeyPicks } from '../../bench/load/key-picks.js';
-import { KeySpace } from '../../bench/load/key-space.js';
-import { SeededRandom } from '../../chaos/measure/seeded-random.js';
-import { hashModulo, ScrambledZipfian, Zipfian, zeta, ZIPFIAN_CONSTANT } from '../../bench/load/zipfian.js';
+import { KeyPicks } from '../../../bench/load/key-picks.js';
+import { KeySpace } from '../../../bench/load/key-space.js';
+import { SeededRandom } from '../../../chaos/measure/seeded-random.js';
+import { hashModulo, ScrambledZipfian, Zipfian, zeta, ZIPFIAN_CONSTANT } from '../../../bench/load/zipfian.js';
 
 const DRAWS = 400_000;
 
