@@ -41,22 +41,27 @@ async function main(argv: readonly string[]): Promise<number> {
   }
 }
 
+/** What each switch measures in place of the usual cases. */
+const SWITCHES: readonly [name: keyof BenchOptions, run: (options: BenchOptions) => Promise<number>][] = [
+  ['liveCost', (options) => printing(options, measureLiveCost(options), liveCostLines)],
+  ['changes', (options) => printing(options, measureChanges(options), changesLines)],
+  ['security', (options) => printing(options, measureSecurity(options), securityLines)],
+  ['edge', (options) => printing(options, measureEdge(options), edgeLines)],
+  ['moving', (options) => printing(options, measureMoving(options), movingLines)],
+  ['lostDisk', (options) => printing(options, measureLostDisk(options), lostDiskLines)],
+  ['redis', (options) => printing(options, measureRedisDoors(options), redisDoorLines)],
+  ['bare', (options) => printing(options, measureBare(options), bareLines)],
+  ['startup', (options) => printing(options, measureStartup(options), startupLines)],
+  ['largeValues', (options) => printing(options, measureLargeValues(options), largeValuesLines)],
+  ['growth', growth],
+  ['balancing', balancing],
+  ['peers', peers],
+];
+
 async function chosen(options: BenchOptions): Promise<number> {
-  if (options.liveCost === true) return printing(options, measureLiveCost(options), liveCostLines);
-  if (options.changes === true) return printing(options, measureChanges(options), changesLines);
-  if (options.security === true) return printing(options, measureSecurity(options), securityLines);
-  if (options.edge === true) return printing(options, measureEdge(options), edgeLines);
-  if (options.moving === true) return printing(options, measureMoving(options), movingLines);
-  if (options.lostDisk === true) return printing(options, measureLostDisk(options), lostDiskLines);
+  for (const [name, run] of SWITCHES) if (options[name] === true) return run(options);
   if (options.endurance !== undefined)
     return printing(options, measureEndurance(options.endurance, options), enduranceLines);
-  if (options.growth === true) return growth(options);
-  if (options.redis === true) return printing(options, measureRedisDoors(options), redisDoorLines);
-  if (options.bare === true) return printing(options, measureBare(options), bareLines);
-  if (options.startup === true) return printing(options, measureStartup(options), startupLines);
-  if (options.largeValues === true) return printing(options, measureLargeValues(options), largeValuesLines);
-  if (options.balancing === true) return balancing(options);
-  if (options.peers === true) return peers(options);
   if (options.baseline !== undefined) return baseline(options, options.baseline);
   return options.profile === undefined ? measured(options) : profiled(options, options.profile);
 }

@@ -76,6 +76,14 @@ export function settingsOf(options: ClientOptions, given: readonly GivenNode[]):
     timeoutMs: checkTimeout('timeoutMs', options.timeoutMs ?? TOTAL_TIMEOUT_MS),
     ...resilienceOf(options),
     ...watchedBy(options),
+    ...boundsOf(options),
+  };
+}
+
+function boundsOf(
+  options: ClientOptions,
+): Pick<Settings, 'lingerMs' | 'maxInFlight' | 'maxInFlightBytes' | 'maxWaiting'> {
+  return {
     lingerMs: checkCount('lingerMs', options.lingerMs ?? LINGER_MS, 0),
     maxInFlight: checkCount('maxInFlight', options.maxInFlight ?? MAX_IN_FLIGHT, 1),
     maxInFlightBytes: checkCount('maxInFlightBytes', options.maxInFlightBytes ?? MAX_IN_FLIGHT_BYTES, 1),
