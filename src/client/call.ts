@@ -146,9 +146,9 @@ export class Attempt implements PipeRequest {
   constructor(
     readonly call: Call,
     readonly carrier: Carrier,
-    readonly request: Request,
+    public request: Request,
     /** How long its node may take before another one is asked, in milliseconds. */
-    readonly patienceMs: number,
+    public patienceMs: number,
     readonly previous: Attempt | null,
   ) {}
 }
@@ -184,8 +184,8 @@ export function oldestOut(call: Call): number {
 
 /** Where attempts end up. */
 export interface AttemptSink {
-  /** The attempt was handed to the pipe just now, at `attempt.sentMs`. */
-  sent(attempt: Attempt): void;
+  /** The attempt is handed to the pipe now, at `attempt.sentMs`, as one of so many. */
+  sent(attempt: Attempt, calls: number): void;
   replied(attempt: Attempt, reply: Reply): void;
   /** The attempt will not be answered. `sent` false: the node has certainly not seen it. */
   lost(attempt: Attempt, sent: boolean, reason: Error): void;

@@ -31,6 +31,8 @@ export const FRAME_BYTES_LIMIT = 4 * 1024 * 1024;
 export const FRAME_OPERATIONS_MAX = 4096;
 
 export const ATTEMPT_TIMEOUT_MS = 1_000;
+/** More calls than these at once are a burst, which has the time of one attempt for each so many. */
+export const BURST_CALLS = 100;
 export const TOTAL_TIMEOUT_MS = 5_000;
 export const CONNECT_TIMEOUT_MS = 2_000;
 export const RECONNECT_BACKOFF_MIN_MS = 100;

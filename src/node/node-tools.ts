@@ -1,5 +1,6 @@
 /** What every room of a node works with. */
-import { CLOCK_BOUND_MS } from '../core/defaults.js';
+import { ATTEMPT_TIMEOUT_MS, CLOCK_BOUND_MS } from '../core/defaults.js';
+import { attemptTime } from '../core/limits/attempt-time.js';
 import { ReceiptShapes } from '../core/receipt.js';
 import { BallotMint } from '../core/register/hlc.js';
 import type { Ring } from '../core/ring.js';
@@ -30,7 +31,7 @@ export function toolsOf(options: NodeOptions, heard: HeardLogs, ring: Ring, admi
     calls: new CallsInProgress(clock),
     mint: new BallotMint(self, CLOCK_BOUND_MS * 1_000, () => random.hex64()),
     shapes: new ReceiptShapes(stand.policy, self.node, stand.settled),
-    underWay: () => admission.bytes,
+    patienceMs: () => attemptTime(ATTEMPT_TIMEOUT_MS, admission.requests, admission.bytes),
     counters: { ownerRounds: 0, slowRounds: 0 },
     ownerWrites: new OpenRounds((_, bulk) => new OwnerRound(tools, bulk)),
     timed: () => undefined,

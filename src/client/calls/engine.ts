@@ -18,7 +18,7 @@ import type { NodePipeParts } from '../nodes/node-pipe.js';
 import { Nodes, type NodesSettings } from '../nodes/nodes.js';
 import type { RetryBudgetOptions } from '../resilience/retry-budget.js';
 import { toAnswerError } from '../results.js';
-import { isLate, nextLook, patienceWith, timeForNode } from './patience.js';
+import { allowForBurst, isLate, nextLook, patienceWith, timeForNode } from './patience.js';
 import { Retries, type Missed } from './retries.js';
 import { Straggler, Stragglers, notePushback, report, verdictOf, type Verdict } from './verdicts.js';
 import { TurnClock } from './turn-clock.js';
@@ -121,7 +121,8 @@ export class Engine implements AttemptSink, GateKeeper {
     this.#checkDrained();
   }
 
-  sent(attempt: Attempt): void {
+  sent(attempt: Attempt, calls: number): void {
+    allowForBurst(attempt, this.#attemptTimeoutMs, calls);
     attempt.call.unresolved += 1;
     this.#hang(attempt.call);
   }
@@ -195,8 +196,7 @@ export class Engine implements AttemptSink, GateKeeper {
    * the window's floor takes its place; otherwise nobody can tell.
    */
   #startOver(call: Call, failure: FulcrumError): void {
-    const { floor } = failure;
-    const isAbove = floor === undefined || this.#time.follow(floor, this.now());
+    const isAbove = failure.floor === undefined || this.#time.follow(failure.floor, this.now());
     const mayTry = call.unresolved === 0 && isAbove && call.tries < RETRY_ATTEMPTS && this.now() < call.deadlineMs;
     if (mayTry && call.startOver()) this.#attempt(call);
     else this.#reject(call, failures.outcomeOf(call, failure));

@@ -13,7 +13,10 @@ export interface ClientOptions {
   readonly level?: Level | undefined;
   /** How long a call may take in all, retries included, in milliseconds; 5000 by default, 30000 at most. */
   readonly timeoutMs?: number | undefined;
-  /** How long one node may take before another one is asked, in milliseconds; 1000 by default. */
+  /**
+   * How long one node may take before another one is asked, in milliseconds; 1000 by default. One that is sent more than 100
+   * calls at once has this time for each hundred, unless it falls silent.
+   */
   readonly attemptTimeoutMs?: number | undefined;
   /**
    * How long a call may wait for others to share its frame, in whole milliseconds; 20 by default, 0: never. Only one waits

@@ -166,7 +166,7 @@ export class PipeConnection implements PipeEvents {
     for (const attempt of batch) {
       attempt.sentMs = sentMs;
       this.#unanswered.add(attempt.id, attempt);
-      this.parts.sink.sent(attempt);
+      this.parts.sink.sent(attempt, batch.length);
     }
     try {
       this.#pipe.send(batch);

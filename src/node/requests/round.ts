@@ -2,13 +2,7 @@
  * What one turn of the event loop brings of one kind: one frame to each of the others, with the keys that it keeps, and one
  * vote for all of it. A row that some replica does not go along with goes on by itself, unless its kind knows better.
  */
-import {
-  ATTEMPT_TIMEOUT_MS,
-  FRAME_BYTES_MAX,
-  FRAME_OPERATIONS_MAX,
-  LARGE_BYTES_PER_MS,
-  LARGE_VALUE_BYTES,
-} from '../../core/defaults.js';
+import { FRAME_BYTES_MAX, FRAME_OPERATIONS_MAX, LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import { countBits } from '../../core/level.js';
 import { ACCEPTED } from '../../core/register/peer-message.js';
 import type { ReceiptShape } from '../../core/receipt.js';
@@ -116,9 +110,8 @@ export abstract class Round<R extends Row> implements FrameSink, Ticking {
     this.send();
   }
 
-  /** Behind large values an answer takes its time. */
   protected get patienceMs(): number {
-    return ATTEMPT_TIMEOUT_MS + this.tools.underWay() / LARGE_BYTES_PER_MS;
+    return this.tools.patienceMs();
   }
 
   /** What this replica was asked for, in the order of its frame. */

@@ -4,9 +4,7 @@
  * 16 and 19).
  */
 import {
-  ATTEMPT_TIMEOUT_MS,
   CLOCK_BOUND_MS,
-  LARGE_BYTES_PER_MS,
   OP_WINDOW_SIZE,
   OPERATION_LIFETIME_MS,
   SLOW_PATH_BACKOFF_MAX_MS,
@@ -163,9 +161,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
   }
 
   #ask(message: PeerMessage, sink: ReplySink = this): void {
-    const { clock, underWay } = this.#tools;
-    // Behind large values an answer takes its time; asked again meanwhile, replicas would only have more to do.
-    this.#attemptEndsMs = clock.monotonicMs() + ATTEMPT_TIMEOUT_MS + underWay() / LARGE_BYTES_PER_MS;
+    this.#attemptEndsMs = this.#tools.clock.monotonicMs() + this.#tools.patienceMs();
     askReplicas(this.#tools, this.#plan.homes, message, sink, this.proposer.attempt);
   }
 

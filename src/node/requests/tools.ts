@@ -37,8 +37,8 @@ export interface Tools {
   };
   /** Those who time the acknowledgements of some writes subscribe here. */
   timed: (write: WriteToTime) => SampledWrite | undefined;
-  /** What the requests hold that this node works on, in bytes. */
-  readonly underWay: () => number;
+  /** How long a replica may take that is asked now, with all that this node works on. */
+  readonly patienceMs: () => number;
   readonly counters: { ownerRounds: number; slowRounds: number };
 }
 

@@ -7,7 +7,11 @@ const KEY = keyOf(['n1', 'n2', 'n3']);
 
 test('with the budget spent, a call whose node did not answer in time waits for a place in it', async (t) => {
   const { client, cluster, clock } = await connected();
-  const late = Array.from({ length: 500 }, (_, index) => client.put(KEY, index));
+  const late = [];
+  for (let turn = 0; turn < 5; turn += 1) {
+    late.push(...Array.from({ length: 100 }, (_, index) => client.put(KEY, index)));
+    await clock.turn();
+  }
   await clock.pass(1_500);
   t.is(cluster.received.length, 500 + 50, 'the tokens for fifty');
   cluster.script = (_, request) => mutated(request);
@@ -72,4 +76,26 @@ test('a write that was given up, and refused after all, certainly did not happen
   const [first] = here.cluster.received;
   first!.pipe.answer(first!.sent, errorReply('OVERLOADED'));
   t.true((await settled(here, put)).definite);
+});
+
+test('a burst of calls has more time, and so has its node: nobody else is asked while that works on it', async (t) => {
+  const here = await connected();
+  const { client, cluster, clock } = here;
+  const burst = Array.from({ length: 400 }, (_, index) => client.put(KEY, index));
+  await clock.pass(3_000);
+  t.is(cluster.received.length, 400);
+  t.true(cluster.received.every(({ request }) => request.timeoutMs > 3_000 && request.timeoutMs < 5_000));
+  for (const { pipe, sent, request } of cluster.received) pipe.answer(sent, mutated(request));
+  t.is((await settled(here, Promise.all(burst))).length, 400);
+});
+
+test('a node that falls silent keeps a burst no longer than one call', async (t) => {
+  const { client, cluster, clock } = await connected();
+  cluster.script = (_, request) => mutated(request);
+  cluster.frozen.add('n1');
+  const burst = Array.from({ length: 250 }, (_, index) => client.put(KEY, index));
+  await clock.pass(1_600);
+  t.true(cluster.received.some(({ node }) => node === 'n2'));
+  await clock.pass(3_000);
+  t.is((await Promise.all(burst)).length, 250);
 });

@@ -91,6 +91,20 @@ test('a large value is not proposed again while the disks of the replicas take t
   t.deepEqual(cluster.requestKinds(), ['follow']);
 });
 
+test('a burst of new keys is not proposed again while the replicas take their time for it', (t) => {
+  const cluster = new TestCluster();
+  const stores = [...cluster.members.values()].map(({ store }) => store);
+  for (const store of stores) store.holdWrites = true;
+  const answers = Array.from({ length: 300 }, (_, index) => cluster.put('n1', `new/${index}`, 'a'));
+  cluster.timeline.advance(1.5 * ATTEMPT_TIMEOUT_MS);
+  for (const store of stores) {
+    store.holdWrites = false;
+    store.release();
+  }
+  cluster.timeline.settle();
+  t.deepEqual(new Set(answers.map((answer) => cluster.mutated(answer).receipt.rounds)), new Set([2]));
+});
+
 test('a write is never acknowledged by a node whose disk has failed', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
