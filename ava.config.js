@@ -2,11 +2,9 @@ import { availableParallelism } from 'node:os';
 
 /** What takes longest, below test/: begun last, it would keep the others waiting. Those that wait for processes come first. */
 const longest = [
-  'integration/engines/cassandra',
   'integration/cli',
   'integration/faults',
   'integration/calls',
-  'chaos/cassandra/run',
   'sim/timing',
   'sim/micro-step',
   'bench',
@@ -31,7 +29,7 @@ export default {
   // dist-* are private builds beside dist; `npm test` selects dist alone.
   files: ['dist{,-*}/test/**/*.test.js'],
   // Tests start clusters of several processes each, and wait for them: others use the processors meanwhile.
-  concurrency: 2 * availableParallelism(),
+  concurrency: Math.ceil(1.5 * availableParallelism()),
   /** @param {string} a @param {string} b */
   sortTestFiles: (a, b) => turn(a) - turn(b),
   // Without a word from any test: some compute for half a minute, and on a busy machine for several.

@@ -8,23 +8,27 @@ const cli = join(root, 'node_modules', 'ava', 'entrypoints', 'cli.mjs');
 
 /** Runs AVA with its usual output passed through live, and counts its results from that output.
  * @param {string[]} selection file patterns and options for AVA
- * @returns {Promise<{ passed: number, failed: number, skipped: number }>}
+ * @returns {Promise<{ passed: number, failed: number, skipped: number, failedTitles: string[], wasInterrupted: boolean }>}
  */
 export async function runAva(selection) {
   const env = process.stdout.isTTY ? { FORCE_COLOR: '1', ...process.env } : process.env;
   const ava = spawn(process.execPath, [cli, ...selection], { cwd: root, env, stdio: ['ignore', 'pipe', 'inherit'] });
   const finished = new Promise((resolve, reject) => ava.once('error', reject).once('close', resolve));
-  const endWithAva = () => ava.kill('SIGTERM');
-  const letAvaReport = () => undefined; // the terminal has sent the Ctrl-C to AVA too
-  process.on('SIGTERM', endWithAva).on('SIGINT', letAvaReport);
+  let wasInterrupted = false;
+  /** The terminal has sent a Ctrl-C to AVA too. @param {NodeJS.Signals} signal */
+  const interrupt = (signal) => {
+    wasInterrupted = true;
+    if (signal === 'SIGTERM') ava.kill(signal);
+  };
+  process.on('SIGTERM', interrupt).on('SIGINT', interrupt);
   const tally = new AvaTally();
   for await (const line of createInterface({ input: ava.stdout })) {
     process.stdout.write(`${line}\n`);
     tally.add(stripVTControlCharacters(line));
   }
   const exitCode = await finished;
-  process.off('SIGTERM', endWithAva).off('SIGINT', letAvaReport);
-  return tally.result(exitCode === 0);
+  process.off('SIGTERM', interrupt).off('SIGINT', interrupt);
+  return { ...tally.result(exitCode === 0), wasInterrupted };
 }
 
 /**
@@ -33,7 +37,8 @@ export async function runAva(selection) {
  */
 export class AvaTally {
   passed = 0;
-  failed = 0;
+  /** @type {string[]} */
+  failedTitles = [];
   skipped = 0;
   summing = false;
   /** @type {number | undefined} */
@@ -46,14 +51,16 @@ export class AvaTally {
       const summary = /^ {2}(\d+) tests? passed$/.exec(line);
       if (summary) this.passedBySummary = Number(summary[1]);
     } else if (/^ {2}[✔√] /.test(line)) this.passed += 1;
-    else if (/^ {2}[✖×✘] /.test(line)) this.failed += 1;
+    else if (/^ {2}[✖×✘] /.test(line)) this.failedTitles.push(line);
     else if (/^ {2}- \[skip\] /.test(line)) this.skipped += 1;
   }
 
   /** @param {boolean} avaSucceeded */
   result(avaSucceeded) {
-    const { passed, skipped, passedBySummary } = this;
-    const agreed = avaSucceeded ? this.failed === 0 && passedBySummary === passed : this.failed > 0;
-    return { passed, failed: agreed ? this.failed : Math.max(1, this.failed), skipped };
+    const { passed, skipped, passedBySummary, failedTitles } = this;
+    const failed = failedTitles.length;
+    // Where all are skipped, the summary does not speak of passed ones.
+    const agreed = avaSucceeded ? failed === 0 && (passedBySummary ?? 0) === passed : failed > 0;
+    return { passed, failed: agreed ? failed : Math.max(1, failed), skipped, failedTitles };
   }
 }

@@ -59,6 +59,15 @@ export function everyTest({ share }) {
   return [...alone, ...groups].map(inDist);
 }
 
+/** Three nodes of Cassandra take all that two processors have: beside them, calls of other tests run out of time.
+ * @param {string[]} files as {@link everyTest} gives them
+ * @returns {string[][]} those of each run of AVA
+ */
+export function inRuns(files) {
+  const heavy = files.filter((file) => /\bwithCassandra\b/.test(readFileSync(join(root, file), 'utf8')));
+  return [files.filter((file) => !heavy.includes(file)), ...heavy.map((file) => [file])];
+}
+
 /** Gives the path of the file that imports copies of its members.
  * @param {string} folder @param {number} group @param {string[]} members
  */

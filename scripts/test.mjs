@@ -5,13 +5,15 @@ import { runAva } from './ava-run.mjs';
 import { compiles, isFormatted, lints } from './gates.mjs';
 import { prepareDependencies } from './prepare.mjs';
 import { root } from './root.mjs';
-import { everyTest } from './test-groups.mjs';
+import { everyTest, inRuns } from './test-groups.mjs';
 
 const chosen = process.argv.slice(2).map(toSelection);
 const choosesFiles = chosen.some((argument) => !argument.startsWith('-'));
 const choosesTitles = chosen.some((argument) => /^(-m|--match)/.test(argument));
 
 const results = { passed: 0, failed: 0, skipped: 0 };
+/** @type {string[]} */
+const failedTitles = [];
 await gate('Dependencies', prepareDependencies);
 if (results.failed === 0) {
   await gate('Type check and build', compiles);
@@ -21,13 +23,21 @@ if (results.failed === 0) {
   }
   await gate('Tests', async () => {
     const files = choosesFiles ? [] : everyTest({ share: !choosesTitles });
-    const tests = await runAva([...files, ...chosen]);
-    results.passed += tests.passed;
-    results.skipped += tests.skipped;
-    return tests.failed;
+    let failures = 0;
+    for (const run of choosesFiles || choosesTitles ? [files] : inRuns(files)) {
+      const tests = await runAva([...run, ...chosen]);
+      results.passed += tests.passed;
+      results.skipped += tests.skipped;
+      failures += tests.failed;
+      failedTitles.push(...tests.failedTitles);
+      if (tests.wasInterrupted) break;
+    }
+    return failures;
   });
 }
 
+// Once more, since what AVA says of one failure can be longer than a terminal remembers.
+for (const title of failedTitles) console.log(title);
 const { passed, failed, skipped } = results;
 console.log(`\n${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`);
 process.exitCode = failed === 0 ? 0 : 1;

@@ -54,9 +54,13 @@ test.serial('ioredis stores, counts, pipelines and scans; the SDK sees the same 
   t.is(await redis.set('io/greeting', 'again', 'KEEPTTL'), 'OK');
   t.true([99, 100].includes(await redis.ttl('io/greeting')));
   t.deepEqual(await redis.getBuffer('io/greeting'), Buffer.from('again'));
-  const pipeline = redis.pipeline();
-  for (let i = 0; i < 1_000; i += 1) pipeline.set(`io/many/${i}`, i).get(`io/many/${i}`);
-  const results = (await pipeline.exec())!;
+  const results = await untilTaken(async () => {
+    const pipeline = redis.pipeline();
+    for (let i = 0; i < 1_000; i += 1) pipeline.set(`io/many/${i}`, i).get(`io/many/${i}`);
+    const answers = (await pipeline.exec())!;
+    for (const [error] of answers) if (error !== null) throw error;
+    return answers;
+  });
   t.deepEqual(
     results,
     results.map((_, index) => [null, index % 2 === 0 ? 'OK' : `${(index - 1) / 2}`]),
