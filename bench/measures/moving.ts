@@ -1,5 +1,6 @@
-/** What others lose while keys move: the same closed loop before, during and after a node comes, and one gets a new disk. */
+/** What others lose while keys move: the same closed loop before, during and after a change of the members. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { LocalCluster } from '../../cluster/index.js';
 import type { BenchOptions } from '../arguments.js';
 import { BenchCluster } from '../bench-cluster.js';
 import { ClosedLoop, type Operations } from '../load/closed-loop.js';
@@ -11,11 +12,42 @@ import { VALUE_BYTES_USUAL } from '../plan.js';
 import { cpuMicrosOf } from '../process-cpu.js';
 import { alignedTable, type Column } from '../text/aligned-table.js';
 import { share, thousands } from '../text/figures.js';
+import { Progress } from '../text/progress.js';
 
 const CALLERS = 64;
 
+interface Change {
+  /** Nodes that the cluster begins with, beyond those asked for. */
+  readonly more: number;
+  title(nodes: number): string;
+  make(cluster: LocalCluster, last: string): Promise<unknown>;
+}
+
+const ADD: Omit<Change, 'more'> = {
+  title: (nodes) => `${nodes} nodes to ${nodes + 1}`,
+  make: (cluster) => cluster.add(),
+};
+const REMOVE: Omit<Change, 'more'> = {
+  title: (nodes) => `${nodes} nodes to ${nodes - 1}`,
+  make: (cluster, last) => cluster.remove(last),
+};
+
+export const MEMBER_CHANGES: readonly Change[] = [
+  { ...ADD, more: 0 },
+  { ...ADD, more: 1 },
+  { ...REMOVE, more: 2 },
+  { ...REMOVE, more: 1 },
+  { more: 0, title: () => 'a new disk', make: (cluster, last) => cluster.replace(last) },
+  // To compare with: what a new process costs that has its keys already.
+  {
+    more: 0,
+    title: () => 'only a restart',
+    make: (cluster, last) => cluster.kill(last).then(() => cluster.restart(last)),
+  },
+];
+
 interface MovingRow {
-  readonly change: 'add' | 'replace';
+  readonly change: string;
   readonly before: Span;
   readonly during: Span;
   /** Right after it: the new node does not own the keys yet whose writes come to it. */
@@ -27,11 +59,19 @@ interface MovingRow {
 type Options = Pick<BenchOptions, 'seconds' | 'warmup' | 'keys' | 'seed' | 'nodes' | 'replicas' | 'policy'>;
 
 /** Each on a cluster of its own: what one change leaves behind would make the next one look cheap. */
-export async function measureMoving(options: Options): Promise<readonly MovingRow[]> {
-  return [await measureChange('add', options), await measureChange('replace', options)];
+export async function measureMoving(options: Options, changes = MEMBER_CHANGES): Promise<readonly MovingRow[]> {
+  const progress = new Progress(changes.length);
+  const rows: MovingRow[] = [];
+  for (const change of changes) {
+    const row = await measureChange(change, { ...options, nodes: options.nodes + change.more });
+    progress.ended(row.change, { opsPerSecond: row.during.perSecond });
+    rows.push(row);
+  }
+  progress.stop();
+  return rows;
 }
 
-async function measureChange(change: MovingRow['change'], options: Options): Promise<MovingRow> {
+async function measureChange(change: Change, options: Options): Promise<MovingRow> {
   await using bench = await BenchCluster.start(options);
   const { space, values } = await bench.load(VALUE_BYTES_USUAL, options.keys, options.seed);
   const material = { keys: new KeyPicks(space, 'uniform', options.seed), values, seed: options.seed };
@@ -40,14 +80,12 @@ async function measureChange(change: MovingRow['change'], options: Options): Pro
   await sleep(options.warmup * 1_000);
   const steadyMs = options.seconds * 1_000;
   const before = await load.whileIt(() => sleep(steadyMs));
-  const during = await load.whileIt(() =>
-    change === 'add' ? bench.cluster.add() : bench.cluster.replace(bench.cluster.nodes.at(-1)!.id),
-  );
+  const during = await load.whileIt(() => change.make(bench.cluster, bench.cluster.nodes.at(-1)!.id));
   const after = await load.whileIt(() => sleep(steadyMs));
-  await sleep(5 * steadyMs);
+  await sleep(3 * steadyMs);
   const atRest = await load.whileIt(() => sleep(steadyMs));
   await load.stop();
-  return { change, before, during, after, atRest };
+  return { change: change.title(options.nodes), before, during, after, atRest };
 }
 
 interface Span {
@@ -97,7 +135,7 @@ class Seconds {
     const ms = counts.reduce((sum, one) => sum + one.ms, 0);
     const done = counts.reduce((sum, one) => sum + one.done, 0);
     const perSecond = (done * 1_000) / ms;
-    // A process that began meanwhile had used nothing before.
+    // A process that began meanwhile had used nothing before; what one used that has ended is not known.
     const micros = [...this.#used()].reduce((sum, [pid, used]) => sum + used - (usedBefore.get(pid) ?? 0), 0) / done;
     return { seconds: ms / 1_000, perSecond, slowest: Math.min(slowest, perSecond), failed, micros };
   }
@@ -116,13 +154,13 @@ const COLUMNS: readonly Column[] = [
 
 export function movingLines(rows: readonly MovingRow[]): string[] {
   const cells = rows.map(({ change, before, during, after, atRest }) => [
-    change === 'add' ? 'a node is added' : 'a node gets a new disk',
+    change,
     during.seconds.toFixed(1),
     thousands(before.perSecond),
     ...[during.perSecond, after.perSecond, atRest.perSecond, during.slowest].map((one) =>
       share(one / before.perSecond),
     ),
-    String(during.failed),
+    String(during.failed + after.failed),
     [before, during, after, atRest].map(({ micros }) => thousands(micros)).join(', '),
   ]);
   return [

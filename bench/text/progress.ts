@@ -27,7 +27,7 @@ export class Progress implements RunWatcher {
     this.#bar?.update(this.#done, { title });
   }
 
-  ended(title: string, { opsPerSecond }: Measure): void {
+  ended(title: string, { opsPerSecond }: Pick<Measure, 'opsPerSecond'>): void {
     this.#done += 1;
     if (this.#bar !== undefined) this.#bar.update(this.#done, { title });
     else process.stderr.write(`${this.#done}/${this.#total} ${title}: ${Math.round(opsPerSecond)} ops/s\n`);
