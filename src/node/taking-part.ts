@@ -30,8 +30,8 @@ export interface TakingPart {
 
 export function takingPart(parts: TakingPartParts): TakingPart {
   const { tools, ring, background, execute } = parts;
-  const { trees, mender } = background;
-  const learner = new Learner({ tools, ring, trees, mender, epoch: () => members.seats.epoch });
+  const { trees, mender, givingWay } = background;
+  const learner = new Learner({ tools, ring, trees, mender, givingWay, epoch: () => members.seats.epoch });
   const register = new SeatRegister(tools, execute);
   const members: Members = new Members({
     ...parts,
@@ -52,7 +52,7 @@ export function takingPart(parts: TakingPartParts): TakingPart {
     mender,
     members,
     mover,
-    givingWay: background.givingWay,
+    givingWay,
     epoch: () => members.seats.epoch,
     others: (request, done) => background.answer(request, done),
   });

@@ -9,6 +9,7 @@ import type { KeyBallot } from '../../core/repair/merkle-comparison.js';
 import type { Arc, Ring } from '../../core/ring.js';
 import { askPeer, askReplica } from '../repair/ask-once.js';
 import { fewAtOnce } from '../repair/few-at-once.js';
+import type { GivingWay } from '../repair/giving-way.js';
 import type { KeyMender } from '../repair/key-mender.js';
 import { TreeComparison, type Mend } from '../repair/tree-comparison.js';
 import type { TreeKeeper } from '../repair/tree-keeper.js';
@@ -19,6 +20,7 @@ interface LearnerParts {
   readonly ring: Ring;
   readonly trees: TreeKeeper;
   readonly mender: KeyMender;
+  readonly givingWay: GivingWay;
   /** Epoch of the seats: who is asked has to go by the same ones. */
   readonly epoch: () => number;
 }
@@ -202,9 +204,10 @@ export class Learner {
   }
 
   #take({ peer, until }: Lesson, key: string, done: (isTaken: boolean) => void): void {
-    const { tools, mender } = this.#parts;
-    if (until === 'agreed') return mender.settle(key, undefined, done);
-    if (until === 'given') return this.#give(peer, key, done);
+    const { tools, mender, givingWay } = this.#parts;
+    // These ask no peer that would rest for its callers, and this node has callers of its own.
+    if (until === 'agreed') return givingWay.run(() => mender.settle(key, undefined, done));
+    if (until === 'given') return givingWay.run(() => this.#give(peer, key, done));
     const settled = until === 'settled';
     askPeer(tools, peer, { kind: 'record', key, settled }, 'record', (reply) => {
       if (reply === undefined) return done(false);
