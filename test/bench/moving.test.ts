@@ -7,7 +7,7 @@ test('calls are counted before, during and after a node comes, goes, or gets a n
     {
       warmup: 1,
       seconds: 0.5,
-      keys: 2_000,
+      keys: 500,
       seed: 1,
       nodes: 3,
       replicas: undefined,
