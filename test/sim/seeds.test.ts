@@ -55,3 +55,7 @@ test('a node that leaves, and has lost its disk on the way, does not hold up the
 test('a write that its key forgets in the round that replaces it is not taken for lost', (t) => {
   t.is(runPlan(drawPlan(931_004_287)).violation, undefined);
 });
+
+test('a latency write knows the write of its owner that it was made on, also where it leaves before that', (t) => {
+  t.is(runPlan(drawPlan(551_000_271)).violation, undefined);
+});

@@ -86,7 +86,11 @@ export class Lineage {
 
   #knownUnder(key: string, ballot: Ballot): ReadonlySet<string> {
     const name = ballotName(key, ballot);
-    return this.#known.get(name) ?? this.#followed.get(name) ?? new Set();
+    const seen = this.#known.get(name) ?? this.#followed.get(name);
+    if (seen !== undefined || ballot.sub === 0) return seen ?? new Set();
+    // Rule 6: an owner made it of the one before. What it has built on it in the same turn may leave before its frame.
+    const before = this.#knownUnder(key, { ...ballot, sub: ballot.sub - 1 });
+    return new Set([...before, versionName(key, versionOf(ballot, 0))]);
   }
 
   /** A replica's promise, on what it had accepted. */
