@@ -132,6 +132,8 @@ export class FollowedNodes {
       for (const other of [...this.#streams.keys()]) if (other !== node) this.#leave(other);
       this.start();
     } else this.#judge();
+    // With nothing new in its log, this is all that the node says until its next beat.
+    this.#events.changed([]);
   }
 
   #told(node: string, { changes, position }: ChangePage): void {

@@ -108,7 +108,9 @@ test.serial('a watch says when it has told all there was, from the beginning and
   const { cursor } = all.at(-1)!;
   await toTheEnd({ cursor });
   await db.delete('caught/2');
-  t.deepEqual(told(await toTheEnd({ cursor })).at(-1), ['caught/2', undefined]);
+  // The other keys may come again, in any order: the slowest replica logs its puts after they were acknowledged.
+  const ofTheKey = told(await toTheEnd({ cursor })).filter(([key]) => key === 'caught/2');
+  t.deepEqual(ofTheKey, [['caught/2', undefined]]);
 
   const cluster = await sharedCluster();
   await cluster.kill('n3');
