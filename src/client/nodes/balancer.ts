@@ -11,7 +11,8 @@ export const BALANCES = ['primary', 'leastLoaded', 'roundRobin'] as const;
 /**
  * Whom reads at ONE ask of a key's home replicas. `primary`: its first one, which sees writes first, so that whoever
  * writes at ONE reads it back; where it cannot be asked, the better of two of the others. `leastLoaded`: the better of
- * two drawn at random, by latency and calls in flight. `roundRobin`: one after the other.
+ * two drawn at random, by latency and calls in flight; a busy client draws once for each frame, and is faster for it.
+ * `roundRobin`: one after the other.
  */
 export type Balance = (typeof BALANCES)[number];
 
@@ -34,6 +35,7 @@ export class Balancer {
   readonly #preferred: ReadonlySet<string>;
   readonly #spread: Picker | undefined;
   readonly #better: Picker;
+  readonly #joinsAtOne: boolean;
   readonly #own: string | undefined;
 
   constructor(
@@ -43,6 +45,7 @@ export class Balancer {
   ) {
     this.#own = own;
     this.#preferred = new Set(preferNodes);
+    this.#joinsAtOne = balance === 'leastLoaded';
     this.#better = new PowerOfTwo(random);
     if (balance === 'leastLoaded') this.#spread = this.#better;
     else if (balance === 'roundRobin') this.#spread = new RoundRobin();
@@ -79,9 +82,10 @@ export class Balancer {
 
   #pickOf(call: Call, homes: readonly NodePipe[], nowMs: number): NodePipe | undefined {
     if (call.mutates) return firstOf(call, homes, nowMs);
-    const joined = call.callClass === 'get ONE' ? undefined : this.#filling(call, homes, nowMs);
+    const isAtOne = call.callClass === 'get ONE';
+    const joined = isAtOne && !this.#joinsAtOne ? undefined : this.#filling(call, homes, nowMs);
     if (joined !== undefined) return joined;
-    const spread = call.callClass === 'get ONE' ? this.#spread : undefined;
+    const spread = isAtOne ? this.#spread : undefined;
     const [primary] = homes;
     if (spread === undefined && primary !== undefined && isFree(call, primary, nowMs)) return primary;
     const free = homes.filter((pipe) => isFree(call, pipe, nowMs));

@@ -47,6 +47,21 @@ test('by load, a slow replica gets few reads, and all of them without it', async
   t.true(n2 > 75 && n3 > 75, `${n2} and ${n3}`);
 });
 
+test('by load, the reads of many callers travel in full frames, and few of them to a slow replica', async (t) => {
+  const here = await connected({ balance: 'leastLoaded', random: drawnFrom(5) });
+  answersAfter(here, { n1: 80, n2: 1, n3: 1 });
+  const reads = Array.from({ length: 32 }, () => here.client.get(KEY, { level: 'ONE' }));
+  await here.clock.turn();
+  t.true(Math.max(...Object.values(askedOf(here))) > 24);
+  const callers = reads.map(async (first) => {
+    await first;
+    for (let i = 1; i < 200; i += 1) await here.client.get(KEY, { level: 'ONE' });
+  });
+  await settled(here, Promise.all(callers), 1);
+  const { n1 = 0 } = askedOf(here);
+  t.true(n1 < 320, `the slow one was asked ${n1} times of 6,400`);
+});
+
 test('by load, a replica with many calls in flight is left alone', async (t) => {
   const here = await connected({ balance: 'leastLoaded', random: drawnFrom(2) });
   answersAfter(here, { n1: 1, n2: 1, n3: 1 });
