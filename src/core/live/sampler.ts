@@ -1,3 +1,10 @@
+import { COUNTERFACTUALS_PER_SECOND_MAX, REPLICAS_DEFAULT } from '../defaults.js';
+
+/** What each of so many nodes may sample in a second: their samples are added up, so a large cluster needs no more than a small one. */
+export function samplesPerSecond(nodes: number): number {
+  return Math.ceil(COUNTERFACTUALS_PER_SECOND_MAX * Math.min(1, REPLICAS_DEFAULT / nodes));
+}
+
 /**
  * Which requests are sampled: each with the same chance, and no more than a number each second. The distance to the
  * next one is drawn (it is geometrically distributed), so that all the others cost one subtraction.
@@ -9,12 +16,12 @@ export class Sampler {
   constructor(
     /** 0 to 1; 0: none. */
     readonly share: number,
-    private readonly perSecondMax: number,
+    private readonly perSecondMax: () => number,
     /** From 0 to 1, 1 excluded. */
     private readonly unit: () => number,
   ) {
     this.#left = share > 0 ? this.#distance() : Infinity;
-    this.#allowed = perSecondMax;
+    this.#allowed = perSecondMax();
   }
 
   /** For each request. */
@@ -29,7 +36,7 @@ export class Sampler {
 
   /** Another second has begun. */
   second(): void {
-    this.#allowed = this.perSecondMax;
+    this.#allowed = this.perSecondMax();
   }
 
   #distance(): number {

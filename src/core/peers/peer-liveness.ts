@@ -9,6 +9,7 @@ import {
   ARRIVAL_DEVIATION_MIN_MS,
   DEAD_AFTER_MS,
   HEARTBEAT_MS,
+  HEARTBEAT_QUIET_MS,
   LOSS_FORGIVEN_MS,
   PHI_THRESHOLD,
   PROBATION_MAX_MS,
@@ -132,6 +133,23 @@ export class PeerLiveness {
   #lost(goodSinceMs: number, lastHeardMs: number): void {
     this.#losses = lossesAfter(this.#losses, lastHeardMs - goodSinceMs);
   }
+}
+
+interface Company {
+  readonly peers: number;
+  /** Every peer is reachable. */
+  readonly isAllWell: boolean;
+  /** Nothing but heartbeats has come since the last one. */
+  readonly isQuiet: boolean;
+}
+
+/**
+ * Time until a node's next heartbeat. Links grow with the square of the nodes, so that a node with more than two peers asks
+ * each of them less often: among nine, heartbeats would be more frames than all that a busy client asks for.
+ */
+export function heartbeatPeriodMs({ peers, isAllWell, isQuiet }: Company): number {
+  if (!isAllWell) return HEARTBEAT_MS;
+  return isQuiet ? HEARTBEAT_QUIET_MS : Math.min(HEARTBEAT_QUIET_MS, HEARTBEAT_MS * Math.max(1, peers / 2));
 }
 
 /** Losses that count after one more, at the end of a good stretch. */

@@ -8,10 +8,9 @@ import { CounterfactualLog } from '../../core/live/counterfactual-log.js';
 import type { ActualAnswer } from '../../core/live/counterfactual-read.js';
 import type { WriteObservation } from '../../core/live/counterfactual-tally.js';
 import type { NodeDelay, TimedWrite } from '../../core/live/delay-book.js';
-import { COUNTERFACTUALS_PER_SECOND_MAX } from '../../core/defaults.js';
 import { LEVELS, requiredReplicas, type Level } from '../../core/level.js';
 import type { Reply, ValueReply } from '../../core/request.js';
-import { Sampler } from '../../core/live/sampler.js';
+import { Sampler, samplesPerSecond } from '../../core/live/sampler.js';
 import type { Pending } from '../requests/pending.js';
 import { SampledRead } from './sampled-read.js';
 import { SampledWrite, type WriteToTime } from '../requests/sampled-write.js';
@@ -51,8 +50,9 @@ export class Counterfactuals {
     this.#parts = parts;
     this.#acknowledged = parts.share > 0 ? new AcknowledgedWrites() : undefined;
     this.log = new CounterfactualLog(unit);
-    this.#reads = new Sampler(parts.share, COUNTERFACTUALS_PER_SECOND_MAX, unit);
-    this.#writes = new Sampler(parts.share, COUNTERFACTUALS_PER_SECOND_MAX, unit);
+    const perSecondMax = (): number => samplesPerSecond(parts.tools.ring.nodes.length);
+    this.#reads = new Sampler(parts.share, perSecondMax, unit);
+    this.#writes = new Sampler(parts.share, perSecondMax, unit);
   }
 
   /** A request of a client, here or sent on by a peer, has just been answered by this node. */

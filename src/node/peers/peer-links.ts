@@ -1,8 +1,8 @@
 /** The links to the other nodes: batches what a turn wants to send, matches answers, and knows who can be reached. */
 import type { Micros, ProcessId } from '../../core/register/ballot.js';
-import { HEARTBEAT_MS, HEARTBEAT_QUIET_MS, LINK_QUEUE_BYTES_MAX, SUSPECT_AFTER_MS } from '../../core/defaults.js';
+import { LINK_QUEUE_BYTES_MAX, SUSPECT_AFTER_MS } from '../../core/defaults.js';
 import { AwakeClock } from '../../core/peers/awake-clock.js';
-import { PeerLiveness } from '../../core/peers/peer-liveness.js';
+import { heartbeatPeriodMs, PeerLiveness } from '../../core/peers/peer-liveness.js';
 import type { MemberAddress } from '../../core/members/layout.js';
 import type { LogMark } from '../../core/members/log-mark.js';
 import type { LinkStats } from '../../core/live/node-stats.js';
@@ -299,11 +299,10 @@ export class PeerLinks implements LinkReceiver {
       transport.reset(peer.id);
     }
     this.#sent.dropForgotten(nowMs);
-    const isAtRest = this.#isQuiet && [...this.#peers.values()].every(({ id }) => this.reachable(id));
+    const isAllWell = [...this.#peers.values()].every(({ id }) => this.reachable(id));
+    const periodMs = heartbeatPeriodMs({ peers: this.#peers.size, isAllWell, isQuiet: this.#isQuiet });
     this.#isQuiet = true;
-    this.#timer = clock.setTimer(isAtRest ? HEARTBEAT_QUIET_MS : HEARTBEAT_MS, () => {
-      this.#beat();
-    });
+    this.#timer = clock.setTimer(periodMs, () => this.#beat());
   }
 
   #add(id: string): void {

@@ -22,7 +22,7 @@ interface Peer {
   readonly handled: PeerMessage[];
 }
 
-/** Three nodes that answer every message with `same`, unless they are in the middle of something. */
+/** Nodes that answer every message with `same`, unless they are in the middle of something. */
 class Bench {
   readonly timeline = new Timeline();
   readonly network = new FakeNetwork(this.timeline);
@@ -32,8 +32,8 @@ class Bench {
   readonly usersHeard: string[] = [];
   readonly #peers = new Map<string, Peer>();
 
-  constructor(epochs: Partial<Record<string, Epochs>> = {}) {
-    const ids = ['n1', 'n2', 'n3'];
+  constructor(epochs: Partial<Record<string, Epochs>> = {}, nodes = 3) {
+    const ids = Array.from({ length: nodes }, (_, index) => `n${index + 1}`);
     for (const id of ids) this.#peers.set(id, this.#peer(id, ids, epochs[id] ?? { policy: 1, config: 1 }));
     for (const { links, service } of this.#peers.values()) links.start(service);
     this.timeline.settle();
@@ -125,23 +125,34 @@ test('a peer with a link is reachable, and stays so while heartbeats are answere
   t.false(bench.links.reachable('unknown'));
 });
 
+/** Heartbeats from n1 to n2 in three seconds. */
+function beats(bench: Bench, link: 'busy' | 'idle'): number {
+  bench.timeline.advance(1_000);
+  bench.network.log.length = 0;
+  for (let passed = 0; passed < 3_000; passed += 100) {
+    if (link === 'busy') bench.links.request(['n2'], read, bench.sink, 1);
+    bench.timeline.advance(100);
+  }
+  const sent = bench.network.log.filter(({ from, to, frame }) => `${from} ${to}` === 'n1 n2' && !('clock' in frame));
+  return sent.filter(({ frame }) => frame.kind === 'heartbeat').length;
+}
+
 test('heartbeats are rare while nodes have nothing to say and all is well', (t) => {
   const bench = new Bench();
-  /** From n1 to n2 in three seconds. */
-  const beats = (each100Ms: () => void): number => {
-    bench.timeline.advance(1_000);
-    bench.network.log.length = 0;
-    for (let passed = 0; passed < 3_000; passed += 100) {
-      each100Ms();
-      bench.timeline.advance(100);
-    }
-    const sent = bench.network.log.filter(({ from, to, frame }) => `${from} ${to}` === 'n1 n2' && !('clock' in frame));
-    return sent.filter(({ frame }) => frame.kind === 'heartbeat').length;
-  };
-  t.true(beats(() => undefined) <= 11);
-  t.true(beats(() => bench.links.request(['n2'], read, bench.sink, 1)) >= 28);
+  t.true(beats(bench, 'idle') <= 11);
+  t.true(beats(bench, 'busy') >= 28);
   bench.cut('n3', 'n1');
-  t.true(beats(() => undefined) >= 28);
+  t.true(beats(bench, 'idle') >= 28);
+});
+
+test('among nine nodes heartbeats are rare on busy links, too, and a silent peer is suspected within a second', (t) => {
+  const bench = new Bench({}, 9);
+  t.true(beats(bench, 'busy') <= 11);
+  t.true(bench.links.stats().every(({ reachable }) => reachable));
+  bench.cut('n3', 'n1');
+  bench.timeline.advance(1_000);
+  t.false(bench.links.reachable('n3'));
+  t.true(beats(bench, 'busy') >= 28);
 });
 
 test('a peer that is silent for a second is suspected, until it has been heard again for a moment', (t) => {
