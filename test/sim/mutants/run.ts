@@ -20,6 +20,12 @@ const print = (line: string): void => {
   process.stdout.write(`${line}\n`);
 };
 
+const { directed: failing } = await prove(undefined, { seeds: 0, seconds: 0 });
+if (failing.length > 0)
+  throw new Error(
+    `mend these scenarios first, which fail without a bug and would catch every one: ${failing.join(', ')}`,
+  );
+
 const chosen = MUTANTS.filter(({ name }) => name.includes(values.only));
 if (!values.json)
   print('| planted bug | directed scenarios | seeds until caught | seconds | broken |\n|---|---|---|---|---|');

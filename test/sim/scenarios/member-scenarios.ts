@@ -155,9 +155,9 @@ export const MEMBER_SCENARIOS: readonly DirectedScenario[] = [
       run 100ms
       mend
       run 9s
-      a                                     => ok linearizable
-      b                                     => OUTCOME_UNKNOWN (unknown)
-      r: get x via n3                       => 1 linearizable
+      a                                     => CONDITION_FAILED # either may win; with the promise forgotten, both do
+      b                                     => ok linearizable replayed
+      r: get x via n3                       => 2 linearizable
     `,
   },
   {
