@@ -20,6 +20,7 @@ test.serial('`fulcrum watch` prints each change, and the cursor to go on from', 
   await db.put('doors/cli/1', { price: 3 });
   await db.delete('doors/cli/0');
   await first.says(/"deleted":true/);
+  await first.says(/price/);
   first.child.kill('SIGINT');
   const { code, out, err } = await first.finished;
   t.is(code, 0);
@@ -29,7 +30,8 @@ test.serial('`fulcrum watch` prints each change, and the cursor to go on from', 
   const later = new RunningCli('.', ['watch', 'doors/cli/', '--json', '--cursor', cursor, '--cluster', cluster.file]);
   t.teardown(() => later.child.kill('SIGKILL'));
   await later.says(/meanwhile/);
-  t.like(JSON.parse(later.out.trim().split('\n').at(-1)!), { key: 'doors/cli/2', value: 'meanwhile', snapshot: false });
+  const told = later.out.split('\n').find((line) => line.includes('meanwhile'))!;
+  t.like(JSON.parse(told), { key: 'doors/cli/2', value: 'meanwhile', snapshot: false });
 });
 
 test.serial('the gateway tells changes as server-sent events, and goes on after the last one', async (t) => {

@@ -71,7 +71,8 @@ test.serial('with a snapshot a watch begins with what there is, and what changes
   const db = await client(t);
   const keys = Array.from({ length: 250 }, (_, index) => `snapshot/${index}`);
   await db.putMany(keys.map((key) => ({ key, value: 'old' })));
-  await db.delete('snapshot/7');
+  // At ALL, since a replica that logged it after the watch began would have it told.
+  await db.delete('snapshot/7', { level: 'ALL' });
   const watch = db.watch({ prefix: 'snapshot/', snapshot: true });
   const mirror = new Map<string, unknown>();
   const first = await take(watch, 10);
