@@ -16,6 +16,7 @@ const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'owner path with the node but not its incarnation': 'incarnation',
   'reused incarnation: ballots compared without it': 'D10',
   'reused incarnation: none drawn when the clock falls back': 'D10',
+  "a node's clock beyond its bound": 'D10',
   'seed below the floor': 'D5',
   'one version for a combined batch': 'batch',
   'a batch whose operations all apply to P': 'batch',

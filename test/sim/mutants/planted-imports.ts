@@ -38,7 +38,8 @@ export async function load<Context>(
   const loaded = await next(url, context);
   const [path = '', name] = url.split('?planted=');
   if (name === undefined || loaded.source === undefined) return loaded;
-  const mutant = MUTANTS.find((one) => encodeURIComponent(one.name) === name);
+  const mutant = MUTANTS.find((one) => one.name === decodeURIComponent(name));
+  if (mutant === undefined && name !== '') throw new Error(`no planted bug is called ${name}`);
   const patches = mutant === undefined ? [] : patchesOf(mutant).filter(({ file }) => path.endsWith(`/src/${file}.js`));
   if (patches.length === 0) return loaded;
   const code = Buffer.from(loaded.source).toString('utf8');
