@@ -1,5 +1,5 @@
 /**
- * Makes one file each of three programs and of most that they load. To find and load some hundred modules takes a node
+ * Makes one file each of four programs and of most that they load. To find and load some hundred modules takes a node
  * half of the processor time of its start, and a command longer than to ask the cluster.
  */
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -19,7 +19,8 @@ const withNode = {
   // They bring native code, or are rarely asked for.
   external: ['level', 'msgpackr', '@grpc/proto-loader', '@grpc/reflection', 'grpc-health-check'],
 };
-await bundle('node-process/main', 'node-process', withNode);
+await bundle('node-process/main', 'node-process', withNode, importedAtOnce);
+await bundle('node-command', 'node-command', withNode, importedAtOnce);
 await bundle('whole', 'whole', withNode);
 
 const inputs = await bundle('quick', 'quick', {
@@ -35,8 +36,9 @@ await writeCompletion();
  * @param {string} entry
  * @param {string} name
  * @param {import('esbuild').BuildOptions} options
+ * @param {(source: string) => string} [rewrite] of each module of the project
  */
-async function bundle(entry, name, options) {
+async function bundle(entry, name, options, rewrite = (source) => source) {
   const { metafile } = await build({
     absWorkingDir: root,
     entryPoints: [`src/bin/${entry}.ts`],
@@ -54,20 +56,35 @@ async function bundle(entry, name, options) {
     external: [...(options.external ?? []), 'cassandra-driver'],
     define: { 'import.meta.url': '__filename', ...options.define },
     banner: { js: `${URL_OF} ${options.banner?.js ?? ''}` },
-    plugins: [{ name: 'own URLs', setup: keepUrls }],
+    plugins: [{ name: 'own modules', setup: (plugin) => loadOwn(plugin, rewrite) }],
     metafile: true,
   });
   writeLicenses(metafile, join(folder, `${name}.licenses.txt`));
   return Object.keys(metafile.inputs);
 }
 
+/** The bundler puts off a module that is imported on demand, and all that this imports, by making variables of their constants
+ * and classes; V8 then looks each of them up whenever it is used. A node runs for long, so it loads its own at its start.
+ * @param {string} source
+ */
+function importedAtOnce(source) {
+  /** @type {string[]} */
+  const imports = [];
+  const rest = source.replaceAll(/\bimport\(('\.[^']+')\)/g, (_, path) => {
+    const name = `__atOnce${imports.length}`;
+    imports.push(`\nimport * as ${name} from ${path};`);
+    return `Promise.resolve(${name})`;
+  });
+  return rest + imports.join('');
+}
+
 /** Files that are named by their place beside a module are found from where that module is by itself.
  * @param {import('esbuild').PluginBuild} build
+ * @param {(source: string) => string} rewrite
  */
-function keepUrls({ onLoad }) {
+function loadOwn({ onLoad }, rewrite) {
   onLoad({ filter: /\.ts$/ }, ({ path }) => {
-    const source = readFileSync(path, 'utf8');
-    if (!source.includes('import.meta.url')) return undefined;
+    const source = rewrite(readFileSync(path, 'utf8'));
     const module = relative(folder, join(root, 'dist', relative(root, path))).replaceAll('\\', '/');
     return { contents: source.replaceAll('import.meta.url', `__urlOf(${JSON.stringify(module)})`), loader: 'ts' };
   });

@@ -20,6 +20,7 @@ const programs = [
   'src/bin/cli.ts',
   'src/bin/quick.ts',
   'src/bin/whole.ts',
+  'src/bin/node-command.ts',
   'src/bin/node-process/main.ts',
   'src/console/page/main.ts',
   'cluster/index.ts',

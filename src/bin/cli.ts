@@ -1,6 +1,7 @@
-/** The `fulcrum` command. The build makes one file of its program (src/bin/whole.ts). */
+/** The `fulcrum` command. The build makes one file of its program (whole.ts), and one of `fulcrum node` (node-command.ts). */
 import { fileURLToPath } from 'node:url';
 import { runCompiled } from './compiled-program.js';
 import { EXIT } from './terminal/exit-codes.js';
 
-runCompiled(fileURLToPath(new URL('whole.cjs', import.meta.url)), EXIT.done);
+const runsNode = process.argv[2] === 'node' && !process.argv.includes('--help');
+runCompiled(fileURLToPath(new URL(runsNode ? 'node-command.cjs' : 'whole.cjs', import.meta.url)), EXIT.done);
