@@ -22,6 +22,13 @@ export interface FollowCodec {
   unpack(bytes: Uint8Array): Follows;
 }
 
+/**
+ * How a record is read from memory; a busy key's window is several times its value. `whole`: a copy of all of it.
+ * `windowless`: a copy with an empty window, to be shown to a reader and nobody else. `lent`: nothing is copied, so value and
+ * window may not be looked at once any record has changed.
+ */
+export type Reading = 'whole' | 'windowless' | 'lent';
+
 /** A record as bytes: on disk with a checksum, in memory without. */
 export interface RecordCodec {
   /** Short-lived bytes: write them out or copy them. Throws for a record that cannot be. */
@@ -32,8 +39,8 @@ export interface RecordCodec {
   sizeOf(record: Record): number;
   /** Throws for a record that cannot be. */
   write(record: Record, bytes: Uint8Array, at: number): void;
-  /** What `write` has put there in this process, which is trusted. Keeps nothing of `bytes`. */
-  read(bytes: Uint8Array, at: number, end: number): Record;
+  /** What `write` has put there in this process, which is trusted. */
+  read(bytes: Uint8Array, at: number, end: number, reading: Reading): Record;
   /** The same of its accepted ballot alone. */
   readAccepted(bytes: Uint8Array, at: number): Ballot;
 }

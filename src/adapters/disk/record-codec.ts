@@ -24,7 +24,7 @@ import {
   TIME_BYTES,
   writeTime,
 } from '../wire/packed-fields.js';
-import { decodeState, encodeState, ownState, stateBytes, writeState } from '../wire/state-codec.js';
+import { decodeState, encodeState, ownStateReader, stateBytes, writeState } from '../wire/state-codec.js';
 
 const FORMAT = 1;
 
@@ -70,7 +70,7 @@ export const recordCodec: RecordCodec = {
   decode: decodeRecord,
   sizeOf: recordBytes,
   write: writeRecord,
-  read: (bytes, at, end) => readRecord(bytes, at, end, ownState),
+  read: (bytes, at, end, reading) => readRecord(bytes, at, end, ownStateReader(reading)),
   readAccepted,
 };
 

@@ -17,6 +17,7 @@ import {
 import { SHARED_STATE_BYTES_MAX, slabAllocator } from '../../core/register/small-bytes.js';
 import { State } from '../../core/register/state.js';
 import type { Version } from '../../core/register/version.js';
+import type { Reading } from '../../ports/codecs.js';
 import { CodecError } from './codec-error.js';
 import {
   packName,
@@ -60,17 +61,31 @@ export function encodeState(state: State): Uint8Array {
  * Throws {@link CodecError} for anything that {@link encodeState} did not make.
  */
 export function decodeState(bytes: Uint8Array): State {
-  const state = ownState(bytes);
+  const state = wholeState(bytes);
   if (OpWindow.fromBytes(state.window.bytes) === undefined)
     throw new CodecError('the operation window of a state is damaged');
   return state;
 }
 
-/** The same of bytes that this process has written: the window is not gone through. */
-export function ownState(bytes: Uint8Array): State {
-  const packed = allocateBytes(bytes.length);
-  packed.set(bytes);
-  return unpack(packed);
+/** Reads bytes that this process has written: the window is not gone through. */
+export function ownStateReader(reading: Reading): (bytes: Uint8Array) => State {
+  return reading === 'lent' ? unpack : reading === 'windowless' ? windowlessState : wholeState;
+}
+
+function wholeState(bytes: Uint8Array): State {
+  return unpack(copyOf(bytes));
+}
+
+function windowlessState(bytes: Uint8Array): State {
+  const { version, value: lent, encoding, expiresAt, owner, blind, weak, windowFloor } = unpack(bytes);
+  const value = lent && copyOf(lent);
+  return new State({ version, value, encoding, expiresAt, owner, blind, weak, window: OpWindow.EMPTY, windowFloor });
+}
+
+function copyOf(bytes: Uint8Array): Uint8Array {
+  const copy = allocateBytes(bytes.length);
+  copy.set(bytes);
+  return copy;
 }
 
 /** A state from another process: what no node would take from a client is not taken from a peer either. */

@@ -8,7 +8,7 @@
 import { hashText } from '../../core/hash.js';
 import type { Ballot } from '../../core/register/ballot.js';
 import type { Record } from '../../core/register/register.js';
-import type { RecordCodec } from '../../ports/codecs.js';
+import type { Reading, RecordCodec } from '../../ports/codecs.js';
 import { PlaceIndex } from './place-index.js';
 
 const SIZE = 2;
@@ -83,11 +83,11 @@ export class PackedRecords {
     return Reflect.apply(String.fromCharCode, undefined, units) as string;
   }
 
-  recordAt(place: number): Record {
+  recordAt(place: number, reading: Reading): Record {
     const { words, bytes } = this.#blockOf(place);
     const at = wordAt(place);
     const from = recordStart(at, words[at + KEY_LENGTH]!);
-    return this.codec.read(bytes, from, from + words[at + RECORD_LENGTH]!);
+    return this.codec.read(bytes, from, from + words[at + RECORD_LENGTH]!, reading);
   }
 
   acceptedAt(place: number): Ballot {

@@ -2,7 +2,7 @@
 import type { Ballot } from '../../core/register/ballot.js';
 import type { Record } from '../../core/register/register.js';
 import { SHARED_STATE_BYTES_MAX } from '../../core/register/small-bytes.js';
-import type { RecordCodec } from '../../ports/codecs.js';
+import type { Reading, RecordCodec } from '../../ports/codecs.js';
 import { PackedRecords } from './packed-records.js';
 
 /** What the table held of a key when it was asked; it is the caller's own. */
@@ -34,7 +34,8 @@ export class RecordTable {
     seed: number,
   ) {
     this.#packed = new PackedRecords(bytesMax * PACKED_SHARE, codec, seed | 0, (place) => {
-      if (!this.#mayLeave(this.#packed.commitAt(place))) this.#keep(this.#packed.keyAt(place), this.#entryAt(place));
+      if (!this.#mayLeave(this.#packed.commitAt(place)))
+        this.#keep(this.#packed.keyAt(place), this.#entryAt(place, 'whole'));
     });
   }
 
@@ -42,9 +43,9 @@ export class RecordTable {
     return this.#objectBytes + this.#packed.bytes;
   }
 
-  get(key: string): CachedRecord | undefined {
+  get(key: string, reading: Reading = 'whole'): CachedRecord | undefined {
     const place = this.#packed.placeOf(key);
-    if (place >= 0) return this.#entryAt(place);
+    if (place >= 0) return this.#entryAt(place, reading);
     const entry = this.#take(key);
     if (entry === undefined) return undefined;
     this.#keep(key, entry);
@@ -78,8 +79,8 @@ export class RecordTable {
     yield* Array.from(this.#objects.keys());
   }
 
-  #entryAt(place: number): CachedRecord {
-    return this.#entryOf(this.#packed.recordAt(place), this.#packed.commitAt(place));
+  #entryAt(place: number, reading: Reading): CachedRecord {
+    return this.#entryOf(this.#packed.recordAt(place, reading), this.#packed.commitAt(place));
   }
 
   #entryOf(record: Record, commit: number): CachedRecord {

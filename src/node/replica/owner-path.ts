@@ -11,6 +11,7 @@ import {
   type FollowMessage,
   type OwnerTerms,
 } from '../../core/register/owner-path.js';
+import type { Operation } from '../../core/register/operation.js';
 import type { Record } from '../../core/register/register.js';
 import type { FollowCodec, Follows, PackedFollows } from '../../ports/codecs.js';
 import type { FrameReplay, StoreChange } from '../../ports/store.js';
@@ -44,7 +45,7 @@ export class OwnerPath {
    * take the path by itself.
    */
   own(key: string, terms: OwnerTerms, context: FollowContext): OwnWrite | undefined {
-    const entry = this.parts.registers.cached(key);
+    const entry = this.#parentOf(key, terms.operation);
     if (entry === undefined || ownerBallot(entry.record, terms) === undefined) return undefined;
     const { accepted: parent } = entry.record;
     const followed = follow(entry.record, terms.operation, context);
@@ -86,7 +87,7 @@ export class OwnerPath {
     for (let index = 0; index < messages.length; index += 1) {
       const message = messages[index]!;
       const { key } = message;
-      const entry = this.parts.registers.cached(key);
+      const entry = this.#parentOf(key, message.operation);
       const change = entry === undefined ? undefined : this.#followed(entry, message, context, from);
       if (change !== undefined) {
         changes.push(change);
@@ -107,6 +108,11 @@ export class OwnerPath {
       this.parts.commit.addFrame({ bytes, changes });
     }
     finish();
+  }
+
+  /** What an operation makes has a window of its own, and a value too unless a condition may fail. */
+  #parentOf(key: string, { mutation }: Operation): CachedRecord | undefined {
+    return this.parts.registers.cached(key, mutation.expect === null ? 'lent' : 'whole');
   }
 
   /** One whose record had to be fetched: it is logged by itself. */

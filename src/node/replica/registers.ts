@@ -3,6 +3,7 @@ import { LOADED_AT_ONCE_MAX } from '../../core/defaults.js';
 import type { Ballot } from '../../core/register/ballot.js';
 import type { Record } from '../../core/register/register.js';
 import type { Clock } from '../../ports/clock.js';
+import type { Reading } from '../../ports/codecs.js';
 import type { Store } from '../../ports/store.js';
 import type { CachedRecord, RecordTable } from '../records/record-table.js';
 
@@ -43,8 +44,8 @@ export class Registers {
     else this.fetch(key, use);
   }
 
-  cached(key: string): CachedRecord | undefined {
-    const entry = this.#cache.get(key);
+  cached(key: string, reading?: Reading): CachedRecord | undefined {
+    const entry = this.#cache.get(key, reading);
     if (entry !== undefined) this.hits += 1;
     return entry;
   }

@@ -35,6 +35,7 @@ import {
   type Record,
   type ReplicaContext,
 } from '../../core/register/register.js';
+import type { GetRequest } from '../../core/request.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { FollowCodec, RecordCodec } from '../../ports/codecs.js';
@@ -214,9 +215,9 @@ export class Replica {
     return this.#accept(entry, { kind: 'accept', key, ballot: operation.id, state, base }, from) === ACCEPTED;
   }
 
-  /** The record as it is now, where it is in memory and durable. */
-  atHand(key: string): Record | undefined {
-    const entry = this.#registers.cached(key);
+  /** What this read needs of its record, where that is in memory and durable. */
+  atHand({ key, after, whole }: GetRequest): Record | undefined {
+    const entry = this.#registers.cached(key, after === undefined && whole !== true ? 'windowless' : 'whole');
     return entry?.commit === 0 ? entry.record : undefined;
   }
 

@@ -36,7 +36,7 @@ export class Glance {
     if (!admission.hasRoomFor(sizeOf(request), caller?.connection)) return undefined;
     const homes = tools.ring.homeReplicas(request.key);
     if (!homes.includes(tools.self.node) || unreachableOf(tools, homes) !== 0) return undefined;
-    const record = tools.replica.atHand(request.key);
+    const record = tools.replica.atHand(request);
     if (record === undefined) return undefined;
     const { accepted, state } = record;
     const expired = state !== null && state.expiresAt > 0 && state.isExpired(node.now());

@@ -37,7 +37,7 @@ export class ReadRound extends Round<ReadRow> {
 
   /** Takes only a key whose record is at hand as it has to be. */
   take(pending: Pending<GetRequest>): boolean {
-    const record = this.tools.replica.atHand(pending.key);
+    const record = this.tools.replica.atHand(pending.request);
     if (record === undefined) return false;
     const { state } = record;
     if (state !== null && (state.expiresAt > 0 || state.valueLength > LARGE_VALUE_BYTES)) return false;

@@ -1,11 +1,15 @@
+import assert from 'node:assert/strict';
 import test from 'ava';
+import fc from 'fast-check';
 import { NO_BALLOT, type Ballot } from '../../../src/core/register/ballot.js';
+import { latencyState } from '../../../src/core/register/mutation.js';
+import { follow, type FollowMessage } from '../../../src/core/register/owner-path.js';
 import type { PeerMessage } from '../../../src/core/register/peer-message.js';
 import { State } from '../../../src/core/register/state.js';
 import { Replica } from '../../../src/node/replica/replica.js';
 import type { RecordChange } from '../../../src/node/replica/record-watcher.js';
-import { ballotAt, bytes, stateWith } from '../../core/register/operations.js';
-import { recordCodec } from '../../../src/adapters/disk/record-codec.js';
+import { ballotAt, bytes, deleteOperation, putOperation, stateWith, text } from '../../core/register/operations.js';
+import { encodeRecord, recordCodec } from '../../../src/adapters/disk/record-codec.js';
 import { followCodec } from '../../../src/adapters/wire/follow-codec.js';
 import { FakeStore } from '../fake-store.js';
 import { RecordingSink } from '../sinks.js';
@@ -236,4 +240,48 @@ test('a disk that cannot be read ends the node and answers nothing', (t) => {
   bench.store.failure = new Error('input/output error');
   t.deepEqual(bench.after(read('k')), []);
   t.is(bench.fatal.length, 1);
+});
+
+test("what is made of an owner's frame is what the rule makes, though each record is written over its parent", (t) => {
+  const context = { now: 100, windowSize: 4, lifetime: 1_000 };
+  const write = fc.record({
+    value: fc.option(fc.string({ maxLength: 40 })),
+    expect: fc.constantFrom(null, 'absent' as const),
+  });
+  const holds = fc.property(fc.array(write, { minLength: 1, maxLength: 12 }), (writes) => {
+    const bench = new Bench();
+    bench.after(accept('k', ballotAt(10)));
+    const expected = [bench.store.records.get('k')!];
+    const messages = writes.map(({ value, expect }, i): FollowMessage => {
+      const operation = value === null ? deleteOperation(20 + i, { expect }) : putOperation(20 + i, value, { expect });
+      expected.push(follow(expected[i]!, operation, context)!.record);
+      return { kind: 'follow', key: 'k', parent: expected[i]!.accepted, operation };
+    });
+    const { ownerPath } = bench.replica;
+    ownerPath.follow(ownerPath.pack({ context, messages }), 'n2', () => undefined);
+    bench.timeline.settle();
+    const made = bench.store.writes.at(-1)!.frames![0]!.changes.map(({ record }) => record!);
+    assert.deepEqual(made.map(encodeRecord), expected.slice(1).map(encodeRecord));
+  });
+  t.notThrows(() => fc.assert(holds));
+});
+
+test('a read at hand keeps its value when the key changes, and has the window only where it needs it', (t) => {
+  const bench = new Bench();
+  const state = latencyState(putOperation(10, 'old'));
+  bench.after({ kind: 'accept', key: 'k', ballot: ballotAt(10), state });
+  const request = { kind: 'get', key: 'k', level: 'ONE', allowStale: false, timeoutMs: 1 } as const;
+  const seen = { accepted: ballotAt(10), version: state.version };
+  const found = [{}, { after: seen }, { whole: true as const }].map(
+    (more) => bench.replica.atHand({ ...request, ...more })!.state!,
+  );
+  bench.after(accept('k', ballotAt(11), 'new'.repeat(10)));
+  t.deepEqual(
+    found.map(({ value, window }) => [text(value), window.size]),
+    [
+      ['old', 0],
+      ['old', 1],
+      ['old', 1],
+    ],
+  );
 });
