@@ -3,6 +3,7 @@ import type { ClientEvent, Events } from '../events.js';
 import { isWell, isUsable } from './node-problems.js';
 import type { Linger } from './linger.js';
 import type { NodePipe } from './node-pipe.js';
+import { RecentWrites } from './recent-writes.js';
 import type { Random } from '../../ports/random.js';
 import type { Attempt, Call } from '../call.js';
 import { PowerOfTwo, RoundRobin, type Picker, type Scored } from '../resilience/picker.js';
@@ -10,8 +11,9 @@ import { PowerOfTwo, RoundRobin, type Picker, type Scored } from '../resilience/
 export const BALANCES = ['primary', 'leastLoaded', 'roundRobin'] as const;
 /**
  * Whom reads at ONE ask of a key's home replicas. `primary`: its first one, which sees writes first, so that whoever
- * writes at ONE reads it back; where it cannot be asked, the better of two of the others. `leastLoaded`: the better of
- * two drawn at random, by latency and calls in flight; a busy client draws once for each frame, and is faster for it.
+ * writes at ONE reads it back; where it cannot be asked, the better of two of the others. Many callers who go on upon their
+ * answers share a frame to any of them, but for keys that this client has written in the last 5 s. `leastLoaded`: the better
+ * of two drawn at random, by latency and calls in flight; a busy client draws once for each frame.
  * `roundRobin`: one after the other.
  */
 export type Balance = (typeof BALANCES)[number];
@@ -35,7 +37,8 @@ export class Balancer {
   readonly #preferred: ReadonlySet<string>;
   readonly #spread: Picker | undefined;
   readonly #better: Picker;
-  readonly #joinsAtOne: boolean;
+  readonly #balance: Balance;
+  readonly #written = new RecentWrites();
   readonly #own: string | undefined;
 
   constructor(
@@ -45,7 +48,7 @@ export class Balancer {
   ) {
     this.#own = own;
     this.#preferred = new Set(preferNodes);
-    this.#joinsAtOne = balance === 'leastLoaded';
+    this.#balance = balance;
     this.#better = new PowerOfTwo(random);
     if (balance === 'leastLoaded') this.#spread = this.#better;
     else if (balance === 'roundRobin') this.#spread = new RoundRobin();
@@ -53,6 +56,7 @@ export class Balancer {
 
   /** One that can be asked now; one not asked before comes first. `homes` are in ring order. */
   pick(call: Call, homes: readonly NodePipe[], all: readonly NodePipe[], nowMs: number): NodePipe | undefined {
+    if (call.mutates) this.#written.add(call.key, nowMs);
     const home = this.pickHome(call, homes, nowMs);
     if (home !== undefined) return home;
     let asked: NodePipe | undefined;
@@ -83,13 +87,18 @@ export class Balancer {
   #pickOf(call: Call, homes: readonly NodePipe[], nowMs: number): NodePipe | undefined {
     if (call.mutates) return firstOf(call, homes, nowMs);
     const isAtOne = call.callClass === 'get ONE';
-    const joined = isAtOne && !this.#joinsAtOne ? undefined : this.#filling(call, homes, nowMs);
+    const joined = isAtOne && !this.#mayJoinAtOne(call, nowMs) ? undefined : this.#filling(call, homes, nowMs);
     if (joined !== undefined) return joined;
     const spread = isAtOne ? this.#spread : undefined;
     const [primary] = homes;
     if (spread === undefined && primary !== undefined && isFree(call, primary, nowMs)) return primary;
     const free = homes.filter((pipe) => isFree(call, pipe, nowMs));
     return (spread ?? this.#better).pick<NodePipe & Scored>(free, nowMs) ?? firstOf(call, homes, nowMs);
+  }
+
+  #mayJoinAtOne({ key }: Call, nowMs: number): boolean {
+    if (this.#balance !== 'primary') return this.#balance === 'leastLoaded';
+    return this.linger.isUponAnswer && !this.#written.has(key, nowMs);
   }
 
   /** The home replica with the fullest frame that has room. */

@@ -13,6 +13,8 @@ import type { Attempt, Call } from '../call.js';
 
 /** Calls wait until they are so many times as many as those that they wait for. */
 const OUTNUMBER = 8;
+/** A frame with this share of all that is under way waits for nobody: its node works on it while the client reads on. */
+const FRAME_SHARE = 1 / 3;
 /** No call spends more than this share of its time here. */
 const TIME_SHARE = 0.1;
 /** No timer is shorter. */
@@ -49,7 +51,13 @@ export class Linger {
 
   /** How many calls a frame should have before another node is given one; 0: too few are under way for it to matter. */
   get frameCalls(): number {
-    return this.mostMs === 0 || this.#open < LINGER_FROM_CALLS / 2 ? 0 : Math.max(FULL_FRAME_CALLS, this.#open / 2);
+    const callers = this.#open + Math.max(0, this.#answered);
+    return this.mostMs === 0 || callers < LINGER_FROM_CALLS / 2 ? 0 : Math.max(FULL_FRAME_CALLS, callers / 2);
+  }
+
+  /** Whether the next call takes the place of one that was answered in this turn. */
+  get isUponAnswer(): boolean {
+    return this.#answered > 0;
   }
 
   /** An attempt is about to be queued; `ended` follows. */
@@ -84,6 +92,20 @@ export class Linger {
     this.#flushes.push(flush);
   }
 
+  /**
+   * An attempt has been queued. Once all who were answered have gone on, full frames leave at once: at the end of the turn
+   * they would be written only after the next answers had been read, with their nodes idle meanwhile.
+   */
+  joined(): void {
+    if (this.#answered !== 0 || this.#isUrgent || this.#open < LINGER_FROM_CALLS) return;
+    if (this.#framesHave(this.#open * FRAME_SHARE)) this.#flush();
+  }
+
+  /** On average. */
+  #framesHave(calls: number): boolean {
+    return this.#queued >= this.#flushes.length * calls;
+  }
+
   /** A listing asks one node. */
   #laneOf({ level }: Call): Lane {
     const lanes = this.#lanes;
@@ -106,7 +128,7 @@ export class Linger {
   };
 
   #waitMs(): number {
-    if (this.#isUrgent || this.#queued >= this.#flushes.length * FULL_FRAME_CALLS * 2) return 0;
+    if (this.#isUrgent || this.#framesHave(Math.min(FULL_FRAME_CALLS * 2, this.#open * FRAME_SHARE))) return 0;
     let waitMs = this.mostMs;
     for (const { open, queued, latencyMs } of this.#waiting) {
       if (open < LINGER_FROM_CALLS || queued >= (open - queued) * OUTNUMBER) return 0;

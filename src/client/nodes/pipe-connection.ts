@@ -101,6 +101,7 @@ export class PipeConnection implements PipeEvents {
     attempt.id = this.#nextId;
     this.#nextId += 1;
     if (this.#queue.push(attempt) === 1) this.parts.linger.whenDue(this.#flush);
+    this.parts.linger.joined();
   }
 
   forget(attempt: Attempt): void {

@@ -1,8 +1,8 @@
 /** Callers who go on when they have their answer keep their frames full, and nobody else waits for that. */
 import test from 'ava';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
-import { LINGER_FROM_CALLS, LINGER_MS } from '../../../src/core/defaults.js';
-import { answersAfter, askedOf, connected, keyOf, type Connected } from '../connected.js';
+import { LINGER_FROM_CALLS, LINGER_MS, READ_BACK_MS } from '../../../src/core/defaults.js';
+import { answersAfter, askedOf, connected, goodReply, keyOf, settled, type Connected } from '../connected.js';
 
 const AT_N1 = keyOf(['n1', 'n2', 'n3']);
 const AT_N2 = keyOf(['n2', 'n3', 'n1']);
@@ -68,7 +68,7 @@ test('a call that is not made upon an answer leaves at once', async (t) => {
   t.is(await waitedMs({ call: ({ client, clock }) => clock.setTimer(2, () => void client.put(AT_N1, 1)) }), 2);
 });
 
-test('many reads at QUORUM join one frame; reads at ONE stay with the primary, which sees writes first', async (t) => {
+test('many reads at QUORUM join one frame; a burst at ONE stays with the primary, which sees writes first', async (t) => {
   const askedAt = async (level: 'ONE' | 'QUORUM'): Promise<number[]> => {
     const here = await connected();
     for (let i = 0; i < 32; i += 1) void here.client.get(i % 2 === 0 ? AT_N1 : AT_N2, { level });
@@ -77,4 +77,44 @@ test('many reads at QUORUM join one frame; reads at ONE stay with the primary, w
   };
   t.deepEqual(await askedAt('ONE'), [16, 16]);
   t.deepEqual(await askedAt('QUORUM'), [28, 4]);
+});
+
+/** n1 answers its last frame as one, as real nodes do. */
+async function answerFrameOfN1({ cluster, clock }: Connected): Promise<void> {
+  await clock.pass(5);
+  const { pipe } = cluster.received.findLast(({ node }) => node === 'n1')!;
+  const replies = pipe.batches.at(-1)!.map(({ id, request }) => ({ id, reply: goodReply('n1', request) }));
+  pipe.events.replied(replies, cluster.clockOf(pipe.address));
+}
+
+/** The nodes that are asked when 32 callers read these keys in turn at ONE, upon their answers from n1. */
+async function askedUponAnswers(here: Connected, keys: readonly string[]): Promise<Record<string, number>> {
+  answersAfter(here, {});
+  const read = (key: string): Promise<unknown> => here.client.get(key, { level: 'ONE' });
+  const before = askedOf(here);
+  const callers = Array.from({ length: 32 }, (_, i) => read(AT_N1).then(() => read(keys[i % keys.length]!)));
+  await answerFrameOfN1(here);
+  answersAfter(here, { n1: 0, n2: 0 });
+  await settled(here, Promise.all(callers), 1);
+  const asked = askedOf(here);
+  return { n1: asked['n1']! - 32 - (before['n1'] ?? 0), n2: (asked['n2'] ?? 0) - (before['n2'] ?? 0) };
+}
+
+test('reads at ONE upon answers join one frame, but for a key that this client has just written', async (t) => {
+  const here = await connected({ hedge: false });
+  t.deepEqual(await askedUponAnswers(here, [AT_N1, AT_N2]), { n1: 32, n2: 0 });
+  await settled(here, here.client.put(AT_N2, 1, { level: 'ONE' }), 1);
+  t.deepEqual(await askedUponAnswers(here, [AT_N1, AT_N2]), { n1: 16, n2: 16 });
+  await here.clock.pass(READ_BACK_MS);
+  t.deepEqual(await askedUponAnswers(here, [AT_N1, AT_N2]), { n1: 32, n2: 0 });
+});
+
+test('a full frame leaves with the last caller who goes on, though as many calls wait for a node that hangs', async (t) => {
+  const here = await connected();
+  const sent = (): number => askedOf(here)['n1']!;
+  for (let i = 0; i < 32; i += 1) void here.client.put(AT_N2, i);
+  const goOn = (): number => (void here.client.put(AT_N1, 1), sent());
+  const callers = Array.from({ length: 32 }, () => here.client.put(AT_N1, 0).then(goOn));
+  await answerFrameOfN1(here);
+  t.deepEqual((await Promise.all(callers)).slice(-2), [32, 64]);
 });
