@@ -93,15 +93,16 @@ async function askedUponAnswers(here: Connected, keys: readonly string[]): Promi
   const read = (key: string): Promise<unknown> => here.client.get(key, { level: 'ONE' });
   const before = askedOf(here);
   const callers = Array.from({ length: 32 }, (_, i) => read(AT_N1).then(() => read(keys[i % keys.length]!)));
-  await answerFrameOfN1(here);
+  await here.clock.turn();
   answersAfter(here, { n1: 0, n2: 0 });
+  await answerFrameOfN1(here);
   await settled(here, Promise.all(callers), 1);
   const asked = askedOf(here);
   return { n1: asked['n1']! - 32 - (before['n1'] ?? 0), n2: (asked['n2'] ?? 0) - (before['n2'] ?? 0) };
 }
 
 test('reads at ONE upon answers join one frame, but for a key that this client has just written', async (t) => {
-  const here = await connected({ hedge: false });
+  const here = await connected();
   t.deepEqual(await askedUponAnswers(here, [AT_N1, AT_N2]), { n1: 32, n2: 0 });
   await settled(here, here.client.put(AT_N2, 1, { level: 'ONE' }), 1);
   t.deepEqual(await askedUponAnswers(here, [AT_N1, AT_N2]), { n1: 16, n2: 16 });
