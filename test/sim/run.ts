@@ -1,13 +1,16 @@
-/**
- * `npm run sim -- --seeds 1000000 --seconds 600 [--seed N] [--scheduler timing|micro-step]`
- *
- * Runs seeds until one breaks an invariant, the seeds are done or the time is up. `--seed N --replay` runs one seed,
- * makes it smaller if it fails (not with `--whole`), and prints its transcript. Exit code 1: an invariant was broken.
- */
+/** `npm run sim`: whole clusters from seeds. */
 import { parseArgs } from 'node:util';
 import { drawPlan, type SchedulerKind } from './plan/draw-plan.js';
 import { reportFailure, replay } from './judge/report.js';
 import { runPlan } from './run-plan.js';
+
+const HELP = `Runs seeds until one breaks an invariant, the seeds are done or the time is up.
+
+  npm run sim -- [--seeds 1000000] [--seconds 60] [--seed 1] [--scheduler timing|micro-step]
+  npm run sim -- --seed 47003675 --replay [--whole]
+
+--replay runs one seed, makes it smaller if it fails (not with --whole), and prints its transcript.
+Exit code 1: an invariant was broken.`;
 
 const PROGRESS_EVERY_MS = 2_000;
 
@@ -18,6 +21,7 @@ const { values } = parseArgs({
     seed: { type: 'string', default: '1' },
     scheduler: { type: 'string' },
     replay: { type: 'boolean', default: false },
+    help: { type: 'boolean', default: false },
     whole: { type: 'boolean', default: false },
   },
 });
@@ -27,9 +31,9 @@ const print = (line: string): void => {
   process.stdout.write(`${line}\n`);
 };
 
-process.exitCode = (values.replay ? replay(drawPlan(first, scheduler), scheduler, values.whole, print) : explore())
-  ? 0
-  : 1;
+if (values.help) print(HELP);
+else if (values.replay) process.exitCode = replay(drawPlan(first, scheduler), scheduler, values.whole, print) ? 0 : 1;
+else process.exitCode = explore() ? 0 : 1;
 
 function explore(): boolean {
   const started = performance.now();

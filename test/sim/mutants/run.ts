@@ -1,17 +1,20 @@
-/**
- * `npm run sim:mutants -- [--seeds 20000] [--seconds 120] [--only TEXT] [--json]`: plants each bug, and prints by
- * what and how fast it was caught. Exit code 1: one was not.
- */
+/** `npm run sim:mutants`: whether the simulation catches what it is there for. */
 import { parseArgs } from 'node:util';
 import type { Caught } from './catch.js';
 import { MUTANTS } from './mutants.js';
 import { prove } from './prove.js';
+
+const HELP = `Plants each bug, and prints by what and how fast it was caught. Exit code 1: one was not.
+
+  npm run sim:mutants -- [--seeds 20000] [--seconds 120] [--only TEXT] [--json]
+  npm run sim:mutants -- --only floor`;
 
 const { values } = parseArgs({
   options: {
     seeds: { type: 'string', default: '20000' },
     seconds: { type: 'string', default: '120' },
     only: { type: 'string', default: '' },
+    help: { type: 'boolean', default: false },
     json: { type: 'boolean', default: false },
   },
 });
@@ -19,6 +22,10 @@ const effort = { seeds: Number(values.seeds), seconds: Number(values.seconds) };
 const print = (line: string): void => {
   process.stdout.write(`${line}\n`);
 };
+if (values.help) {
+  print(HELP);
+  process.exit(0);
+}
 
 const { directed: failing } = await prove(undefined, { seeds: 0, seconds: 0 });
 if (failing.length > 0)
