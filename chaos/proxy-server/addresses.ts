@@ -1,11 +1,12 @@
 /** host:port as it stands in a request. Nothing outside loopback is listened at or connected to. */
+import { isIPv4 } from 'node:net';
 import type { HostPort } from '../../src/core/cluster-file/address.js';
+import { isLoopback } from '../../src/core/exposure.js';
 import { ApiError } from './requests.js';
 
-const LOOPBACK: Readonly<Record<string, string>> = {
+const LOOPBACK_NAMES: Readonly<Record<string, string>> = {
   '': '127.0.0.1',
   localhost: '127.0.0.1',
-  '127.0.0.1': '127.0.0.1',
   '[::1]': '::1',
 };
 
@@ -13,7 +14,7 @@ const LOOPBACK: Readonly<Record<string, string>> = {
 export function listenAddress(address: string): HostPort {
   if (address === '') return { host: '127.0.0.1', port: 0 };
   const { host, port } = split(address);
-  const found = LOOPBACK[host];
+  const found = loopbackOf(host);
   if (found !== undefined) return { host: found, port };
   throw new ApiError(`listen tcp ${address}: bind: this server listens on loopback only`, 500);
 }
@@ -22,11 +23,15 @@ export function listenAddress(address: string): HostPort {
 export function upstreamAddress(address: string): HostPort | undefined {
   try {
     const { host, port } = split(address);
-    const found = LOOPBACK[host];
+    const found = loopbackOf(host);
     return found === undefined ? undefined : { host: found, port };
   } catch {
     return undefined;
   }
+}
+
+function loopbackOf(host: string): string | undefined {
+  return isIPv4(host) && isLoopback(host) ? host : LOOPBACK_NAMES[host];
 }
 
 function split(address: string): HostPort {

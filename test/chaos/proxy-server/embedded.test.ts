@@ -4,6 +4,7 @@ import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import test, { type ExecutionContext } from 'ava';
+import { upstreamAddress } from '../../../chaos/proxy-server/addresses.js';
 import { startProxyServer } from '../../../chaos/proxy-server/server.js';
 import { cuts } from '../../../chaos/proxy-server/toxics.js';
 import { ask } from './subject.js';
@@ -44,6 +45,12 @@ test('nothing outside loopback is connected to', async (t) => {
   const talker = await Talker.to(listen);
   await talker.ends();
   t.is(talker.received.length, 0);
+});
+
+test('every loopback address is connected to, as the nodes of Cassandra need, and no name that only looks like one', (t) => {
+  t.deepEqual(upstreamAddress('127.0.0.2:7000'), { host: '127.0.0.2', port: 7000 });
+  for (const host of ['127.0.0.1.example.org', '127.0.0.999', '128.0.0.1'])
+    t.is(upstreamAddress(`${host}:80`), undefined);
 });
 
 test('a slicer cuts everything, in order, into pieces about as large as it says', (t) => {
