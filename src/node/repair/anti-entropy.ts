@@ -28,7 +28,7 @@ export class AntiEntropy extends Upkeep<AntiEntropyParts> {
   #complete = 0;
   readonly #comparedAtMs = new Map<string, number>();
 
-  start(): void {
+  protected begin(): void {
     this.#round();
   }
 

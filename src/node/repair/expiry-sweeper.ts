@@ -30,7 +30,7 @@ export class ExpirySweeper extends Upkeep<ExpirySweeperParts> {
   /** Tombstones written. */
   swept = 0;
 
-  start(): void {
+  protected begin(): void {
     this.later(SWEEP_PERIOD_MS, () => this.#run());
   }
 

@@ -33,7 +33,7 @@ export class HintKeeper extends Upkeep<HintKeeperParts> {
   readonly #book = new HintBook();
   readonly #draining = new Set<string>();
 
-  start(): void {
+  protected begin(): void {
     this.#load('');
     this.#sweep();
   }

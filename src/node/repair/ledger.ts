@@ -35,7 +35,7 @@ export class Ledger extends Upkeep<LedgerParts> {
   /** Entries that are in the ledger now. */
   kept = 0;
 
-  start(): void {
+  protected begin(): void {
     this.#count('');
     this.#sweepLater();
   }

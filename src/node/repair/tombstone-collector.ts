@@ -28,7 +28,7 @@ export class TombstoneCollector extends Upkeep<TombstoneCollectorParts> {
   /** Tombstones this node has had removed everywhere since its start. */
   collected = 0;
 
-  start(): void {
+  protected begin(): void {
     this.later(COLLECT_PERIOD_MS, () => this.#run(''));
   }
 

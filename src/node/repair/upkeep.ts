@@ -1,14 +1,20 @@
 import type { Timer } from '../../ports/clock.js';
 import type { Tools } from '../requests/tools.js';
 
-/** Something that a node does again and again beside its requests, for as long as it runs. */
+/** Something that a node does again and again beside its requests, for as long as it votes. */
 export abstract class Upkeep<Parts extends { readonly tools: Tools }> {
   #timer: Timer | undefined;
-  protected isStopped = false;
+  /** Also before its start: repair by a node in doubt would count its own vote (PROTOCOL.md rule 2). */
+  protected isStopped = true;
 
   constructor(protected readonly parts: Parts) {}
 
-  abstract start(): void;
+  start(): void {
+    this.isStopped = false;
+    this.begin();
+  }
+
+  protected abstract begin(): void;
 
   /** What has begun is finished like any request. */
   stop(): void {

@@ -12,8 +12,10 @@ import type { NodeMemory } from '../../../src/node/replica/node-memory.js';
 import { Node } from '../../../src/node/node.js';
 import type { PolicyStep } from '../../../src/ports/admin.js';
 import type { Log } from '../../../src/ports/log.js';
+import type { PeerTransport } from '../../../src/ports/peers.js';
 import type { LoggedStore } from '../../../src/ports/store.js';
 import type { Observer } from '../judge/observer.js';
+import { Violation } from '../judge/violation.js';
 import { addressesOf } from '../../node/test-cluster.js';
 import { Prng } from '../plan/prng.js';
 import type { Host, Scheduler, SimEvent } from './scheduler.js';
@@ -111,7 +113,7 @@ export class SimNode {
       clock: clockOf(this.clock, process),
       random,
       store,
-      transport,
+      transport: this.#askingOnlyAsVoter(transport),
       log: SILENT,
       cacheBytesMax,
       tombstoneGraceMs: graceMs,
@@ -137,6 +139,16 @@ export class SimNode {
       },
     });
     process.node.start();
+  }
+
+  /** Rule 2: whoever coordinates counts its own record. Seen at the first frame, where a lost write takes rare luck. */
+  #askingOnlyAsVoter(transport: PeerTransport): PeerTransport {
+    const send: PeerTransport['send'] = (to, frame) => {
+      if (frame.kind !== 'heartbeat' && frame.kind !== 'repair' && this.phase !== 'voting')
+        throw new Violation('only a node that votes coordinates', `${this.name} is ${this.phase}: ${frame.kind}`);
+      transport.send(to, frame);
+    };
+    return { ...transport, send };
   }
 
   crash(): void {

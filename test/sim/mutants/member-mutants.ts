@@ -40,6 +40,12 @@ const START_MUTANTS: readonly Mutant[] = [
     by: 'return this.#vote();',
   },
   {
+    name: 'repair by a node that does not vote',
+    file: 'node/repair/upkeep',
+    find: 'this.isStopped = true; } start() {',
+    by: 'this.isStopped = false; } start() {',
+  },
+  {
     name: 'dropping records below F',
     file: 'core/register/learning',
     find: 'const record = atFloor(before, floor);',

@@ -50,6 +50,29 @@ export const MEMBER_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
+    name: 'repair in doubt',
+    title: 'a node whose disk was set back repairs nothing: its own vote would settle what it has forgotten',
+    text: `
+      z: put x 0 at ALL via n1              => ok linearizable
+      cut accept:n1>n2 prepare:n2>n1 repair:n1>n2 repair:n3>n2 repair:n2>n1 repair:n2>n3
+      y: put x 1 via n1                     => ok linearizable
+      copy-disk n3
+      a: put x 2 via n1                     => ok linearizable
+      crash n3
+      p: put x 9 if absent within 90ms via n2 => waiting      # n2 has promised: no accept can repair it
+      run 5s
+      crash n1
+      old-disk n3
+      mend
+      start n3
+      run 5s
+      members                               => n1 down, n2 voting, n3 in doubt
+      start n1
+      run 3s
+      r: get x via n2                       => 2 linearizable
+    `,
+  },
+  {
     name: 'D17',
     title: 'a commit that nobody has heard of, lost after it was counted, is learnt from those who took part',
     text: `

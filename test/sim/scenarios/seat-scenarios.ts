@@ -185,7 +185,8 @@ export const SEAT_SCENARIOS: readonly DirectedScenario[] = [
       crash n2 n5
       empty-disk n5
       start n5 meanwhile
-      run 350ms
+      run 1s
+      members                               => n1 voting, n2 down, n3 voting, n4 voting, n5 voting
       b: put x 2 if z within 20s meanwhile via n1 => waiting
       run 100ms
       mend
