@@ -100,7 +100,7 @@ export const ANTI_ENTROPY_MENDS = 32;
  * A node that gives keys to another one rests so many times as long as it works for that, where it answers so many calls a
  * second; with fewer, less. `npm run bench -- --moving` tells what callers keep of their throughput.
  */
-export const GIVING_REST = 6;
+export const GIVING_REST = 10;
 export const GIVING_BUSY_CALLS_PER_SECOND = 500;
 
 /** Items of a page where none are asked for, and at most. */
