@@ -109,6 +109,8 @@ export class InboundLinks {
     if (hello.cluster !== cluster)
       return `node ${process.node} is of cluster ${cluster}, the caller of ${hello.cluster}`;
     if (hello.to !== process.node) return `this is node ${process.node}, the caller wants ${hello.to}`;
+    if (!isPeer(from) && sameMembership({ ...members, nodes: [...members.nodes, from] }, hello.members))
+      return `node ${from} is no member of cluster ${cluster} yet: \`fulcrum add\` or \`fulcrum node --join\` makes it one`;
     // One of two nodes that go by other seats learns the newer ones as soon as they are linked.
     const isSame = epochs().config !== hello.epochs.config || sameMembership(members, hello.members);
     if (!isSame) return membersDiffer(process.node, members, from, hello.members);

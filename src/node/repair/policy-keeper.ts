@@ -23,7 +23,7 @@ interface PolicyKeeperParts {
   readonly stand: PolicyStand;
   readonly hints: HintKeeper;
   readonly antiEntropy: AntiEntropy;
-  /** The node works under another stand from now on, and it is durable. */
+  /** The node works under another stand from now on. */
   readonly onStand: (stand: PolicyStand) => void;
 }
 
@@ -46,14 +46,18 @@ export class PolicyKeeper {
   #barrier: Barrier | undefined;
   #change: PolicyChange | undefined;
   #timer: Timer | undefined;
+  #isStarted = false;
 
   constructor(parts: PolicyKeeperParts) {
     this.#parts = parts;
     this.#stand = parts.stand;
   }
 
+  /** The node votes. Until then it wrote nothing of what it heard: its log had to stay as it was found (rule 2b). */
   start(): void {
-    this.#askWhileUnsettled();
+    this.#isStarted = true;
+    if (this.#stand === this.#parts.stand) this.#askWhileUnsettled();
+    else this.#write();
   }
 
   stop(): void {
@@ -181,13 +185,19 @@ export class PolicyKeeper {
   #adopt(stand: PolicyStand): void {
     const { tools, onStand } = this.#parts;
     this.#stand = stand;
-    tools.replica.note(standNote(stand));
     tools.shapes.use(stand.policy, false);
     onStand(stand);
-    tools.replica.whenWritten(() => {
-      if (this.#stand === stand) tools.shapes.use(stand.policy, stand.settled);
-    });
     tools.log.info({ ...stand }, 'the policy of this node has changed');
+    if (this.#isStarted) this.#write();
+  }
+
+  #write(): void {
+    const { replica, shapes } = this.#parts.tools;
+    const stand = this.#stand;
+    replica.note(standNote(stand));
+    replica.whenWritten(() => {
+      if (this.#stand === stand) shapes.use(stand.policy, stand.settled);
+    });
     this.#askWhileUnsettled();
   }
 

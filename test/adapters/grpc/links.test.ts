@@ -121,12 +121,16 @@ test('a link of another cluster, or to another node than is there, is refused an
   await misled.start({ c: b.server.address });
   const unknown = node('z');
   await unknown.start({ b: b.server.address });
+  const newcomer = node('n');
+  newcomer.members = { ...MEMBERS, nodes: [...MEMBERS.nodes, 'n'] };
+  await newcomer.start({ b: b.server.address });
   const said = (log: FakeLog, text: string): boolean => log.lines.some((line) => line.includes(text));
+  await until(() => said(newcomer.logged, 'node n is no member of cluster linked yet'), 'the newcomer knows why');
   await until(() => said(stranger.logged, 'is of cluster linked, the caller of other'), 'the stranger knows why');
   await until(() => said(misled.logged, 'this is node b, the caller wants c'), 'the misled one knows why');
   await until(() => said(unknown.logged, 'node z is not one of the other nodes'), 'the unknown one knows why');
   t.true(said(b.logged, 'Refused a link'));
-  for (const refused of [stranger, misled, unknown]) {
+  for (const refused of [stranger, misled, unknown, newcomer]) {
     t.deepEqual(refused.ups, []);
     await refused.stop();
   }

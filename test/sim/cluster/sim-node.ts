@@ -113,7 +113,7 @@ export class SimNode {
       clock: clockOf(this.clock, process),
       random,
       store,
-      transport: this.#askingOnlyAsVoter(transport),
+      transport: this.#heldToRule2(transport, store, memory),
       log: SILENT,
       cacheBytesMax,
       tombstoneGraceMs: graceMs,
@@ -141,9 +141,16 @@ export class SimNode {
     process.node.start();
   }
 
-  /** Rule 2: whoever coordinates counts its own record. Seen at the first frame, where a lost write takes rare luck. */
-  #askingOnlyAsVoter(transport: PeerTransport): PeerTransport {
+  /**
+   * Whoever coordinates counts its own record, and whoever writes before it has asked may reach the position that others
+   * have heard of a longer log. Both are seen at the first frame, where a lost write takes rare luck.
+   */
+  #heldToRule2(transport: PeerTransport, store: LoggedStore, memory: NodeMemory): PeerTransport {
+    let unproven = memory.log === undefined ? undefined : store.position;
     const send: PeerTransport['send'] = (to, frame) => {
+      if (this.phase !== 'asking') unproven = undefined;
+      if (unproven !== undefined && store.position > unproven)
+        throw new Violation('a node that asks writes nothing', `${this.name}: from ${unproven} to ${store.position}`);
       if (frame.kind !== 'heartbeat' && frame.kind !== 'repair' && this.phase !== 'voting')
         throw new Violation('only a node that votes coordinates', `${this.name} is ${this.phase}: ${frame.kind}`);
       transport.send(to, frame);

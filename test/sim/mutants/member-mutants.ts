@@ -46,6 +46,12 @@ const START_MUTANTS: readonly Mutant[] = [
     by: 'this.isStopped = false; } start() {',
   },
   {
+    name: 'a policy written by a node that asks',
+    file: 'node/repair/policy-keeper',
+    find: 'if (this.#isStarted) this.#write();',
+    by: 'this.#write();',
+  },
+  {
     name: 'dropping records below F',
     file: 'core/register/learning',
     find: 'const record = atFloor(before, floor);',

@@ -23,6 +23,7 @@ const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'collection without floor': 'D3',
   '2(d) left out': 'D17',
   'repair by a node that does not vote': 'repair in doubt',
+  'a policy written by a node that asks': 'policy while asking',
   'only a majority asked, and learnt from': 'D18',
   'old acknowledgements taken after a restart': 'D19',
   'a log that is shorter than others have heard is believed': 'D29',

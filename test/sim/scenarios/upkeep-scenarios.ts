@@ -204,4 +204,24 @@ export const UPKEEP_SCENARIOS: readonly DirectedScenario[] = [
       w: put x 1 via n3                     => ok eventual
     `,
   },
+  {
+    name: 'policy while asking',
+    title: 'a node that starts goes by the policy that it hears of, and writes it down only once it votes',
+    text: `
+      z: put x 0 at ALL via n1              => ok linearizable
+      crash n3
+      run 1200ms
+      k: change PA/EC via n1                => done
+      cut n2>n3 n3>n2
+      start n3 meanwhile
+      run 1s
+      members                               => n1 voting, n2 voting, n3 asking
+      mend
+      run 2s
+      crash n1 n2 n3
+      start n3
+      run 3s
+      w: put x 1 via n3                     => ok eventual
+    `,
+  },
 ];
