@@ -19,6 +19,7 @@ import type { Log } from '../../ports/log.js';
 import { configured } from '../cluster/start-failure.js';
 import { ownRelease } from '../own-release.js';
 import { toldToStop } from '../stop-signals.js';
+import { letHeapGrow } from './heap-growth.js';
 import { NodeAssembly } from './node-assembly.js';
 import { openNodeDoor } from './node-door.js';
 
@@ -96,6 +97,7 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
   log.info({ address, http, incarnation, release: ownRelease() }, 'The node listens');
   for (const warning of exposed(node, tls !== undefined)) log.warn({}, warning);
   const closeDoor = openNodeDoor(cluster, node, () => assembly.pipes, tls, log);
+  letHeapGrow();
   const ended = Promise.race([told, orphaned, removed]).then(async (reason) => {
     log.info({ reason }, 'The node stops');
     await closeDoor();

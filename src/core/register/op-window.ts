@@ -172,6 +172,12 @@ class Table {
   readonly kept = new Uint8Array(WINDOW_ENTRIES_MAX);
   count = 0;
 
+  /** Whether each is where it was, so that entries name it as before. */
+  get isInPlace(): boolean {
+    for (let place = 0; place < this.count; place += 1) if (this.kept[place] !== place) return false;
+    return true;
+  }
+
   /** The new place of what was at this one. */
   keep(old: number): number {
     for (let place = 0; place < this.count; place += 1) if (this.kept[place] === old) return place;
@@ -186,7 +192,7 @@ const origins = new Table();
 /** The `count` entries of `old` that stay, and one more. */
 function windowOf(old: Uint8Array, count: number, entry: WindowEntry): Uint8Array {
   processes.count = origins.count = 0;
-  for (let i = 0; i < count; i += 1) {
+  for (let i = 0; i < count && (processes.count < old[0]! || origins.count < old[1]!); i += 1) {
     processes.keep(old[staying[i]! + PROCESS_AT]!);
     origins.keep(old[staying[i]! + ORIGIN_AT]!);
   }
@@ -227,8 +233,9 @@ function placeOfOrigin(old: Uint8Array, { time, incarnation }: Version): number 
 function copyEntries(old: Uint8Array, count: number, bytes: Uint8Array, first: number): void {
   const areLast = count > 2 && staying[0] === old.length - count * ENTRY_BYTES;
   if (areLast) bytes.set(old.subarray(staying[0]), first);
+  else for (let i = 0; i < count; i += 1) copy(old, staying[i]!, bytes, first + i * ENTRY_BYTES, ENTRY_BYTES);
+  if (processes.isInPlace && origins.isInPlace) return;
   for (let i = 0, at = first; i < count; i += 1, at += ENTRY_BYTES) {
-    if (!areLast) copy(old, staying[i]!, bytes, at, ENTRY_BYTES);
     bytes[at + PROCESS_AT] = processes.keep(bytes[at + PROCESS_AT]!);
     bytes[at + ORIGIN_AT] = origins.keep(bytes[at + ORIGIN_AT]!);
   }
