@@ -32,6 +32,10 @@ test('a disk that was copied while its node was learning, and is brought back la
   t.is(runPlan(drawPlan(700_797)).violation, undefined);
 });
 
+test('such a node writes nothing into its log before it has asked what is known of it', (t) => {
+  t.is(runPlan(drawPlan(631_000_187)).violation, undefined);
+});
+
 test('a node that does not take part yet, and may have forgotten which policy holds, changes none', (t) => {
   t.is(runPlan(drawPlan(61_000_178)).violation, undefined);
 });

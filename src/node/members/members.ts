@@ -314,10 +314,16 @@ export class Members {
     this.#parts.tools.log.info({ phase, epoch: this.seats.epoch }, `This node is ${phase}`);
   }
 
+  /** Before it knows what others have heard of its log, a node writes nothing into it. */
+  #hasToAsk({ logs }: Seats): boolean {
+    if (this.#phase === 'asking') return true;
+    // An earlier process has learnt all and may have voted: this disk is a copy from before.
+    return this.#phase === 'learning' && !this.#hasLearnt && logs[this.seat.node] === this.#log;
+  }
+
   /** `done` is told once this node goes by them, or by newer ones. */
   adopt(seats: Seats, done: () => void = () => undefined): void {
-    // Before it knows what others have heard of its log, a node writes nothing into it.
-    this.#known.adopt(seats, this.#phase !== 'asking', (isNew) => {
+    this.#known.adopt(seats, !this.#hasToAsk(seats), (isNew) => {
       if (isNew) {
         this.#witnesses.begin();
         this.#look();
