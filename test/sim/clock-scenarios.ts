@@ -153,4 +153,20 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
       r: get x via n3                       => 2 linearizable
     `,
   },
+  {
+    name: 'buried, and late',
+    title: 'a late copy of a latency write is not put above the writes that came after it',
+    text: `
+      clock n2 +60s
+      clock n3 +60s
+      cut n1>n2 n1>n3 n2>n1 n3>n1
+      z: put x 0 via n3                     => ok linearizable # a minute ahead, and not at n1
+      clock n2 -60s
+      clock n3 -60s
+      w: put x 1 at ONE via n1              => ok eventual
+      a: put x 2 via n2                     => ok linearizable
+      w again via n2                        => ok quorum superseded
+      r: get x via n3                       => 2 linearizable
+    `,
+  },
 ];

@@ -16,6 +16,8 @@ export type Outcome =
       readonly weak: boolean;
       /** Answered from the window: an earlier attempt had done it. */
       readonly replayed: boolean;
+      /** A latency write that changed nothing, since a later operation had been applied. */
+      readonly superseded?: boolean;
     }
   /** The same operation id came with another payload. */
   | { readonly kind: 'op-mismatch' }
@@ -53,7 +55,7 @@ export function applyOperations(base: State, operations: readonly Operation[], c
   let changed = false;
   for (let index = 0; index < operations.length; index += 1) {
     const op = operations[index]!;
-    const known = recall(draft, op);
+    const known = recall(draft, op) ?? overtaken(draft, op, context.now);
     changed ||= known === undefined;
     // A latency write has one version, whether it was prepared in the end or not.
     const version = op.form === 'latency' ? versionOf(op.id, 0) : versionOf(context.ballot, index);
@@ -99,6 +101,18 @@ function recall(draft: Draft, op: Operation): Outcome | undefined {
     return { kind: applied ? 'applied' : 'mismatch', version, existed, weak, replayed: true };
   }
   return op.id.time <= draft.windowFloor ? { kind: 'too-old', floor: draft.windowFloor } : undefined;
+}
+
+/**
+ * A latency write may have been acknowledged and lost since, which leaves no trace in the window: a late copy of it must not
+ * undo what was written after it. Times above `now` are of a fast clock, and later only among those of their own process.
+ */
+function overtaken({ window }: Draft, { form, id }: Operation, now: Micros): Outcome | undefined {
+  if (form !== 'latency') return undefined;
+  const isLater = ({ applied, opTime, opIncarnation }: WindowEntry): boolean =>
+    applied && opTime > id.time && (opTime <= now || opIncarnation === id.incarnation);
+  if (!window.entries().some(isLater)) return undefined;
+  return { kind: 'applied', version: versionOf(id, 0), existed: false, weak: false, replayed: false, superseded: true };
 }
 
 function applyOne(draft: Draft, op: Operation, version: Version, context: ApplyContext): Outcome {

@@ -21,7 +21,7 @@ interface Holders {
 export function receiptOf(
   { shapes }: Tools,
   pending: Pending<MutateRequest>,
-  { weak, replayed }: Pick<Decided, 'weak' | 'replayed'>,
+  { weak, replayed, superseded }: Pick<Decided, 'weak' | 'replayed' | 'superseded'>,
   { accepted, acknowledged, rounds, degraded }: Holders,
 ): ReceiptShape {
   const { operation, name } = pending.request;
@@ -34,6 +34,7 @@ export function receiptOf(
     rounds,
     degraded: degraded && shapes.mayDegrade,
     replayed,
+    superseded,
     afterLatencyWrite: weak,
     decided: operation.mutation.expect !== null || name !== null,
   });

@@ -77,7 +77,7 @@ export class LatencyCall implements ReplySink, Ticking {
 
   /**
    * Below a record that a fast clock has left: until the clocks are there every write like this one would be lost. A
-   * majority puts it above that record.
+   * majority puts it above that record, unless a later write is there (core/register/mutation).
    */
   #isBuried(reply: PeerAnswer): boolean {
     return (

@@ -164,7 +164,8 @@ export class MutationCall implements QueuedCall, Ticking {
     const mayDegrade = member.degraded && this.#tools.shapes.mayDegrade;
     if (countBits(acknowledged) < requiredReplicas(member.pending.level, this.#homes.length) && !mayDegrade)
       return refusals.levelNotMet(shortfallOf(this.#tools, member.pending, acknowledged), outcome.version);
-    return { kind: 'mutated', ...this.#found(proposer, member, outcome, acknowledged) };
+    const found = this.#found(proposer, member, outcome, acknowledged);
+    return { kind: 'mutated', ...found, existed: outcome.superseded === true ? null : found.existed };
   }
 
   #found(
