@@ -60,6 +60,10 @@ test('a write that its key forgets in the round that replaces it is not taken fo
   t.is(runPlan(drawPlan(931_004_287)).violation, undefined);
 });
 
+test('writes from before and after their key moved share no round, whose replicas one of them would misname', (t) => {
+  t.is(runPlan(drawPlan(651_000_080)).violation, undefined);
+});
+
 test('a latency write knows the write of its owner that it was made on, also where it leaves before that', (t) => {
   t.is(runPlan(drawPlan(551_000_271)).violation, undefined);
 });

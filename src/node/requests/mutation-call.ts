@@ -56,7 +56,8 @@ export class MutationCall implements QueuedCall, Ticking {
   }
 
   absorb(other: QueuedCall): boolean {
-    if (!(other instanceof MutationCall)) return false;
+    // The key may have moved between the two: answers name replicas by their places among the homes.
+    if (!(other instanceof MutationCall) || other.#homes !== this.#homes) return false;
     if (this.#members.length + other.#members.length > COMBINED_OPERATIONS_MAX) return false;
     this.#members = [...this.#members, ...other.#members];
     other.#members = [];
