@@ -32,7 +32,7 @@ test('a disk that was copied while its node was learning, and is brought back la
   t.is(runPlan(drawPlan(700_797)).violation, undefined);
 });
 
-test('such a node writes nothing into its log before it has asked what is known of it', (t) => {
+test('a disk that was copied while its node was learning is not written to before the node has asked', (t) => {
   t.is(runPlan(drawPlan(631_000_187)).violation, undefined);
 });
 
