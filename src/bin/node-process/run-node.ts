@@ -51,9 +51,8 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
   const isInsecure = options.insecure === true || cluster.topology.insecure === true;
   if (tls === undefined && !isInsecure) await configured(refuseExposed(node, cluster.file));
   const secret = await configured(clusterSecret(cluster.file));
-  const fields = { cluster: cluster.topology.name, node: node.id, pid: process.pid };
   const folder = folderOf(cluster, node);
-  const log = createLogger({ fields, level: options.logLevel, file: logFileOf(folder) });
+  const log = logOf(cluster, node, options.logLevel);
   // What nobody caught has left the process in an unknown state.
   const crashed = (error: unknown): void => crash(log, 'The node crashed', error);
   process.on('uncaughtException', crashed).on('unhandledRejection', crashed);
@@ -106,6 +105,11 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
     return exitCode;
   });
   return { id: node.id, address, http, ended };
+}
+
+function logOf(cluster: ClusterFile, node: NodeTopology, level: RunNodeOptions['logLevel']): Log {
+  const fields = { cluster: cluster.topology.name, node: node.id, pid: process.pid };
+  return createLogger({ fields, level, file: logFileOf(folderOf(cluster, node)) });
 }
 
 function crash(log: Log, message: string, error: unknown): never {

@@ -43,7 +43,7 @@ export function withoutLost(seats: Seats, lost: readonly string[], kept: Seat, j
 /** The seats while a node learns, or undefined: another one does, or this one is to leave and has no keys any more. */
 export function withLearner(seats: Seats, learner: Seat): Seats | undefined {
   // Asked once more, or heard late: whoever is in doubt again comes with another log.
-  if (isLearning(seats, learner) || seats.logs[learner.node] === learner.log) return seats;
+  if (isLearning(seats, learner) || isSeated(seats, learner)) return seats;
   if (seats.learner !== null && seats.learner.node !== learner.node) return undefined;
   if (seats.layout !== null && !keepsKeys(seats.layout, learner.node)) return undefined;
   // The one that learns comes first: keys that were moving stay where they are until it votes.
@@ -67,6 +67,11 @@ export function withVoter(seats: Seats, { node, log }: Seat): Seats | undefined 
 /** This node votes, and an earlier process of it, which had asked to learn, was heard late: rule 18f calls that off. */
 export function isMistaken({ learner, logs }: Seats, { node, log }: Seat): boolean {
   return learner?.node === node && learner.log !== log && logs[node] === log;
+}
+
+/** It has learnt what it had to: the others have taken its new log for the one before. */
+export function isSeated({ logs }: Seats, { node, log }: Seat): boolean {
+  return logs[node] === log;
 }
 
 export function isLearning({ learner }: Seats, { node, log }: Seat): boolean {

@@ -38,6 +38,17 @@ export class KnownSeats {
     return layout !== null && layout.addresses[this.#parts.tools.self.node] === undefined;
   }
 
+  /** An operator has given up what this node remembers. */
+  get isLost(): boolean {
+    return lostIn(this.#seats).includes(this.#parts.tools.self.node);
+  }
+
+  /** Of a new node nobody has counted on anything yet. */
+  get hasKeys(): boolean {
+    const { ring, tools } = this.#parts;
+    return ring.homeSets.some((homes) => homes.includes(tools.self.node));
+  }
+
   /** Whether this node, which votes, is taken for an earlier process of its own that wanted to learn. */
   isMistakenFor(seat: Seat): boolean {
     return isMistaken(this.#seats, seat);

@@ -5,7 +5,7 @@
  */
 import { majority } from '../../core/level.js';
 import type { LogMark } from '../../core/members/log-mark.js';
-import { isLearning, lostIn, withLearner, withVoter, type Seat, type Seats } from '../../core/members/seats.js';
+import { isLearning, isSeated, withLearner, withVoter, type Seat, type Seats } from '../../core/members/seats.js';
 import { reasonOf, type MemberPhase, type Standing } from '../../core/members/standing.js';
 import type { RepairReply, RepairRequest } from '../../core/repair/repair-message.js';
 import { isTaught, type Arc } from '../../core/ring.js';
@@ -154,9 +154,8 @@ export class Members {
     return { node: this.#parts.tools.self.node, log: this.#log };
   }
 
-  /** It has learnt what it had to: the others have taken its new log for the one before. */
   get #isSeated(): boolean {
-    return this.seats.logs[this.seat.node] === this.#log;
+    return isSeated(this.seats, this.seat);
   }
 
   /** Before the others know who they are without it, their majorities may need this node. */
@@ -221,7 +220,7 @@ export class Members {
     if (doubt !== undefined) return this.#takeNewLog(doubt);
     if ((this.seats.logs[tools.self.node] ?? this.#log) !== this.#log)
       return this.#takeNewLog('another log has its seat');
-    if (!this.#hasKeys && spoken.length > 0) return this.#enter('catching up');
+    if (!this.#known.hasKeys && spoken.length > 0) return this.#enter('catching up');
     if (isWaiting) return;
     if (silent.length > 0) {
       if (ring.hasMajorities(this.seat.node, voters))
@@ -232,18 +231,12 @@ export class Members {
     this.#enter('catching up');
   }
 
-  /** Of a new node nobody has counted on anything yet. */
-  get #hasKeys(): boolean {
-    const { ring, tools } = this.#parts;
-    return ring.homeSets.some((homes) => homes.includes(tools.self.node));
-  }
-
   /** From everybody who has spoken; in an exchange voters alone know. */
   #learn(isExchange: boolean): void {
     const { tools, learner, ring } = this.#parts;
     const { silent, voters, isWaiting, spoken } = this.#witnesses;
     const isMissed = silent.some((peer) => !this.#learnt.has(peer));
-    if (!isExchange && isMissed && this.#hasKeys && (isWaiting || !this.#isTrusted)) return;
+    if (!isExchange && isMissed && this.#known.hasKeys && (isWaiting || !this.#isTrusted)) return;
     const speaking = (isExchange ? voters : spoken).filter((peer) => tools.links.isUp(peer));
     if (isExchange && ring.hasMajorities(this.seat.node, [...this.#learnt])) return this.#askForExchange(true);
     const next = this.#turns.next(speaking.filter((peer) => !this.#learnt.has(peer)));
@@ -315,10 +308,10 @@ export class Members {
   }
 
   /** Before it knows what others have heard of its log, a node writes nothing into it. */
-  #hasToAsk({ logs }: Seats): boolean {
+  #hasToAsk(seats: Seats): boolean {
     if (this.#phase === 'asking') return true;
     // An earlier process has learnt all and may have voted: this disk is a copy from before.
-    return this.#phase === 'learning' && !this.#hasLearnt && logs[this.seat.node] === this.#log;
+    return this.#phase === 'learning' && !this.#hasLearnt && isSeated(seats, this.seat);
   }
 
   /** `done` is told once this node goes by them, or by newer ones. */
@@ -328,7 +321,7 @@ export class Members {
         this.#witnesses.begin();
         this.#look();
         this.#parts.onSeats();
-        if (this.votes && lostIn(seats).includes(this.seat.node)) this.#parts.onDoubt('its memory was given up');
+        if (this.votes && this.#known.isLost) this.#parts.onDoubt('its memory was given up');
       }
       done();
     });
