@@ -34,6 +34,18 @@ test('a put writes value, version, owner and expiry', (t) => {
   t.like(outcomes[0], { kind: 'applied', existed: false, replayed: false, weak: false, version: state.version });
 });
 
+test('a latency write is superseded by a later write, but not by a failed one, nor by that of another fast clock', (t) => {
+  const late = putOperation(10, 'late', { form: 'latency' });
+  const ofOther = (op: Operation): Operation => ({ ...op, id: { ...op.id, incarnation: '2'.repeat(16) } });
+  const valueAfter = (op: Operation): string | null => text(apply(after(op), [late]).state.value);
+  t.is(valueAfter(putOperation(9, 'earlier')), 'late');
+  t.is(valueAfter(ofOther(putOperation(11, 'later'))), 'later');
+  t.is(valueAfter(putOperation(NOW + 1, 'own, ahead')), 'own, ahead');
+  t.is(valueAfter(ofOther(putOperation(NOW + 1, 'ahead'))), 'late');
+  t.is(valueAfter(putOperation(11, 'failed', { expect: versionOf(ballotAt(1), 0) })), 'late');
+  t.like(apply(after(putOperation(11, 'later')), [late]).outcomes[0], { kind: 'applied', superseded: true });
+});
+
 test('a compare-and-set that keeps the expiry keeps it to the microsecond, any other one ends it', (t) => {
   const base = after(putOperation(10, 'v', { ttlMs: 90_000 }));
   const expiryAfter = (ttlMs: number): number =>

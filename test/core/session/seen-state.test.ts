@@ -48,7 +48,7 @@ test('an older version that was accepted again above one that is gone does not r
 
 test('a latency write that was prepared has an older version than what it came after, and its window shows that', (t) => {
   const minted = { ...putOperation(15, 'late'), form: 'latency' as const };
-  const read = after(NOTHING, ballotAt(20), put(19, 'a'));
+  const read = after(NOTHING, ballotAt(20), put(14, 'a'));
   const on = after(read, ballotAt(30), minted);
   t.true(on.state.version.time < read.accepted.time);
   t.true(showsWhatWasSeen(on, seen(read)));
