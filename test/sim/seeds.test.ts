@@ -64,6 +64,10 @@ test('writes from before and after their key moved share no round, whose replica
   t.is(runPlan(drawPlan(651_000_080)).violation, undefined);
 });
 
+test('late frames of a process whose disk was lost do not put the new log of its node in doubt', (t) => {
+  t.is(runPlan(drawPlan(641_009_320)).violation, undefined);
+});
+
 test('a latency write knows the write of its owner that it was made on, also where it leaves before that', (t) => {
   t.is(runPlan(drawPlan(551_000_271)).violation, undefined);
 });

@@ -88,6 +88,7 @@ export class KnownSeats {
     const given = lost.filter((node) => !lostBefore.includes(node));
     const isMoved = layout !== null && JSON.stringify(layout) !== JSON.stringify(this.#seats.layout);
     const isOther = isMoved || lost.join() !== lostBefore.join();
+    const firstNew = this.#seats.epoch + 1;
     this.#seats = seats;
     if (given.length > 0)
       tools.log.warn({ lost: given }, 'An operator has accepted that what these nodes remembered is lost');
@@ -96,7 +97,7 @@ export class KnownSeats {
     tools.links.newEpoch();
     for (const peer of ring.othersThan(tools.self.node)) {
       const log = seats.learner?.node === peer ? seats.learner.log : seats.logs[peer];
-      if (log !== undefined) heard.replaced(peer, log);
+      if (log !== undefined) heard.replaced(peer, log, firstNew);
       if (!this.mayVote(peer)) tools.links.votes(peer, false);
     }
     if (isOther) onLayout();

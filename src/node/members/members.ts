@@ -294,7 +294,7 @@ export class Members {
       if (reply === undefined || this.#stopped) return;
       this.adopt(reply.seats, () => {
         if (this.#phase === 'in doubt' && isLearning(this.seats, this.seat)) this.#enter('learning', this.#doubt);
-        else if (this.#phase === 'learning' && this.#isSeated) this.#vote();
+        else if (this.#phase === 'learning' && this.#isSeated && !this.#isBusy) this.#vote();
       });
     });
   }

@@ -6,6 +6,9 @@ import { doubtOf, type HeardLog } from '../../core/members/log-mark.js';
 import type { ProcessId } from '../../core/register/ballot.js';
 import type { LinkEnd } from '../../ports/peers.js';
 
+/** Of a frame that does not show under which seats it was sent. */
+export const NO_EPOCH = 0;
+
 export class HeardLogs {
   readonly #self: string;
   readonly #logs: Map<string, HeardLog>;
@@ -13,6 +16,11 @@ export class HeardLogs {
   readonly #present = new Map<string, string>();
   /** Processes of which a later one has been met. */
   readonly #gone = new Set<string>();
+  /**
+   * Nodes whose log was replaced while their process may be a dead one, heard late, whose positions are those of the old log;
+   * with the epoch of the seats that such a process cannot have known.
+   */
+  readonly #replacedIn = new Map<string, number>();
   #isWritten = true;
 
   /** `logs`: as they were written by an earlier process. */
@@ -30,8 +38,10 @@ export class HeardLogs {
     if (
       this.doubt({ process: { node, incarnation }, log }) === undefined &&
       this.#logs.get(node)?.incarnation !== incarnation
-    )
+    ) {
+      this.#replacedIn.delete(node);
       this.#note(node, { ...log, incarnation });
+    }
     return true;
   }
 
@@ -39,8 +49,10 @@ export class HeardLogs {
     return this.#present.get(node) === incarnation;
   }
 
-  /** The log of a process that has been met reaches up to here. */
-  heard({ node, incarnation }: ProcessId, position: number): void {
+  /** The log of a process that has been met reaches up to here. `epoch`: of seats that held before it said so. */
+  heard({ node, incarnation }: ProcessId, position: number, epoch: number): void {
+    if (epoch < (this.#replacedIn.get(node) ?? NO_EPOCH)) return;
+    this.#replacedIn.delete(node);
     const known = this.#logs.get(node);
     if (known?.incarnation === incarnation && position > known.position)
       this.#note(node, { log: known.log, position, incarnation });
@@ -52,9 +64,10 @@ export class HeardLogs {
     return known === undefined || known.incarnation === incarnation ? undefined : doubtOf(log, this.#self, known);
   }
 
-  /** The cluster has taken this log in the place of the one before. */
-  replaced(node: string, log: string): void {
+  /** The cluster has taken this log in the place of the one before, in this epoch of the seats at the earliest. */
+  replaced(node: string, log: string, epoch: number): void {
     if (this.#logs.get(node)?.log === log) return;
+    this.#replacedIn.set(node, epoch);
     this.#note(node, { log, position: 0, incarnation: this.#present.get(node) ?? '' });
   }
 

@@ -23,7 +23,7 @@ import type {
 } from '../../ports/peers.js';
 import { AwaitedFrame, type FrameSink, type ReplySink } from './awaited-answers.js';
 import { Outbox, type Draft, type FrameKind, type LinkMessage } from './outbox.js';
-import type { HeardLogs } from './heard-logs.js';
+import { NO_EPOCH, type HeardLogs } from './heard-logs.js';
 import { PeerClocks } from './peer-clocks.js';
 import { answerFrame, type PeerService } from './peer-service.js';
 import { SentFrames } from './sent-frames.js';
@@ -226,7 +226,8 @@ export class PeerLinks implements LinkReceiver {
     const id = from.node;
     const peer = this.#peers.get(id);
     if (peer === undefined || !this.#options.heard.isPresent(from)) return;
-    this.#options.heard.heard(from, position);
+    const isOfEpoch = frame.kind !== 'heartbeat' && this.#sent.isOfEpoch(frame.to);
+    this.#options.heard.heard(from, position, isOfEpoch ? this.#service.epochs().config : NO_EPOCH);
     peer.lastHeardMs = this.#options.clock.monotonicMs();
     if (frame.kind === 'heartbeat') {
       peer.liveness.heartbeat(this.#awakeMs());
@@ -246,7 +247,7 @@ export class PeerLinks implements LinkReceiver {
     respond: (frame: ReplyFrame) => void,
   ): void {
     if (!this.#options.heard.isPresent(from)) return;
-    this.#options.heard.heard(from, position);
+    this.#options.heard.heard(from, position, frame.kind === 'heartbeat' ? NO_EPOCH : frame.epochs.config);
     if (frame.kind !== 'heartbeat') this.#isQuiet = false;
     answerFrame(this.#service, this.#options.clock, from.node, frame, respond);
   }

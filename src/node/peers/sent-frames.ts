@@ -11,9 +11,13 @@ interface Slot {
 
 export class SentFrames {
   readonly #sent = new Map<number, Slot>();
+  #last = 0;
+  /** The last frame that was sent under earlier seats. */
+  #lastBefore = 0;
 
   /** `lost`: those of its targets that cannot be reached. */
   add(id: number, awaited: Awaited, lost: readonly string[]): void {
+    this.#last = id;
     this.#sent.set(id, { awaited });
     for (const target of lost) awaited.lost(target);
     if (awaited.isDone) this.#drop(id);
@@ -35,11 +39,17 @@ export class SentFrames {
 
   /** Rule 18a: what was asked in the epoch before counts no more. */
   newEpoch(): void {
+    this.#lastBefore = this.#last;
     for (const [id, awaited] of this.#all()) {
       if (!awaited.isVote) continue;
       this.#drop(id);
       awaited.refuse({ kind: 'refused', code: 'STALE_EPOCH' });
     }
+  }
+
+  /** Whether this frame was sent under the present seats. */
+  isOfEpoch(id: number): boolean {
+    return id > this.#lastBefore;
   }
 
   /** Whoever asked has long given up (rule 14: no attempt outlives an operation's lifetime). */
