@@ -194,9 +194,8 @@ class PlanRun {
   #settleMembers(): void {
     const cluster = this.#cluster;
     const { scheduler } = cluster;
-    const isReached = (): boolean => cluster.layout.goal === null && cluster.layout.move === null;
-    cluster.run(scheduler.nowMs + MOVED_MS, isReached);
-    if (!isReached()) throw new Violation('keys move where they are wanted', JSON.stringify(cluster.layout));
+    cluster.run(scheduler.nowMs + MOVED_MS, () => cluster.isAtRest);
+    if (!cluster.isAtRest) throw new Violation('keys move where they are wanted', JSON.stringify(cluster.layout));
     this.#ring.become(cluster.layout);
     cluster.run(scheduler.nowMs + SETTLE_MOST_MS, () => cluster.allReachEachOther());
     cluster.run(scheduler.nowMs + SETTLE_LEAST_MS);

@@ -68,6 +68,10 @@ test('late frames of a process whose disk was lost do not put the new log of its
   t.is(runPlan(drawPlan(641_009_320)).violation, undefined);
 });
 
+test('a node that is added only after the faults have ended is waited for before replicas are compared', (t) => {
+  t.is(runPlan(drawPlan(661_000_483)).violation, undefined);
+});
+
 test('a latency write knows the write of its owner that it was made on, also where it leaves before that', (t) => {
   t.is(runPlan(drawPlan(551_000_271)).violation, undefined);
 });

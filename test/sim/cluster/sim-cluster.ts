@@ -73,6 +73,12 @@ export class SimCluster {
     return latest.layout;
   }
 
+  /** Keys are where operators want them, and no operator waits for an answer that may change that. */
+  get isAtRest(): boolean {
+    const { goal, move } = this.layout;
+    return goal === null && move === null && !this.machines.some((machine) => machine.hasOpenChanges);
+  }
+
   /** The machines that ought to run. */
   get wanted(): readonly SimNode[] {
     const members = this.nodes;

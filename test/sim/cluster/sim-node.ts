@@ -42,6 +42,8 @@ class Process implements Host {
   paused = false;
   kept: SimEvent[] = [];
   node: Node | undefined;
+  /** Changes of the members that it was asked for and has not answered. */
+  openChanges = 0;
 
   keep(event: SimEvent): void {
     this.kept.push(event);
@@ -218,7 +220,17 @@ export class SimNode {
   }
 
   changeMembers(change: MemberChange, done: (refused: RefusedChange | undefined) => void): void {
-    this.#process?.node?.changeMembers(change, done);
+    const process = this.#process;
+    if (process?.node === undefined) return;
+    process.openChanges += 1;
+    process.node.changeMembers(change, (refused) => {
+      process.openChanges -= 1;
+      done(refused);
+    });
+  }
+
+  get hasOpenChanges(): boolean {
+    return (this.#process?.openChanges ?? 0) > 0;
   }
 
   /** Whether it votes for this key, as it knows the cluster. */
