@@ -72,6 +72,10 @@ test('a node that is added only after the faults have ended is waited for before
   t.is(runPlan(drawPlan(661_000_483)).violation, undefined);
 });
 
+test('a latency write that a majority has found superseded is not said to have copies there', (t) => {
+  t.is(runPlan(drawPlan(661_002_063)).violation, undefined);
+});
+
 test('a latency write knows the write of its owner that it was made on, also where it leaves before that', (t) => {
   t.is(runPlan(drawPlan(551_000_271)).violation, undefined);
 });

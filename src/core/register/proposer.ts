@@ -213,7 +213,9 @@ export class Proposer {
     this.#base = accepted;
     this.#apply(base, this.#ballot, this.#nextOwner(), now);
     const agreed = promises.every((promise) => sameBallot(promise.accepted, accepted));
-    if (this.#state !== base || !agreed || this.#options.waitForAll) return this.#propose(this.#ballot);
+    // Some replica may hold the superseded write under its own ballot, which can be above that of the later one.
+    const supersedes = this.#outcomes.some((outcome) => outcome.kind === 'applied' && outcome.superseded === true);
+    if (this.#state !== base || !agreed || supersedes || this.#options.waitForAll) return this.#propose(this.#ballot);
     // Rule 7d: nothing changes, nothing is recorded, and the whole majority holds the same.
     this.#accepted = this.#promises.reduce((mask, promise, index) => (promise ? mask | (2 ** index) : mask), 0);
     this.#ballot = accepted;

@@ -30,7 +30,7 @@ export function receiptOf(
   return pending.receipt(shapes, {
     guarantee,
     answered: acknowledged,
-    durableCopies: countBits(accepted),
+    durableCopies: superseded === true ? 0 : countBits(accepted),
     rounds,
     degraded: degraded && shapes.mayDegrade,
     replayed,

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
-import { latencyState } from '../../../src/core/register/mutation.js';
-import { sameState } from '../../../src/core/register/state.js';
+import { applyOperations, latencyState } from '../../../src/core/register/mutation.js';
+import { sameState, State } from '../../../src/core/register/state.js';
 import { versionOf } from '../../../src/core/register/version.js';
 import { ballotAt, deleteOperation, putOperation, text, stateWith } from './operations.js';
 import {
@@ -40,6 +40,17 @@ test('"superseded" is no accept: the round is lost, and another one begins above
   t.is(proposer.onReply(proposer.attempt, 'n3', superseded(LATER), 900)?.do, 'retry');
   t.true(proposer.mayHaveApplied(0));
   t.deepEqual(proposer.above, LATER);
+});
+
+test('what supersedes a latency write is put above its ballot, or a copy of that write would win after all', (t) => {
+  // An owner's write: later than the latency write, under an earlier ballot.
+  const context = { ballot: P, owner: OTHER, now: 900, windowSize: 8, lifetime: 1_000_000 };
+  const { state } = applyOperations(State.absent(0), [putOperation(400, 'later')], context);
+  const proposer = newProposer([putOperation(300, 'w', { form: 'latency' })]);
+  proposer.prepare(B);
+  proposer.onReply(proposer.attempt, 'n1', promise(P, state), 900);
+  t.like(proposer.onReply(proposer.attempt, 'n2', promise(P, state), 900), { do: 'accept', ballot: B, state });
+  t.like(proposer.outcomes[0], { superseded: true });
 });
 
 test('a late accept of an earlier attempt is not counted for a later one', (t) => {

@@ -1,7 +1,7 @@
 /** Planted bugs in the coordinator's paths: owner, slow, latency and reads. */
 import type { Mutant } from './mutant.js';
 
-const CONDITION = 'if (this.#state !== base || !agreed || this.#options.waitForAll)';
+const CONDITION = 'if (this.#state !== base || !agreed || supersedes || this.#options.waitForAll)';
 
 export const PATH_MUTANTS: readonly Mutant[] = [
   {
@@ -56,13 +56,13 @@ export const PATH_MUTANTS: readonly Mutant[] = [
     name: 'a failed compare-and-set that does not commit',
     file: 'core/register/proposer',
     find: CONDITION,
-    by: "if (this.#outcomes.length > 0 ? !this.#outcomes.every((o) => o.kind === 'mismatch') : !agreed || this.#options.waitForAll)",
+    by: "if (this.#outcomes.length > 0 ? !this.#outcomes.every((o) => o.kind === 'mismatch') : !agreed || supersedes || this.#options.waitForAll)",
   },
   {
     name: 'a replay that does not commit',
     file: 'core/register/proposer',
     find: CONDITION,
-    by: 'if ((this.#state !== base || !agreed || this.#options.waitForAll) && !(this.#outcomes.length > 0 && this.#outcomes.every((o) => o.replayed === true)))',
+    by: 'if ((this.#state !== base || !agreed || supersedes || this.#options.waitForAll) && !(this.#outcomes.length > 0 && this.#outcomes.every((o) => o.replayed === true)))',
   },
   {
     name: 'replies of two attempts mixed',
