@@ -76,6 +76,10 @@ test('a latency write that a majority has found superseded is not said to have c
   t.is(runPlan(drawPlan(661_002_063)).violation, undefined);
 });
 
+test('a node that does not vote yet forgets no deletion, also when it is told to', (t) => {
+  t.is(runPlan(drawPlan(661_002_365)).violation, undefined);
+});
+
 test('a latency write knows the write of its owner that it was made on, also where it leaves before that', (t) => {
   t.is(runPlan(drawPlan(551_000_271)).violation, undefined);
 });

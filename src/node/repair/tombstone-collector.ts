@@ -43,6 +43,7 @@ export class TombstoneCollector extends Upkeep<TombstoneCollectorParts> {
    * Forgets a deletion, also that of a key with nothing but a promise. `done` is told whether all home replicas have.
    */
   collect(key: string, done: (collected: boolean) => void): void {
+    if (this.isStopped) return done(false);
     const { tools, ring, graceMs } = this.parts;
     const { replica, clock, self } = tools;
     const homes = ring.homeReplicas(key);
