@@ -80,6 +80,10 @@ test('a node that does not vote yet forgets no deletion, also when it is told to
   t.is(runPlan(drawPlan(661_002_365)).violation, undefined);
 });
 
+test('a node that loses its disk while it waits for its turn to join learns once, and holds up nobody', (t) => {
+  t.is(runPlan(drawPlan(691_004_012)).violation, undefined);
+});
+
 test('a latency write knows the write of its owner that it was made on, also where it leaves before that', (t) => {
   t.is(runPlan(drawPlan(551_000_271)).violation, undefined);
 });

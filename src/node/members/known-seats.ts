@@ -95,7 +95,9 @@ export class KnownSeats {
     if (isOther) ring.become({ nodes: ring.nodes, replicas: ring.replicas, ...layout, lost });
     if (isMoved) tools.links.know(layout.addresses);
     tools.links.newEpoch();
-    for (const peer of ring.othersThan(tools.self.node)) {
+    // One that waits for its turn to join is in no ring yet, and can lose its disk like any other.
+    const nodes = layout === null ? ring.members : Object.keys(layout.addresses);
+    for (const peer of nodes.filter((node) => node !== tools.self.node)) {
       const log = seats.learner?.node === peer ? seats.learner.log : seats.logs[peer];
       if (log !== undefined) heard.replaced(peer, log, firstNew);
       if (!this.mayVote(peer)) tools.links.votes(peer, false);
