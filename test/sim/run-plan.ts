@@ -194,7 +194,7 @@ class PlanRun {
   #settleMembers(): void {
     const cluster = this.#cluster;
     const { scheduler } = cluster;
-    cluster.run(scheduler.nowMs + MOVED_MS, () => cluster.isAtRest);
+    cluster.runToRest(scheduler.nowMs + MOVED_MS);
     if (!cluster.isAtRest) throw new Violation('keys move where they are wanted', JSON.stringify(cluster.layout));
     this.#ring.become(cluster.layout);
     cluster.run(scheduler.nowMs + SETTLE_MOST_MS, () => cluster.allReachEachOther());

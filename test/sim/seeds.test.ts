@@ -84,6 +84,10 @@ test('a node that loses its disk while it waits for its turn to join learns once
   t.is(runPlan(drawPlan(691_004_012)).violation, undefined);
 });
 
+test('a node that is added again just after it was removed, and has ended for that, is started and joins', (t) => {
+  t.is(runPlan(drawPlan(681_007_392)).violation, undefined);
+});
+
 test('a latency write knows the write of its owner that it was made on, also where it leaves before that', (t) => {
   t.is(runPlan(drawPlan(551_000_271)).violation, undefined);
 });

@@ -79,6 +79,16 @@ export class SimCluster {
     return goal === null && move === null && !this.machines.some((machine) => machine.hasOpenChanges);
   }
 
+  /** As operators would, it starts a node that is to join, and has ended since an earlier removal came first. */
+  runToRest(untilMs: number): void {
+    const ended = (): SimNode[] =>
+      (this.layout.goal?.nodes ?? []).map((name) => this.node(name)).filter(({ host }) => host === undefined);
+    do {
+      for (const node of ended()) node.start();
+      this.run(untilMs, () => this.isAtRest || ended().length > 0);
+    } while (ended().length > 0 && this.scheduler.nowMs < untilMs);
+  }
+
   /** The machines that ought to run. */
   get wanted(): readonly SimNode[] {
     const members = this.nodes;
