@@ -88,6 +88,10 @@ test('a node that is added again just after it was removed, and has ended for th
   t.is(runPlan(drawPlan(681_007_392)).violation, undefined);
 });
 
+test('a hint counts that its keeper had when it said so, and has lost with its disk since', (t) => {
+  t.is(runPlan(drawPlan(681_011_045)).violation, undefined);
+});
+
 test('a latency write knows the write of its owner that it was made on, also where it leaves before that', (t) => {
   t.is(runPlan(drawPlan(551_000_271)).violation, undefined);
 });

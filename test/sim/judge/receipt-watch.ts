@@ -11,6 +11,8 @@ import { Violation } from './violation.js';
 export interface Disks {
   readonly nodes: readonly string[];
   readonly of: (node: string) => Durable;
+  /** Nodes that have lost their disks, and have not voted since: they had what they said before. */
+  readonly forgetful: ReadonlySet<string>;
   /** Whether a disk has a version, or what came after it. */
   holds(node: string, key: string, version: Version): boolean;
 }
@@ -40,7 +42,7 @@ export function checkReceipt(node: string, key: string, reply: Answer, disks: Di
     // The barrier of a new policy drops hints and compares all copies instead (rule 19): there they count if they were made.
     const isSettled = mayClaim(disks.of(receipt.coordinator));
     const hints = disks.nodes.flatMap((one) =>
-      isSettled ? disks.of(one).notes('hint', HINTS_MAX) : disks.of(one).hintsSoFar,
+      isSettled && !disks.forgetful.has(one) ? disks.of(one).notes('hint', HINTS_MAX) : disks.of(one).hintsSoFar,
     );
     const kept = homes.of(key).filter((home) => holding.includes(home) || isHinted(home, key, version, hints));
     if (kept.length <= receipt.hinted)

@@ -43,7 +43,7 @@ export class Watch implements Observer {
   readonly #births = new Map<string, Ballot>();
   #diskOf: (node: string) => Durable = () => NOTHING;
   #homes = NO_HOMES;
-  #disks: Disks = { nodes: [], of: this.#diskOf, holds: () => false };
+  #disks: Disks = { nodes: [], of: this.#diskOf, forgetful: new Set(), holds: () => false };
   readonly #epochs = new EpochWatch();
   readonly lineage = new Lineage();
   /** Nodes that have lost what was on their disks, and have not voted since. */
@@ -53,7 +53,12 @@ export class Watch implements Observer {
   use(diskOf: (node: string) => Durable, homes: Homes): void {
     this.#diskOf = diskOf;
     this.#homes = homes;
-    this.#disks = { nodes: homes.nodes, of: diskOf, holds: (...what) => this.#holds(...what) };
+    this.#disks = {
+      nodes: homes.nodes,
+      of: diskOf,
+      forgetful: this.#forgetful,
+      holds: (...what) => this.#holds(...what),
+    };
     this.#epochs.use(homes);
   }
 
