@@ -103,12 +103,9 @@ export function timeout(why: string, shortfall?: Shortfall): ErrorReply {
   );
 }
 
-/** Said by those who have looked the operation up. */
-const JUDGED: readonly ErrorCode[] = ['CONDITION_FAILED', 'OP_MISMATCH'];
-
-/** The same write was begun before keys moved, and may have been applied then. */
+/** The same write was begun before keys moved, and may have been applied then: only success or unknown (rule 7f). */
 export function afterMove(reply: Reply): Reply {
-  const isKnown = reply.kind !== 'error' || !reply.error.definite || JUDGED.includes(reply.error.code);
+  const isKnown = reply.kind !== 'error' || !reply.error.definite || reply.error.code === 'OP_MISMATCH';
   return isKnown
     ? reply
     : outcomeUnknown(`the key has moved to other nodes meanwhile, and then: ${reply.error.message}`);

@@ -92,6 +92,10 @@ test('a hint counts that its keeper had when it said so, and has lost with its d
   t.is(runPlan(drawPlan(681_011_045)).violation, undefined);
 });
 
+test('a write that a replica had taken before its key moved is not answered as failed afterwards', (t) => {
+  t.is(runPlan(drawPlan(711_004_413)).violation, undefined);
+});
+
 test('a latency write knows the write of its owner that it was made on, also where it leaves before that', (t) => {
   t.is(runPlan(drawPlan(551_000_271)).violation, undefined);
 });
