@@ -6,9 +6,10 @@ import { runPlan } from './run-plan.js';
 
 const HELP = `Runs seeds until one breaks an invariant, the seeds are done or the time is up.
 
-  npm run sim -- [--seeds 1000000] [--seconds 60] [--seed 1] [--scheduler timing|micro-step]
+  npm run sim -- [--seeds 1000000] [--seconds 60] [--seed 1] [--scheduler timing|micro-step] [--members]
   npm run sim -- --seed 47003675 --replay [--whole]
 
+--members leaves out the seeds in which no node comes, goes or loses its disk.
 --replay runs one seed, makes it smaller if it fails (not with --whole), and prints its transcript.
 Exit code 1: an invariant was broken.`;
 
@@ -20,6 +21,7 @@ const { values } = parseArgs({
     seconds: { type: 'string', default: '60' },
     seed: { type: 'string', default: '1' },
     scheduler: { type: 'string' },
+    members: { type: 'boolean', default: false },
     replay: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
     whole: { type: 'boolean', default: false },
@@ -49,6 +51,7 @@ function explore(): boolean {
   let seed = first;
   for (; seed < last && performance.now() < endsAt; seed += 1) {
     const plan = drawPlan(seed, scheduler);
+    if (values.members && !plan.faults.some(({ kind }) => kind === 'member' || kind === 'lose disk')) continue;
     const result = runPlan(plan);
     operations += result.operations;
     steps += result.steps;
