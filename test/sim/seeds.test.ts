@@ -96,6 +96,10 @@ test('a write that a replica had taken before its key moved is not answered as f
   t.is(runPlan(drawPlan(711_004_413)).violation, undefined);
 });
 
+test('a write at ONE whose only copy is lost while its answer is passed on is not looked for', (t) => {
+  t.is(runPlan(drawPlan(761_004_454)).violation, undefined);
+});
+
 test('a latency write knows the write of its owner that it was made on, also where it leaves before that', (t) => {
   t.is(runPlan(drawPlan(551_000_271)).violation, undefined);
 });

@@ -144,7 +144,9 @@ export class Watch implements Observer {
     if (reply.kind === 'keys' || request.kind === 'list') return;
     const coordinator = reply.receipt?.coordinator ?? node;
     const held = this.#diskOf(coordinator).synced(request.key)?.accepted ?? NO_BALLOT;
-    this.lineage.answered(node, request.key, reply, held);
+    // An answer that is passed on can outlive the one disk that it tells of.
+    const isGone = reply.receipt?.durableCopies === 1 && reply.receipt.replicas.some((one) => this.#forgetful.has(one));
+    if (!isGone) this.lineage.answered(node, request.key, reply, held);
     if (request.kind === 'mutate' && reply.kind === 'error' && !reply.error.definite) {
       const homes = this.#homes.of(request.key);
       for (const one of homes.includes(node) ? [node] : homes)
