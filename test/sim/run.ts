@@ -9,7 +9,7 @@ const HELP = `Runs seeds until one breaks an invariant, the seeds are done or th
   npm run sim -- [--seeds 1000000] [--seconds 60] [--seed 1] [--scheduler timing|micro-step] [--members]
   npm run sim -- --seed 47003675 --replay [--whole]
 
---members leaves out the seeds in which no node comes, goes or loses its disk.
+--members runs only seeds that plan for a node to come, go or lose its disk; not every such plan comes about.
 --replay runs one seed, makes it smaller if it fails (not with --whole), and prints its transcript.
 Exit code 1: an invariant was broken.`;
 
