@@ -2,13 +2,14 @@
 import type { HistoryEvent } from '../../chaos/history.js';
 import type { MutateRequest, Reply } from '../../src/core/request.js';
 import { makeOperation, type Expectation } from '../../src/core/register/operation.js';
-import { CLOCK_BOUND_MS, HEARTBEAT_MS, HINT_SWEEP_PERIOD_MS, TOTAL_TIMEOUT_MS } from '../../src/core/defaults.js';
+import { HEARTBEAT_MS, HINT_SWEEP_PERIOD_MS, TOTAL_TIMEOUT_MS } from '../../src/core/defaults.js';
 import { Ring } from '../../src/core/ring.js';
 import { formatVersion, parseVersion } from '../../src/core/register/version.js';
 import { prefersConsistency, type Policy } from '../../src/core/policy.js';
 import { Faults } from './plan/faults.js';
 import type { AttemptsOptions } from './plan/attempts.js';
 import { beginScan } from './plan/begin-scan.js';
+import { checkClocksBounded } from './judge/clocks-bounded.js';
 import { differing } from './judge/differing.js';
 import { forgetDeletion } from './judge/forget-deletion.js';
 import { judge } from './judge/judge.js';
@@ -24,7 +25,7 @@ import { EPOCH } from './cluster/sim-clock.js';
 import type { SimNode } from './cluster/sim-node.js';
 import { describeError, Violation } from './judge/violation.js';
 import { Watch } from './judge/watch.js';
-import { describeReply, traced, formatBallot } from './judge/transcript.js';
+import { describeReply, traced } from './judge/transcript.js';
 
 export interface RunResult {
   readonly violation: Violation | undefined;
@@ -32,6 +33,8 @@ export interface RunResult {
   readonly steps: number;
   /** That went through to the end. */
   readonly scans: number;
+  /** Steps of changes of the members that the nodes agreed on while clients were at work. */
+  readonly memberSteps: number;
   readonly transcript: readonly string[];
   /** What clients asked and were told. */
   readonly history: readonly HistoryEvent[];
@@ -59,8 +62,8 @@ export function runPlan(plan: Plan, options: { readonly trace?: boolean } = {}):
   } catch (error) {
     violation = error instanceof Violation ? error : new Violation('no exceptions', describeError(error));
   }
-  const { operations, steps, scans, transcript, history } = run;
-  return { violation, operations, steps, scans, transcript, history };
+  const { operations, steps, scans, memberSteps, transcript, history } = run;
+  return { violation, operations, steps, scans, memberSteps, transcript, history };
 }
 
 class PlanRun {
@@ -74,6 +77,7 @@ class PlanRun {
   #scan: ReturnType<typeof beginScan>;
   readonly #unanswered: AttemptsOptions['unanswered'] = new Map();
   readonly transcript: string[] = [];
+  memberSteps = 0;
   /** At the end. */
   #policy: Policy;
   readonly #say: (line: string) => void;
@@ -132,7 +136,7 @@ class PlanRun {
     this.#say('heal');
     this.#faults.heal();
     this.#settle();
-    this.#clocksBounded();
+    checkClocksBounded(cluster.nodes);
     this.#alignClocks();
     this.#settleMembers();
     this.#policy = settlePolicy(cluster, this.#plan.keys);
@@ -176,7 +180,9 @@ class PlanRun {
         },
       }).next();
     }
+    const before = cluster.seating.epoch;
     cluster.run(cluster.scheduler.nowMs + CLIENTS_MS, () => working === 0);
+    this.memberSteps = cluster.seating.epoch - before;
   }
 
   /** Until every request is answered, and everybody takes everybody for reachable. */
@@ -204,19 +210,6 @@ class PlanRun {
   #open(): string | undefined {
     for (const { host, name } of this.#unanswered.values()) if (host?.dead === false) return name;
     return undefined;
-  }
-
-  /** Invariant 12. */
-  #clocksBounded(): void {
-    for (const node of this.#cluster.nodes) {
-      const physical = node.clock.physicalMicros();
-      const minted = node.mint('a key that nobody writes');
-      if (minted === undefined || minted.time <= physical + CLOCK_BOUND_MS * 1_000) continue;
-      throw new Violation(
-        "a node's clock stays within its bound",
-        `${node.name}: ${formatBallot(minted)} at ${physical}`,
-      );
-    }
   }
 
   /** Clocks are set right, and to a time at which no ballot of the run lies in the future, and no operation. */

@@ -4,12 +4,13 @@ import { drawPlan, type SchedulerKind } from './plan/draw-plan.js';
 import { reportFailure, replay } from './judge/report.js';
 import { runPlan } from './run-plan.js';
 
-const HELP = `Runs seeds until one breaks an invariant, the seeds are done or the time is up.
+const HELP = `Runs seeds until one breaks an invariant, or the seeds, the operations or the time are used up.
 
-  npm run sim -- [--seeds 1000000] [--seconds 60] [--seed 1] [--scheduler timing|micro-step] [--members]
+  npm run sim -- [--seeds 1000000] [--operations N] [--seconds 60] [--seed 1] [--scheduler timing|micro-step] [--members]
   npm run sim -- --seed 47003675 --replay [--whole]
 
---members runs only seeds that plan for a node to come, go or lose its disk; not every such plan comes about.
+--members runs only seeds that plan for a node to come, go or lose its disk, and counts operations only where the
+  members did change while clients were at work.
 --replay runs one seed, makes it smaller if it fails (not with --whole), and prints its transcript.
 Exit code 1: an invariant was broken.`;
 
@@ -18,6 +19,7 @@ const PROGRESS_EVERY_MS = 2_000;
 const { values } = parseArgs({
   options: {
     seeds: { type: 'string', default: '1000000' },
+    operations: { type: 'string' },
     seconds: { type: 'string', default: '60' },
     seed: { type: 'string', default: '1' },
     scheduler: { type: 'string' },
@@ -41,19 +43,21 @@ function explore(): boolean {
   const started = performance.now();
   const endsAt = started + number('seconds', values.seconds) * 1_000;
   const last = first + number('seeds', values.seeds);
+  const wanted = values.operations === undefined ? Infinity : number('operations', values.operations);
+  const counted = values.members ? 'across changes of members' : 'checked';
   let operations = 0;
   let steps = 0;
   let nextProgress = started + PROGRESS_EVERY_MS;
   const progress = (seeds: number): string => {
     const seconds = (performance.now() - started) / 1_000;
-    return `${seeds} seeds (${(seeds / seconds).toFixed(0)}/s), ${operations} operations checked, ${steps} steps, ${seconds.toFixed(0)} s`;
+    return `${seeds} seeds (${(seeds / seconds).toFixed(0)}/s), ${operations} operations ${counted}, ${steps} steps, ${seconds.toFixed(0)} s`;
   };
   let seed = first;
-  for (; seed < last && performance.now() < endsAt; seed += 1) {
+  for (; seed < last && operations < wanted && performance.now() < endsAt; seed += 1) {
     const plan = drawPlan(seed, scheduler);
     if (values.members && !plan.faults.some(({ kind }) => kind === 'member' || kind === 'lose disk')) continue;
     const result = runPlan(plan);
-    operations += result.operations;
+    if (!values.members || result.memberSteps > 0) operations += result.operations;
     steps += result.steps;
     if (result.violation !== undefined) {
       print(progress(seed - first + 1));

@@ -10,7 +10,7 @@ import type { Scheduler } from './scheduler.js';
 import { MachineClock } from './sim-clock.js';
 import { SimDisk } from './sim-disk.js';
 import { SimNetwork } from './sim-network.js';
-import { SimNode } from './sim-node.js';
+import { SimNode, type Seating } from './sim-node.js';
 import { TimingScheduler } from './timing-scheduler.js';
 import { Violation } from '../judge/violation.js';
 import { CODECS, OBJECTS } from './wire.js';
@@ -66,11 +66,15 @@ export class SimCluster {
   }
 
   /** The latest that any node knows. */
-  get layout(): Layout {
+  get seating(): Seating {
     let latest = { epoch: 0, layout: this.#first };
     for (const { seating } of this.machines)
       if (seating !== undefined && seating.epoch > latest.epoch) latest = seating;
-    return latest.layout;
+    return latest;
+  }
+
+  get layout(): Layout {
+    return this.seating.layout;
   }
 
   /** Keys are where operators want them, and no operator waits for an answer that may change that. */

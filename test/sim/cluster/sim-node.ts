@@ -37,6 +37,12 @@ export interface SimNodeOptions {
   readonly observer: Observer;
 }
 
+/** Who is in the cluster, and since which epoch of the seats. */
+export interface Seating {
+  readonly epoch: number;
+  readonly layout: Layout;
+}
+
 class Process implements Host {
   dead = false;
   paused = false;
@@ -44,6 +50,7 @@ class Process implements Host {
   node: Node | undefined;
   /** Changes of the members that it was asked for and has not answered. */
   openChanges = 0;
+  hasVoted = false;
 
   keep(event: SimEvent): void {
     this.kept.push(event);
@@ -58,7 +65,7 @@ export class SimNode {
   readonly disk: SimDisk;
   readonly #options: SimNodeOptions;
   #process: Process | undefined;
-  #lastSeating: SimNode['seating'];
+  #lastSeating: Seating | undefined;
   #lives = 0;
   /** From the disk that it has now. */
   hasVoted = false;
@@ -124,10 +131,7 @@ export class SimNode {
       recordCodec,
       memory,
       isWhole: this.disk.isOriginal,
-      onVote: () => {
-        this.hasVoted = true;
-        this.disk.isOriginal = true;
-      },
+      onVote: () => this.#voted(process),
       onStand: (stand) => {
         observer.stood(name, stand);
       },
@@ -141,6 +145,13 @@ export class SimNode {
       },
     });
     process.node.start();
+  }
+
+  #voted(process: Process): void {
+    if (process.hasVoted) throw new Violation('a process begins to vote once', this.name);
+    process.hasVoted = true;
+    this.hasVoted = true;
+    this.disk.isOriginal = true;
   }
 
   /**
@@ -214,7 +225,7 @@ export class SimNode {
   }
 
   /** Who is in the cluster, as this node knows it, or its last process did; undefined: there was none. */
-  get seating(): { readonly epoch: number; readonly layout: Layout } | undefined {
+  get seating(): Seating | undefined {
     const node = this.#process?.node;
     return node === undefined ? this.#lastSeating : { epoch: node.epochs.config, layout: node.layout };
   }
