@@ -1,6 +1,6 @@
 /** `npm run sim`: whole clusters from seeds. */
 import { parseArgs } from 'node:util';
-import { drawPlan, type SchedulerKind } from './plan/draw-plan.js';
+import { drawMemberPlan, drawPlan, type SchedulerKind } from './plan/draw-plan.js';
 import { reportFailure, replay } from './judge/report.js';
 import { runPlan } from './run-plan.js';
 
@@ -9,8 +9,7 @@ const HELP = `Runs seeds until one breaks an invariant, or the seeds, the operat
   npm run sim -- [--seeds 1000000] [--operations N] [--seconds 60] [--seed 1] [--scheduler timing|micro-step] [--members]
   npm run sim -- --seed 47003675 --replay [--whole]
 
---members runs only seeds that plan for a node to come, go or lose its disk, and counts operations only where the
-  members did change while clients were at work.
+--members lets nodes come and go in every run, and counts only runs in which the members changed under the clients.
 --replay runs one seed, makes it smaller if it fails (not with --whole), and prints its transcript.
 Exit code 1: an invariant was broken.`;
 
@@ -31,12 +30,17 @@ const { values } = parseArgs({
 });
 const first = number('seed', values.seed);
 const scheduler = schedulerOf(values.scheduler);
+const draw = values.members ? drawMemberPlan : drawPlan;
+const flags = [
+  ...(scheduler === undefined ? [] : ['--scheduler', scheduler]),
+  ...(values.members ? ['--members'] : []),
+];
 const print = (line: string): void => {
   process.stdout.write(`${line}\n`);
 };
 
 if (values.help) print(HELP);
-else if (values.replay) process.exitCode = replay(drawPlan(first, scheduler), scheduler, values.whole, print) ? 0 : 1;
+else if (values.replay) process.exitCode = replay(draw(first, scheduler), flags, values.whole, print) ? 0 : 1;
 else process.exitCode = explore() ? 0 : 1;
 
 function explore(): boolean {
@@ -54,14 +58,13 @@ function explore(): boolean {
   };
   let seed = first;
   for (; seed < last && operations < wanted && performance.now() < endsAt; seed += 1) {
-    const plan = drawPlan(seed, scheduler);
-    if (values.members && !plan.faults.some(({ kind }) => kind === 'member' || kind === 'lose disk')) continue;
+    const plan = draw(seed, scheduler);
     const result = runPlan(plan);
     if (!values.members || result.memberSteps > 0) operations += result.operations;
     steps += result.steps;
     if (result.violation !== undefined) {
       print(progress(seed - first + 1));
-      reportFailure(plan, result.violation, scheduler, print);
+      reportFailure(plan, result.violation, flags, print);
       return false;
     }
     if (performance.now() < nextProgress) continue;

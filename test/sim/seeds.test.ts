@@ -100,6 +100,10 @@ test('a write at ONE whose only copy is lost while its answer is passed on is no
   t.is(runPlan(drawPlan(761_004_454)).violation, undefined);
 });
 
+test('a node that was removed during its pause is woken, and answers the operator who had asked it', (t) => {
+  t.is(runPlan(drawPlan(1_011_000_287)).violation, undefined);
+});
+
 test('a latency write knows the write of its owner that it was made on, also where it leaves before that', (t) => {
   t.is(runPlan(drawPlan(551_000_271)).violation, undefined);
 });

@@ -1,5 +1,4 @@
 /** What a person is shown of a run that broke an invariant. */
-import type { SchedulerKind } from '../plan/draw-plan.js';
 import type { Plan } from '../plan/plan.js';
 import { runPlan } from '../run-plan.js';
 import { shrink } from '../plan/shrink.js';
@@ -11,27 +10,22 @@ type Print = (line: string) => void;
 const HEAD_LINES = 200;
 const TAIL_LINES = 200;
 
-export function reportFailure(
-  plan: Plan,
-  violation: Violation,
-  scheduler: SchedulerKind | undefined,
-  print: Print,
-): void {
+/** `flags`: with which `npm run sim` draws this plan from its seed. */
+export function reportFailure(plan: Plan, violation: Violation, flags: readonly string[], print: Print): void {
   print(`\nseed ${plan.seed} broke "${violation.invariant}":\n${violation.message}\n`);
   const shrunk = shrink(plan, violation);
   print(`Made smaller in ${shrunk.runs} runs: ${describePlan(shrunk.plan)}\n`);
   printTranscript(shrunk.plan, print);
-  const choice = scheduler === undefined ? '' : ` --scheduler ${scheduler}`;
-  print(`\nReplay: npm run sim -- --seed ${plan.seed}${choice} --replay`);
+  print(`\nReplay: npm run sim -- --seed ${[plan.seed, ...flags].join(' ')} --replay`);
 }
 
 /** Prints the transcript of a plan, made smaller if it fails (unless `whole`). True: nothing was broken. */
-export function replay(plan: Plan, scheduler: SchedulerKind | undefined, whole: boolean, print: Print): boolean {
+export function replay(plan: Plan, flags: readonly string[], whole: boolean, print: Print): boolean {
   const { violation } = runPlan(plan);
   if (violation === undefined || whole) {
     print(describePlan(plan));
     printTranscript(plan, print);
-  } else reportFailure(plan, violation, scheduler, print);
+  } else reportFailure(plan, violation, flags, print);
   return violation === undefined;
 }
 

@@ -1,6 +1,6 @@
 /** What goes wrong in a run, and what else is done to the cluster, and when. */
 import { POLICIES } from '../../../src/core/policy.js';
-import type { Fault } from './plan.js';
+import type { Fault, Plan } from './plan.js';
 import type { Prng } from './prng.js';
 
 export function drawFaults(nodes: readonly string[], operations: number, random: Prng): Fault[] {
@@ -29,11 +29,28 @@ export function drawUpkeep(
   ];
 }
 
-/** Nodes that come and go. */
-export function drawMembers(nodes: readonly string[], operations: number, random: Prng): Fault[] {
+/** All machines, and those that are members at first. */
+type Machines = Required<Pick<Plan, 'nodes' | 'keepers'>>;
+
+/** Nodes that come and go, as far as that can be: whoever is asked may be no member, and three nodes stay. */
+export function drawMembers({ nodes }: Machines, operations: number, random: Prng): Fault[] {
   return Array.from({ length: random.pick([1, 2, 4]) }, (): Fault => {
     return { kind: 'member', node: random.pick(nodes), via: random.pick(nodes), after: random.below(operations) };
   });
+}
+
+/** Changes that can be made one after the other, each asked of a member, the last one with a third of the run left. */
+export function drawPossibleMembers({ nodes, keepers }: Machines, operations: number, random: Prng): Fault[] {
+  const moments = Array.from({ length: random.pick([1, 2, 4]) }, () => random.below(Math.ceil((operations * 2) / 3)));
+  let members = keepers;
+  return moments
+    .toSorted((a, b) => a - b)
+    .map((after): Fault => {
+      const node = random.pick(nodes.filter((one) => members.length > 3 || !members.includes(one)));
+      const via = random.pick(members);
+      members = members.includes(node) ? members.filter((one) => one !== node) : [...members, node];
+      return { kind: 'member', node, via, after };
+    });
 }
 
 /** Disks that are lost, or set back to what they were. */

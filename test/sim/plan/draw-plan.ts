@@ -1,6 +1,6 @@
 /** A plan from a seed: each part of it is drawn from its own stream. */
 import { POLICIES, type Policy } from '../../../src/core/policy.js';
-import { drawFaults, drawLostDisks, drawMembers, drawUpkeep } from './draw-faults.js';
+import { drawFaults, drawLostDisks, drawMembers, drawPossibleMembers, drawUpkeep } from './draw-faults.js';
 import type { Plan, Workload } from './plan.js';
 import { Prng } from './prng.js';
 import { withWrongTime } from './wrong-time.js';
@@ -9,23 +9,34 @@ export type SchedulerKind = Plan['scheduler']['kind'];
 
 /** `scheduler`: for a run that uses one of the two throughout. */
 export function drawPlan(seed: number, scheduler?: SchedulerKind): Plan {
-  const plan = withMembers(drawUsualPlan(seed, scheduler), new Prng(seed, 'members'));
-  const random = new Prng(seed, 'time source');
+  const [plan, random] = [drawUsualPlan(seed, scheduler), new Prng(seed, 'members')];
+  return withTimeSource(random.chance(0.25) ? withMembers(plan, random, drawMembers) : plan);
+}
+
+/** Nodes always come and go, and the clients are slow enough to be at work while the keys move. */
+export function drawMemberPlan(seed: number, scheduler?: SchedulerKind): Plan {
+  const [plan, random] = [drawUsualPlan(seed, scheduler), new Prng(seed, 'members')];
+  const workload = { ...plan.workload, thinkMs: random.pick([10, 40, 150]) };
+  return withTimeSource(withMembers({ ...plan, workload }, random, drawPossibleMembers));
+}
+
+function withTimeSource(plan: Plan): Plan {
+  const random = new Prng(plan.seed, 'time source');
   return random.chance(0.2) ? withWrongTime(plan, random) : plan;
 }
 
-/** Sometimes nodes come and go. The policy stays then: keys that move hold it up. */
-function withMembers(plan: Plan, random: Prng): Plan {
-  if (!random.chance(0.25)) return plan;
+/** The policy stays where nodes come and go: keys that move hold it up. */
+function withMembers(plan: Plan, random: Prng, drawChanges: typeof drawMembers): Plan {
   const nodes = ['n1', 'n2', 'n3', 'n4', 'n5'];
   const operations = plan.clients.reduce((sum, client) => sum + client.operations, 0);
   const faults = plan.faults.filter(({ kind }) => kind !== 'policy');
+  const keepers = nodes.slice(0, random.pick([3, 3, 4, 5]));
   return {
     ...plan,
     nodes,
-    keepers: nodes.slice(0, random.pick([3, 3, 4, 5])),
+    keepers,
     clockOffsetMs: { n4: 0, n5: 0, ...plan.clockOffsetMs },
-    faults: [...faults, ...drawMembers(nodes, operations, random)],
+    faults: [...faults, ...drawChanges({ nodes, keepers }, operations, random)],
   };
 }
 

@@ -62,8 +62,9 @@ export function heal(cluster: SimCluster): void {
     duplicate: 0,
     delayMs: Math.min(cluster.network.options.delayMs, 5),
   });
+  // One that was removed during its pause wakes up, too, and may owe an operator an answer.
+  for (const node of cluster.machines) node.resume();
   for (const node of cluster.wanted) {
-    node.resume();
     node.start();
     node.disk.speed.writeMs = Math.min(node.disk.speed.writeMs, 2);
   }

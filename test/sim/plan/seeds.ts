@@ -17,7 +17,7 @@ export function runSeeds(first: number, count: number, scheduler: SchedulerKind)
     operations += result.operations;
     if (result.violation === undefined) continue;
     const lines: string[] = [];
-    reportFailure(plan, result.violation, scheduler, (line) => lines.push(line));
+    reportFailure(plan, result.violation, ['--scheduler', scheduler], (line) => lines.push(line));
     return { operations, failure: lines.join('\n') };
   }
   return { operations, failure: undefined };
