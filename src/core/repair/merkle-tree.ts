@@ -50,7 +50,9 @@ export class MerkleTree {
 
   /** These keys are in it, too; none of them was. */
   merge(other: MerkleTree): void {
-    for (const [at, sum] of other.#sums.entries()) this.#sums[at] = this.#sums[at]! + sum;
+    // A node merges all of its trees in one turn: an iterator would make a pair for each of their 140,000 words.
+    const [sums, added] = [this.#sums, other.#sums];
+    for (let at = 0; at < sums.length; at += 1) if (added[at] !== 0) sums[at] = sums[at]! + added[at]!;
   }
 
   root(): Uint32Array {
