@@ -67,6 +67,8 @@ export class SimNode {
   #process: Process | undefined;
   #lastSeating: Seating | undefined;
   #lives = 0;
+  /** That of the layout it last knew: the judge asks at every write. */
+  #ring: { readonly name: string; readonly ring: Ring } | undefined;
   /** From the disk that it has now. */
   hasVoted = false;
 
@@ -247,7 +249,10 @@ export class SimNode {
   /** Whether it votes for this key, as it knows the cluster. */
   keeps(key: string): boolean {
     const layout = this.seating?.layout;
-    return layout === undefined || new Ring(layout).homeReplicas(key).includes(this.name);
+    if (layout === undefined) return true;
+    const name = JSON.stringify(layout);
+    if (this.#ring?.name !== name) this.#ring = { name, ring: new Ring(layout) };
+    return this.#ring.ring.homeReplicas(key).includes(this.name);
   }
 
   /** Whether it takes every other node for one that can be reached. */
