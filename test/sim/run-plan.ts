@@ -202,6 +202,7 @@ class PlanRun {
     const { scheduler } = cluster;
     cluster.runToRest(scheduler.nowMs + MOVED_MS);
     if (!cluster.isAtRest) throw new Violation('keys move where they are wanted', JSON.stringify(cluster.layout));
+    cluster.wishes.judge(cluster.layout);
     this.#ring.become(cluster.layout);
     cluster.run(scheduler.nowMs + SETTLE_MOST_MS, () => cluster.allReachEachOther());
     cluster.run(scheduler.nowMs + SETTLE_LEAST_MS);

@@ -1,6 +1,6 @@
 /** A fixed stretch of seeds for each scheduler, as a net for every change; `npm run sim` goes on from there. */
 import test from 'ava';
-import { drawPlan } from './plan/draw-plan.js';
+import { drawMemberPlan, drawPlan } from './plan/draw-plan.js';
 import { runPlan } from './run-plan.js';
 import { runSeeds } from './plan/seeds.js';
 
@@ -102,6 +102,10 @@ test('a write at ONE whose only copy is lost while its answer is passed on is no
 
 test('a node that was removed during its pause is woken, and answers the operator who had asked it', (t) => {
   t.is(runPlan(drawPlan(1_011_000_287)).violation, undefined);
+});
+
+test('a node that is added again while its keys move away stays', (t) => {
+  t.is(runPlan(drawMemberPlan(1_041_008_046)).violation, undefined);
 });
 
 test('a latency write knows the write of its owner that it was made on, also where it leaves before that', (t) => {

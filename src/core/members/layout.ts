@@ -48,7 +48,17 @@ export function withChange(layout: Layout, change: LayoutChange, lost: readonly 
   const addresses = change.kind === 'add' ? { ...layout.addresses, [change.node]: change.at } : layout.addresses;
   if (isSame(goal, wanted)) return isSame(addresses, layout.addresses) ? layout : { ...layout, addresses };
   const problem = problemOnTheWay(layout, goal, lost);
-  return problem ?? withGoal({ ...layout, addresses }, goal);
+  const present = isMovingTowards(layout, goal) ? layout : calledOff(layout);
+  return problem ?? withGoal({ ...present, addresses }, goal);
+}
+
+/** False: no keys move, or it is the very step that is taken back. That one may wait for a node that never comes. */
+function isMovingTowards({ nodes, replicas, move }: Layout, goal: Membership): boolean {
+  if (move === null) return false;
+  const { to } = move;
+  const node = [...nodes, ...to.nodes].find((one) => nodes.includes(one) !== to.nodes.includes(one));
+  if (node !== undefined) return goal.nodes.includes(node) === to.nodes.includes(node);
+  return Math.sign(goal.replicas - replicas) === to.replicas - replicas;
 }
 
 /** The next step of what was asked for, or the end of it. */
@@ -62,7 +72,7 @@ export function advanced(layout: Layout): Layout {
   return withGoal({ ...layout, ...move.to, move: null }, goal);
 }
 
-/** Rule 18f: those that were to give keys up keep them. What was asked for is begun anew later. */
+/** Rule 18f: those that were to give keys up keep them. What is still asked for is begun anew later. */
 export function calledOff(layout: Layout): Layout {
   return { ...layout, move: null };
 }

@@ -46,6 +46,35 @@ test('asked for again, a change is the same; taken back, nothing moves', (t) => 
   t.deepEqual(withChange(going, { kind: 'remove', node: 'n4' }), before, 'its address is forgotten, too');
 });
 
+const TAKEN_BACK: readonly (readonly [LayoutChange, LayoutChange])[] = [
+  [add('n5'), { kind: 'remove', node: 'n5' }],
+  [{ kind: 'remove', node: 'n4' }, add('n4')],
+  [
+    { kind: 'replicas', replicas: 4 },
+    { kind: 'replicas', replicas: 3 },
+  ],
+];
+
+for (const [change, back] of TAKEN_BACK)
+  test(`${change.kind}, taken back while keys are copied or change hands, leaves all as it was`, (t) => {
+    const before = layoutOf(['n1', 'n2', 'n3', 'n4']);
+    const copying = advanced(withChange(before, change) as Layout);
+    for (const moving of [copying, advanced(copying)]) t.deepEqual(withChange(moving, back), before);
+  });
+
+test('keys go on moving while another change is asked for, or taken back', (t) => {
+  const moving = advanced(withChange(layoutOf(['n1', 'n2', 'n3', 'n4']), { kind: 'remove', node: 'n1' }) as Layout);
+  const more = withChange(moving, add('n5')) as Layout;
+  t.is(more.move, moving.move);
+  t.deepEqual(withChange(more, { kind: 'remove', node: 'n5' }), moving);
+});
+
+test('a node that is taken back does not hold up the one that waits behind it', (t) => {
+  const moving = advanced(withChange(layoutOf(['n1', 'n2', 'n3']), add('n4')) as Layout);
+  const way = wayOf(moving, add('n5'), { kind: 'remove', node: 'n4' });
+  t.deepEqual(way, ['n1 n2 n3/3~', 'n1 n2 n3/3!', 'n1 n2 n3 n5/3']);
+});
+
 test('one that is called off keeps its goal, and begins anew', (t) => {
   const going = advanced(advanced(withChange(layoutOf(['n1', 'n2', 'n3']), add('n4')) as Layout));
   t.true(going.move?.isSettling);

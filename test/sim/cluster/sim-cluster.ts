@@ -13,6 +13,7 @@ import { SimNetwork } from './sim-network.js';
 import { SimNode, type Seating } from './sim-node.js';
 import { TimingScheduler } from './timing-scheduler.js';
 import { Violation } from '../judge/violation.js';
+import { Wishes } from '../judge/wishes.js';
 import { CODECS, OBJECTS } from './wire.js';
 
 function firstLayout({ nodes, replicas }: Membership): Layout {
@@ -31,6 +32,7 @@ export class SimCluster {
   readonly leaving = new Set<string>();
   /** Nodes that were told to come, likewise. */
   readonly coming = new Set<string>();
+  readonly wishes = new Wishes();
   readonly #first: Layout;
 
   constructor(plan: Plan, observer: Observer) {

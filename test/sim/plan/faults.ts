@@ -148,7 +148,11 @@ function changeMember(cluster: SimCluster, { node, via }: Extract<Fault, { kind:
     cluster.coming.add(node);
     cluster.node(node).start();
   }
-  cluster.node(via).changeMembers(change, (refused) => say(`${change.kind} ${node}: ${refused?.reason ?? 'taken on'}`));
+  const takenOn = cluster.wishes.asked(node, !isThere);
+  cluster.node(via).changeMembers(change, (refused) => {
+    say(`${change.kind} ${node}: ${refused?.reason ?? 'taken on'}`);
+    if (refused === undefined) takenOn();
+  });
 }
 
 function misleadClock(cluster: SimCluster, fault: Extract<Fault, { kind: 'jump' | 'drift' }>, say: Say): void {
