@@ -2,12 +2,12 @@
 import { compareKeys } from '../core/scan/key-range.js';
 import { FulcrumError, invalidArgument, refusedForNow } from '../core/errors.js';
 import { checkOptions, type OptionNames } from '../core/option-names.js';
-import type { AcceptedLoss, MemberChange } from '../core/members/layout.js';
+import type { AcceptedLoss, LayoutChange, MemberChange } from '../core/members/layout.js';
 import type { Policy } from '../core/policy.js';
 import type { Grants } from '../core/rights.js';
 import { isSaid } from '../core/wire-version.js';
 import type { Clock } from '../ports/clock.js';
-import type { AdminCalls, PolicyStep, ReportedConflict, UserReport } from '../ports/admin.js';
+import type { AdminCalls, MemberReport, PolicyStep, ReportedConflict, UserReport } from '../ports/admin.js';
 import type { NodeAddress } from '../ports/pipe.js';
 import { latestMembers, membersOf, type Members, type NodeStatus } from './members.js';
 import type { GivenNode } from './nodes/nodes.js';
@@ -100,17 +100,14 @@ export class Admin {
 
   /** Who is in the cluster, those included that come or go. */
   async members(): Promise<Members> {
-    const known = await this.status();
-    const latest = latestMembers(known)!;
-    const others = Object.entries(latest.addresses).filter(([id]) => known.every((node) => node.id !== id));
-    const asked = await Promise.all(others.map(([id, { clients }]) => this.#ask({ id, address: clients })));
-    return membersOf([...known, ...asked], latest);
+    return (await this.#members()).members;
   }
 
   /**
    * Adds a node, removes one, or changes how many keep each key, and resolves once the keys have moved; the cluster works
    * meanwhile. A node that is added runs already. Rejects with INVALID_ARGUMENT, nothing changed, where that cannot be, as
-   * where some keys would have no majority. Asked for again, it follows the change that is under way.
+   * where some keys would have no majority. Asked for again, it follows the change that is under way. The opposite change
+   * takes it back at any time, and this call rejects with CONDITION_FAILED then.
    *
    * `accept-loss`: what these nodes remembered is gone for good. Keys that have no majority without them go on with what is left,
    * so that acknowledged writes may be missing. Resolves once that holds; the nodes learn from the others when they run.
@@ -120,13 +117,19 @@ export class Admin {
     const { onProgress, timeoutMs = CHANGE_TIMEOUT_MS } = options;
     const endMs = this.#clock.monotonicMs() + timeoutMs;
     if (change.kind === 'accept-loss') return this.#acceptLoss(change);
+    const before = latestMembers(await this.status())!;
     await (await this.#ready()).changeMembers(change, CHANGE_MEMBERS_TIMEOUT_MS);
     for (let [most, pauseMs] = [0, LOOK_MS]; ; pauseMs = Math.min(pauseMs * 1.1, LOOK_MS_MAX)) {
       // Nodes may be away for a moment.
-      const members = await this.members().catch(() => undefined);
-      if (members?.wanted === null) return members;
-      most = Math.max(most, members?.left ?? 0);
-      if (members !== undefined) onProgress?.(1 - members.left / most);
+      const seen = await this.#members().catch(() => undefined);
+      if (seen?.members.wanted === null) {
+        if (isMade(change, seen.latest)) return seen.members;
+        // Otherwise those who answer have not heard of it yet.
+        if (seen.latest.epoch > before.epoch) throw takenBack(seen.latest);
+      } else if (seen !== undefined) {
+        most = Math.max(most, seen.members.left);
+        onProgress?.(1 - seen.members.left / most);
+      }
       if (this.#clock.monotonicMs() > endMs) throw stillMoving(timeoutMs);
       await new Promise<void>((resolve) => this.#clock.setTimer(pauseMs, resolve));
     }
@@ -181,6 +184,14 @@ export class Admin {
     this.#calls.clear();
   }
 
+  async #members(): Promise<{ readonly members: Members; readonly latest: MemberReport }> {
+    const known = await this.status();
+    const latest = latestMembers(known)!;
+    const others = Object.entries(latest.addresses).filter(([id]) => known.every((node) => node.id !== id));
+    const asked = await Promise.all(others.map(([id, { clients }]) => this.#ask({ id, address: clients })));
+    return { members: membersOf([...known, ...asked], latest), latest };
+  }
+
   async #acceptLoss(change: AcceptedLoss): Promise<Members> {
     const { wireVersion } = await this.members();
     if (!isSaid('acceptedLoss', wireVersion))
@@ -226,6 +237,17 @@ export class Admin {
     }
     return calls;
   }
+}
+
+function isMade(change: LayoutChange, { nodes, replicas }: MemberReport): boolean {
+  if (change.kind === 'replicas') return replicas === change.replicas;
+  return nodes.includes(change.node) === (change.kind === 'add');
+}
+
+function takenBack({ nodes, replicas }: MemberReport): FulcrumError {
+  const now = `the nodes are ${nodes.join(', ')}, and ${replicas} keep each key`;
+  const message = `Somebody has taken this change back meanwhile: ${now}. Ask for it again if it is still wanted.`;
+  return new FulcrumError({ code: 'CONDITION_FAILED', message, definite: true, retryable: false });
 }
 
 function stillMoving(timeoutMs: number): FulcrumError {

@@ -1,0 +1,59 @@
+/** An operator changes his mind while keys move. */
+import test, { type ExecutionContext } from 'ava';
+import { startCluster, type LocalCluster } from '../../../cluster/index.js';
+import { randomFreePorts } from '../../../cluster/processes/ports.js';
+import type { MemberChange } from '../../../src/index.js';
+import { putAll, refusal, until, untilAnswered } from '../calls/calls-through.js';
+import { clientOf } from '../shared-cluster.js';
+
+const ENTRIES = Array.from({ length: 200 }, (_, index) => ({ key: `key/${index}`, value: index }));
+
+/** `change` cannot come to its end, since a node that it waits for does not run. */
+async function takeBack(
+  t: ExecutionContext,
+  cluster: LocalCluster,
+  change: MemberChange,
+  back: MemberChange,
+): Promise<string[]> {
+  const admin = await cluster.admin();
+  const waiting = refusal(admin.changeMembers(change));
+  await until(async () => (await admin.status()).some(({ report }) => report?.members.next != null));
+  const { nodes } = await admin.changeMembers(back, { timeoutMs: 60_000 });
+  const { code, message } = await waiting;
+  t.is(code, 'CONDITION_FAILED');
+  t.regex(message, /taken this change back/);
+  return nodes.map(({ id }) => id);
+}
+
+async function filledCluster(t: ExecutionContext, nodes: number): Promise<LocalCluster> {
+  t.timeout(180_000);
+  const cluster = await startCluster({ nodes });
+  t.teardown(() => cluster.stop());
+  await putAll(await clientOf(t, cluster), ENTRIES, 'ALL');
+  return cluster;
+}
+
+async function assertAllKept(t: ExecutionContext, cluster: LocalCluster): Promise<void> {
+  const client = await clientOf(t, cluster);
+  for (const { key, value } of ENTRIES)
+    t.is((await untilAnswered(() => client.get(key, { level: 'ALL' }))).value, value);
+}
+
+test.serial('a node that was added and never came is removed again, and the next one can come', async (t) => {
+  const cluster = await filledCluster(t, 3);
+  const [address, http] = (await randomFreePorts(2)).map((port) => `127.0.0.1:${port}`) as [string, string];
+  const add = { kind: 'add', node: 'n9', at: { address, clients: address, http } } as const;
+  t.deepEqual(await takeBack(t, cluster, add, { kind: 'remove', node: 'n9' }), ['n1', 'n2', 'n3']);
+  t.is(await cluster.add(), 'n4');
+  await assertAllKept(t, cluster);
+});
+
+test.serial('a node that is added again while it leaves stays, with its keys', async (t) => {
+  const cluster = await filledCluster(t, 4);
+  const [first] = await (await cluster.admin()).status();
+  const add = { kind: 'add', node: 'n4', at: first!.report!.members.addresses['n4']! } as const;
+  await cluster.kill('n3');
+  t.deepEqual(await takeBack(t, cluster, { kind: 'remove', node: 'n4' }, add), ['n1', 'n2', 'n3', 'n4']);
+  await cluster.restart('n3');
+  await assertAllKept(t, cluster);
+});
