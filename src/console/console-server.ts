@@ -60,7 +60,7 @@ export async function startConsoleServer(options: ConsoleServerOptions): Promise
   const isOpen = !isLoopback(host);
   const isSecured = options.tls !== undefined;
   const rules: AccessRules = { token, hosts: hostsOf(host, port), isOpen, isSecured };
-  const site = new Site(options, rules, files, watchers);
+  const site: Site = new Site(options, rules, files, watchers);
   answer = (request, response) => void site.answer(request, response);
   return {
     url: `${isSecured ? 'https' : 'http'}://${host.includes(':') ? `[${host}]` : host}:${port}/#token=${token}`,
