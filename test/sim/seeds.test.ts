@@ -108,6 +108,10 @@ test('a node that is added again while its keys move away stays', (t) => {
   t.is(runPlan(drawMemberPlan(1_041_008_046)).violation, undefined);
 });
 
+test('an answer that has waited for ALL may name a replica that has handed its key over since', (t) => {
+  t.is(runPlan(drawMemberPlan(1_051_011_032)).violation, undefined);
+});
+
 test('a latency write knows the write of its owner that it was made on, also where it leaves before that', (t) => {
   t.is(runPlan(drawPlan(551_000_271)).violation, undefined);
 });

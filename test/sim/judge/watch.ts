@@ -48,6 +48,8 @@ export class Watch implements Observer {
   readonly lineage = new Lineage();
   /** Nodes that have lost what was on their disks, and have not voted since. */
   readonly #forgetful = new Set<string>();
+  /** What nodes had accepted of keys that have moved away: an answer that waited for ALL may name them still. */
+  readonly #givenUp = new Map<string, Ballot>();
   highestBallotTime = 0;
 
   use(diskOf: (node: string) => Durable, homes: Homes): void {
@@ -70,6 +72,8 @@ export class Watch implements Observer {
       this.#neverFalls(node, key, before, after ?? FORGOTTEN, floors.after);
       if (isNone(after?.accepted ?? NO_BALLOT)) this.lineage.forgotten(key, before);
     }
+    if (before !== undefined && !votes && isNone(after?.accepted ?? NO_BALLOT))
+      this.#givenUp.set(`${node} ${key}`, before.accepted);
     if (after === null) return;
     this.highestBallotTime = Math.max(this.highestBallotTime, after.promised.time);
     this.lineage.synced(node, key, before, after);
@@ -160,7 +164,8 @@ export class Watch implements Observer {
     // It had it, when it said so.
     if (this.#forgetful.has(node)) return true;
     const { floor } = this.#diskOf(node);
-    const accepted = maxBallot(floor, this.#diskOf(node).synced(key)?.accepted ?? NO_BALLOT);
+    const had = maxBallot(floor, this.#givenUp.get(`${node} ${key}`) ?? NO_BALLOT);
+    const accepted = maxBallot(had, this.#diskOf(node).synced(key)?.accepted ?? NO_BALLOT);
     const birth = this.#births.get(birthName(key, version));
     return birth === undefined ? accepted.time >= version.time : compareBallots(accepted, birth) >= 0;
   }
