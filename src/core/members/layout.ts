@@ -61,6 +61,20 @@ function isMovingTowards({ nodes, replicas, move }: Layout, goal: Membership): b
   return Math.sign(goal.replicas - replicas) === to.replicas - replicas;
 }
 
+/**
+ * A node that is to go and does not answer goes first, where keys keep their majorities that way: every other step would
+ * wait for it.
+ */
+export function withGoingFirst(layout: Layout, node: string, lost: readonly string[]): Layout {
+  const { nodes, replicas, goal, move } = layout;
+  if (goal === null || !nodes.includes(node)) return layout;
+  const next = move?.to ?? nextOf(layout, goal);
+  const to = { nodes: nodes.filter((one) => one !== node), replicas };
+  if (next?.nodes.includes(node) === false || to.nodes.length === 0) return layout;
+  const problem = problemOnTheWay(layout, to, lost) ?? problemOnTheWay(to, goal, lost);
+  return problem === undefined ? withGoal({ ...layout, move: { to, isSettling: false } }, goal) : layout;
+}
+
 /** The next step of what was asked for, or the end of it. */
 export function advanced(layout: Layout): Layout {
   const { move, goal } = layout;

@@ -1,5 +1,5 @@
 /** Who votes (PROTOCOL.md rule 18): the nodes of the cluster, each from its log, but for one that is still learning. */
-import { advanced, calledOff, withChange, type Layout, type LayoutChange } from './layout.js';
+import { advanced, calledOff, withChange, withGoingFirst, type Layout, type LayoutChange } from './layout.js';
 
 export interface Seat {
   readonly node: string;
@@ -78,12 +78,25 @@ export function isLearning({ learner }: Seats, { node, log }: Seat): boolean {
   return learner?.node === node && learner.log === log;
 }
 
-/** The seats on the way to other members, or why there cannot be such. `layout`: of a cluster that was never changed. */
-export function withMembers(seats: Seats, layout: Layout, change: LayoutChange): Seats | string {
-  const present = seats.layout ?? layout;
-  const next = withChange(present, change, lostIn(seats));
-  if (typeof next === 'string') return next;
-  return next === present ? seats : { ...seats, epoch: seats.epoch + 1, layout: next };
+/**
+ * The seats on the way to other members, or why there cannot be such. `layout`: of a cluster that was never changed.
+ * `answers`: whether a node takes part, as far as is known.
+ */
+export function withMembers(
+  seats: Seats,
+  layout: Layout,
+  change: LayoutChange,
+  answers: (node: string) => boolean,
+): Seats | string {
+  const [present, lost] = [seats.layout ?? layout, lostIn(seats)];
+  const asked = withChange(present, change, lost);
+  if (typeof asked === 'string') return asked;
+  const going = change.kind === 'remove' ? change.node : undefined;
+  // Nobody else learns, and no keys move, while it does. If it lives and still keeps keys, it asks again.
+  const learner = seats.learner?.node === going ? null : seats.learner;
+  const next = going === undefined || learner !== null || answers(going) ? asked : withGoingFirst(asked, going, lost);
+  if (next === present && learner === seats.learner) return seats;
+  return { ...seats, epoch: seats.epoch + 1, learner, layout: next };
 }
 
 /** Once everybody has done the present step, or while there is none; undefined: nothing is to be done now. */

@@ -33,12 +33,13 @@ export class MemberChanges {
 
   /** `done` is told why not, or nothing once the cluster has taken it on: the keys move from then on. */
   ask(change: MemberChange, done: (refused: RefusedChange | undefined) => void): void {
-    const { members, register } = this.#parts;
+    const { members, register, tools } = this.#parts;
     if (change.kind === 'accept-loss') return this.#acceptLoss(change.lost, done);
     if (!members.votes) return done({ code: 'UNAVAILABLE', reason: members.reason });
     let refused: RefusedChange = { code: 'UNAVAILABLE', reason: 'too few nodes have answered: ask again' };
+    const answers = (node: string): boolean => node === tools.self.node || tools.links.reachable(node);
     const step = (seats: Seats): Seats | undefined => {
-      const next = withMembers(seats, this.layout, change);
+      const next = withMembers(seats, this.layout, change, answers);
       if (typeof next !== 'string') return next;
       refused = { code: 'INVALID_ARGUMENT', reason: next };
       return undefined;
@@ -48,6 +49,7 @@ export class MemberChanges {
       else members.adopt(seats, () => done(undefined));
     });
   }
+
   /**
    * Rule 18i. No majority can be asked, so this node alone decides; whoever hears of it goes by it, and the lost ones learn as
    * after any loss.

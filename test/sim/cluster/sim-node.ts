@@ -255,10 +255,15 @@ export class SimNode {
     return this.#ring.ring.homeReplicas(key).includes(this.name);
   }
 
+  /** Whether it takes this node for one that takes part. */
+  reaches(id: string): boolean {
+    return id === this.name || this.#process?.node?.reaches(id) === true;
+  }
+
   /** Whether it takes every other node for one that can be reached. */
   get reachesAll(): boolean {
     const node = this.#process?.node;
-    return node?.ready() === true && node.layout.nodes.every((id) => id === this.name || node.reaches(id));
+    return node?.ready() === true && node.layout.nodes.every((id) => this.reaches(id));
   }
 
   /** As it tells its clients. */

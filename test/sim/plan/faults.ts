@@ -135,7 +135,10 @@ function changeMember(cluster: SimCluster, { node, via }: Extract<Fault, { kind:
   const { layout } = cluster;
   const { nodes } = layout.goal ?? layout;
   const isThere = nodes.includes(node);
-  if (isThere && nodes.filter((one) => !cluster.leaving.has(one)).length <= 3) return;
+  const areFew = (those: readonly string[]): boolean => those.filter((one) => !cluster.leaving.has(one)).length <= 3;
+  // A node that does not answer goes before others have come.
+  const goesFirst = layout.nodes.includes(node) && !cluster.node(via).reaches(node);
+  if (isThere && (areFew(nodes) || (goesFirst && areFew(layout.nodes)))) return;
   const change: MemberChange = isThere
     ? { kind: 'remove', node }
     : { kind: 'add', node, at: addressesOf([node])[node]! };

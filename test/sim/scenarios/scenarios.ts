@@ -8,6 +8,7 @@ import { LOG_SCENARIOS } from './log-scenarios.js';
 import { MEMBER_SCENARIOS } from './member-scenarios.js';
 import { PATH_SCENARIOS } from './path-scenarios.js';
 import { LOSS_SCENARIOS } from './loss-scenarios.js';
+import { REMOVAL_SCENARIOS } from './removal-scenarios.js';
 import { SEAT_SCENARIOS } from './seat-scenarios.js';
 import { UPKEEP_SCENARIOS } from './upkeep-scenarios.js';
 
@@ -267,6 +268,7 @@ export const SCENARIOS: readonly DirectedScenario[] = [
   ...CLOCK_SCENARIOS,
   ...MEMBER_SCENARIOS,
   ...SEAT_SCENARIOS,
+  ...REMOVAL_SCENARIOS,
   ...LOSS_SCENARIOS,
   ...PATH_SCENARIOS,
   ...LOG_SCENARIOS,

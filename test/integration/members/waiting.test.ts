@@ -1,4 +1,4 @@
-/** An operator changes his mind while keys move. */
+/** Changes of the members that wait for a node which does not run, and what an operator does about them. */
 import test, { type ExecutionContext } from 'ava';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
@@ -45,6 +45,20 @@ test.serial('a node that was added and never came is removed again, and the next
   const add = { kind: 'add', node: 'n9', at: { address, clients: address, http } } as const;
   t.deepEqual(await takeBack(t, cluster, add, { kind: 'remove', node: 'n9' }), ['n1', 'n2', 'n3']);
   t.is(await cluster.add(), 'n4');
+  await assertAllKept(t, cluster);
+});
+
+test.serial('a new node that waits for a dead one gets its keys once that is removed', async (t) => {
+  const cluster = await filledCluster(t, 3);
+  const admin = await cluster.admin();
+  await cluster.kill('n3');
+  const added = cluster.add();
+  await until(async () => (await admin.status()).some(({ report }) => report?.members.next != null));
+  await Promise.all([added, cluster.remove('n3')]);
+  t.deepEqual(
+    (await admin.members()).nodes.map(({ id, state }) => `${id} ${state}`),
+    ['n1 voting', 'n2 voting', 'n4 voting'],
+  );
   await assertAllKept(t, cluster);
 });
 
