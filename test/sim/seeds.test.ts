@@ -112,6 +112,14 @@ test('an answer that has waited for ALL may name a replica that has handed its k
   t.is(runPlan(drawMemberPlan(1_051_011_032)).violation, undefined);
 });
 
+test('a node that is removed while it learns keeps no other node from learning', (t) => {
+  t.is(runPlan(drawMemberPlan(1_071_006_008)).violation, undefined);
+});
+
+test('a node that learns while it waits for its turn to join finds out when the others vote again', (t) => {
+  t.is(runPlan(drawMemberPlan(1_061_016_647)).violation, undefined);
+});
+
 test('a latency write knows the write of its owner that it was made on, also where it leaves before that', (t) => {
   t.is(runPlan(drawPlan(551_000_271)).violation, undefined);
 });

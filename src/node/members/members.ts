@@ -182,7 +182,7 @@ export class Members {
       this.adopt(reply.seats, () => {
         // What it said under older seats it says again.
         if (reply.seats.epoch !== this.seats.epoch) return;
-        this.#witnesses.spoke(peer, reply.doubt, seats === this.seats && votes === this.votes);
+        this.#witnesses.spoke(peer, reply, seats === this.seats && votes === this.votes);
         if (reply.votes) tools.links.votes(peer, this.#known.mayVote(peer));
         if (this.#known.isRemoved) return this.#leave();
         if (!this.votes && !this.#isBusy) this.#goOn();

@@ -40,9 +40,11 @@ export class Witnesses {
     this.#wait();
   }
 
-  spoke(peer: string, doubt: string, isTold: boolean): void {
+  spoke(peer: string, { doubt, votes }: { readonly doubt: string; readonly votes: boolean }, isTold: boolean): void {
+    const { ring, tools } = this.#parts;
     this.#words.set(peer, doubt);
-    if (isTold) this.#told.add(peer);
+    // Whoever begins to vote says so to the ring: a node that waits for its turn to join has to ask again.
+    if (isTold && (votes || ring.isMember(tools.self.node))) this.#told.add(peer);
   }
 
   /** This node stands differently now: its peers have to be told. */
