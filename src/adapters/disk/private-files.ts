@@ -1,4 +1,5 @@
 /** A node's data is for the user that runs it and for nobody else: folders 0700, files 0600. */
+import { randomInt } from 'node:crypto';
 import type { Dirent } from 'node:fs';
 import { chmod, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -44,7 +45,8 @@ export function readIfThere(file: string): Promise<Buffer | undefined> {
  * never a part.
  */
 export async function writeFileAtomic(file: string, content: string | Uint8Array): Promise<void> {
-  const beside = `${file}.${process.pid}.tmp`;
+  // Not the id of the process: one process may write a file twice at once.
+  const beside = `${file}.${randomInt(2 ** 47)}.tmp`;
   try {
     const handle = await open(beside, 'w', PRIVATE_FILE);
     try {
