@@ -74,5 +74,7 @@ test.serial('what expires while every node is down is swept when they are back',
   for (const { id } of cluster.nodes) await cluster.kill(id);
   await Promise.all(cluster.nodes.map(({ id }) => cluster.restart(id)));
   t.true(await waitUntil(async () => (await swept(cluster)) === 1, PATIENCE_MS));
+  // A sweep is counted once a majority has it, and the third node may still list the key.
+  t.true(await waitUntil(async () => !(await untilAnswered(() => keysLeft(client))).includes('short'), PATIENCE_MS));
   t.deepEqual(await untilAnswered(() => keysLeft(client)), lasting);
 });
