@@ -68,12 +68,11 @@ export class Watch implements Observer {
     if (compareBallots(floors.after, floors.before) < 0)
       throw fell('the floor', node, key, floors.before, floors.after);
     const votes = this.#homes.keeps(node, key);
-    if (before !== undefined && votes) {
-      this.#neverFalls(node, key, before, after ?? FORGOTTEN, floors.after);
-      if (isNone(after?.accepted ?? NO_BALLOT)) this.lineage.forgotten(key, before);
+    const left = after ?? FORGOTTEN;
+    if (before !== undefined) {
+      if (votes) this.#neverFalls(node, key, before, left, floors.after);
+      if (isNone(left.accepted)) this.#dropped(node, key, before, votes);
     }
-    if (before !== undefined && !votes && isNone(after?.accepted ?? NO_BALLOT))
-      this.#givenUp.set(`${node} ${key}`, before.accepted);
     if (after === null) return;
     this.highestBallotTime = Math.max(this.highestBallotTime, after.promised.time);
     this.lineage.synced(node, key, before, after);
@@ -84,6 +83,11 @@ export class Watch implements Observer {
     // Rule 18d: a node that learns takes what the others have settled, wherever F is by now.
     if (votes && !this.#forgetful.has(node) && isNone(before?.accepted ?? NO_BALLOT))
       isAboveFloor(node, key, after.accepted, floors.before);
+  }
+
+  #dropped(node: string, key: string, record: Record, votes: boolean): void {
+    if (votes) this.lineage.forgotten(key, record);
+    else this.#givenUp.set(`${node} ${key}`, record.accepted);
   }
 
   /** Whether any disk was lost or set back. */
