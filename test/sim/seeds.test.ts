@@ -120,6 +120,10 @@ test('a node that learns while it waits for its turn to join finds out when the 
   t.is(runPlan(drawMemberPlan(1_061_016_647)).violation, undefined);
 });
 
+test('a node that falls silent only while its removal is decided does not go before the one that comes', (t) => {
+  t.is(runPlan(drawMemberPlan(1_091_002_076)).violation, undefined);
+});
+
 test('a latency write knows the write of its owner that it was made on, also where it leaves before that', (t) => {
   t.is(runPlan(drawPlan(551_000_271)).violation, undefined);
 });

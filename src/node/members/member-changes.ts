@@ -37,7 +37,10 @@ export class MemberChanges {
     if (change.kind === 'accept-loss') return this.#acceptLoss(change.lost, done);
     if (!members.votes) return done({ code: 'UNAVAILABLE', reason: members.reason });
     let refused: RefusedChange = { code: 'UNAVAILABLE', reason: 'too few nodes have answered: ask again' };
-    const answers = (node: string): boolean => node === tools.self.node || tools.links.reachable(node);
+    const isHere = (node: string): boolean => node === tools.self.node || tools.links.reachable(node);
+    // A node that goes first leaves keys with fewer copies for a while: a moment of silence is not enough for that.
+    const wereHere = this.layout.nodes.filter(isHere);
+    const answers = (node: string): boolean => wereHere.includes(node) || isHere(node);
     const step = (seats: Seats): Seats | undefined => {
       const next = withMembers(seats, this.layout, change, answers);
       if (typeof next !== 'string') return next;
