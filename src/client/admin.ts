@@ -117,8 +117,9 @@ export class Admin {
     const { onProgress, timeoutMs = CHANGE_TIMEOUT_MS } = options;
     const endMs = this.#clock.monotonicMs() + timeoutMs;
     if (change.kind === 'accept-loss') return this.#acceptLoss(change);
-    const before = latestMembers(await this.status())!;
-    await (await this.#ready()).changeMembers(change, CHANGE_MEMBERS_TIMEOUT_MS);
+    const nodes = await this.status();
+    const before = latestMembers(nodes)!;
+    await this.#readyOf(nodes).changeMembers(change, CHANGE_MEMBERS_TIMEOUT_MS);
     for (let [most, pauseMs] = [0, LOOK_MS]; ; pauseMs = Math.min(pauseMs * 1.1, LOOK_MS_MAX)) {
       // Nodes may be away for a moment.
       const seen = await this.#members().catch(() => undefined);
@@ -204,7 +205,11 @@ export class Admin {
 
   /** Of a node that answers, if possible of one that takes requests, and of one of these only where there is no other. */
   async #ready(except: readonly string[] = []): Promise<AdminCalls> {
-    const all = (await this.status()).filter(({ report }) => report !== undefined);
+    return this.#readyOf(await this.status(), except);
+  }
+
+  #readyOf(asked: readonly NodeStatus[], except: readonly string[] = []): AdminCalls {
+    const all = asked.filter(({ report }) => report !== undefined);
     const others = all.filter(({ id }) => !except.includes(id));
     const nodes = others.length > 0 ? others : all;
     return this.#callsTo((nodes.find(({ report }) => report?.ready === true) ?? nodes[0]!).address);
