@@ -123,8 +123,9 @@ export async function clientCredentials({ file, topology: { tls } }: ClusterFile
 /** Paths are relative to `folder`. Throws INVALID_ARGUMENT naming the file that is of no use, and why. */
 export async function readTls({ ca, cert, key, name }: TlsPaths, folder: string): Promise<Tls> {
   const paths = { ca: resolve(folder, ca), cert: resolve(folder, cert), key: resolve(folder, key) };
-  const [caPem, certPem, keyPem] = await Promise.all([read(paths.ca), read(paths.cert), read(paths.key)]);
-  return new CurrentTls(checkedTls({ ca: caPem, cert: certPem, key: keyPem, name }, paths), paths);
+  // One after the other: of several files that are missing, the error names the same one every time.
+  const files = { ca: await read(paths.ca), cert: await read(paths.cert), key: await read(paths.key), name };
+  return new CurrentTls(checkedTls(files, paths), paths);
 }
 
 /** What the three files hold now. Half of a change, or a mistake, is not taken: what was there before goes on. */

@@ -18,9 +18,18 @@ test('a connection string names the nodes, the user and the certificates', async
   const { tls } = await readConnectionString(`fulcrum://client:x@db1:7401/?${at}&name=kv.example`);
   t.is(tls?.name, 'kv.example');
   t.regex(Buffer.from(tls!.ca).toString(), /BEGIN CERTIFICATE/);
-  await t.throwsAsync(readConnectionString(`fulcrum://ada:x@db1:7401/?${at}`), {
-    message: /ada\.pem, which cannot be/,
-  });
+});
+
+test('of a certificate and a key that are both missing, the certificate is named every time', async (t) => {
+  const files = await certificateFolder(await Authority.make('ours'), ['n1']);
+  t.teardown(() => files.remove());
+  const text = `fulcrum://ada:x@db1:7401/?tls=${encodeURIComponent(files.folder)}`;
+  // Many at once, so that reads which run side by side would end in either order.
+  const refusals = await Promise.all(
+    Array.from({ length: 2_000 }, () => readConnectionString(text).then(String, String)),
+  );
+  t.is(new Set(refusals).size, 1);
+  t.regex(refusals[0]!, /ada\.pem, which cannot be/);
 });
 
 test('what is wrong with it is said without the secret that is in it', async (t) => {
