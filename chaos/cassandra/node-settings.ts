@@ -118,6 +118,9 @@ export function javaArguments(lib: string, settings: string): string[] {
     'cassandra.skip_wait_for_gossip_to_settle': 0,
     'cassandra.ring_delay_ms': 1_000,
     'cassandra.shutdown_announce_in_ms': 0,
+    // A node without a token that is silent for half of this, by default the ring delay, is struck from gossip. One that is
+    // merely slow to start comes back, but may never again be told of a change of the schema.
+    'cassandra.gossip_quarantine_delay_ms': 600_000,
   };
   return [
     ...[`-Xms${HEAP_MB}m`, `-Xmx${HEAP_MB}m`, '-XX:+UseSerialGC'],
