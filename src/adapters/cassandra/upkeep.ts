@@ -34,11 +34,18 @@ export async function initKeyspace(url: string, options: InitOptions): Promise<s
     const everywhere = typeof copies === 'number' ? new Map([[cql.datacenter, copies]]) : copies;
     const replication = tablesOnly ? undefined : everywhere;
     const statements = schemaOf({ keyspace: place.keyspace, replication, buckets });
-    for (const text of statements) await runOnceKnown(cql, text);
-    await untilAllKnow(cql);
+    await changeSchema(cql, statements);
     return statements;
   } finally {
     await cql.close();
+  }
+}
+
+/** Carries the statements out in order, and resolves once all servers know what they made. Throws UNAVAILABLE. */
+export async function changeSchema(cql: Cql, statements: readonly string[]): Promise<void> {
+  for (const text of statements) {
+    await runOnceKnown(cql, text);
+    await untilAllKnow(cql);
   }
 }
 
@@ -61,12 +68,12 @@ async function runOnceKnown(cql: Cql, text: string): Promise<void> {
   }
 }
 
-/** Clients ask every server, and one that has not heard of the tables would refuse them. */
+/** Any server may be asked next, by this command or by clients, and one that has not heard of a change would refuse. */
 async function untilAllKnow(cql: Cql): Promise<void> {
   const untilMs = performance.now() + SCHEMA_MS;
   while (!(await cql.agreesOnSchema())) {
     if (performance.now() > untilMs)
-      throw refusedForNow('UNAVAILABLE', 'the tables are made, but not all servers know of them yet: ask again');
+      throw refusedForNow('UNAVAILABLE', 'not all servers have heard of the last change of the schema yet: ask again');
     await sleep(SCHEMA_PAUSE_MS);
   }
 }
