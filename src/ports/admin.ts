@@ -30,8 +30,8 @@ export interface AdminService {
 }
 
 export interface RefusedChange {
-  /** UNAVAILABLE: it may be taken on later. */
-  readonly code: 'INVALID_ARGUMENT' | 'UNAVAILABLE';
+  /** UNAVAILABLE: it can be taken on later. OUTCOME_UNKNOWN: it may have been, which asking again settles. */
+  readonly code: 'INVALID_ARGUMENT' | 'UNAVAILABLE' | 'OUTCOME_UNKNOWN';
   readonly reason: string;
 }
 

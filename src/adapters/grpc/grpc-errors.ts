@@ -1,6 +1,13 @@
 /** Errors of this project as gRPC states them, and those of gRPC as this project does: mapped here, once. */
 import { Metadata, status, type ServiceError, type StatusObject } from '@grpc/grpc-js';
-import { FulcrumError, messageOf, withoutStop, type ErrorCode, type ErrorDetails } from '../../core/errors.js';
+import {
+  ERROR_CODES,
+  FulcrumError,
+  messageOf,
+  withoutStop,
+  type ErrorCode,
+  type ErrorDetails,
+} from '../../core/errors.js';
 import { formatVersion } from '../../core/register/version.js';
 import type { ErrorReply } from '../../core/request.js';
 import { CodecError } from '../wire/codec-error.js';
@@ -53,10 +60,23 @@ export function statusOf(reply: ErrorReply, operationId: string): CallStatus {
   return { code: STATUS_OF[error.code], details: detailsOf(error.message), metadata };
 }
 
-/** Why a stream is closed from this side. */
-export function refusal(code: ErrorCode, reason: string): CallStatus {
-  const error: ErrorDetails = { code, message: reason, definite: true, retryable: false };
+/** The end of a call that names no operation. */
+export function failure(error: ErrorDetails): CallStatus {
   return statusOf({ kind: 'error', error }, '');
+}
+
+/** Why a call is not carried out, or a stream is closed from this side. */
+export function refusal(code: ErrorCode, reason: string): CallStatus {
+  return failure({ code, message: reason, definite: true, retryable: code === 'UNAVAILABLE' || code === 'OVERLOADED' });
+}
+
+/** The error with which a node has answered a call, as {@link statusOf} put it; undefined: gRPC ended the call, no node. */
+export function answeredError(error: ServiceError): FulcrumError | undefined {
+  const said = (name: string): unknown => error.metadata.get(`fulcrum-${name}`)[0];
+  const code = ERROR_CODES.find((one) => one === said('code'));
+  if (code === undefined) return undefined;
+  const [definite, retryable] = [said('definite') === 'true', said('retryable') === 'true'];
+  return new FulcrumError({ code, message: error.details, definite, retryable }, { cause: error });
 }
 
 /** What is wrong with a frame is the sender's fault; anything else thrown over it is ours. */

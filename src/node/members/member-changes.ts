@@ -1,4 +1,5 @@
 /** What operators ask of the members: which nodes there are to be, and how many keep each key (PROTOCOL.md rule 18). */
+import type { ErrorDetails } from '../../core/errors.js';
 import type { Layout, MemberChange } from '../../core/members/layout.js';
 import { lossOf } from '../../core/members/loss.js';
 import { withoutLost, withMembers, type Seats } from '../../core/members/seats.js';
@@ -36,7 +37,7 @@ export class MemberChanges {
     const { members, register, tools } = this.#parts;
     if (change.kind === 'accept-loss') return this.#acceptLoss(change.lost, done);
     if (!members.votes) return done({ code: 'UNAVAILABLE', reason: members.reason });
-    let refused: RefusedChange = { code: 'UNAVAILABLE', reason: 'too few nodes have answered: ask again' };
+    let refused: RefusedChange | undefined;
     const isHere = (node: string): boolean => node === tools.self.node || tools.links.reachable(node);
     // A node that goes first leaves keys with fewer copies for a while: a moment of silence is not enough for that.
     const wereHere = this.layout.nodes.filter(isHere);
@@ -47,8 +48,8 @@ export class MemberChanges {
       refused = { code: 'INVALID_ARGUMENT', reason: next };
       return undefined;
     };
-    register.change(members.seats, step, (seats) => {
-      if (seats === undefined) done(refused);
+    register.change(members.seats, step, (seats, error) => {
+      if (seats === undefined) done(refused ?? notTakenOn(error));
       else members.adopt(seats, () => done(undefined));
     });
   }
@@ -84,4 +85,14 @@ export class MemberChanges {
       return 'every key has a majority without them: start them again, or remove them';
     return undefined;
   }
+}
+
+/** `error`: of the write of the seats; undefined: they could not even be read. */
+function notTakenOn(error: ErrorDetails | undefined): RefusedChange {
+  if (error?.definite === false) return { code: 'OUTCOME_UNKNOWN', reason: 'no majority has confirmed it' };
+  const isOvertaken = error?.code === 'CONDITION_FAILED';
+  return {
+    code: 'UNAVAILABLE',
+    reason: isOvertaken ? 'another change came in between' : 'too few nodes have answered',
+  };
 }

@@ -1,5 +1,6 @@
 /** Changes who votes: one compare-and-set in the reserved key space a step (PROTOCOL.md rule 18). */
 import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
+import type { ErrorDetails } from '../../core/errors.js';
 import { SEATS_KEY } from '../../core/ring.js';
 import type { Seats } from '../../core/members/seats.js';
 import { makeOperation, type Expectation } from '../../core/register/operation.js';
@@ -7,7 +8,7 @@ import type { Micros } from '../../core/register/ballot.js';
 import type { Kv } from '../../ports/kv.js';
 import type { Tools } from '../requests/tools.js';
 
-type Changed = (seats: Seats | undefined) => void;
+type Changed = (seats: Seats | undefined, error?: ErrorDetails) => void;
 
 export class SeatRegister {
   readonly #tools: Tools;
@@ -21,7 +22,8 @@ export class SeatRegister {
 
   /**
    * `known`: the seats that this node goes by; `step`: makes the next ones of those that hold, or tells that there are none.
-   * `done` is told those that hold from now on; undefined: nothing is known to have changed.
+   * `done` is told those that hold from now on; undefined: nothing is known to have changed, with the error of the
+   * write where that failed.
    */
   change(known: Seats, step: (seats: Seats) => Seats | undefined, done: Changed): void {
     const request = { kind: 'get', key: SEATS_KEY, level: 'QUORUM', allowStale: false } as const;
@@ -43,9 +45,10 @@ export class SeatRegister {
     const operation = makeOperation(mint.mint(SEATS_KEY, clock.physicalMicros(), above), 'consensus', mutation);
     const request = { kind: 'mutate', key: SEATS_KEY, level: 'QUORUM', operation, name: null } as const;
     this.#execute({ ...request, timeoutMs: TOTAL_TIMEOUT_MS }, (reply) => {
-      const floor = reply.kind === 'error' && reply.error.code === 'TOO_OLD' ? reply.error.floor : undefined;
+      const error = reply.kind === 'error' ? reply.error : undefined;
+      const floor = error?.code === 'TOO_OLD' ? error.floor : undefined;
       if (floor !== undefined && above === undefined) this.#write(seats, expect, done, floor);
-      else done(reply.kind === 'mutated' ? seats : undefined);
+      else done(reply.kind === 'mutated' ? seats : undefined, error);
     });
   }
 }

@@ -17,7 +17,7 @@ import type {
 import type { Credentials } from '../../../ports/tls.js';
 import type { UserChange } from '../../../ports/access.js';
 import type { ValueCodec } from '../../../ports/value-codec.js';
-import { fromGrpc } from '../grpc-errors.js';
+import { answeredError, fromGrpc } from '../grpc-errors.js';
 import { CLIENT_OPTIONS } from '../grpc-options.js';
 import { ADMIN_SERVICE } from '../grpc-services.js';
 import { diallingWith } from '../tls.js';
@@ -63,7 +63,7 @@ export class AdminClient implements AdminCalls {
         last = step;
         hear(step);
       });
-      stream.on('error', (error: unknown) => reject(fromGrpc(error, this.#address, false)));
+      stream.on('error', (error: ServiceError) => reject(this.#errorOf(error, false)));
       stream.on('end', () => (last === undefined ? reject(this.#unanswered()) : resolve(last)));
     });
   }
@@ -102,12 +102,17 @@ export class AdminClient implements AdminCalls {
     return new Promise((resolve, reject) => {
       const answered = (error: ServiceError | null, reply: T | undefined): void => {
         if (error === null) resolve(reply as T);
-        else reject(fromGrpc(error, this.#address, !NOT_FOR_CERTAIN.includes(method)));
+        else reject(this.#errorOf(error, !NOT_FOR_CERTAIN.includes(method)));
       };
       const deserialize = responseDeserialize as (bytes: Buffer) => T;
       const options = { deadline: Date.now() + timeoutMs };
       this.#client.makeUnaryRequest(path, requestSerialize, deserialize, request, options, answered);
     });
+  }
+
+  /** `definite`: where no node has said what became of the call. */
+  #errorOf(error: ServiceError, definite: boolean): FulcrumError {
+    return answeredError(error) ?? fromGrpc(error, this.#address, definite);
   }
 
   #unanswered(): FulcrumError {

@@ -2,9 +2,10 @@
 import type { sendUnaryData, ServerUnaryCall } from '@grpc/grpc-js';
 import { parseAddress } from '../../../core/cluster-file/address.js';
 import { NAME_PATTERN } from '../../../core/cluster-file/schema.js';
+import type { ErrorDetails } from '../../../core/errors.js';
 import type { MemberAddress, MemberChange } from '../../../core/members/layout.js';
-import type { AdminService } from '../../../ports/admin.js';
-import { refusal } from '../grpc-errors.js';
+import type { AdminService, RefusedChange } from '../../../ports/admin.js';
+import { failure, refusal } from '../grpc-errors.js';
 
 interface ChangeRequest {
   /** A number where it is not known. */
@@ -23,9 +24,17 @@ export function changeMembersHandler(admin: AdminService) {
     if (typeof change === 'string') return answer(refusal('INVALID_ARGUMENT', `${change}. Nothing was changed.`));
     admin.changeMembers(change, (refused) => {
       if (refused === undefined) answer(null, {});
-      else answer(refusal(refused.code, `The members stay as they are: ${refused.reason}.`));
+      else answer(failure(errorOf(refused)));
     });
   };
+}
+
+function errorOf({ code, reason }: RefusedChange): ErrorDetails {
+  const [definite, retryable] = [code !== 'OUTCOME_UNKNOWN', code !== 'INVALID_ARGUMENT'];
+  const message = definite
+    ? `The members stay as they are: ${reason}.${retryable ? ' Ask again.' : ''}`
+    : `The change may or may not have been taken on: ${reason}. Ask for the same again.`;
+  return { code, message, definite, retryable };
 }
 
 /** A text says what is wrong with it. */

@@ -2,7 +2,7 @@
 import type { sendUnaryData, ServerUnaryCall, UntypedHandleCall } from '@grpc/grpc-js';
 import type { Grants } from '../../../core/rights.js';
 import type { UserChange, UserService } from '../../../ports/access.js';
-import { refusal } from '../grpc-errors.js';
+import { failure, refusal } from '../grpc-errors.js';
 
 interface ChangeRequest extends Grants {
   readonly name: string;
@@ -26,7 +26,7 @@ export function userHandlers(service: UserService | undefined): Record<string, U
       return answer(refusal('INVALID_ARGUMENT', 'action is ADD, REMOVE, ROTATE or OPEN. Nothing was changed.'));
     service.changeUser(asked, (error, token = '') => {
       if (error === null) answer(null, { token });
-      else answer(refusal(error.code, error.message));
+      else answer(failure(error));
     });
   };
   return { Users: list as UntypedHandleCall, ChangeUser: change as UntypedHandleCall };

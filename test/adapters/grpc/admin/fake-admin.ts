@@ -10,6 +10,12 @@ import type {
   RefusedChange,
 } from '../../../../src/ports/admin.js';
 
+const REFUSED: Partial<Record<string, RefusedChange>> = {
+  eve: { code: 'INVALID_ARGUMENT', reason: 'eve may not' },
+  early: { code: 'UNAVAILABLE', reason: 'not now' },
+  unsure: { code: 'OUTCOME_UNKNOWN', reason: 'nobody has said' },
+};
+
 /** Tells a made-up story. */
 export class FakeAdmin implements AdminService {
   /** What a change of the policy goes through. */
@@ -31,12 +37,10 @@ export class FakeAdmin implements AdminService {
     done(null, this.ledger.slice(from, from + limit), next);
   }
 
-  /** Adds any node but `eve`. */
+  /** Makes any change but those of the nodes in REFUSED. */
   changeMembers(change: MemberChange, done: (refused: RefusedChange | undefined) => void): void {
     this.asked.push(change);
-    done(
-      change.kind === 'add' && change.node === 'eve' ? { code: 'INVALID_ARGUMENT', reason: 'eve may not' } : undefined,
-    );
+    done('node' in change ? REFUSED[change.node] : undefined);
   }
 
   records(keys: readonly string[], done: RecordsDone): void {

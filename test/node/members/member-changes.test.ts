@@ -1,0 +1,45 @@
+/** What a node says of a change of the members that it could not take on. */
+import test from 'ava';
+import type { RefusedChange } from '../../../src/ports/admin.js';
+import { isAccept } from '../fake-network.js';
+import { addressesOf, TestCluster } from '../test-cluster.js';
+
+/** Asks each of these nodes at the same moment to add a node: n4, n5 and so on. */
+function answersOf(cluster: TestCluster, ...asked: string[]): (RefusedChange | undefined)[] {
+  const answers: (RefusedChange | undefined)[] = [];
+  for (const [index, id] of asked.entries()) {
+    const node = `n${4 + index}`;
+    const change = { kind: 'add', node, at: addressesOf([node])[node]! } as const;
+    cluster.of(id).node.changeMembers(change, (refused) => answers.push(refused));
+  }
+  for (let ms = 0; ms < 15_000 && answers.length < asked.length; ms += 5) cluster.timeline.advance(5);
+  return answers;
+}
+
+test('without a majority nothing is changed', (t) => {
+  const cluster = new TestCluster();
+  cluster.network.isolate('n1');
+  t.deepEqual(answersOf(cluster, 'n1'), [{ code: 'UNAVAILABLE', reason: 'too few nodes have answered' }]);
+});
+
+test('a change that was sent and not confirmed is not said to have failed', (t) => {
+  const cluster = new TestCluster();
+  let isSent = false;
+  cluster.network.passes = ({ to, frame }) => {
+    isSent ||= isAccept(frame);
+    return !isSent || to !== 'n1';
+  };
+  t.like(answersOf(cluster, 'n1'), [{ code: 'OUTCOME_UNKNOWN' }]);
+});
+
+test('of two changes at once at one node, the second is told of the first', (t) => {
+  const refused = answersOf(new TestCluster(), 'n1', 'n1').filter(Boolean);
+  t.deepEqual(refused, [{ code: 'UNAVAILABLE', reason: 'another change came in between' }]);
+});
+
+test('of two changes at once at two nodes, one may have to be asked for again, and then both hold', (t) => {
+  const cluster = new TestCluster();
+  t.true(answersOf(cluster, 'n1', 'n2').includes(undefined));
+  t.deepEqual(answersOf(cluster, 'n1', 'n2'), [undefined, undefined]);
+  t.deepEqual(cluster.of('n3').node.layout.goal?.nodes.toSorted(), ['n1', 'n2', 'n3', 'n4', 'n5']);
+});
