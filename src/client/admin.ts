@@ -2,13 +2,14 @@
 import { compareKeys } from '../core/scan/key-range.js';
 import { FulcrumError, invalidArgument, refusedForNow } from '../core/errors.js';
 import { checkOptions, type OptionNames } from '../core/option-names.js';
-import type { AcceptedLoss, LayoutChange, MemberChange } from '../core/members/layout.js';
+import type { AcceptedLoss, MemberChange } from '../core/members/layout.js';
 import type { Policy } from '../core/policy.js';
 import type { Grants } from '../core/rights.js';
 import { isSaid } from '../core/wire-version.js';
 import type { Clock } from '../ports/clock.js';
-import type { AdminCalls, MemberReport, PolicyStep, ReportedConflict, UserReport } from '../ports/admin.js';
+import type { AdminCalls, PolicyStep, ReportedConflict, UserReport } from '../ports/admin.js';
 import type { NodeAddress } from '../ports/pipe.js';
+import { changedMembers, type ChangingCluster, type SeenMembers } from './member-change.js';
 import { latestMembers, membersOf, type Members, type NodeStatus } from './members.js';
 import type { GivenNode } from './nodes/nodes.js';
 
@@ -18,10 +19,6 @@ const PAGE_TIMEOUT_MS = 5_000;
 const CHANGE_MEMBERS_TIMEOUT_MS = 15_000;
 /** A stronger policy settles every key whose copies differ. */
 const CHANGE_TIMEOUT_MS = 3_600_000;
-
-/** How often is looked at how far a change of members is: at first, and once it takes its time. */
-const LOOK_MS = 200;
-const LOOK_MS_MAX = 1_000;
 
 export interface ChangePolicyOptions {
   /** Called again and again while the change is under way. */
@@ -109,31 +106,23 @@ export class Admin {
    * where some keys would have no majority. Asked for again, it follows the change that is under way. The opposite change
    * takes it back at any time, and this call rejects with CONDITION_FAILED then.
    *
+   * Where no node can take it on, it is asked for again for 30 s. After that it rejects, with `definite` false where the change
+   * may have been taken on all the same.
+   *
    * `accept-loss`: what these nodes remembered is gone for good. Keys that have no majority without them go on with what is left,
    * so that acknowledged writes may be missing. Resolves once that holds; the nodes learn from the others when they run.
    */
   async changeMembers(change: MemberChange, options: ChangeMembersOptions = {}): Promise<Members> {
     checkOptions('changeMembers', options, CHANGE_MEMBERS);
     const { onProgress, timeoutMs = CHANGE_TIMEOUT_MS } = options;
-    const endMs = this.#clock.monotonicMs() + timeoutMs;
     if (change.kind === 'accept-loss') return this.#acceptLoss(change);
-    const nodes = await this.status();
-    const before = latestMembers(nodes)!;
-    await this.#readyOf(nodes).changeMembers(change, CHANGE_MEMBERS_TIMEOUT_MS);
-    for (let [most, pauseMs] = [0, LOOK_MS]; ; pauseMs = Math.min(pauseMs * 1.1, LOOK_MS_MAX)) {
-      // Nodes may be away for a moment.
-      const seen = await this.#members().catch(() => undefined);
-      if (seen?.members.wanted === null) {
-        if (isMade(change, seen.latest)) return seen.members;
-        // Otherwise those who answer have not heard of it yet.
-        if (seen.latest.epoch > before.epoch) throw takenBack(seen.latest);
-      } else if (seen !== undefined) {
-        most = Math.max(most, seen.members.left);
-        onProgress?.(1 - seen.members.left / most);
-      }
-      if (this.#clock.monotonicMs() > endMs) throw stillMoving(timeoutMs);
-      await new Promise<void>((resolve) => this.#clock.setTimer(pauseMs, resolve));
-    }
+    const cluster: ChangingCluster = {
+      clock: this.#clock,
+      status: () => this.status(),
+      ask: (nodes) => this.#readyOf(nodes).changeMembers(change, CHANGE_MEMBERS_TIMEOUT_MS),
+      look: () => this.#members(),
+    };
+    return changedMembers(cluster, change, timeoutMs, onProgress);
   }
 
   /** The ledger of all nodes that answer, together. Entries are kept for 7 days. */
@@ -185,7 +174,7 @@ export class Admin {
     this.#calls.clear();
   }
 
-  async #members(): Promise<{ readonly members: Members; readonly latest: MemberReport }> {
+  async #members(): Promise<SeenMembers> {
     const known = await this.status();
     const latest = latestMembers(known)!;
     const others = Object.entries(latest.addresses).filter(([id]) => known.every((node) => node.id !== id));
@@ -242,22 +231,6 @@ export class Admin {
     }
     return calls;
   }
-}
-
-function isMade(change: LayoutChange, { nodes, replicas }: MemberReport): boolean {
-  if (change.kind === 'replicas') return replicas === change.replicas;
-  return nodes.includes(change.node) === (change.kind === 'add');
-}
-
-function takenBack({ nodes, replicas }: MemberReport): FulcrumError {
-  const now = `the nodes are ${nodes.join(', ')}, and ${replicas} keep each key`;
-  const message = `Somebody has taken this change back meanwhile: ${now}. Ask for it again if it is still wanted.`;
-  return new FulcrumError({ code: 'CONDITION_FAILED', message, definite: true, retryable: false });
-}
-
-function stillMoving(timeoutMs: number): FulcrumError {
-  const message = `The keys are still moving after ${timeoutMs} ms, and go on moving. Ask for the same again to follow them.`;
-  return new FulcrumError({ code: 'TIMEOUT', message, definite: false, retryable: true });
 }
 
 function nobodyAnswers(asked: readonly NodeStatus[]): FulcrumError {

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { Admin, mergedConflicts } from '../../src/client/admin.js';
-import { FulcrumError } from '../../src/core/errors.js';
+import { FulcrumError, invalidArgument } from '../../src/core/errors.js';
 import { FakeClock } from './fake-clock.js';
 import type { AdminCalls, ConflictPage, NodeReport, PolicyStep, ReportedConflict } from '../../src/ports/admin.js';
 
@@ -12,17 +12,25 @@ function conflict(key: string, node: string, changes: Partial<ReportedConflict> 
 }
 
 const gone = new FulcrumError({ code: 'UNAVAILABLE', message: 'gone', definite: true, retryable: true });
+const unsure = new FulcrumError({ code: 'OUTCOME_UNKNOWN', message: 'unsure', definite: false, retryable: true });
+
+const FEWER = { kind: 'replicas', replicas: 2 } as const;
 
 /** One node's Admin service: answers unless it is down; its ledger comes two entries a page. */
 class FakeNode implements AdminCalls {
   down = false;
   ledger: readonly ReportedConflict[] = [];
   steps: readonly Partial<PolicyStep>[] = [];
+  /** What becomes of a change of the members that it is asked for, the first time being 1: an error, or it is made. */
+  refuses: (time: number) => FulcrumError | undefined = () => undefined;
+  timesAsked = 0;
+  #members = { epoch: 1, nodes: NODES.map(({ id }) => id), replicas: 3, addresses: {}, goal: null, next: null };
 
   constructor(private readonly node: string) {}
 
   status(): Promise<NodeReport> {
-    return this.#unlessDown({ node: this.node, nodes: NODES, ready: true, policy: 'PA/EC' } as unknown as NodeReport);
+    const report = { node: this.node, nodes: NODES, ready: true, policy: 'PA/EC', members: this.#members };
+    return this.#unlessDown({ ...report, peerReleases: {} } as unknown as NodeReport);
   }
 
   changePolicy(_policy: string, _timeoutMs: number, hear?: (step: PolicyStep) => void): Promise<PolicyStep> {
@@ -51,6 +59,10 @@ class FakeNode implements AdminCalls {
   }
 
   changeMembers(): Promise<void> {
+    this.timesAsked += 1;
+    const error = this.refuses(this.timesAsked);
+    if (error !== undefined) return Promise.reject(error);
+    this.#members = { ...this.#members, epoch: 2, replicas: FEWER.replicas };
     return this.#unlessDown(undefined);
   }
 
@@ -73,12 +85,13 @@ class FakeNode implements AdminCalls {
 
 function cluster(given = NODES.map(({ address }) => address)) {
   const nodes = new Map(NODES.map(({ id, address }) => [address, new FakeNode(id)]));
+  const clock = new FakeClock();
   const admin = new Admin(
     given.map((address) => ({ address })),
     (address) => nodes.get(address)!,
-    new FakeClock(),
+    clock,
   );
-  return { admin, of: (id: string) => nodes.get(`${id}:1`)! };
+  return { admin, clock, of: (id: string) => nodes.get(`${id}:1`)! };
 }
 
 test('from one address every node is found, and a node that is down is named with the reason', async (t) => {
@@ -119,6 +132,53 @@ test('a change that is refused is UNAVAILABLE, definite, with the reason and who
   const error = await t.throwsAsync(admin.changePolicy('PC/EC'), { instanceOf: FulcrumError });
   t.like(error, { code: 'UNAVAILABLE', definite: true, missing: ['n3'] });
   t.regex(error.message, /stays PA\/EC: n3 cannot be reached/);
+});
+
+test('a change of the members that cannot be taken on just now is asked for again', async (t) => {
+  const { admin, clock, of } = cluster();
+  of('n1').refuses = (time) => [gone, unsure][time - 1];
+  const [members] = await Promise.all([admin.changeMembers(FEWER), clock.pass(5_000)]);
+  t.deepEqual([members.replicas, of('n1').timesAsked], [2, 3]);
+});
+
+test('where the node that was asked for a change dies over it, another one is asked', async (t) => {
+  const { admin, clock, of } = cluster();
+  of('n1').refuses = () => {
+    of('n1').down = true;
+    return unsure;
+  };
+  const [members] = await Promise.all([admin.changeMembers(FEWER), clock.pass(5_000)]);
+  t.deepEqual([members.replicas, of('n1').timesAsked, of('n2').timesAsked], [2, 1, 1]);
+});
+
+test('a change that cannot be is asked for once', async (t) => {
+  const { admin, of } = cluster();
+  of('n1').refuses = () => invalidArgument('no');
+  await t.throwsAsync(admin.changeMembers(FEWER), { message: 'no' });
+  t.is(of('n1').timesAsked, 1);
+});
+
+for (const [timeoutMs, endMs] of [
+  [undefined, 30_000],
+  [4_000, 4_000],
+] as const) {
+  test(`with a timeout of ${timeoutMs ?? 'an hour'}, a change that nobody takes on is given up after ${endMs} ms`, async (t) => {
+    const { admin, clock, of } = cluster();
+    of('n1').refuses = () => gone;
+    let failure: unknown;
+    admin.changeMembers(FEWER, { timeoutMs }).catch((error: unknown) => (failure = error));
+    await clock.pass(endMs - 1_000);
+    t.is(failure, undefined);
+    await clock.pass(2_000);
+    t.is(failure, gone);
+  });
+}
+
+test('a change that may have been taken on once is not said to have failed, whatever was answered later', async (t) => {
+  const { admin, clock, of } = cluster();
+  of('n1').refuses = (time) => (time === 2 ? unsure : gone);
+  const [error] = await Promise.all([t.throwsAsync(admin.changeMembers(FEWER)), clock.pass(31_000)]);
+  t.is(error, unsure);
 });
 
 test('the ledgers of all nodes are one, in order, however many pages they take', async (t) => {

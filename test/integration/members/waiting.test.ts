@@ -62,6 +62,14 @@ test.serial('a new node that waits for a dead one gets its keys once that is rem
   await assertAllKept(t, cluster);
 });
 
+test.serial('a change that is asked for while most nodes are down is made once they are back', async (t) => {
+  const cluster = await filledCluster(t, 3);
+  await Promise.all([cluster.kill('n2'), cluster.kill('n3')]);
+  await Promise.all([cluster.changeReplicas(2), cluster.restart('n2'), cluster.restart('n3')]);
+  t.is((await (await cluster.admin()).members()).replicas, 2);
+  await assertAllKept(t, cluster);
+});
+
 test.serial('a node that is added again while it leaves stays, with its keys', async (t) => {
   const cluster = await filledCluster(t, 4);
   const [first] = await (await cluster.admin()).status();
