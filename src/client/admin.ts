@@ -10,10 +10,12 @@ import type { Clock } from '../ports/clock.js';
 import type { AdminCalls, PolicyStep, ReportedConflict, UserReport } from '../ports/admin.js';
 import type { NodeAddress } from '../ports/pipe.js';
 import { changedMembers, type ChangingCluster, type SeenMembers } from './member-change.js';
-import { latestMembers, membersOf, type Members, type NodeStatus } from './members.js';
+import { latestReport, membersOf, type Members, type NodeStatus } from './members.js';
 import type { GivenNode } from './nodes/nodes.js';
 
 const STATUS_TIMEOUT_MS = 2_000;
+/** Where all nodes are late, it is rather this process that is busy than the cluster that is gone. */
+const PATIENT_STATUS_TIMEOUT_MS = 8_000;
 const PAGE_TIMEOUT_MS = 5_000;
 /** A read and a conditional write, each at a majority. */
 const CHANGE_MEMBERS_TIMEOUT_MS = 15_000;
@@ -67,10 +69,10 @@ export class Admin {
     this.#clock = clock;
   }
 
-  /** Every node of the cluster, in its order. Rejects with UNAVAILABLE where none answers. */
+  /** Every node of the cluster as the best informed one knows it, in its order. Rejects with UNAVAILABLE where none answers in 10 s. */
   async status(): Promise<readonly NodeStatus[]> {
-    const asked = await Promise.all(this.#given.map(({ address, id = address }) => this.#ask({ id, address })));
-    const known = asked.find(({ report }) => report !== undefined)?.report;
+    const asked = await this.#askGiven();
+    const known = latestReport(asked);
     if (known === undefined) throw nobodyAnswers(asked);
     return Promise.all(
       known.nodes.map(async ({ id, address }) => {
@@ -176,7 +178,7 @@ export class Admin {
 
   async #members(): Promise<SeenMembers> {
     const known = await this.status();
-    const latest = latestMembers(known)!;
+    const latest = latestReport(known)!.members;
     const others = Object.entries(latest.addresses).filter(([id]) => known.every((node) => node.id !== id));
     const asked = await Promise.all(others.map(([id, { clients }]) => this.#ask({ id, address: clients })));
     return { members: membersOf([...known, ...asked], latest), latest };
@@ -215,9 +217,17 @@ export class Admin {
     } while (after !== '');
   }
 
-  async #ask({ id, address }: NodeAddress): Promise<NodeStatus> {
+  async #askGiven(): Promise<readonly NodeStatus[]> {
+    const asked = await Promise.all(this.#given.map(({ address, id = address }) => this.#ask({ id, address })));
+    if (asked.some(({ report }) => report !== undefined)) return asked;
+    return Promise.all(
+      asked.map(async (node) => (node.problem?.code === 'TIMEOUT' ? this.#ask(node, PATIENT_STATUS_TIMEOUT_MS) : node)),
+    );
+  }
+
+  async #ask({ id, address }: NodeAddress, timeoutMs = STATUS_TIMEOUT_MS): Promise<NodeStatus> {
     try {
-      return { id, address, report: await this.#callsTo(address).status(STATUS_TIMEOUT_MS), problem: undefined };
+      return { id, address, report: await this.#callsTo(address).status(timeoutMs), problem: undefined };
     } catch (error) {
       return { id, address, report: undefined, problem: error as FulcrumError };
     }

@@ -3,7 +3,7 @@ import { FulcrumError, type ErrorCode } from '../core/errors.js';
 import type { LayoutChange } from '../core/members/layout.js';
 import type { MemberReport } from '../ports/admin.js';
 import type { Clock } from '../ports/clock.js';
-import { latestMembers, type Members, type NodeStatus } from './members.js';
+import { latestReport, type Members, type NodeStatus } from './members.js';
 
 /** How long a change is asked for again: a node that was killed is back by then, and a cluster without a majority is told. */
 const ASKING_MS = 30_000;
@@ -63,7 +63,7 @@ async function takenOn({ clock, status, ask }: ChangingCluster, endMs: number): 
     try {
       if (asks > 0) nodes = await status();
       await ask(nodes);
-      return latestMembers(nodes)!;
+      return latestReport(nodes)!.members;
     } catch (error) {
       if (!(error instanceof FulcrumError) || !PASSING.includes(error.code)) throw error;
       // No later refusal undoes what may have been taken on.

@@ -48,10 +48,10 @@ export interface Members {
   readonly wireVersion: number;
 }
 
-/** The latest that any of these nodes knows; undefined: none answers. */
-export function latestMembers(nodes: readonly NodeStatus[]): MemberReport | undefined {
-  const known = nodes.flatMap(({ report }) => (report === undefined ? [] : [report.members]));
-  return known.toSorted((one, other) => other.epoch - one.epoch)[0];
+/** Of the node that knows the latest members; undefined: none answers. */
+export function latestReport(nodes: readonly NodeStatus[]): NodeReport | undefined {
+  const reports = nodes.flatMap(({ report }) => report ?? []);
+  return reports.toSorted((one, other) => other.members.epoch - one.members.epoch)[0];
 }
 
 /** `latest`: of what these nodes say. */

@@ -12,6 +12,7 @@ function conflict(key: string, node: string, changes: Partial<ReportedConflict> 
 }
 
 const gone = new FulcrumError({ code: 'UNAVAILABLE', message: 'gone', definite: true, retryable: true });
+const late = new FulcrumError({ code: 'TIMEOUT', message: 'late', definite: true, retryable: true });
 const unsure = new FulcrumError({ code: 'OUTCOME_UNKNOWN', message: 'unsure', definite: false, retryable: true });
 
 const FEWER = { kind: 'replicas', replicas: 2 } as const;
@@ -19,17 +20,23 @@ const FEWER = { kind: 'replicas', replicas: 2 } as const;
 /** One node's Admin service: answers unless it is down; its ledger comes two entries a page. */
 class FakeNode implements AdminCalls {
   down = false;
+  /** How long it takes to tell its status. */
+  takesMs = 0;
+  timesSeen = 0;
+  nodes = NODES;
   ledger: readonly ReportedConflict[] = [];
   steps: readonly Partial<PolicyStep>[] = [];
   /** What becomes of a change of the members that it is asked for, the first time being 1: an error, or it is made. */
   refuses: (time: number) => FulcrumError | undefined = () => undefined;
   timesAsked = 0;
-  #members = { epoch: 1, nodes: NODES.map(({ id }) => id), replicas: 3, addresses: {}, goal: null, next: null };
+  members = { epoch: 1, nodes: NODES.map(({ id }) => id), replicas: 3, addresses: {}, goal: null, next: null };
 
   constructor(private readonly node: string) {}
 
-  status(): Promise<NodeReport> {
-    const report = { node: this.node, nodes: NODES, ready: true, policy: 'PA/EC', members: this.#members };
+  status(timeoutMs: number): Promise<NodeReport> {
+    this.timesSeen += 1;
+    if (timeoutMs < this.takesMs) return Promise.reject(late);
+    const report = { node: this.node, nodes: this.nodes, ready: true, policy: 'PA/EC', members: this.members };
     return this.#unlessDown({ ...report, peerReleases: {} } as unknown as NodeReport);
   }
 
@@ -62,7 +69,7 @@ class FakeNode implements AdminCalls {
     this.timesAsked += 1;
     const error = this.refuses(this.timesAsked);
     if (error !== undefined) return Promise.reject(error);
-    this.#members = { ...this.#members, epoch: 2, replicas: FEWER.replicas };
+    this.members = { ...this.members, epoch: 2, replicas: FEWER.replicas };
     return this.#unlessDown(undefined);
   }
 
@@ -114,6 +121,36 @@ test('where no node answers, each is named', async (t) => {
   of('n2').down = true;
   const error = await t.throwsAsync(admin.status(), { instanceOf: FulcrumError });
   t.regex(error.message, /n1:1 \(gone\); n2:1 \(gone\)/);
+  t.is(of('n1').timesSeen, 1, 'what refuses a connection is not waited for');
+});
+
+test('where no node answers in time, they get more of it before the cluster is said not to run', async (t) => {
+  const { admin, of } = cluster();
+  of('n1').down = true;
+  of('n2').takesMs = 5_000;
+  of('n3').takesMs = Infinity;
+  t.deepEqual(
+    (await admin.status()).map(({ problem }) => problem?.code),
+    ['UNAVAILABLE', undefined, 'TIMEOUT'],
+  );
+});
+
+test('one slow node is not waited for where others answer', async (t) => {
+  const { admin, of } = cluster();
+  of('n2').takesMs = 5_000;
+  t.is((await admin.status())[1]!.problem?.code, 'TIMEOUT');
+});
+
+test('a node that has not heard of its removal does not bring itself back into the list', async (t) => {
+  const { admin, of } = cluster();
+  for (const id of ['n2', 'n3']) {
+    of(id).nodes = NODES.slice(1);
+    of(id).members = { ...of(id).members, epoch: 5, nodes: ['n2', 'n3'] };
+  }
+  t.deepEqual(
+    (await admin.members()).nodes.map(({ id }) => id),
+    ['n2', 'n3'],
+  );
 });
 
 test('a change of the policy is asked of a node that answers, and told step by step', async (t) => {

@@ -8,10 +8,11 @@ import { CERTIFICATE_FILES } from '../../adapters/cluster-file/certificate-files
 import { readClusterFile, writeClusterFile, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { readSecret, SECRET_FILE } from '../../adapters/cluster-file/cluster-secret.js';
 import { clientCredentials } from '../../adapters/cluster-file/tls-files.js';
+import { latestReport } from '../../client/members.js';
 import { formatAddress, type HostPort } from '../../core/cluster-file/address.js';
 import { parseTopology, type NodeTopology, type Topology } from '../../core/cluster-file/topology.js';
 import { invalidArgument, messageOf, refusedForNow, type FulcrumError } from '../../core/errors.js';
-import type { NodeReport } from '../../ports/admin.js';
+import type { MemberReport } from '../../ports/admin.js';
 import { connectAdmin } from '../../index.js';
 
 interface JoinOptions {
@@ -36,18 +37,16 @@ export async function joinedCluster({ at, id, host, file }: JoinOptions): Promis
   const draft = { file: path, topology: { tls } as Topology };
   const admin = await connectAdmin({ nodes: [formatAddress(at)], ...(await clientCredentials(draft)) });
   try {
-    const reports = (await admin.status()).flatMap(({ report }) => (report === undefined ? [] : [report]));
-    const others = othersIn(reports);
+    const { cluster: name, policy, replicas, members } = latestReport(await admin.status())!;
+    const others = othersIn(members);
     const node = await newNode(id, host ?? (await addressTowards(at)), others);
-    const { cluster: name, policy, replicas } = reports[0]!;
     return await writeClusterFile(path, parseTopology({ name, policy, replicas, tls, nodes: [...others, node] }));
   } finally {
     admin.close();
   }
 }
 
-function othersIn(reports: readonly NodeReport[]): NodeTopology[] {
-  const { addresses } = reports.map(({ members }) => members).reduce((a, b) => (a.epoch >= b.epoch ? a : b));
+function othersIn({ addresses }: MemberReport): NodeTopology[] {
   return Object.entries(addresses).map(([id, { address, clients, http }]) => ({
     id,
     address,
