@@ -38,7 +38,7 @@ export async function* listKeys(
       await listing.feed(pageSize, parts.engine.now() + timeoutMs);
     } catch (error) {
       if (listing.through === undefined) throw error;
-      // Nodes that were lost on the way may be back: only those that are lost where it begins are missing.
+      // A node that hung may have used up the time in which those lost earlier could have been asked again.
       range = restAfter(range, listing.through);
       listing = new KeyListing(parts, range, 'QUORUM');
       continue;
@@ -82,6 +82,7 @@ export class KeyListing {
   ) {
     this.#range = range;
     this.#begin();
+    this.#leaveOutUnreachable();
   }
 
   get isDone(): boolean {
@@ -106,19 +107,34 @@ export class KeyListing {
 
   /** Asks the nodes of which nothing is left. Throws where a key could be missing from what the others say. */
   async feed(limit: number, deadlineMs: number, signal?: AbortSignal): Promise<void> {
-    const asked = this.#merge.hungry;
-    await this.#answered(
-      asked,
-      asked.map((node) => this.#ask(node, limit, { deadlineMs, signal })),
-    );
-    if (this.#aborted !== undefined) throw this.#aborted;
+    const wereAllThere = this.#problems.size === 0;
+    await this.#askHungry(limit, { deadlineMs, signal });
+    const isShort = !this.#isOutdated && this.#uncovered([]) !== undefined;
+    // Nodes that were left out or lost earlier may answer now: only those that fail together are missing.
+    if (isShort && !wereAllThere && this.parts.engine.now() < deadlineMs) {
+      this.#begin(this.#merge.through);
+      await this.#askHungry(limit, { deadlineMs, signal });
+    }
     if (this.#isOutdated) return this.#goOnWithOthers(deadlineMs);
     const homes = this.#uncovered([]);
     if (homes !== undefined) throw incomplete(this.level, homes, this.#problems);
   }
 
-  /** Begins again where everything before was taken, with the nodes that there are now. */
-  #begin(): void {
+  async #askHungry(limit: number, bounds: Bounds): Promise<void> {
+    const asked = this.#merge.hungry;
+    await this.#answered(
+      asked,
+      asked.map((node) => this.#ask(node, limit, bounds)),
+    );
+    if (this.#aborted !== undefined) throw this.#aborted;
+  }
+
+  /** Begins where everything before was taken, with the nodes that there are now. `through`: the last key that was. */
+  #begin(through?: string): void {
+    if (through !== undefined) {
+      this.#before = through;
+      this.#range = restAfter(this.#range, through);
+    }
     const { nodes } = this.parts.engine;
     const { ring } = nodes;
     this.#epoch = nodes.membersEpoch;
@@ -128,19 +144,14 @@ export class KeyListing {
     this.#merge = new ScanMerge([...this.#pipes.keys()], this.#range, (key) => ring.homeReplicas(key), this.options);
     const leaving = this.#homeSets.flat().filter((home) => !this.#pipes.has(home));
     this.#problems = new Map(leaving.map((home) => [home, new Error('its keys are moving')]));
-    this.#leaveOutUnreachable();
   }
 
   /** Members have changed on the way: what was listed and not taken yet is listed again. */
   async #goOnWithOthers(deadlineMs: number): Promise<void> {
     if (this.parts.engine.now() >= deadlineMs) throw stillChanging();
     await new Promise<void>((resolve) => this.parts.clock.setTimer(MEMBERS_HEARD_MS, resolve));
-    const { through } = this.#merge;
-    if (through !== undefined) {
-      this.#before = through;
-      this.#range = restAfter(this.#range, through);
-    }
-    this.#begin();
+    this.#begin(this.#merge.through);
+    this.#leaveOutUnreachable();
   }
 
   /** Home replicas of which too few are left, were these lost as well. */
@@ -182,16 +193,18 @@ export class KeyListing {
     });
   }
 
-  /** Resolves also where it failed. */
+  /** Resolves also where it failed. A straggler may answer after the listing has begun anew: that is of another range. */
   async #ask(node: string, limit: number, bounds: Bounds): Promise<void> {
-    const before = this.#merge.throughOf(node);
+    const merge = this.#merge;
+    const before = merge.throughOf(node);
     const range = before === undefined ? this.#range : restAfter(this.#range, before);
     try {
       const page = await this.#page(node, range, Math.min(limit, LISTED_AT_ONCE_MAX), bounds);
-      if (this.#problems.has(node)) return;
+      if (merge !== this.#merge || this.#problems.has(node)) return;
       this.#checkProgress(before, page);
-      this.#merge.add(node, page);
+      merge.add(node, page);
     } catch (error) {
+      if (merge !== this.#merge) return;
       const { code } = error as Partial<FulcrumError>;
       if (code === 'CONDITION_FAILED') return void (this.#isOutdated = true);
       if (code === 'ABORTED') this.#aborted = error as FulcrumError;

@@ -86,6 +86,35 @@ test('nodes that were lost at different times do not end a listing while each of
   t.deepEqual(await listed(here), KEYS);
 });
 
+test('a node that was left out at the beginning is asked after all where another one dies', async (t) => {
+  const here = await loaded();
+  const { script } = here.cluster;
+  here.cluster.pipeTo('n2').lose('silent for a moment');
+  here.cluster.script = (node, request) =>
+    node === 'n5' ? errorReply('UNAVAILABLE', { retryable: false }) : script!(node, request);
+  t.deepEqual(await listed(here), KEYS);
+});
+
+for (const [cause, code] of [
+  ['another node dies', 'UNAVAILABLE'],
+  ['the members change', 'CONDITION_FAILED'],
+] as const) {
+  test(`the late page of a node that was given up counts for nothing once ${cause}`, async (t) => {
+    const here = await loaded();
+    const { script, received } = here.cluster;
+    here.cluster.script = (node, request) => {
+      const asked = received.filter((one) => one.node === node && one.request.kind === 'list');
+      if (node === 'n5' && asked.length === 10) return errorReply(code, { retryable: false });
+      if (node !== 'n2' || asked.length > 2) return script!(node, request);
+      // The first page comes only after the second.
+      if (asked.length === 2)
+        for (const one of asked.toReversed()) one.pipe.answer(one.sent, script!(node, one.request)!);
+      return undefined;
+    };
+    t.deepEqual(await listed(here), KEYS);
+  });
+}
+
 test('listing fails, naming the nodes, once a majority of a key’s home replicas may be gone', async (t) => {
   const here = await loaded();
   for (const node of ['n2', 'n5']) {
