@@ -62,6 +62,7 @@ export class Admin {
   readonly #open: (address: string) => AdminCalls;
   readonly #clock: Clock;
   readonly #calls = new Map<string, AdminCalls>();
+  #isClosed = false;
 
   constructor(given: readonly GivenNode[], open: (address: string) => AdminCalls, clock: Clock) {
     this.#given = given;
@@ -120,6 +121,7 @@ export class Admin {
     if (change.kind === 'accept-loss') return this.#acceptLoss(change);
     const cluster: ChangingCluster = {
       clock: this.#clock,
+      isClosed: () => this.#isClosed,
       status: () => this.status(),
       ask: (nodes) => this.#readyOf(nodes).changeMembers(change, CHANGE_MEMBERS_TIMEOUT_MS),
       look: () => this.#members(),
@@ -171,7 +173,9 @@ export class Admin {
     await (await this.#ready()).changeUser({ action: 'open' }, PAGE_TIMEOUT_MS);
   }
 
+  /** Whoever waits for a change of the members is told ABORTED; the change goes on. */
   close(): void {
+    this.#isClosed = true;
     for (const calls of this.#calls.values()) calls.close();
     this.#calls.clear();
   }

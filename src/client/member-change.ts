@@ -22,6 +22,8 @@ export interface SeenMembers {
 
 export interface ChangingCluster {
   readonly clock: Clock;
+  /** Nobody is to wait any more. */
+  readonly isClosed: () => boolean;
   readonly status: () => Promise<readonly NodeStatus[]>;
   /** Asks one of these nodes to take the change on. */
   readonly ask: (nodes: readonly NodeStatus[]) => Promise<void>;
@@ -50,12 +52,13 @@ export async function changedMembers(
       onProgress?.(1 - seen.members.left / most);
     }
     if (clock.monotonicMs() > beganMs + timeoutMs) throw stillMoving(timeoutMs);
-    await pause(clock, looks);
+    await pause(cluster, looks);
   }
 }
 
 /** Asks until a node has taken the change on, which is safe since a change made twice is made once. Tells what held before. */
-async function takenOn({ clock, status, ask }: ChangingCluster, endMs: number): Promise<MemberReport> {
+async function takenOn(cluster: ChangingCluster, endMs: number): Promise<MemberReport> {
+  const { clock, status, ask } = cluster;
   // Where nobody answers from the start, the addresses are wrong or the cluster does not run: that is said at once.
   let nodes = await status();
   let failure: FulcrumError | undefined;
@@ -70,13 +73,16 @@ async function takenOn({ clock, status, ask }: ChangingCluster, endMs: number): 
       if (failure?.definite !== false || !error.definite) failure = error;
       if (clock.monotonicMs() >= endMs) throw failure;
     }
-    await pause(clock, asks);
+    await pause(cluster, asks);
   }
 }
 
 /** `times`: how many there were before; each is a little longer. */
-function pause(clock: Clock, times: number): Promise<void> {
-  return new Promise((resolve) => clock.setTimer(Math.min(LOOK_MS * 1.1 ** times, LOOK_MS_MAX), resolve));
+async function pause({ clock, isClosed }: ChangingCluster, times: number): Promise<void> {
+  await new Promise<void>((resolve) => clock.setTimer(Math.min(LOOK_MS * 1.1 ** times, LOOK_MS_MAX), resolve));
+  if (!isClosed()) return;
+  const message = 'The admin was closed; a change that was taken on goes on. Ask for the same again to follow it.';
+  throw new FulcrumError({ code: 'ABORTED', message, definite: false, retryable: true });
 }
 
 function isMade(change: LayoutChange, { nodes, replicas }: MemberReport): boolean {

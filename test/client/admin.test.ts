@@ -218,6 +218,17 @@ test('a change that may have been taken on once is not said to have failed, what
   t.is(error, unsure);
 });
 
+test('who closes the admin waits for no change any more, so that the process can end', async (t) => {
+  const { admin, clock, of } = cluster();
+  of('n1').refuses = () => gone;
+  const waiting = t.throwsAsync(admin.changeMembers(FEWER));
+  await clock.pass(1_000);
+  admin.close();
+  await clock.pass(1_000);
+  t.is(clock.timers, 0);
+  t.like(await waiting, { code: 'ABORTED', definite: false });
+});
+
 test('the ledgers of all nodes are one, in order, however many pages they take', async (t) => {
   const { admin, of } = cluster();
   of('n1').ledger = ['a', 'b', 'd', 'e', 'g'].map((key) => conflict(key, 'n1'));
