@@ -1,7 +1,7 @@
 /** The members of a cluster change while it works: nothing that was acknowledged is lost, and nobody is refused for it. */
 import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
-import { until } from '../calls/calls-through.js';
+import { putAll, until } from '../calls/calls-through.js';
 import { Load } from './load.js';
 
 const KEYS = 300;
@@ -11,7 +11,10 @@ test('three nodes become five and three others under load, with a node killed on
   await using cluster = await startCluster();
   const client = await cluster.connect({ timeoutMs: 30_000, attemptTimeoutMs: 2_000 });
   const lasting = Array.from({ length: KEYS }, (_, index) => `lasting/${index}`);
-  await client.putMany(lasting.map((key) => ({ key, value: key })));
+  await putAll(
+    client,
+    lasting.map((key) => ({ key, value: key })),
+  );
   const load = new Load(client);
   const listed = async (): Promise<number> => {
     let keys = 0;
