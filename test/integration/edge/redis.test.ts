@@ -3,7 +3,7 @@ import { execFile, spawnSync } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { AddressInfo } from 'node:net';
-import { promisify } from 'node:util';
+import { isDeepStrictEqual, promisify } from 'node:util';
 import test, { type ExecutionContext } from 'ava';
 import { RedisStore } from 'connect-redis';
 import express from 'express';
@@ -218,6 +218,8 @@ test.serial('the Redis port of a node reads what it has written, whichever node 
     const told = (field: string): string | undefined => said[said.indexOf(field) + 1];
     return { level: told('level'), coordinator: told('coordinator'), guarantee: told('guarantee') };
   };
+  const HERE = { level: 'ONE', coordinator: 'n1', guarantee: 'eventual' };
+  let writes = 0;
   for (let i = 0; i < 50; i += 1) {
     const key = `port/${i}`;
     const [set, length, got, counted, after, removed] = (await redis
@@ -230,10 +232,16 @@ test.serial('the Redis port of a node reads what it has written, whichever node 
       .del(key)
       .exec())!.map(([error, reply]) => error ?? reply);
     t.deepEqual([set, length, got, counted, after, removed], ['OK', `${i}`.length, `${i}`, i + 1, `${i + 1}`, 1]);
+    // The port goes to other nodes while its own has just been started, or is late: what it reads holds then as well.
+    const staysHere = async (): Promise<boolean> => {
+      const value = `v${(writes += 1)}`;
+      await redis.set(key, value);
+      const written = await receipt();
+      t.is(await redis.get(key), value);
+      return isDeepStrictEqual([written, await receipt()], [HERE, HERE]);
+    };
+    if (!(await waitUntil(staysHere, WAIT_MS))) return t.fail(`${key} is not written and read at the port’s own node`);
     await redis.set(key, 'v');
-    t.like(await receipt(), { level: 'ONE', coordinator: 'n1' });
-    t.is(await redis.get(key), 'v');
-    t.like(await receipt(), { level: 'ONE', coordinator: 'n1', guarantee: 'eventual' });
   }
   await cluster.kill('n2');
   t.is(await redis.get('port/1'), 'v');
