@@ -109,8 +109,8 @@ export class Admin {
    * where some keys would have no majority. Asked for again, it follows the change that is under way. The opposite change
    * takes it back at any time, and this call rejects with CONDITION_FAILED then.
    *
-   * Where no node can take it on, it is asked for again for 30 s. After that it rejects, with `definite` false where the change
-   * may have been taken on all the same.
+   * Where no node can take it on, it is asked for again for 30 s. After that it rejects. Any error has `definite` false where
+   * the change may have been taken on all the same.
    *
    * `accept-loss`: what these nodes remembered is gone for good. Keys that have no majority without them go on with what is left,
    * so that acknowledged writes may be missing. Resolves once that holds; the nodes learn from the others when they run.

@@ -1,5 +1,5 @@
 /** An operator's change of the members, from asking for it until the keys have moved. */
-import { FulcrumError, type ErrorCode } from '../core/errors.js';
+import { FulcrumError, withoutStop, type ErrorCode } from '../core/errors.js';
 import type { LayoutChange } from '../core/members/layout.js';
 import type { MemberReport } from '../ports/admin.js';
 import type { Clock } from '../ports/clock.js';
@@ -68,8 +68,9 @@ async function takenOn(cluster: ChangingCluster, endMs: number): Promise<MemberR
       await ask(nodes);
       return latestReport(nodes)!.members;
     } catch (error) {
-      if (!(error instanceof FulcrumError) || !PASSING.includes(error.code)) throw error;
+      if (!(error instanceof FulcrumError)) throw error;
       // No later refusal undoes what may have been taken on.
+      if (!PASSING.includes(error.code)) throw failure?.definite === false ? refusedSince(error) : error;
       if (failure?.definite !== false || !error.definite) failure = error;
       if (clock.monotonicMs() >= endMs) throw failure;
     }
@@ -94,6 +95,13 @@ function takenBack({ nodes, replicas }: MemberReport): FulcrumError {
   const now = `the nodes are ${nodes.join(', ')}, and ${replicas} keep each key`;
   const message = `Somebody has taken this change back meanwhile: ${now}. Ask for it again if it is still wanted.`;
   return new FulcrumError({ code: 'CONDITION_FAILED', message, definite: true, retryable: false });
+}
+
+function refusedSince(refusal: FulcrumError): FulcrumError {
+  const message =
+    `This change may have been taken on: a node did not confirm it. Asked for again, it was refused: ${withoutStop(refusal.message)}. ` +
+    'The members of the cluster tell what holds.';
+  return new FulcrumError({ code: 'OUTCOME_UNKNOWN', message, definite: false, retryable: false }, { cause: refusal });
 }
 
 function stillMoving(timeoutMs: number): FulcrumError {

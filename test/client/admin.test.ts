@@ -218,6 +218,15 @@ test('a change that may have been taken on once is not said to have failed, what
   t.is(error, unsure);
 });
 
+test('a change that may have been taken on, and is refused then, is not said to have failed for certain', async (t) => {
+  const { admin, clock, of } = cluster();
+  of('n1').refuses = (time) => (time === 1 ? unsure : invalidArgument('no'));
+  const [error] = await Promise.all([t.throwsAsync(admin.changeMembers(FEWER)), clock.pass(1_000)]);
+  t.like(error, { code: 'OUTCOME_UNKNOWN', definite: false });
+  t.regex(error.message, /refused: no\./);
+  t.is(of('n1').timesAsked, 2);
+});
+
 test('who closes the admin waits for no change any more, so that the process can end', async (t) => {
   const { admin, clock, of } = cluster();
   of('n1').refuses = () => gone;
