@@ -48,8 +48,11 @@ export function outcomeOf(call: Tried, failure: FulcrumError): FulcrumError {
   if (isAnswer(failure.code)) return failure;
   if (failure.code === 'OUTCOME_UNKNOWN') return retryableOnlyByName(call, failure);
   if (!call.mutates || call.unresolved === 0) return asDefinite(failure);
+  // A refusal says that nothing was done, which holds of its own attempt alone.
+  const last = withoutStop(failure.message);
+  const why = failure.definite ? `an attempt was left unanswered, and the last one failed (${last})` : last;
   const message =
-    `the outcome of the ${call.title} is unknown: ${withoutStop(failure.message)}. It may have been applied, or may still be; ` +
+    `the outcome of the ${call.title} is unknown: ${why}. It may have been applied, or may still be; ` +
     (call.isNamed
       ? 'send it again under the same opId, it takes effect once'
       : 'ask client.resolve(key, error.operation) before you decide to send it again');
