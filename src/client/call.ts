@@ -63,6 +63,8 @@ export abstract class Call extends Waiting {
   /** Attempts that were sent and not refused definitely: each of them may have acted, or may still act. */
   unresolved = 0;
   last: Attempt | null = null;
+  /** Whether it is a later entry of a batch: to its caller it was under way before it began. */
+  isSequel = false;
   /** Second nodes that were asked, or were not because the budget was spent. */
   hedges = 0;
   /** Places in the retry budget that this call holds. */

@@ -19,10 +19,13 @@ const ENTRIES_IN_FLIGHT = 256;
 /** Starts call number `index`; may throw instead, where the entry is wrong. */
 type StartEntry<R> = (index: number, waiter: Waiter<R>) => void;
 
-/** Resolves when each of `keys` has ended, in their order; never rejects. */
+/**
+ * Resolves when each of `keys` has ended, in their order; never rejects. To its caller a batch is one call: where breakers
+ * open in its course, the entries that begin later wait for them as the earlier ones do.
+ */
 export function runBatch<R>(keys: readonly string[], start: StartEntry<R>): Promise<Entry<R>[]> {
   const entries = new Array<Entry<R>>(keys.length);
-  let [started, ended, isFilling] = [0, 0, false];
+  let [started, ended, isFilling, isSequel] = [0, 0, false, false];
   return new Promise((resolve) => {
     const end = (index: number, entry: Entry<R>): void => {
       entries[index] = entry;
@@ -32,8 +35,9 @@ export function runBatch<R>(keys: readonly string[], start: StartEntry<R>): Prom
     const startNext = (index: number): void => {
       const key = keys[index]!;
       const reject = (error: FulcrumError): void => end(index, { key, ok: false, result: undefined, error });
+      const answer = (result: R): void => end(index, { key, ok: true, result, error: undefined });
       try {
-        start(index, { resolve: (result) => end(index, { key, ok: true, result, error: undefined }), reject });
+        start(index, { resolve: answer, reject, isSequel });
       } catch (error) {
         if (!(error instanceof FulcrumError)) throw error;
         reject(error);
@@ -48,6 +52,7 @@ export function runBatch<R>(keys: readonly string[], start: StartEntry<R>): Prom
       if (ended === keys.length) resolve(entries);
     };
     fill();
+    isSequel = true;
   });
 }
 

@@ -27,6 +27,8 @@ export interface Waiter<R> {
   /** `reply`: what the result was made of. */
   resolve(result: R, reply: Reply): void;
   reject(error: FulcrumError): void;
+  /** As {@link Call.isSequel}. */
+  readonly isSequel?: boolean;
 }
 
 /** Everything about a read but its key. */

@@ -8,7 +8,7 @@ import { defaultLevel } from '../../core/policy.js';
 import type { EncodedValue, ValueCodec } from '../../ports/value-codec.js';
 import { checkKey, signalOf, checkLevel, checkTimeout, refuse, type Settings } from './settings.js';
 import type { CallOptions, GetOptions, MutateOptions, PutOptions } from './options.js';
-import type { Carrier } from '../call.js';
+import type { Call, Carrier } from '../call.js';
 import { GetCall, MutateCall, type Waiter } from './calls.js';
 import type { Engine } from './engine.js';
 import { ResolveCall, type ResolveParts, type Sought } from './resolve.js';
@@ -51,7 +51,7 @@ export class Dispatch {
     const { allowStale = false, knownVersion } = options;
     const known = knownVersion === undefined ? undefined : checkVersion('knownVersion', knownVersion);
     const read = { level: this.level(options), allowStale, known, after, target };
-    this.engine.start(new GetCall(key, deadlineMs, read, this.codec, waiter), signalOf(options));
+    this.#start(new GetCall(key, deadlineMs, read, this.codec, waiter), waiter, signalOf(options));
   }
 
   put(
@@ -80,7 +80,7 @@ export class Dispatch {
     const defaults = { policy: this.engine.nodes.policy, level: this.level(options) };
     const [write, signal] = [writeOf(mutation, above, options, defaults), signalOf(options)];
     const told = this.cache?.watch(key, mutation, waiter) ?? waiter;
-    this.engine.start(new MutateCall(key, deadlineMs, write, told), signal);
+    this.#start(new MutateCall(key, deadlineMs, write, told), waiter, signal);
   }
 
   /** Looks once what became of an operation. */
@@ -106,6 +106,11 @@ export class Dispatch {
   deadline({ timeoutMs }: CallOptions): number {
     const allowedMs = timeoutMs === undefined ? this.settings.timeoutMs : checkTimeout('timeoutMs', timeoutMs);
     return this.engine.now() + allowedMs;
+  }
+
+  #start(call: Call, { isSequel = false }: Waiter<never>, signal: AbortSignal | undefined): void {
+    call.isSequel = isSequel;
+    this.engine.start(call, signal);
   }
 
   #encode(value: unknown): EncodedValue {

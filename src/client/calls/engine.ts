@@ -155,7 +155,7 @@ export class Engine implements AttemptSink, GateKeeper {
     if (carrier !== undefined) return void this.#send(call, carrier, now);
     const refusal = this.nodes.refusal(call, now);
     // A call that was under way when the breakers opened waits for them in its time; a new one is told at once.
-    if (refusal.code === 'CIRCUIT_OPEN' && call.last === null) return this.#reject(call, refusal);
+    if (refusal.code === 'CIRCUIT_OPEN' && call.last === null && !call.isSequel) return this.#reject(call, refusal);
     if (this.nodes.mayReturn(call, now)) call.tries -= 1;
     this.#failed(call, refusal, 'nobody');
   }

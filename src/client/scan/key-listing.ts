@@ -255,6 +255,7 @@ function incomplete(level: Level, homes: readonly string[], problems: ReadonlyMa
       required: requiredReplicas(level, homes.length),
       received: homes.length - lost.length,
       retryable: true,
+      retryAfterMs: cause instanceof FulcrumError ? cause.retryAfterMs : undefined,
     },
     { cause },
   );

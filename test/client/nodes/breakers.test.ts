@@ -1,4 +1,5 @@
 import test, { type ExecutionContext } from 'ava';
+import type { Entry } from '../../../src/client/calls/batch.js';
 import type { ClientEvent } from '../../../src/client/events.js';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
 import type { FulcrumError } from '../../../src/core/errors.js';
@@ -89,6 +90,38 @@ test('a call that was under way when the breakers opened waits for them, and is 
   cluster.script = goodReply;
   t.is((await settled(here, put)).key, KEY);
 });
+
+const MANY_KEYS = Array.from({ length: 300 }, (_, index) => `many/${index}`);
+const BATCHES = {
+  putMany: ({ client }: Connected) =>
+    client.putMany(
+      MANY_KEYS.map((key) => ({ key, value: 1 })),
+      { timeoutMs: 20_000 },
+    ),
+  getMany: ({ client }: Connected) => client.getMany(MANY_KEYS, { timeoutMs: 20_000 }),
+};
+
+for (const [name, batch] of Object.entries(BATCHES)) {
+  test(`a ${name} that was under way when the breakers opened waits for them with all of its entries`, async (t) => {
+    const here = await strict();
+    const { clock, cluster } = here;
+    const entries: Promise<readonly Entry<unknown>[]> = batch(here);
+    while (here.client.breakers.some(({ state }) => state.kind !== 'open')) await clock.pass(50);
+    cluster.script = goodReply;
+    for (const { node, pipe, sent, request } of cluster.received) pipe.answer(sent, goodReply(node, request));
+    t.deepEqual(
+      (await settled(here, entries)).flatMap(({ error }) => error?.code ?? []),
+      [],
+    );
+  });
+
+  test(`a ${name} that begins while the breakers are open fails at once with all of its entries`, async (t) => {
+    const here = await strict();
+    await breakOpen(here, ['n2', 'n3']);
+    const entries: readonly Entry<unknown>[] = await batch(here);
+    t.deepEqual([...new Set(entries.map(({ error }) => error?.code))], ['CIRCUIT_OPEN']);
+  });
+}
 
 test('under PA one replica is enough, but not for what a majority decides', async (t) => {
   const here = await strict({ policy: 'PA/EC' });
@@ -220,6 +253,8 @@ test('a request for one node alone is not sent past its open breaker', async (t)
   const sent = here.cluster.received.length;
   here.cluster.script = () => ({ kind: 'keys', ...NO_KEYS });
   const page = fails(t, settled(here, here.client.page({ limit: 1 })), 'UNAVAILABLE');
-  t.deepEqual((await page).missing?.toSorted(), ['n2', 'n3']);
+  const { missing, retryAfterMs = 0 } = await page;
+  t.deepEqual(missing?.toSorted(), ['n2', 'n3']);
+  t.true(retryAfterMs > 0, 'the caller is told when the breakers let it through');
   t.deepEqual([...new Set(here.cluster.received.slice(sent).map(({ node }) => node))], ['n1']);
 });
