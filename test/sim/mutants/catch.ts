@@ -23,11 +23,12 @@ export interface Effort {
 }
 
 export function look({ seeds: seedsMax, seconds: secondsMax, scenario: only }: Effort): Caught {
-  const started = performance.now();
-  const seconds = (): number => (performance.now() - started) / 1_000;
   const isAsked = (scenario: string): boolean => only === undefined || only === scenario;
   const directed = SCENARIOS.filter(({ name, text }) => isAsked(name) && fails(text)).map(({ name }) => name);
   if (isAsked('D10') && (twoProcessesOfOneNode() ?? clockSetBack()) !== undefined) directed.push('D10');
+  // The time is that of the seeds alone: on a busy machine the scenarios would leave them none.
+  const started = performance.now();
+  const seconds = (): number => (performance.now() - started) / 1_000;
   let seeds = 0;
   for (; seeds < seedsMax && seconds() < secondsMax;) {
     seeds += 1;
