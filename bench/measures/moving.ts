@@ -15,6 +15,8 @@ import { share, thousands } from '../text/figures.js';
 import { Progress } from '../text/progress.js';
 
 const CALLERS = 64;
+/** By then a new node has started, and keys are moving. */
+const KILL_AFTER_MS = 10_000;
 
 interface Change {
   /** Nodes that the cluster begins with, beyond those asked for. */
@@ -32,19 +34,35 @@ const REMOVE: Omit<Change, 'more'> = {
   make: (cluster, last) => cluster.remove(last),
 };
 
-export const MEMBER_CHANGES: readonly Change[] = [
+const THERE_AND_BACK: readonly Change[] = [
   { ...ADD, more: 0 },
   { ...ADD, more: 1 },
   { ...REMOVE, more: 2 },
   { ...REMOVE, more: 1 },
+];
+
+export const MEMBER_CHANGES: readonly Change[] = [
+  ...THERE_AND_BACK,
   { more: 0, title: () => 'a new disk', make: (cluster, last) => cluster.replace(last) },
   // To compare with: what a new process costs that has its keys already.
-  {
-    more: 0,
-    title: () => 'only a restart',
-    make: (cluster, last) => cluster.kill(last).then(() => cluster.restart(last)),
-  },
+  { more: 0, title: () => 'only a restart', make: killAndRestart },
+  ...THERE_AND_BACK.map(withKill),
 ];
+
+/** A node that stays is killed on the way. */
+function withKill(change: Change): Change {
+  return {
+    more: change.more,
+    title: (nodes) => `${change.title(nodes)}, with a kill`,
+    make: (cluster, last) =>
+      Promise.all([change.make(cluster, last), sleep(KILL_AFTER_MS).then(() => killAndRestart(cluster, 'n2'))]),
+  };
+}
+
+async function killAndRestart(cluster: LocalCluster, node: string): Promise<void> {
+  await cluster.kill(node);
+  await cluster.restart(node);
+}
 
 interface MovingRow {
   readonly change: string;
