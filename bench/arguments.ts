@@ -142,7 +142,10 @@ function bench(): Command {
     .option('--changes', 'only how soon whoever watches is told of a write')
     .option('--security', 'only what rights and TLS cost, beside a cluster without either')
     .option('--edge', "only what the gateway's cache saves: reads given by it, validated, and fetched")
-    .option('--moving', 'only what callers lose while keys move: two nodes come and go, also with kills, one gets a new disk')
+    .option(
+      '--moving',
+      'only what callers lose while keys move: two nodes come and go, also with kills, one gets a new disk',
+    )
     .option('--lost-disk', 'only how soon a node that has lost --keys keys is whole again')
     .option('--growth', 'only a cluster with --keys keys and one of --nodes nodes, beside three with 10,000')
     .option(
