@@ -61,6 +61,7 @@ function ratiosOf(own: ComparedRow, other: ComparedRow): string[] {
   const figures = ['opsPerSecond', 'p50Ms', 'p99Ms', 'clientMicros', 'serverMicros'] as const;
   return figures.map((figure) => {
     const [ours, theirs] = [own[figure], other[figure]];
-    return share(ours === null || theirs === null ? null : ours / theirs);
+    // Processor time is counted in ticks: a short round may have seen none.
+    return share(ours === null || theirs === null || theirs === 0 ? null : ours / theirs);
   });
 }

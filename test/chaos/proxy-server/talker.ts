@@ -6,11 +6,15 @@ const WAIT_MS = 20_000;
 
 export class Talker {
   readonly #socket: Socket;
+  /** Taken before it acts: a process that is held up afterwards must not find a delay shorter than it was. */
+  #actedMs: number;
   received = Buffer.alloc(0);
   /** How the connection ended; undefined while it is open. */
   end: 'closed' | 'reset' | undefined;
 
-  private constructor(socket: Socket) {
+  private constructor(host: string, port: number) {
+    this.#actedMs = performance.now();
+    const socket = connect({ host, port, noDelay: true, allowHalfOpen: true });
     this.#socket = socket;
     socket.on('data', (data: Buffer) => {
       this.received = Buffer.concat([this.received, data]);
@@ -24,13 +28,13 @@ export class Talker {
 
   static async to(address: string): Promise<Talker> {
     const [host = '', port] = address.split(':');
-    const socket = connect({ host, port: Number(port), noDelay: true, allowHalfOpen: true });
-    const talker = new Talker(socket);
-    await new Promise((resolve) => socket.once('connect', resolve).once('close', resolve));
+    const talker = new Talker(host, Number(port));
+    await new Promise((resolve) => talker.#socket.once('connect', resolve).once('close', resolve));
     return talker;
   }
 
   say(data: string | Buffer): void {
+    this.#actedMs = performance.now();
     this.#socket.write(data);
   }
 
@@ -39,17 +43,15 @@ export class Talker {
     this.#socket.end();
   }
 
-  /** Milliseconds until this many bytes have arrived in all. Throws where they never do. */
+  /** Milliseconds from its last word until this many bytes have arrived in all. Throws where they never do. */
   async hears(bytes: number): Promise<number> {
-    const startMs = performance.now();
-    if (await waitUntil(() => this.received.length >= bytes, WAIT_MS)) return performance.now() - startMs;
+    if (await waitUntil(() => this.received.length >= bytes, WAIT_MS)) return performance.now() - this.#actedMs;
     throw new Error(`only ${this.received.length} of ${bytes} bytes arrived`);
   }
 
-  /** Milliseconds until the connection is ended by the other side. */
+  /** Milliseconds from its last word, or else its dialling, until the connection is ended by the other side. */
   async ends(): Promise<number> {
-    const startMs = performance.now();
-    if (await waitUntil(() => this.end !== undefined, WAIT_MS)) return performance.now() - startMs;
+    if (await waitUntil(() => this.end !== undefined, WAIT_MS)) return performance.now() - this.#actedMs;
     throw new Error('the connection was never ended');
   }
 

@@ -46,6 +46,10 @@ async function isSilent(talker: Talker, bytes: number): Promise<boolean> {
   return !(await waitUntil(() => talker.received.length > bytes || talker.end !== undefined, SILENCE_MS));
 }
 
+function tookAtLeast(t: ExecutionContext, tookMs: number, leastMs: number): void {
+  t.true(tookMs >= leastMs - TOLERANCE_MS, `${tookMs} ms`);
+}
+
 const bytesOf = (length: number): Buffer => Buffer.from(Array.from({ length }, (_, i) => i % 251));
 
 export const toxicConformance: readonly Promised[] = [
@@ -93,14 +97,14 @@ export const toxicConformance: readonly Promised[] = [
       await talker.hears(1);
       await add('latency', 'upstream', { latency: 200 });
       talker.say('b');
-      t.true((await talker.hears(2)) >= 200 - TOLERANCE_MS);
+      tookAtLeast(t, await talker.hears(2), 200);
       await add('latency', 'downstream', { latency: 150 });
       talker.say('c');
-      t.true((await talker.hears(3)) >= 350 - TOLERANCE_MS);
+      tookAtLeast(t, await talker.hears(3), 350);
       await change('latency_upstream', { attributes: { latency: 0 } });
       await change('latency_downstream', { attributes: { latency: 300, jitter: 100 } });
       talker.say('d');
-      t.true((await talker.hears(4)) >= 200 - TOLERANCE_MS);
+      tookAtLeast(t, await talker.hears(4), 200);
       await change('latency_downstream', { attributes: { latency: 60_000, jitter: 0 } });
       talker.say('e');
       t.true(await isSilent(talker, 4));
@@ -190,9 +194,12 @@ export const toxicConformance: readonly Promised[] = [
     async (t, url) => {
       const { dial, add } = await bench(t, url);
       await add('timeout', 'downstream', { timeout: 300 });
+      // Its time may run from when the connection was made.
+      const dialledMs = performance.now();
       const talker = await dial();
       talker.say('x');
-      t.true((await talker.ends()) >= 300 - 50);
+      await talker.ends();
+      t.true(performance.now() - dialledMs >= 300 - 50);
       t.is(talker.received.length, 0);
     },
   ],
@@ -255,7 +262,7 @@ export const toxicConformance: readonly Promised[] = [
       await add('limit_data', 'downstream', { bytes: 4 });
       const talker = await dial();
       talker.say('abc');
-      t.true((await talker.hears(3)) >= 200 - TOLERANCE_MS);
+      tookAtLeast(t, await talker.hears(3), 200);
       await remove('latency_downstream');
       talker.say('def');
       await talker.ends();
