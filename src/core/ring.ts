@@ -173,7 +173,7 @@ export class Ring {
   /** Whether these nodes are a majority of each set of home replicas that `node` is in, or learns from. */
   hasMajorities(node: string, among: readonly string[]): boolean {
     return this.arcs
-      .filter((arc) => isTaught(arc, node) && arc.homes.some((home) => this.isMember(home)))
+      .filter((arc) => keeps(arc, node) && !isLeaving(arc, node) && arc.homes.some((home) => this.isMember(home)))
       .every(({ homes }) => homes.filter((home) => among.includes(home)).length >= majority(homes.length));
   }
 
@@ -225,9 +225,9 @@ export function sharedBy(one: string, other: string): (arc: Arc) => boolean {
   return ({ homes }) => homes.includes(one) && homes.includes(other);
 }
 
-/** Whether this node has these keys, or learns them. */
-export function isTaught({ homes, learners }: Arc, node: string): boolean {
-  return homes.includes(node) || learners.includes(node);
+/** Whether this node has these keys, also to give them up, or learns them. */
+export function keeps(arc: Arc, node: string): boolean {
+  return hasSeat(arc, node) || arc.learners.includes(node);
 }
 
 /**
@@ -245,6 +245,11 @@ function remaining(homes: readonly string[], lost: readonly string[]): readonly 
 /** Whether this node has given its copy of these keys up, and others are still learning them. */
 export function isLeaving({ homes }: Arc, node: string): boolean {
   return homes.includes(leaving(node));
+}
+
+/** Whether this node votes for these keys, or does again if their move is called off. */
+export function hasSeat(arc: Arc, node: string): boolean {
+  return arc.homes.includes(node) || isLeaving(arc, node);
 }
 
 /** No node has such a name. */

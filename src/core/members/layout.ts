@@ -91,6 +91,11 @@ export function calledOff(layout: Layout): Layout {
   return { ...layout, move: null };
 }
 
+/** The same, where they begin anew at once: others copy again, and what they have copied stays. */
+export function takenBack(layout: Layout): Layout {
+  return { ...layout, move: layout.move && { ...layout.move, isSettling: false } };
+}
+
 function goalOf({ nodes, replicas }: Membership, change: LayoutChange): Membership | string {
   switch (change.kind) {
     case 'add': {

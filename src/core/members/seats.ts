@@ -1,5 +1,13 @@
 /** Who votes (PROTOCOL.md rule 18): the nodes of the cluster, each from its log, but for one that is still learning. */
-import { advanced, calledOff, withChange, withGoingFirst, type Layout, type LayoutChange } from './layout.js';
+import {
+  advanced,
+  calledOff,
+  takenBack,
+  withChange,
+  withGoingFirst,
+  type Layout,
+  type LayoutChange,
+} from './layout.js';
 
 export interface Seat {
   readonly node: string;
@@ -104,4 +112,10 @@ export function withNextStep(seats: Seats): Seats | undefined {
   const { layout, learner } = seats;
   if (layout === null || learner !== null || (layout.goal === null && layout.move === null)) return undefined;
   return { ...seats, epoch: seats.epoch + 1, layout: advanced(layout) };
+}
+
+/** Those who have given seats up vote again; undefined: nobody has. */
+export function withSeatsBack(seats: Seats): Seats | undefined {
+  if (seats.layout?.move?.isSettling !== true) return undefined;
+  return { ...seats, epoch: seats.epoch + 1, layout: takenBack(seats.layout) };
 }

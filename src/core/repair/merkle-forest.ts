@@ -6,7 +6,7 @@
  * entered once, by whichever comes first, the scan or a write.
  */
 import { NO_BALLOT, type Ballot } from '../register/ballot.js';
-import { groupAfter, isLeaving, type Arc } from '../ring.js';
+import { groupAfter, keeps, type Arc } from '../ring.js';
 import { compareKeys } from '../scan/key-range.js';
 import { areNodes, DIGEST_WORDS, MerkleTree } from './merkle-tree.js';
 
@@ -42,7 +42,7 @@ export class MerkleForest {
     this.#byArc.clear();
     for (const arc of arcs) {
       const known = before.get(arc.group);
-      if (known !== undefined && this.#keeps(arc)) this.#trees.set(arc.group, { tree: known.tree, arc });
+      if (known !== undefined && keeps(arc, this.self)) this.#trees.set(arc.group, { tree: known.tree, arc });
       this.#treeOf(arc);
     }
   }
@@ -113,13 +113,9 @@ export class MerkleForest {
   #treeOf(arc: Arc): MerkleTree | null {
     const known = this.#byArc.get(arc);
     if (known !== undefined) return known;
-    const tree = this.#keeps(arc) ? (this.tree(arc.group) ?? new MerkleTree()) : null;
+    const tree = keeps(arc, this.self) ? (this.tree(arc.group) ?? new MerkleTree()) : null;
     if (tree !== null) this.#trees.set(arc.group, { tree, arc });
     this.#byArc.set(arc, tree);
     return tree;
-  }
-
-  #keeps(arc: Arc): boolean {
-    return arc.homes.includes(this.self) || arc.learners.includes(this.self) || isLeaving(arc, this.self);
   }
 }

@@ -26,12 +26,21 @@ export class MemberAnswers {
   constructor(private readonly parts: MemberAnswersParts) {}
 
   answer(from: string, request: RepairRequest, done: Done): void {
-    const { ring, tools, givingWay } = this.parts;
-    // Repair among voters does not rest: a copy that is behind costs callers more than its repair does.
-    const isLearning = ring.isMoving || !tools.links.isVoter(from);
-    const isBulk = request.kind === 'leaves' || request.kind === 'record';
-    if (isLearning && isBulk) givingWay.run(() => this.#answer(from, request, done));
+    if (this.#canWait(from, request)) this.parts.givingWay.run(() => this.#answer(from, request, done));
     else this.#answer(from, request, done);
+  }
+
+  /**
+   * Keys that a node gets anew can. Those that it has and is behind with cannot, be it by repair or after a restart: they
+   * lack a voter meanwhile, and a copy that is behind costs callers more than its repair does.
+   */
+  #canWait(from: string, request: RepairRequest): boolean {
+    const { ring, members } = this.parts;
+    if (request.kind !== 'leaves' && request.kind !== 'record') return false;
+    if (members.seats.learner?.node === from) return true;
+    const arc =
+      request.kind === 'record' ? ring.arcOf(request.key) : ring.arcs.find(({ group }) => group === request.group);
+    return arc?.learners.includes(from) === true;
   }
 
   #answer(from: string, request: RepairRequest, done: Done): void {

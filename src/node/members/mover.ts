@@ -4,7 +4,7 @@
  * step.
  */
 import { majority } from '../../core/level.js';
-import { lostIn, withNextStep, type Seats } from '../../core/members/seats.js';
+import { lostIn, withNextStep, withSeatsBack, type Seats } from '../../core/members/seats.js';
 import type { RepairReply } from '../../core/repair/repair-message.js';
 import { isLeaving, type Arc, type Ring } from '../../core/ring.js';
 import type { Timer } from '../../ports/clock.js';
@@ -36,11 +36,10 @@ export class Mover {
   #epoch = 0;
   /** Those from whom it has learnt in this step. */
   readonly #learnt = new Set<string>();
-  /** What each node has done of its part, 0 to 1000. */
-  readonly #done = new Map<string, number>();
   readonly #turns = new InTurn();
   #isLearning = false;
   #isAsking = false;
+  #isChanging = false;
   #timer: Timer | undefined;
   #isStopped = false;
 
@@ -82,7 +81,6 @@ export class Mover {
   #begin(epoch: number): void {
     this.#epoch = epoch;
     this.#learnt.clear();
-    this.#done.clear();
   }
 
   /** Arcs of which something is left to be learnt or settled here. */
@@ -165,50 +163,60 @@ export class Mover {
     ];
   }
 
-  /** The first node that can be reached asks the others, and changes the seats once all are done. */
+  /**
+   * The first node that can be reached asks the others, and changes the seats once all are done. A key whose seat is given
+   * up needs all its other voters: as soon as one is missing, that seat is taken again.
+   */
   #lead(): void {
-    const { ring, tools, members, register } = this.#parts;
-    const { node } = tools.self;
-    const first = ring.nodes.find((one) => one === node || tools.links.reachable(one));
-    if (first !== node || this.#isAsking) return;
-    this.#isAsking = true;
+    const { ring, tools } = this.#parts;
+    if (ring.nodes.find((node) => this.#isHere(node)) !== tools.self.node) return;
     const epoch = this.#epoch;
     const nodes = this.#involved;
-    this.#askAll(nodes, () => {
-      const areDone = nodes.every((one) => this.#done.get(one) === 1_000);
-      if (!areDone || epoch !== members.seats.epoch) return void (this.#isAsking = false);
-      const next = (seats: Seats): Seats | undefined => (seats.epoch === epoch ? withNextStep(seats) : seats);
-      register.change(members.seats, next, (seats) => {
-        this.#isAsking = false;
-        if (seats !== undefined && !this.#isStopped) members.adopt(seats);
-      });
+    if (!nodes.every((node) => this.#isHere(node))) return this.#change(epoch, withSeatsBack);
+    if (this.#isAsking) return;
+    this.#isAsking = true;
+    this.#askAll(nodes, (areDone) => {
+      this.#isAsking = false;
+      if (areDone) this.#change(epoch, withNextStep);
     });
+  }
+
+  #change(epoch: number, step: (seats: Seats) => Seats | undefined): void {
+    const { members, register } = this.#parts;
+    if (this.#isChanging || epoch !== members.seats.epoch || step(members.seats) === undefined) return;
+    this.#isChanging = true;
+    const next = (seats: Seats): Seats | undefined => (seats.epoch === epoch ? step(seats) : seats);
+    register.change(members.seats, next, (seats) => {
+      this.#isChanging = false;
+      if (seats !== undefined && !this.#isStopped) members.adopt(seats);
+    });
+  }
+
+  #isHere(node: string): boolean {
+    const { self, links } = this.#parts.tools;
+    return node === self.node || links.reachable(node);
   }
 
   /** Those that have a part in this step: nobody waits for a node that leaves and cannot be reached, or that is lost. */
   get #involved(): string[] {
-    const { ring, members, tools } = this.#parts;
+    const { ring, members } = this.#parts;
     const { move } = members.seats.layout!;
     const lost = lostIn(members.seats);
     if (move === null) return [];
-    const isHere = (node: string): boolean => node === tools.self.node || tools.links.reachable(node);
     const staying = move.to.nodes.filter((node) => !lost.includes(node));
-    return [...staying, ...ring.nodes.filter((node) => !move.to.nodes.includes(node) && isHere(node))];
+    return [...staying, ...ring.nodes.filter((node) => !move.to.nodes.includes(node) && this.#isHere(node))];
   }
 
-  #askAll(nodes: readonly string[], done: () => void): void {
+  /** What a node said earlier does not count: it may have died since. */
+  #askAll(nodes: readonly string[], done: (areDone: boolean) => void): void {
     const { tools } = this.#parts;
-    const ask = (node: string, next: () => void): void => {
-      if (node === tools.self.node) {
-        this.#done.set(node, this.#permille);
-        return next();
-      }
-      if (!tools.links.reachable(node)) return next();
+    let areDone = !nodes.includes(tools.self.node) || this.#permille === 1_000;
+    const ask = (node: string, next: () => void): void =>
       askPeer(tools, node, { kind: 'moved', epoch: this.#epoch }, 'moved', (reply) => {
-        this.#done.set(node, reply?.permille ?? 0);
+        areDone &&= reply?.permille === 1_000;
         next();
       });
-    };
-    fewAtOnce(nodes, Infinity, ask, done);
+    const others = nodes.filter((node) => node !== tools.self.node);
+    fewAtOnce(others, Infinity, ask, () => done(areDone));
   }
 }

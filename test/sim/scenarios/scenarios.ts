@@ -4,6 +4,7 @@
  */
 import { CLOCK_SCENARIOS } from '../clock-scenarios.js';
 import type { DirectedScenario } from './directed-scenario.js';
+import { HANDOVER_SCENARIOS } from './handover-scenarios.js';
 import { LOG_SCENARIOS } from './log-scenarios.js';
 import { MEMBER_SCENARIOS } from './member-scenarios.js';
 import { PATH_SCENARIOS } from './path-scenarios.js';
@@ -268,6 +269,7 @@ export const SCENARIOS: readonly DirectedScenario[] = [
   ...CLOCK_SCENARIOS,
   ...MEMBER_SCENARIOS,
   ...SEAT_SCENARIOS,
+  ...HANDOVER_SCENARIOS,
   ...REMOVAL_SCENARIOS,
   ...LOSS_SCENARIOS,
   ...PATH_SCENARIOS,

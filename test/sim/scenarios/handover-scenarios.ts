@@ -1,0 +1,78 @@
+/** Directed scenarios of nodes that die while keys move: whoever gives a seat up may have to take it again (rule 18f). */
+import type { DirectedScenario } from './directed-scenario.js';
+
+export const HANDOVER_SCENARIOS: readonly DirectedScenario[] = [
+  {
+    name: 'done and dead',
+    title: 'no seat is given up on the word of a node that has died since',
+    text: `
+      nodes 4
+      z: put x 0 at ALL via n1              => ok linearizable
+      cut repair:n4>n1 repair:n4>n2 repair:n4>n3
+      m: remove n3 via n1                   => taken on
+      run 3s                                                  # n2 has said that it is done
+      crash n2
+      run 100ms
+      mend
+      run 9s
+      r: get x via n1                       => 0 linearizable
+      start n2
+      run 5s
+      members                               => n1 voting, n2 voting, n4 voting
+    `,
+  },
+  {
+    name: 'seat back',
+    title: 'a node that has given its seat up votes again when another one dies, and callers wait for that',
+    text: `
+      nodes 4
+      z: put x 0 at ALL via n1              => ok linearizable
+      m: remove n3 via n1                   => taken on
+      run until epoch 4
+      cut repair:n4>n1 repair:n4>n2                           # n4 cannot learn the rest
+      run 300ms
+      a: put x 1 via n1                     => ok linearizable
+      disks                                 => n1 1, n2 1, n3 0
+      crash n2
+      r: get x meanwhile via n1             => waiting
+      b: put x 2 meanwhile via n1           => waiting
+      run 500ms
+      r                                     => 2 linearizable
+      b                                     => ok linearizable
+      mend
+      start n2
+      run 9s
+      members                               => n1 voting, n2 voting, n4 voting
+      s: get x at ALL via n4                => 2 linearizable
+    `,
+  },
+  {
+    name: 'D17 leaving',
+    title: 'a node that starts catches up with the keys that it is giving up: it may have to vote for them again',
+    text: `
+      nodes 4
+      cut prepare:n3>n1                                       # n3 will own x
+      z: put x 0 at ALL via n3              => ok linearizable
+      mend
+      run 200ms
+      copy-disk n3
+      cut accept:n3>n2 repair:n1>n2 repair:n3>n2 repair:n2>n1 repair:n2>n3
+      cut heartbeat:n3>n1 heartbeat:n3>n2 heartbeat:n3>n4
+      a: put x 1 via n3                     => ok linearizable # n1 took part, and has heard of nothing later
+      crash n3
+      old-disk n3 unnoticed
+      mend
+      m: remove n3 via n1                   => taken on
+      run until epoch 4
+      cut repair:n4>n1 repair:n4>n2                           # n4 cannot learn the rest
+      disks                                 => n1 1, n2 0, n3 0
+      run 1s
+      start n3
+      run 1s
+      o: add n3 via n1                      => taken on
+      run 1s
+      crash n1
+      r: get x via n2                       => 1 linearizable
+    `,
+  },
+];
