@@ -4,7 +4,6 @@ import { TOMBSTONE_GRACE_MS } from '../core/defaults.js';
 import { majority, type Level } from '../core/level.js';
 import type { Standing } from '../core/members/standing.js';
 import type { NodeState, NodeStats } from '../core/live/node-stats.js';
-import type { ErrorDetails } from '../core/errors.js';
 import type { Layout } from '../core/members/layout.js';
 import { lostIn } from '../core/members/seats.js';
 import { defaultLevel, type PolicyStand } from '../core/policy.js';
@@ -29,6 +28,7 @@ import { Glance } from './requests/glance.js';
 import { NamedCall } from './requests/named-call.js';
 import { ForwardCall } from './requests/forward-call.js';
 import { conflictsHere, listHere } from './requests/list-here.js';
+import { askedAnew, awaitsSeat, whenMoved } from './requests/moving-key.js';
 import { Live } from './live/live.js';
 import { HeardLogs } from './peers/heard-logs.js';
 import { Pending, type Taker } from './requests/pending.js';
@@ -295,21 +295,21 @@ export class Node implements Kv, NodeClock, Taker {
     return full;
   }
 
-  ended(pending: Pending, reply: Reply, done: (reply: Reply) => void): void {
+  ended(pending: Pending, reply: Reply, done: Done): void {
+    if (reply.kind !== 'error' || !awaitsSeat(this.#tools, pending, reply.error)) this.#end(pending, reply, done);
+    else whenMoved(this.#tools, pending, () => this.#end(pending, reply, done));
+  }
+
+  #end(pending: Pending, reply: Reply, done: Done): void {
     this.#admission.release(pending.heldBytes, pending.source.connection);
-    if (reply.kind === 'error' && this.#beginsAnew(pending, reply.error, done)) return;
+    if (reply.kind === 'error' && !this.#stopping) {
+      const request = askedAnew(this.#tools, pending, reply.error);
+      const later = reply.error.definite ? done : (next: Reply): void => done(refusals.afterMove(next));
+      if (request !== undefined) return this.#executeOnKey(request, later, pending.source);
+    }
     done(reply);
     this.live.answered(pending, reply);
     if (this.#stopping && this.#admission.requests === 0) this.#drained?.();
-  }
-
-  /** Its key has moved to other nodes: the same operation, asked of those. */
-  #beginsAnew({ request, homes, deadlineMs, source }: Pending, error: ErrorDetails, done: Done): boolean {
-    const timeoutMs = deadlineMs - this.#options.clock.monotonicMs();
-    if (this.#ring.isAt(request.key, homes) || !error.retryable || timeoutMs <= 0 || this.#stopping) return false;
-    const later = error.definite ? done : (reply: Reply): void => done(refusals.afterMove(reply));
-    this.#executeOnKey({ ...request, timeoutMs }, later, source);
-    return true;
   }
 
   #levelOf(request: GetRequest | MutateRequest): Level {

@@ -3,7 +3,6 @@ import { countBits, majority, perLevel, replicasIn, requiredReplicas, type Level
 import { isConsensus, servesWithoutMajority, type Policy, type PolicyStand } from '../../core/policy.js';
 import type { Record as Held } from '../../core/register/register.js';
 import type { GetRequest, MutateRequest } from '../../core/request.js';
-import { AwaitedSeat } from './awaited-seat.js';
 import { LatencyCall, type Hinting } from './latency-call.js';
 import { LatencyRound } from './latency-round.js';
 import { MutationCall } from './mutation-call.js';
@@ -116,8 +115,9 @@ export class Coordinator {
     const shortfall = { level, required, received, missing: replicasIn(homes, pending.unreachable) };
     const noMajority = received < majority(homes.length);
     const isDecided = request.kind === 'mutate' && request.operation.form === 'consensus';
-    if (!noMajority) return pending.answer(refusals.unavailable(shortfall));
-    new AwaitedSeat(this.#tools, pending, refusals.noMajority(this.#policy, isDecided, shortfall)).start();
+    pending.answer(
+      noMajority ? refusals.noMajority(this.#policy, isDecided, shortfall) : refusals.unavailable(shortfall),
+    );
   }
 
   /** Notes which home replicas cannot be reached, for the receipt; how many can. */

@@ -40,6 +40,12 @@ const START_MUTANTS: readonly Mutant[] = [
     by: 'return this.#vote();',
   },
   {
+    name: '2(d) left out for a seat that is given up',
+    file: 'node/members/members',
+    find: 'keeps(arc, tools.self.node)',
+    by: '(arc.homes.includes(tools.self.node) || arc.learners.includes(tools.self.node))',
+  },
+  {
     name: 'repair by a node that does not vote',
     file: 'node/repair/upkeep',
     find: 'this.isStopped = true; } start() {',
@@ -90,6 +96,12 @@ const SEAT_MUTANTS: readonly Mutant[] = [
     file: 'node/members/mover',
     find: 'get #permille() {',
     by: 'get #permille() { return 1000;',
+  },
+  {
+    name: 'a seat stays given up though another voter is dead',
+    file: 'node/members/mover',
+    find: 'return this.#change(epoch, withSeatsBack);',
+    by: 'return;',
   },
   { name: 'the epoch not checked', ...EPOCH_UNCHECKED },
   {
