@@ -32,8 +32,8 @@ export interface BenchOptions {
   /** How soon watchers are told of a write, and nothing else. */
   readonly changes?: boolean;
   readonly edge?: boolean;
-  /** What callers lose while keys move, and nothing else. */
-  readonly moving?: boolean;
+  /** What callers lose while keys move, and nothing else; a text: only in the rows whose titles have it. */
+  readonly moving?: boolean | string;
   /** How soon a node without its disk is whole again, and nothing else. */
   readonly lostDisk?: boolean;
   /** More keys and more nodes beside the usual ones, and nothing else. */
@@ -87,6 +87,7 @@ Examples:
   npm run bench -- --watching
   npm run bench -- --edge
   npm run bench -- --moving --keys 100000 --seconds 10
+  npm run bench -- --moving "to 5, with a kill"
   npm run bench -- --lost-disk --keys 1000000
   npm run bench -- --growth --keys 1000000 --nodes 9
   npm run bench -- --endurance 60 --keys 10000
@@ -143,8 +144,8 @@ function bench(): Command {
     .option('--security', 'only what rights and TLS cost, beside a cluster without either')
     .option('--edge', "only what the gateway's cache saves: reads given by it, validated, and fetched")
     .option(
-      '--moving',
-      'only what callers lose while keys move: two nodes come and go, also with kills, one gets a new disk',
+      '--moving [rows]',
+      'only what callers lose while keys move: two nodes come and go, also with kills, one gets a new disk; a text chooses rows by their titles',
     )
     .option('--lost-disk', 'only how soon a node that has lost --keys keys is whole again')
     .option('--growth', 'only a cluster with --keys keys and one of --nodes nodes, beside three with 10,000')

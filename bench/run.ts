@@ -59,7 +59,7 @@ const SWITCHES: readonly [name: keyof BenchOptions, run: (options: BenchOptions)
 ];
 
 async function chosen(options: BenchOptions): Promise<number> {
-  for (const [name, run] of SWITCHES) if (options[name] === true) return run(options);
+  for (const [name, run] of SWITCHES) if (options[name] !== undefined) return run(options);
   if (options.endurance !== undefined)
     return printing(options, measureEndurance(options.endurance, options), enduranceLines);
   if (options.baseline !== undefined) return baseline(options, options.baseline);

@@ -74,10 +74,10 @@ interface MovingRow {
   readonly atRest: Span;
 }
 
-type Options = Pick<BenchOptions, 'seconds' | 'warmup' | 'keys' | 'seed' | 'nodes' | 'replicas' | 'policy'>;
+type Options = Pick<BenchOptions, 'moving' | 'seconds' | 'warmup' | 'keys' | 'seed' | 'nodes' | 'replicas' | 'policy'>;
 
 /** Each on a cluster of its own: what one change leaves behind would make the next one look cheap. */
-export async function measureMoving(options: Options, changes = MEMBER_CHANGES): Promise<readonly MovingRow[]> {
+export async function measureMoving(options: Options, changes = chosenBy(options)): Promise<readonly MovingRow[]> {
   const progress = new Progress(changes.length);
   const rows: MovingRow[] = [];
   for (const change of changes) {
@@ -89,6 +89,14 @@ export async function measureMoving(options: Options, changes = MEMBER_CHANGES):
   return rows;
 }
 
+function chosenBy({ moving, nodes }: Options): readonly Change[] {
+  if (typeof moving !== 'string') return MEMBER_CHANGES;
+  const titles = MEMBER_CHANGES.map((change) => change.title(nodes + change.more));
+  const chosen = MEMBER_CHANGES.filter((_, at) => titles[at]!.includes(moving));
+  if (chosen.length > 0) return chosen;
+  throw new Error(`No row of --moving has "${moving}" in its title. There are: ${titles.join('; ')}.`);
+}
+
 async function measureChange(change: Change, options: Options): Promise<MovingRow> {
   await using bench = await BenchCluster.start(options);
   const { space, values } = await bench.load(VALUE_BYTES_USUAL, options.keys, options.seed);
@@ -97,7 +105,8 @@ async function measureChange(change: Change, options: Options): Promise<MovingRo
   const load = new Seconds(operations, () => bench.processes);
   await sleep(options.warmup * 1_000);
   const steadyMs = options.seconds * 1_000;
-  const before = await load.whileIt(() => sleep(steadyMs));
+  // A change takes minutes, and a few seconds of this machine may be a fifth faster or slower than the next.
+  const before = await load.whileIt(() => sleep(Math.max(steadyMs, options.warmup * 1_000)));
   const during = await load.whileIt(() => change.make(bench.cluster, bench.cluster.nodes.at(-1)!.id));
   const after = await load.whileIt(() => sleep(steadyMs));
   await sleep(3 * steadyMs);

@@ -1,18 +1,12 @@
 import test from 'ava';
 import { MEMBER_CHANGES, measureMoving, movingLines } from '../../bench/measures/moving.js';
 
+const OPTIONS = { warmup: 1, seconds: 0.5, keys: 500, seed: 1, nodes: 3, replicas: undefined, policy: undefined };
+
 test('calls are counted before, during and after a node comes, goes, or gets a new disk', async (t) => {
   t.timeout(270_000);
   const rows = await measureMoving(
-    {
-      warmup: 1,
-      seconds: 0.5,
-      keys: 500,
-      seed: 1,
-      nodes: 3,
-      replicas: undefined,
-      policy: undefined,
-    },
+    OPTIONS,
     [0, 3, 4].map((index) => MEMBER_CHANGES[index]!),
   );
   t.deepEqual(
@@ -27,4 +21,10 @@ test('calls are counted before, during and after a node comes, goes, or gets a n
     t.true(before.perSecond + after.perSecond + atRest.perSecond > 0);
   }
   t.regex(movingLines(rows).join('\n'), /3 nodes to 4 .*\n.*4 nodes to 3/);
+});
+
+test('a text that is in no title is refused with the titles', async (t) => {
+  await t.throwsAsync(measureMoving({ ...OPTIONS, moving: 'to 9' }), {
+    message: /"to 9" in its title.*3 nodes to 4; .*; 4 nodes to 5, with a kill; /,
+  });
 });
