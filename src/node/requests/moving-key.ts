@@ -1,6 +1,6 @@
 /** Requests that fail while their key changes hands (PROTOCOL.md rule 18): they begin anew with its next voters. */
 import type { ErrorDetails } from '../../core/errors.js';
-import { majority } from '../../core/level.js';
+import { majority, requiredReplicas } from '../../core/level.js';
 import { hasSeat, SEATS_KEY } from '../../core/ring.js';
 import type { Pending } from './pending.js';
 import { reachesMajority, type Ticking, type Tools } from './tools.js';
@@ -9,15 +9,17 @@ import { reachesMajority, type Ticking, type Tools } from './tools.js';
 const WAITING_SHARE = 0.75;
 
 /**
- * Whether its key has no majority only because a seat is given up, and enough members are there to give that back (rule
- * 18f). They are about to: a caller that is refused would use its attempts up before.
+ * Whether it lacks a replica only because a seat is given up, and enough members are there to fill that again: by its next
+ * node, or by the last one where another voter has died (rule 18f). A caller that is refused would use its attempts up before.
  */
-export function awaitsSeat(tools: Tools, { key, homes }: Pending, { retryable }: ErrorDetails): boolean {
+export function awaitsSeat(tools: Tools, { key, homes, level }: Pending, { retryable }: ErrorDetails): boolean {
   const { ring, links, self } = tools;
-  if (!retryable || !ring.isMoving || !ring.isAt(key, homes) || reachesMajority(tools, homes)) return false;
+  if (!retryable || !ring.isMoving || !ring.isAt(key, homes)) return false;
+  const needed = Math.max(majority(homes.length), requiredReplicas(level, homes.length));
   const arc = ring.arcOf(key);
   const there = ring.nodes.filter((node) => hasSeat(arc, node) && (node === self.node || links.reachable(node)));
-  return there.length >= majority(homes.length) && reachesMajority(tools, ring.homeReplicas(SEATS_KEY));
+  const voting = there.filter((node) => homes.includes(node));
+  return voting.length < needed && there.length >= needed && reachesMajority(tools, ring.homeReplicas(SEATS_KEY));
 }
 
 /** Calls back once its key has other voters, or it can wait no longer. */

@@ -47,6 +47,27 @@ export const HANDOVER_SCENARIOS: readonly DirectedScenario[] = [
     `,
   },
   {
+    name: 'ALL waits',
+    title:
+      'a call at ALL waits while a seat of its key changes hands, and is refused for certain before its time is up',
+    text: `
+      nodes 4
+      z: put x 0 at ALL via n1              => ok linearizable
+      m: remove n3 via n1                   => taken on
+      run until epoch 4
+      hold repair:n4>n1 repair:n4>n2                          # n4 cannot learn the rest
+      run 300ms
+      a: put x 1 at ALL within 400ms via n1 => waiting
+      b: put x 2 at ALL via n1              => waiting
+      run 220ms
+      a                                     => UNAVAILABLE
+      mend
+      run 2s
+      b                                     => ok linearizable
+      r: get x at ALL via n4                => 2 linearizable
+    `,
+  },
+  {
     name: 'D17 leaving',
     title: 'a node that starts catches up with the keys that it is giving up: it may have to vote for them again',
     text: `
