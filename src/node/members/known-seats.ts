@@ -3,7 +3,7 @@
  * durably.
  */
 import { isMistaken, lostIn, type Seat, type Seats } from '../../core/members/seats.js';
-import type { Ring } from '../../core/ring.js';
+import { hasSeat, keeps, type Arc, type Ring } from '../../core/ring.js';
 import type { HeardLogs } from '../peers/heard-logs.js';
 import { seatsNote } from '../replica/node-memory.js';
 import type { Tools } from '../requests/tools.js';
@@ -47,6 +47,17 @@ export class KnownSeats {
   get hasKeys(): boolean {
     const { ring, tools } = this.#parts;
     return ring.homeSets.some((homes) => homes.includes(tools.self.node));
+  }
+
+  /**
+   * Whether it has to know these keys before it votes. Those that it only copies it learns afterwards, like any node that
+   * gets keys; once they are settled, an earlier process of it may have said that it has them.
+   */
+  isCountedOn(arc: Arc): boolean {
+    const { node } = this.#parts.tools.self;
+    const { learner, layout } = this.#seats;
+    const isCopied = learner === null && layout?.move?.isSettling === false;
+    return isCopied ? hasSeat(arc, node) : keeps(arc, node);
   }
 
   /** Whether this node, which votes, is taken for an earlier process of its own that wanted to learn. */

@@ -8,7 +8,7 @@ import type { LogMark } from '../../core/members/log-mark.js';
 import { isLearning, isSeated, withLearner, withVoter, type Seat, type Seats } from '../../core/members/seats.js';
 import { reasonOf, type MemberPhase, type Standing } from '../../core/members/standing.js';
 import type { RepairReply, RepairRequest } from '../../core/repair/repair-message.js';
-import { hasSeat, keeps, type Arc } from '../../core/ring.js';
+import { hasSeat, type Arc } from '../../core/ring.js';
 import type { Timer } from '../../ports/clock.js';
 import { askPeer } from '../repair/ask-once.js';
 import { doubtNote, logNote, membersNote, type NodeMemory } from '../replica/node-memory.js';
@@ -243,7 +243,7 @@ export class Members {
     if (next === undefined) return isExchange ? undefined : this.#vote();
     this.#isBusy = true;
     const phase = this.#phase;
-    const isMeant = (arc: Arc): boolean => hasSeat(arc, next) && keeps(arc, tools.self.node);
+    const isMeant = (arc: Arc): boolean => hasSeat(arc, next) && this.#known.isCountedOn(arc);
     learner.learn({ peer: next, isMeant, until: isExchange ? 'settled' : 'latest' }, (whole) => {
       this.#isBusy = false;
       if (this.#stopped || this.#phase !== phase || !whole) return;

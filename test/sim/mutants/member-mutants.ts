@@ -41,9 +41,9 @@ const START_MUTANTS: readonly Mutant[] = [
   },
   {
     name: '2(d) left out for a seat that is given up',
-    file: 'node/members/members',
-    find: 'keeps(arc, tools.self.node)',
-    by: '(arc.homes.includes(tools.self.node) || arc.learners.includes(tools.self.node))',
+    file: 'node/members/known-seats',
+    find: 'keeps(arc, node);',
+    by: 'arc.homes.includes(node) || arc.learners.includes(node);',
   },
   {
     name: 'repair by a node that does not vote',
