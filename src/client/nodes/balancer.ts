@@ -4,6 +4,7 @@ import { isWell, isUsable } from './node-problems.js';
 import type { Linger } from './linger.js';
 import type { NodePipe } from './node-pipe.js';
 import { RecentWrites } from './recent-writes.js';
+import { SlowStart } from './slow-start.js';
 import type { Random } from '../../ports/random.js';
 import type { Attempt, Call } from '../call.js';
 import { PowerOfTwo, RoundRobin, type Picker, type Scored } from '../resilience/picker.js';
@@ -34,6 +35,7 @@ export interface BalancerOptions {
  * joins a frame that is being filled.
  */
 export class Balancer {
+  readonly slowStart = new SlowStart();
   readonly #preferred: ReadonlySet<string>;
   readonly #spread: Picker | undefined;
   readonly #better: Picker;
@@ -81,7 +83,15 @@ export class Balancer {
       const own = homes.find(({ name }) => name === this.#own);
       if (own !== undefined && isFree(call, own, nowMs)) return own;
     }
-    return this.#pickOf(call, homes, nowMs);
+    return this.#pickWarm(call, homes, nowMs) ?? this.#pickOf(call, homes, nowMs);
+  }
+
+  /** Not at ONE, which costs a new process little, and where the primary gives back what was written. */
+  #pickWarm(call: Call, homes: readonly NodePipe[], nowMs: number): NodePipe | undefined {
+    const { slowStart, linger } = this;
+    if (!slowStart.isUnderWay || call.level === 'ONE' || linger.frameCalls === 0) return undefined;
+    const warm = homes.filter(({ name }) => !slowStart.spares(name, call.key, nowMs));
+    return this.#pickOf(call, warm, nowMs);
   }
 
   #pickOf(call: Call, homes: readonly NodePipe[], nowMs: number): NodePipe | undefined {

@@ -162,6 +162,7 @@ export class Nodes implements NodePipeOwner {
     const needed = majority(this.#ring.homeReplicas(call.key).length);
     if (failures.isAnswer(code) || received === undefined || received >= needed) return false;
     carrier.cutOffUntilMs = nowMs + CUT_OFF_RETRY_MS;
+    this.#balancer.slowStart.refused(carrier.name, nowMs);
     return call.target === null && this.routeHedge(call, nowMs) !== undefined;
   }
 
@@ -177,6 +178,7 @@ export class Nodes implements NodePipeOwner {
     }
     if (!this.#claim(pipe, hello.process.node)) return;
     this.#time.learn(hello.process.node, exchange);
+    this.#balancer.slowStart.met(hello.process, this.#parts.clock.monotonicMs());
     this.#adopt(hello);
     this.#tellConnection(pipe, true);
     this.#lookAround();

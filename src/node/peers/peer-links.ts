@@ -1,8 +1,8 @@
 /** The links to the other nodes: batches what a turn wants to send, matches answers, and knows who can be reached. */
 import type { Micros, ProcessId } from '../../core/register/ballot.js';
-import { LINK_QUEUE_BYTES_MAX, SUSPECT_AFTER_MS } from '../../core/defaults.js';
+import { LINK_QUEUE_BYTES_MAX, SLOW_START_MS, SUSPECT_AFTER_MS } from '../../core/defaults.js';
 import { AwakeClock } from '../../core/peers/awake-clock.js';
-import { heartbeatPeriodMs, PeerLiveness } from '../../core/peers/peer-liveness.js';
+import { heartbeatPeriodMs } from '../../core/peers/peer-liveness.js';
 import type { MemberAddress } from '../../core/members/layout.js';
 import type { LogMark } from '../../core/members/log-mark.js';
 import type { LinkStats } from '../../core/live/node-stats.js';
@@ -24,6 +24,7 @@ import type {
 import { AwaitedFrame, type FrameSink, type ReplySink } from './awaited-answers.js';
 import { Outbox, type Draft, type FrameKind, type LinkMessage } from './outbox.js';
 import { NO_EPOCH, type HeardLogs } from './heard-logs.js';
+import { newPeer, type Peer } from './peer.js';
 import { PeerClocks } from './peer-clocks.js';
 import { answerFrame, type PeerService } from './peer-service.js';
 import { SentFrames } from './sent-frames.js';
@@ -43,17 +44,6 @@ interface PeerLinksOptions {
 
 /** A link that is open but silent for this long is dropped and dialled again. */
 const RESET_AFTER_MS = 5 * SUSPECT_AFTER_MS;
-interface Peer {
-  readonly id: string;
-  linkUp: boolean;
-  readonly liveness: PeerLiveness;
-  /** The latest process of that node. */
-  end: LinkEnd | undefined;
-  /** Whether it takes part; others are only asked in the background. */
-  votes: boolean;
-  lastHeardMs: number;
-  resetAtMs: number;
-}
 
 export class PeerLinks implements LinkReceiver {
   readonly #options: PeerLinksOptions;
@@ -117,10 +107,17 @@ export class PeerLinks implements LinkReceiver {
     return this.#peers.get(id)?.votes === true;
   }
 
+  /** Whether it has started anew a short while ago: it is slow, and behind with many keys. */
+  isCold(id: string): boolean {
+    const untilMs = this.#peers.get(id)?.coldUntilMs ?? 0;
+    return untilMs > 0 && this.#options.clock.monotonicMs() < untilMs;
+  }
+
   votes(id: string, votes: boolean): void {
     const peer = this.#peers.get(id);
     if (peer === undefined || peer.votes === votes) return;
     peer.votes = votes;
+    if (votes && peer.coldUntilMs === Infinity) peer.coldUntilMs = this.#options.clock.monotonicMs() + SLOW_START_MS;
     if (votes && peer.linkUp) this.#service.background.linkUp(id);
   }
 
@@ -195,7 +192,10 @@ export class PeerLinks implements LinkReceiver {
   met(end: LinkEnd): boolean {
     const peer = this.#peers.get(end.process.node);
     if (peer === undefined || !this.#options.heard.met(end)) return false;
-    if (peer.end?.process.incarnation !== end.process.incarnation) peer.votes = false;
+    if (peer.end?.process.incarnation !== end.process.incarnation) {
+      peer.votes = false;
+      if (peer.end !== undefined) peer.coldUntilMs = Infinity;
+    }
     peer.end = end;
     return true;
   }
@@ -313,16 +313,4 @@ export class PeerLinks implements LinkReceiver {
   #awakeMs(): number {
     return this.#awake.at(this.#options.clock.monotonicMs());
   }
-}
-
-function newPeer(id: string, nowMs: number): Peer {
-  return {
-    id,
-    liveness: new PeerLiveness(nowMs),
-    linkUp: false,
-    end: undefined,
-    votes: false,
-    lastHeardMs: 0,
-    resetAtMs: 0,
-  };
 }

@@ -64,7 +64,10 @@ export class ReadRound extends Round<ReadRow> {
     row.lost = othersOf(row);
   }
 
-  /** Each row is asked of as many replicas as it needs, in few frames: first of those that keep most of the keys. */
+  /**
+   * Each row is asked of as many replicas as it needs, in few frames: first of those that keep most of the keys, last of
+   * those that have just started anew.
+   */
   protected send(): void {
     const { links, random, ring, self } = this.tools;
     for (const row of this.rows) {
@@ -76,7 +79,8 @@ export class ReadRound extends Round<ReadRow> {
     const asked = new Map<string, ReadRow[]>();
     // Of those that keep equally many, another one comes first each time.
     for (let left = [...others.slice(first), ...others.slice(0, first)]; ;) {
-      const [peer, rows] = this.#mostUseful(left);
+      const warm = this.#mostUseful(left.filter((id) => !links.isCold(id)));
+      const [peer, rows] = warm[1].length > 0 ? warm : this.#mostUseful(left.filter((id) => links.isCold(id)));
       if (rows.length === 0) break;
       for (const row of rows) row.lost &= ~bitOf(row, peer);
       asked.set(peer, rows);
