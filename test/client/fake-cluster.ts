@@ -105,6 +105,8 @@ export class FakeCluster implements PipeTransport {
   script: ((node: string, request: Request) => Reply | undefined) | undefined;
   /** A node's clock minus the virtual machine's, in microseconds. */
   readonly clockAhead = new Map<string, number>();
+  /** Of nodes that have started anew. */
+  readonly incarnations = new Map<string, string>();
   /** Nodes whose connections are refused. */
   readonly down = new Set<string>();
   /** Nodes that accept a connection and then say nothing. */
@@ -175,7 +177,7 @@ export class FakeCluster implements PipeTransport {
   #hello(node: string, address: string): Hello {
     return {
       cluster: this.name,
-      process: { node, incarnation: '00000000000000bb' },
+      process: { node, incarnation: this.incarnations.get(node) ?? '00000000000000bb' },
       policy: this.policy,
       policyEpoch: this.policyEpoch,
       replicas: this.#replicas,

@@ -89,7 +89,7 @@ export class Balancer {
   /** Not at ONE, which costs a new process little, and where the primary gives back what was written. */
   #pickWarm(call: Call, homes: readonly NodePipe[], nowMs: number): NodePipe | undefined {
     const { slowStart, linger } = this;
-    if (!slowStart.isUnderWay || call.level === 'ONE' || linger.frameCalls === 0) return undefined;
+    if (!slowStart.isUnderWay(nowMs) || call.level === 'ONE' || linger.frameCalls === 0) return undefined;
     const warm = homes.filter(({ name }) => !slowStart.spares(name, call.key, nowMs));
     return this.#pickOf(call, warm, nowMs);
   }

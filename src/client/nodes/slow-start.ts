@@ -12,32 +12,41 @@ const PLACES = 1_000;
 
 export class SlowStart {
   readonly #incarnations = new Map<string, string>();
-  /** Since when, of the nodes that are spared. */
-  readonly #sinceMs = new Map<string, number>();
+  /** When the slow start of each node ends, and the last of them. */
+  readonly #endsMs = new Map<string, number>();
+  #lastEndsMs = -Infinity;
 
   /** False: no node is spared. */
-  get isUnderWay(): boolean {
-    return this.#sinceMs.size > 0;
+  isUnderWay(nowMs: number): boolean {
+    return nowMs < this.#lastEndsMs;
   }
 
   /** This process has said hello. */
   met({ node, incarnation }: ProcessId, nowMs: number): void {
-    if ((this.#incarnations.get(node) ?? incarnation) !== incarnation) this.#sinceMs.set(node, nowMs);
+    if ((this.#incarnations.get(node) ?? incarnation) !== incarnation) this.#begin(node, nowMs);
     this.#incarnations.set(node, incarnation);
   }
 
   /** It does not take part yet: its time counts from when it does. */
   refused(node: string, nowMs: number): void {
-    if (this.#sinceMs.has(node)) this.#sinceMs.set(node, nowMs);
+    if (this.#leftMs(node, nowMs) > 0) this.#begin(node, nowMs);
   }
 
   /** Whether others are asked first for this key. A key that the node has got stays with it. */
   spares(node: string, key: string, nowMs: number): boolean {
-    const sinceMs = this.#sinceMs.get(node);
-    if (sinceMs === undefined) return false;
+    const leftMs = this.#leftMs(node, nowMs);
+    if (leftMs <= 0) return false;
     // Slowly at first, while each call costs it most.
-    const share = ((nowMs - sinceMs) / SLOW_START_MS) ** 2 + SHARE_LEAST;
-    if (share >= 1) this.#sinceMs.delete(node);
+    const share = (1 - leftMs / SLOW_START_MS) ** 2 + SHARE_LEAST;
     return (hashText(key) % PLACES) / PLACES >= share;
+  }
+
+  #begin(node: string, nowMs: number): void {
+    this.#lastEndsMs = nowMs + SLOW_START_MS;
+    this.#endsMs.set(node, this.#lastEndsMs);
+  }
+
+  #leftMs(node: string, nowMs: number): number {
+    return (this.#endsMs.get(node) ?? -Infinity) - nowMs;
   }
 }

@@ -62,4 +62,25 @@ export const PATH_SCENARIOS: readonly DirectedScenario[] = [
       a again via n2                        => ok linearizable replayed
     `,
   },
+  {
+    name: 'slow start',
+    title: 'reads ask a node that has just started anew only where nobody else can tell',
+    text: `
+      z: put x 0 at ALL via n1              => ok linearizable
+      crash n3
+      start n3
+      cut accept:n1>n3
+      a: put x 1 via n1                     => ok linearizable
+      mend
+      p: get x via n1                       => 1 linearizable
+      q: get x via n1                       => 1 linearizable
+      r: get x via n1                       => 1 linearizable
+      s: get x via n2                       => 1 linearizable
+      t: get x via n2                       => 1 linearizable
+      disks                                 => n1 1, n2 1, n3 0
+      crash n2
+      u: get x via n1                       => 1 linearizable
+      disks                                 => n1 1, n2 1, n3 1, one ballot
+    `,
+  },
 ];
