@@ -15,6 +15,7 @@ import { share, thousands } from '../text/figures.js';
 import { Progress } from '../text/progress.js';
 
 const CALLERS = 64;
+const LOOK_MS = 100;
 /** By then a new node has started, and keys are moving. */
 const KILL_AFTER_MS = 10_000;
 
@@ -156,6 +157,8 @@ class Seconds {
     const usedBefore = this.#used();
     const timer = setInterval(count, 1_000);
     await run().finally(() => clearInterval(timer));
+    // On a busy machine a short time may pass without the end of any call, and would say nothing.
+    while (!this.#loop.hasCounted && counts.every(({ done }) => done === 0)) await sleep(LOOK_MS);
     // The last part of a second says little by itself.
     const slowest = Math.min(...counts.map(({ done, ms }) => (done * 1_000) / ms));
     count();

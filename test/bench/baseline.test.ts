@@ -10,10 +10,13 @@ test('two checkouts are measured beside each other, each with its own nodes and 
   t.is(compared.rows.length, 2 * 7);
   t.true(compared.rows.every(({ opsPerSecond }) => opsPerSecond > 0));
   t.true(compared.marks.every(({ ratio }) => ratio !== null));
-  const withServers = (serverMicros: number): string =>
-    baselineLines({ ...compared, rows: compared.rows.map((row) => ({ ...row, serverMicros })) }).join('\n');
-  t.regex(withServers(10), /^\| put-quorum +\| +1 \|( +\d+\.\d\d \|){3}.* 1\.00 \|$/m);
-  t.regex(withServers(0), /^\| put-quorum +\| +1 \|( +\d+\.\d\d \|){3}.* - \|$/m, 'no tick of processor time was seen');
+  // So short a round may see no tick of processor time.
+  const withMicros = (micros: number): string => {
+    const rows = compared.rows.map((row) => ({ ...row, clientMicros: micros, serverMicros: micros }));
+    return baselineLines({ ...compared, rows }).join('\n');
+  };
+  t.regex(withMicros(10), /^\| put-quorum +\| +1 \|( +\d+\.\d\d \|){5}$/m);
+  t.regex(withMicros(0), /^\| put-quorum +\| +1 \|( +\d+\.\d\d \|){3}( +- \|){2}$/m);
 });
 
 test('a folder without a built checkout is refused with what to do', async (t) => {

@@ -15,10 +15,7 @@ test('calls are counted before, during and after a node comes, goes, or gets a n
   );
   for (const { before, during, after, atRest } of rows) {
     t.true(during.perSecond >= during.slowest);
-    t.true(during.perSecond > 0 && during.micros > 0);
-    // On a busy machine half a second may pass without the end of any call.
-    t.true([before, after, atRest].every(({ seconds, perSecond }) => seconds > 0.4 && perSecond >= 0));
-    t.true(before.perSecond + after.perSecond + atRest.perSecond > 0);
+    t.true([before, during, after, atRest].every(({ perSecond, micros }) => perSecond > 0 && micros > 0));
   }
   t.regex(movingLines(rows).join('\n'), /3 nodes to 4 .*\n.*4 nodes to 3/);
 });
