@@ -56,6 +56,7 @@ export class Ring {
   /** The arcs, each up to its end. */
   #arcs!: readonly Arc[];
   #seatsArc!: Arc;
+  #distinctArcs!: readonly Arc[];
   /** The homes of every arc, each list once. */
   #homeSets!: readonly (readonly string[])[];
   #nodes!: readonly string[];
@@ -89,6 +90,7 @@ export class Ring {
       return arc;
     });
     this.#seatsArc = { ...this.#arcOf(namesOf(members.nodes), namesOf(members.nodes), false), group: 'seats' };
+    this.#distinctArcs = [...arcs.values(), this.#seatsArc];
     this.#homeSets = [...new Set([this.#seatsArc, ...arcs.values()].map(({ homes }) => homes))];
     this.#nodes = namesOf(members.nodes);
     this.#members = namesOf([...members.nodes, ...(move?.to.nodes ?? [])]);
@@ -157,7 +159,7 @@ export class Ring {
 
   /** All arcs, each once. */
   get arcs(): readonly Arc[] {
-    return [...new Set([...this.#arcs, this.#seatsArc])];
+    return this.#distinctArcs;
   }
 
   /** The home replicas of every arc, each list once. */

@@ -66,7 +66,7 @@ export function takingPart(parts: TakingPartParts): TakingPart {
         linkUp: (peer) => background.linkUp(peer),
         otherEpoch: (peer) => {
           background.otherEpoch(peer);
-          members.otherEpoch(peer);
+          members.askAgain(peer);
         },
         answer: (...asked) => answers.answer(...asked),
       },

@@ -125,8 +125,8 @@ export class Members {
     this.#witnesses.lost(peer);
   }
 
-  /** A frame of another epoch has come from this peer. */
-  otherEpoch(peer: string): void {
+  /** This peer may go by other seats by now. */
+  askAgain(peer: string): void {
     if (this.#witnesses.forgot(peer)) this.#look();
   }
 

@@ -24,11 +24,14 @@ interface MoverParts {
     readonly seats: Seats;
     readonly votes: boolean;
     adopt(seats: Seats): void;
+    askAgain(peer: string): void;
   };
 }
 
 /** How often what is to be done next is looked at. */
 const LOOK_MS = 100;
+/** How often a node that comes or goes asks whether it is still a member. */
+const ASK_MS = 500;
 
 export class Mover {
   readonly #parts: MoverParts;
@@ -37,6 +40,7 @@ export class Mover {
   /** Those from whom it has learnt in this step. */
   readonly #learnt = new Set<string>();
   readonly #turns = new InTurn();
+  #askedMs = -Infinity;
   #isLearning = false;
   #isAsking = false;
   #isChanging = false;
@@ -63,6 +67,7 @@ export class Mover {
       this.#learn();
       this.#lead();
     }
+    if (![layout, layout.goal ?? layout].every(({ nodes }) => nodes.includes(tools.self.node))) this.#askForSeats();
     this.#timer = tools.clock.setTimer(LOOK_MS, () => this.look());
   }
 
@@ -76,6 +81,15 @@ export class Mover {
   /** Of what this node has to learn or settle in this step, what is done, 0 to 1. */
   get moved(): number {
     return this.#permille / 1_000;
+  }
+
+  /** The others tell nothing to a node that is no member any more: it would never hear that it may end. */
+  #askForSeats(): void {
+    const { members, ring, tools } = this.#parts;
+    const nowMs = tools.clock.monotonicMs();
+    if (nowMs - this.#askedMs < ASK_MS) return;
+    this.#askedMs = nowMs;
+    for (const peer of ring.othersThan(tools.self.node)) members.askAgain(peer);
   }
 
   #begin(epoch: number): void {
@@ -210,7 +224,8 @@ export class Mover {
   /** What a node said earlier does not count: it may have died since. */
   #askAll(nodes: readonly string[], done: (areDone: boolean) => void): void {
     const { tools } = this.#parts;
-    let areDone = !nodes.includes(tools.self.node) || this.#permille === 1_000;
+    if (nodes.includes(tools.self.node) && this.#permille < 1_000) return done(false);
+    let areDone = true;
     const ask = (node: string, next: () => void): void =>
       askPeer(tools, node, { kind: 'moved', epoch: this.#epoch }, 'moved', (reply) => {
         areDone &&= reply?.permille === 1_000;

@@ -7,7 +7,7 @@ import { waitUntil } from '../../../cluster/processes/wait.js';
 import { SECRET_FILE } from '../../../src/adapters/cluster-file/cluster-secret.js';
 import { RunningCli, workFolder } from '../cli/run-cli.js';
 
-test('a node joins a running cluster, gets its keys, and comes back by the same command', async (t) => {
+test('a node joins a running cluster, gets its keys, comes back by the same command, and ends once it is removed', async (t) => {
   t.timeout(180_000);
   await using cluster = await startCluster();
   await using db = await cluster.connect();
@@ -34,4 +34,8 @@ test('a node joins a running cluster, gets its keys, and comes back by the same 
   await second.says(/"wanted":null/, 120_000);
   t.true(await waitUntil(async () => (await states()).every((state) => state.endsWith('voting')), 60_000));
   for (const { key, ok, result } of await db.getMany(keys)) t.is(ok && result.value, key);
+
+  await admin.changeMembers({ kind: 'remove', node: 'n4' });
+  t.true(await waitUntil(() => second.child.exitCode !== null, 30_000));
+  t.is((await second.finished).code, 0);
 });

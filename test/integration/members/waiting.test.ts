@@ -1,7 +1,9 @@
 /** Changes of the members that wait for a node which does not run, and what an operator does about them. */
 import test, { type ExecutionContext } from 'ava';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
+import { logTail } from '../../../cluster/processes/node-log.js';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
+import { waitUntil } from '../../../cluster/processes/wait.js';
 import type { MemberChange } from '../../../src/index.js';
 import { putAll, refusal, until, untilAnswered } from '../calls/calls-through.js';
 import { clientOf } from '../shared-cluster.js';
@@ -60,6 +62,19 @@ test.serial('a new node that waits for a dead one gets its keys once that is rem
     ['n1 voting', 'n2 voting', 'n4 voting'],
   );
   await assertAllKept(t, cluster);
+});
+
+test.serial('a new node that is removed before it has its keys ends by itself', async (t) => {
+  const cluster = await filledCluster(t, 3);
+  const admin = await cluster.admin();
+  await cluster.kill('n3');
+  const added = refusal(cluster.add());
+  const says = (text: string): boolean =>
+    cluster.nodes.some(({ id, folder }) => id === 'n4' && logTail(folder).join().includes(text));
+  await until(() => says('This node is voting'));
+  await admin.changeMembers({ kind: 'remove', node: 'n4' });
+  t.is((await added).code, 'CONDITION_FAILED');
+  t.true(await waitUntil(() => says('The node has stopped'), 30_000));
 });
 
 test.serial('a change that is asked for while most nodes are down is made once they are back', async (t) => {

@@ -1,7 +1,18 @@
-/** Directed scenarios of nodes that are dead for good: whatever waits for one goes on once it is removed. */
+/** Directed scenarios of nodes that are removed: one that runs ends, and whatever waits for a dead one goes on. */
 import type { DirectedScenario } from './directed-scenario.js';
 
 export const REMOVAL_SCENARIOS: readonly DirectedScenario[] = [
+  {
+    name: 'left',
+    title: 'a node that has left ends by itself, although the others tell it nothing any more',
+    text: `
+      nodes 4
+      z: put x 0 at ALL via n1              => ok linearizable
+      m: remove n3 via n1                   => taken on
+      run 5s
+      machines                              => n1 voting, n2 voting, n3 down, n4 voting
+    `,
+  },
   {
     name: 'dead learner',
     title: 'a node that dies for good while it learns can be removed',

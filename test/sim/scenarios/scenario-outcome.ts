@@ -2,6 +2,7 @@
 import { sameBallot } from '../../../src/core/register/ballot.js';
 import type { Reply } from '../../../src/core/request.js';
 import type { State } from '../../../src/core/register/state.js';
+import type { SimCluster } from '../cluster/sim-cluster.js';
 import type { SimNode } from '../cluster/sim-node.js';
 
 export function describeOutcome(reply: Reply): string {
@@ -34,4 +35,8 @@ function describe(state: State | null): string {
 
 function text(value: Uint8Array | null): string {
   return value === null ? 'absent' : Buffer.from(value).toString('utf8');
+}
+
+export function describePhases({ nodes, machines }: SimCluster, whose: 'members' | 'machines'): string {
+  return (whose === 'members' ? nodes : machines).map(({ name, phase }) => `${name} ${phase}`).join(', ');
 }

@@ -12,7 +12,7 @@
  *     stuck-disk n1  working-disk n1                     what a stuck disk was given is lost at a crash
  *     stuck-store n1  working-store n1                   of the store behind the log alone
  *     copy-disk n3  old-disk n3  empty-disk n3           brought back as it was, or lost, while n3 is down
- *     members                      => n1 voting, n2 voting, n3 learning
+ *     members                      => n1 voting, n2 learning      `machines`: those that have left, too
  *     fill 40                                            so many further puts via n1
  *     disks                        => n1 1, n2 1, n3 none
  *     k: collect x via n1          => collected            the deletion is forgotten, or `kept` somewhere
@@ -32,7 +32,7 @@ import { SimCluster } from '../cluster/sim-cluster.js';
 import { SimSession } from '../cluster/sim-session.js';
 import type { SimNode } from '../cluster/sim-node.js';
 import { EPOCH } from '../cluster/sim-clock.js';
-import { describeDisks, describeOutcome } from './scenario-outcome.js';
+import { describeDisks, describeOutcome, describePhases } from './scenario-outcome.js';
 import {
   after,
   checkKey,
@@ -129,7 +129,7 @@ class Scenario {
     if (rest[0] === 'again') return this.#ask(first, this.#requestOf(first), rest);
     if (this.#asked.has(first)) return this.#answerOf(this.#known(first));
     if (first === 'disks') return describeDisks(this.#cluster.nodes.slice(0, this.#replicas), this.#key);
-    if (first === 'members') return this.#cluster.nodes.map(({ name, phase }) => `${name} ${phase}`).join(', ');
+    if (first === 'members' || first === 'machines') return describePhases(this.#cluster, first);
     if (!['policy', 'nodes', 'replicas', ''].includes(first)) this.#disturb(first, rest);
     return '';
   }
