@@ -30,7 +30,7 @@ export interface Carrier {
   readonly load: LoadScore;
   /** Until when the node asked not to be asked again; reads go elsewhere where they can. */
   heldUntilMs: number;
-  /** Until when others are asked before it, because it could not reach a majority; 0 once it could again. */
+  /** Until when others are asked before it, because it could not reach a majority; -Infinity once it could again. */
   cutOffUntilMs: number;
   send(attempt: Attempt): void;
   /** Nobody waits for this attempt any more. */

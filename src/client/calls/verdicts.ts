@@ -41,7 +41,7 @@ export function report(attempt: Attempt, verdict: Verdict, nowMs: number, hedgin
     case 'answered':
       lease.succeed(nowMs);
       // What comes sooner was answered before it was cut off.
-      if (nowMs >= carrier.cutOffUntilMs) carrier.cutOffUntilMs = 0;
+      if (nowMs >= carrier.cutOffUntilMs) carrier.cutOffUntilMs = -Infinity;
       carrier.load.answered(latencyMs, nowMs);
       if (attempt.previous === null) hedging.observe(call, latencyMs, nowMs);
       return true;

@@ -156,7 +156,7 @@ export function noteFailover(events: Events, primary: NodePipe | undefined, pick
   // The primary is well, and was left out for how reads are balanced.
   if (picked !== primary && isWell(primary, nowMs)) return;
   // The primary was asked only to see whether it is back.
-  if (picked === primary && primary.cutOffUntilMs > 0) return;
+  if (picked === primary && primary.cutOffUntilMs > -Infinity) return;
   primary.isPassedOver = picked !== primary;
   if (!events.isHeard) return;
   const { name: node } = primary;

@@ -56,8 +56,8 @@ export class NodePipe implements Carrier, ConnectionOwner, Scored {
   problem: Error | undefined;
   readonly breaker: CircuitBreaker;
   readonly load = new LoadScore();
-  heldUntilMs = 0;
-  cutOffUntilMs = 0;
+  heldUntilMs = -Infinity;
+  cutOffUntilMs = -Infinity;
   largeMs = -Infinity;
   /** Calls for keys whose primary it is go elsewhere, because it cannot be asked. */
   isPassedOver = false;

@@ -10,7 +10,7 @@ export interface Peer {
   end: LinkEnd | undefined;
   /** Whether it takes part; others are only asked in the background. */
   votes: boolean;
-  /** Until when it is spared for having started anew, in monotonic milliseconds; Infinity: it does not take part yet. */
+  /** Until when it is spared for being new, in monotonic milliseconds; Infinity: it does not take part yet. */
   coldUntilMs: number;
   lastHeardMs: number;
   resetAtMs: number;
@@ -23,8 +23,8 @@ export function newPeer(id: string, nowMs: number): Peer {
     linkUp: false,
     end: undefined,
     votes: false,
-    coldUntilMs: 0,
-    lastHeardMs: 0,
-    resetAtMs: 0,
+    coldUntilMs: -Infinity,
+    lastHeardMs: -Infinity,
+    resetAtMs: -Infinity,
   };
 }
