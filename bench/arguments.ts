@@ -145,7 +145,7 @@ function bench(): Command {
     .option('--edge', "only what the gateway's cache saves: reads given by it, validated, and fetched")
     .option(
       '--moving [rows]',
-      'only what callers lose while keys move: two nodes come and go, also with kills, one gets a new disk; a text chooses rows by their titles',
+      'only what callers lose while keys move: two nodes come and go, also with kills and in a row, one gets a new disk; a text chooses rows by their titles',
     )
     .option('--lost-disk', 'only how soon a node that has lost --keys keys is whole again')
     .option('--growth', 'only a cluster with --keys keys and one of --nodes nodes, beside three with 10,000')

@@ -20,11 +20,14 @@ const LOOK_MS = 100;
 const KILL_AFTER_MS = 10_000;
 
 interface Change {
-  /** Nodes that the cluster begins with, beyond those asked for. */
+  /** Nodes that the cluster has before it, beyond those asked for. */
   readonly more: number;
   title(nodes: number): string;
   make(cluster: LocalCluster, last: string): Promise<unknown>;
 }
+
+/** Changes that one cluster goes through, one after the other. */
+type Course = readonly Change[];
 
 const ADD: Omit<Change, 'more'> = {
   title: (nodes) => `${nodes} nodes to ${nodes + 1}`,
@@ -42,12 +45,18 @@ const THERE_AND_BACK: readonly Change[] = [
   { ...REMOVE, more: 1 },
 ];
 
-export const MEMBER_CHANGES: readonly Change[] = [
+/** Each on a new cluster, whose processes have compiled nothing for a change yet: the dearest case. */
+const FIRST_CHANGES: readonly Change[] = [
   ...THERE_AND_BACK,
   { more: 0, title: () => 'a new disk', make: (cluster, last) => cluster.replace(last) },
   // To compare with: what a new process costs that has its keys already.
   { more: 0, title: () => 'only a restart', make: killAndRestart },
   ...THERE_AND_BACK.map(withKill),
+];
+
+export const COURSES: readonly Course[] = [
+  ...FIRST_CHANGES.map((change) => [change]),
+  THERE_AND_BACK.map(withKill).map((change) => ({ ...change, title: (nodes) => `in a row: ${change.title(nodes)}` })),
 ];
 
 /** A node that stays is killed on the way. */
@@ -77,43 +86,46 @@ interface MovingRow {
 
 type Options = Pick<BenchOptions, 'moving' | 'seconds' | 'warmup' | 'keys' | 'seed' | 'nodes' | 'replicas' | 'policy'>;
 
-/** Each on a cluster of its own: what one change leaves behind would make the next one look cheap. */
-export async function measureMoving(options: Options, changes = chosenBy(options)): Promise<readonly MovingRow[]> {
-  const progress = new Progress(changes.length);
+export async function measureMoving(options: Options, courses = chosenBy(options)): Promise<readonly MovingRow[]> {
+  const progress = new Progress(courses.flat().length);
   const rows: MovingRow[] = [];
-  for (const change of changes) {
-    const row = await measureChange(change, { ...options, nodes: options.nodes + change.more });
-    progress.ended(row.change, { opsPerSecond: row.during.perSecond });
-    rows.push(row);
-  }
+  for (const course of courses)
+    for await (const row of measureCourse(course, options)) {
+      progress.ended(row.change, { opsPerSecond: row.during.perSecond });
+      rows.push(row);
+    }
   progress.stop();
   return rows;
 }
 
-function chosenBy({ moving, nodes }: Options): readonly Change[] {
-  if (typeof moving !== 'string') return MEMBER_CHANGES;
-  const titles = MEMBER_CHANGES.map((change) => change.title(nodes + change.more));
-  const chosen = MEMBER_CHANGES.filter((_, at) => titles[at]!.includes(moving));
+/** A course is chosen as a whole, by the title of its first change. */
+function chosenBy({ moving, nodes }: Options): readonly Course[] {
+  if (typeof moving !== 'string') return COURSES;
+  const titles = COURSES.map(([first]) => first!.title(nodes + first!.more));
+  const chosen = COURSES.filter((_, at) => titles[at]!.includes(moving));
   if (chosen.length > 0) return chosen;
   throw new Error(`No row of --moving has "${moving}" in its title. There are: ${titles.join('; ')}.`);
 }
 
-async function measureChange(change: Change, options: Options): Promise<MovingRow> {
-  await using bench = await BenchCluster.start(options);
+async function* measureCourse(course: Course, options: Options): AsyncGenerator<MovingRow> {
+  await using bench = await BenchCluster.start({ ...options, nodes: options.nodes + course[0]!.more });
   const { space, values } = await bench.load(VALUE_BYTES_USUAL, options.keys, options.seed);
   const material = { keys: new KeyPicks(space, 'uniform', options.seed), values, seed: options.seed };
   const operations = clientOperations(bench.client, { ...workloadNamed('ycsb-a'), level: 'QUORUM' }, material);
   const load = new Seconds(operations, () => bench.processes);
-  await sleep(options.warmup * 1_000);
-  const steadyMs = options.seconds * 1_000;
-  // A change takes minutes, and a few seconds of this machine may be a fifth faster or slower than the next.
-  const before = await load.whileIt(() => sleep(Math.max(steadyMs, options.warmup * 1_000)));
-  const during = await load.whileIt(() => change.make(bench.cluster, bench.cluster.nodes.at(-1)!.id));
-  const after = await load.whileIt(() => sleep(steadyMs));
-  await sleep(3 * steadyMs);
-  const atRest = await load.whileIt(() => sleep(steadyMs));
+  const [steadyMs, warmupMs] = [options.seconds * 1_000, options.warmup * 1_000];
+  for (const [done, change] of course.entries()) {
+    // What an earlier change leaves behind would make this one look cheap: its slow start, and the time after that.
+    await sleep(done === 0 ? warmupMs : 2 * warmupMs);
+    // A change takes minutes, and a few seconds of this machine may be a fifth faster or slower than the next.
+    const before = await load.whileIt(() => sleep(Math.max(steadyMs, warmupMs)));
+    const during = await load.whileIt(() => change.make(bench.cluster, bench.cluster.nodes.at(-1)!.id));
+    const after = await load.whileIt(() => sleep(steadyMs));
+    await sleep(3 * steadyMs);
+    const atRest = await load.whileIt(() => sleep(steadyMs));
+    yield { change: change.title(options.nodes + change.more), before, during, after, atRest };
+  }
   await load.stop();
-  return { change: change.title(options.nodes), before, during, after, atRest };
 }
 
 interface Span {

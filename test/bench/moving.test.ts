@@ -1,14 +1,11 @@
 import test from 'ava';
-import { MEMBER_CHANGES, measureMoving, movingLines } from '../../bench/measures/moving.js';
+import { COURSES, measureMoving, movingLines } from '../../bench/measures/moving.js';
 
 const OPTIONS = { warmup: 1, seconds: 0.5, keys: 500, seed: 1, nodes: 3, replicas: undefined, policy: undefined };
 
 test('calls are counted before, during and after a node comes, goes, or gets a new disk', async (t) => {
   t.timeout(270_000);
-  const rows = await measureMoving(
-    OPTIONS,
-    [0, 3, 4].map((index) => MEMBER_CHANGES[index]!),
-  );
+  const rows = await measureMoving(OPTIONS, [[...COURSES[0]!, ...COURSES[3]!], COURSES[4]!]);
   t.deepEqual(
     rows.map(({ change }) => change),
     ['3 nodes to 4', '4 nodes to 3', 'a new disk'],
