@@ -97,8 +97,8 @@ export const ANTI_ENTROPY_LEAVES_MAX = 128;
 /** Keys of one comparison that are mended at once; with the largest values, half of what a link may have queued. */
 export const ANTI_ENTROPY_MENDS = 32;
 /**
- * A node that gives keys to another one rests so many times as long as it works for that, where it answers so many calls a
- * second; with fewer, less. `npm run bench -- --moving` tells what callers keep of their throughput.
+ * A node that gives keys to another one rests so many times as long as it works for that, where it serves so many calls a
+ * second, also as a replica; with fewer, less. `npm run bench -- --moving` tells what callers keep of their throughput.
  */
 export const GIVING_REST = 10;
 export const GIVING_BUSY_CALLS_PER_SECOND = 500;

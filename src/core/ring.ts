@@ -61,7 +61,7 @@ export class Ring {
   #homeSets!: readonly (readonly string[])[];
   #nodes!: readonly string[];
   #members!: readonly string[];
-  #isMoving = false;
+  #move: Move | undefined;
   #lost: readonly string[] = [];
   /** Rises with every change. */
   version = 0;
@@ -76,7 +76,7 @@ export class Ring {
     const circle = circleOf(members, this.#virtualNodes);
     const next = move == null ? circle : circleOf(move.to, this.#virtualNodes);
     const isSettling = move?.isSettling === true;
-    this.#isMoving = move != null;
+    this.#move = move ?? undefined;
     this.#lost = lost;
     this.version += 1;
     this.#circle = circle;
@@ -98,7 +98,12 @@ export class Ring {
 
   /** Whether keys are on their way to other nodes. */
   get isMoving(): boolean {
-    return this.#isMoving;
+    return this.#move !== undefined;
+  }
+
+  /** Whether they are only copied so far: everybody votes as before. */
+  get isCopying(): boolean {
+    return this.#move?.isSettling === false;
   }
 
   /** Nodes that keep keys. */

@@ -85,7 +85,7 @@ export class Node implements Kv, NodeClock, Taker {
       memory,
       onStand: options.onStand ?? (() => undefined),
       acknowledgedOf: (key) => this.live.acknowledgedOf(key),
-      calls: () => this.live.calls,
+      calls: () => this.live.calls + this.#tools.replica.served,
       graceMs: options.tombstoneGraceMs ?? TOMBSTONE_GRACE_MS,
       execute: this.#executeOwn,
       onFatal: options.onFatal,

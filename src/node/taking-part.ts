@@ -37,6 +37,10 @@ export function takingPart(parts: TakingPartParts): TakingPart {
     ...parts,
     learner,
     register,
+    onVote: () => {
+      answers.takesPart();
+      parts.onVote();
+    },
     onSeats: () => {
       learner.forgetEarlier();
       mover.look();

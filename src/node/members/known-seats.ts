@@ -55,8 +55,7 @@ export class KnownSeats {
    */
   isCountedOn(arc: Arc): boolean {
     const { node } = this.#parts.tools.self;
-    const { learner, layout } = this.#seats;
-    const isCopied = learner === null && layout?.move?.isSettling === false;
+    const isCopied = this.#seats.learner === null && this.#parts.ring.isCopying;
     return isCopied ? hasSeat(arc, node) : keeps(arc, node);
   }
 

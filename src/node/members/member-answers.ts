@@ -1,4 +1,5 @@
 /** What a node tells those who find out what they have missed, and what it does for others before it votes itself. */
+import { SLOW_START_MS } from '../../core/defaults.js';
 import { inspect } from '../../core/repair/collection.js';
 import type { Learnt } from '../../core/register/learning.js';
 import type { MemberRequest, RepairReply, RepairRequest } from '../../core/repair/repair-message.js';
@@ -23,11 +24,43 @@ type Done = (reply: RepairReply) => void;
 const OF_TREES: readonly RepairRequest['kind'][] = ['roots', 'children', 'leaves'];
 
 export class MemberAnswers {
+  /** The end of this node's own slow start. */
+  #coldUntilMs = Infinity;
+
   constructor(private readonly parts: MemberAnswersParts) {}
 
+  /** This node votes from now on. */
+  takesPart(): void {
+    this.#coldUntilMs = this.parts.tools.clock.monotonicMs() + SLOW_START_MS;
+  }
+
   answer(from: string, request: RepairRequest, done: Done): void {
-    if (this.#canWait(from, request)) this.parts.givingWay.run(() => this.#answer(from, request, done));
+    if (this.#isPutOff(from, request)) done({ kind: 'declined', reason: 'a node is in its slow start' });
+    else if (this.#canWait(from, request)) this.parts.givingWay.run(() => this.#answer(from, request, done));
     else this.#answer(from, request, done);
+  }
+
+  /**
+   * Callers pay for one thing at a time: a busy node gives no copies during a slow start. No key lacks a voter meanwhile,
+   * and whoever copies asks again.
+   */
+  #isPutOff(from: string, request: RepairRequest): boolean {
+    const { ring, tools, givingWay } = this.parts;
+    if (!ring.isCopying || !tools.links.isVoter(from)) return false;
+    const groups = request.kind === 'roots' ? request.groups : request.kind === 'leaves' ? [request.group] : [];
+    return groups.some((group) => this.#learns(from, group)) && this.#isAnyCold && givingWay.isBusy;
+  }
+
+  /** This node, or one of those that stay: one that is removed because it dies all the time must not hold that up. */
+  get #isAnyCold(): boolean {
+    const { members, tools } = this.parts;
+    const { links, clock } = tools;
+    if (clock.monotonicMs() < this.#coldUntilMs) return true;
+    return members.seats.layout?.move?.to.nodes.some((node) => links.isUp(node) && links.isCold(node)) === true;
+  }
+
+  #learns(node: string, group: string): boolean {
+    return this.parts.ring.arcs.some((arc) => arc.group === group && arc.learners.includes(node));
   }
 
   /**
@@ -38,9 +71,7 @@ export class MemberAnswers {
     const { ring, members } = this.parts;
     if (request.kind !== 'leaves' && request.kind !== 'record') return false;
     if (members.seats.learner?.node === from) return true;
-    const arc =
-      request.kind === 'record' ? ring.arcOf(request.key) : ring.arcs.find(({ group }) => group === request.group);
-    return arc?.learners.includes(from) === true;
+    return this.#learns(from, request.kind === 'record' ? ring.arcOf(request.key).group : request.group);
   }
 
   #answer(from: string, request: RepairRequest, done: Done): void {

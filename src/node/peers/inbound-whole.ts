@@ -4,6 +4,8 @@ import type { PackedFollows } from '../../ports/codecs.js';
 import type { AgreedFrame, WholeFrame } from '../../ports/peers.js';
 
 export interface WholeReplica {
+  /** Reads and writes of callers that it was asked for by other nodes so far. */
+  served: number;
   readonly ownerPath: {
     /** Makes again what the owners of these keys have made of them, but for those whose state this replica needs. */
     follow(frame: PackedFollows, from: string, done: (exceptions: readonly number[]) => void): void;
@@ -26,6 +28,7 @@ export function answerWhole(
 ): void {
   const { id: to, messages } = frame;
   const answer = (exceptions: readonly number[]): void => respond({ kind: 'agreed', to, bulk: false, exceptions });
+  replica.served += messages.length;
   if (!current) answer([...messages.keys()]);
   else if (frame.kind === 'follow')
     replica.ownerPath.follow(frame, from, (exceptions) => {

@@ -39,7 +39,7 @@ interface BackgroundParts {
   readonly graceMs: number;
   /** Writes of this key that this node acknowledged. */
   readonly acknowledgedOf: (key: string) => Acknowledged;
-  /** How many calls of clients this node has answered so far. */
+  /** How many calls of clients this node has worked for so far, as their coordinator or as a replica. */
   readonly calls: () => number;
   /** The node works under another policy, or may claim more, from now on. */
   readonly onStand: (stand: PolicyStand) => void;
@@ -68,7 +68,7 @@ export class Background implements RecordWatcher, Hinting {
     const { tools, ring, store, codec, memory, onStand } = parts;
     this.#parts = parts;
     this.#marks = new SettledMarks(memory.marks);
-    this.givingWay = new GivingWay(tools.clock, parts.calls);
+    this.givingWay = new GivingWay(tools.clock, parts.calls, () => !ring.isCopying);
     this.trees = new TreeKeeper({ ...parts, givingWay: this.givingWay });
     this.mender = new KeyMender(tools, ring);
     this.#hints = new HintKeeper({ tools, store, codec, mender: this.mender });
@@ -123,7 +123,8 @@ export class Background implements RecordWatcher, Hinting {
   linkUp(peer: string): void {
     this.policy.exchange(peer);
     this.#hints.drain(peer);
-    this.#antiEntropy.hurry(peer);
+    // A node that has started anew compares with everybody by itself: each key would be mended once more from here.
+    if (!this.#parts.tools.links.isCold(peer)) this.#antiEntropy.hurry(peer);
   }
 
   /** A frame of another epoch has come from this peer. */

@@ -7,7 +7,7 @@ import type { Clock, Timer } from '../../ports/clock.js';
 
 /** Work between two rests. */
 const SLICE_MS = 50;
-/** What is done within this time is done in one go: a node that was away for a moment votes again at once. */
+/** Of urgent work so much is done in one go: a node that was away for a moment votes again at once. */
 const GRACE_MS = 1_000;
 /** Well within the time for which an answer is waited for. */
 const REST_MS_MAX = 2_000;
@@ -21,13 +21,22 @@ export class GivingWay {
   #sliceFromMs = 0;
   #workedMs = -Infinity;
   /** When the calls were last counted, and how many there had been. */
-  #counted = { atMs: 0, calls: 0 };
+  #counted: { readonly atMs: number; readonly calls: number };
+  #wasBusy = 0;
 
-  /** `calls`: how many this node has answered so far. */
+  /** `calls`: how many this node has worked for so far. `isUrgent`: false while keys are only copied, and lack no voter. */
   constructor(
     private readonly clock: Clock,
     private readonly calls: () => number,
-  ) {}
+    private readonly isUrgent: () => boolean,
+  ) {
+    this.#counted = { atMs: clock.monotonicMs(), calls: 0 };
+  }
+
+  /** Whether it would rest at least half as long as it can. */
+  get isBusy(): boolean {
+    return this.#busy(this.clock.monotonicMs()) >= 0.5;
+  }
 
   /** Runs it now, or after the rest that is due; in order. */
   run(work: () => void): void {
@@ -44,7 +53,7 @@ export class GivingWay {
   #restIfDue(): void {
     const nowMs = this.clock.monotonicMs();
     if (nowMs - this.#workedMs > OVER_MS) {
-      this.#sliceFromMs = nowMs + GRACE_MS;
+      this.#sliceFromMs = this.isUrgent() ? nowMs + GRACE_MS : nowMs;
       this.#counted = { atMs: nowMs, calls: this.calls() };
     }
     this.#workedMs = nowMs;
@@ -64,8 +73,10 @@ export class GivingWay {
   /** How busy callers were since it was last asked, 0 to 1. */
   #busy(nowMs: number): number {
     const { atMs, calls } = this.#counted;
+    // A shorter time may lie between two frames.
+    if (nowMs - atMs < SLICE_MS) return this.#wasBusy;
     this.#counted = { atMs: nowMs, calls: this.calls() };
     const perSecond = ((this.#counted.calls - calls) * 1_000) / (nowMs - atMs);
-    return Math.min(1, perSecond / GIVING_BUSY_CALLS_PER_SECOND);
+    return (this.#wasBusy = Math.min(1, perSecond / GIVING_BUSY_CALLS_PER_SECOND));
   }
 }

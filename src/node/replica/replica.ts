@@ -71,6 +71,8 @@ export class Replica {
   readonly #commit: GroupCommit;
   #floor: Ballot;
   #watcher!: RecordWatcher;
+  /** Reads and writes of callers that other nodes have asked for in whole frames. */
+  served = 0;
   /** Writes of keys by their owners, this process among them. */
   readonly ownerPath: OwnerPath;
   readonly #context: ReplicaContext;

@@ -76,6 +76,7 @@ class Bench {
         linkDown: ignore,
       },
       replica: {
+        served: 0,
         handle: (message, sink, token) => {
           handled.push(message);
           if (this.answering) sink.onReply(token, id, { kind: 'same' });

@@ -6,10 +6,11 @@ import { Timeline } from '../timeline.js';
 const PORTION_MS = 100;
 
 /** How many times as long as by itself work of so many portions takes, each asked for once the one before is done. */
-function slowedBy(callsPerSecond: number, portions: number): number {
+function slowedBy(callsPerSecond: number, portions: number, isUrgent = true): number {
   const timeline = new Timeline();
   const clock = timeline.clock();
-  const givingWay = new GivingWay(clock, () => (clock.monotonicMs() * callsPerSecond) / 1_000);
+  const calls = (): number => (clock.monotonicMs() * callsPerSecond) / 1_000;
+  const givingWay = new GivingWay(clock, calls, () => isUrgent);
   const beganMs = clock.monotonicMs();
   let endedMs = Infinity;
   const ask = (left: number): void => {
@@ -31,6 +32,7 @@ test('the more callers there are, the longer it rests, but it ends however many 
   t.is(slowedBy(GIVING_BUSY_CALLS_PER_SECOND * 100, 500), 1 + GIVING_REST);
 });
 
-test('what takes less than a second is done in one go', (t) => {
+test('what takes less than a second is done in one go, where it is urgent', (t) => {
   t.is(slowedBy(GIVING_BUSY_CALLS_PER_SECOND, 9), 1);
+  t.is(slowedBy(GIVING_BUSY_CALLS_PER_SECOND, 9, false), GIVING_REST);
 });
