@@ -23,9 +23,13 @@ type Done = (reply: RepairReply) => void;
 /** Answered by nodes that are still learning, too: all of a cluster may start at once. */
 const OF_TREES: readonly RepairRequest['kind'][] = ['roots', 'children', 'leaves'];
 
+/** For so long copies wait in one step at most: a node that dies again and again must not keep them from ever ending. */
+const PUT_OFF_MS_MAX = 2 * SLOW_START_MS;
+
 export class MemberAnswers {
   /** The end of this node's own slow start. */
   #coldUntilMs = Infinity;
+  #putOff: { readonly epoch: number; readonly untilMs: number } | undefined;
 
   constructor(private readonly parts: MemberAnswersParts) {}
 
@@ -45,10 +49,13 @@ export class MemberAnswers {
    * and whoever copies asks again.
    */
   #isPutOff(from: string, request: RepairRequest): boolean {
-    const { ring, tools, givingWay } = this.parts;
+    const { ring, tools, givingWay, epoch } = this.parts;
     if (!ring.isCopying || !tools.links.isVoter(from)) return false;
     const groups = request.kind === 'roots' ? request.groups : request.kind === 'leaves' ? [request.group] : [];
-    return groups.some((group) => this.#learns(from, group)) && this.#isAnyCold && givingWay.isBusy;
+    if (!groups.some((group) => this.#learns(from, group)) || !this.#isAnyCold || !givingWay.isBusy) return false;
+    const nowMs = tools.clock.monotonicMs();
+    if (this.#putOff?.epoch !== epoch()) this.#putOff = { epoch: epoch(), untilMs: nowMs + PUT_OFF_MS_MAX };
+    return nowMs < this.#putOff.untilMs;
   }
 
   /** This node, or one of those that stay: one that is removed because it dies all the time must not hold that up. */

@@ -1,7 +1,10 @@
-/** When the keys of a node that leaves are copied. All nodes are new here, and so in their slow start. */
+/** When the keys of a node that leaves are copied. The nodes of a new cluster are all in their slow start. */
 import test from 'ava';
 import { GIVING_BUSY_CALLS_PER_SECOND, SLOW_START_MS } from '../../../src/core/defaults.js';
+import { Ring } from '../../../src/core/ring.js';
+import { MemberAnswers } from '../../../src/node/members/member-answers.js';
 import { TestCluster } from '../test-cluster.js';
+import { Timeline } from '../timeline.js';
 
 const TURN_MS = 20;
 
@@ -32,4 +35,40 @@ test('in an idle cluster keys are copied at once, however new its nodes are', (t
 test('in a busy one copies wait for the end of the slow start, and no longer', (t) => {
   const ms = leavingMs(GIVING_BUSY_CALLS_PER_SECOND);
   t.true(ms > 0.8 * SLOW_START_MS && ms < 1.2 * SLOW_START_MS, `${ms} ms`);
+});
+
+/** For how long a busy node declines to give n1 the keys of n4, while this node is cold all the time. */
+function declinedMs(cold: string, { votes = true, isSettling = false } = {}): number {
+  const timeline = new Timeline();
+  const move = { to: { nodes: ['n1', 'n2', 'n3'], replicas: 3 }, isSettling };
+  const ring = new Ring({ nodes: ['n1', 'n2', 'n3', 'n4'], replicas: 3, move });
+  const links = { isVoter: () => votes, isUp: () => true, isCold: (node: string) => node === cold };
+  let isGiven = false;
+  const answers = new MemberAnswers({
+    ring,
+    tools: { clock: timeline.clock(), links },
+    members: { seats: { layout: { move } }, votes: true },
+    givingWay: { isBusy: true },
+    epoch: () => 1,
+    others: () => (isGiven = true),
+  } as unknown as ConstructorParameters<typeof MemberAnswers>[0]);
+  answers.takesPart();
+  timeline.advance(SLOW_START_MS);
+  const groups = ring.arcs.filter(({ learners }) => learners.includes('n1')).map(({ group }) => group);
+  for (let ms = 0; ms < 10 * SLOW_START_MS; ms += 1_000) {
+    answers.answer('n1', { kind: 'roots', groups }, () => undefined);
+    if (isGiven) return ms;
+    timeline.advance(1_000);
+  }
+  return Infinity;
+}
+
+test('a node that dies again and again holds copies up for a while only, and not at all where it leaves', (t) => {
+  t.is(declinedMs('n3'), 2 * SLOW_START_MS);
+  t.is(declinedMs('n4'), 0);
+});
+
+test('nothing waits where keys lack a voter', (t) => {
+  t.is(declinedMs('n3', { isSettling: true }), 0);
+  t.is(declinedMs('n1', { votes: false }), 0);
 });
