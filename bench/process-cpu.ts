@@ -1,4 +1,4 @@
-/** Processor time that other processes have used. */
+/** Processor time that other processes have used, or other machines on the same host. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 
@@ -20,6 +20,17 @@ export function cpuMicrosOf(pid: number): number | null {
 export function parseProcStat(text: string): number | null {
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
   const ticks = Number(fields[11]) + Number(fields[12]);
+  return Number.isFinite(ticks) ? ticks * MICROS_PER_TICK : null;
+}
+
+/** What the host of a virtual machine has given to others while this one had work, in microseconds; null: not known. */
+export function stolenMicros(): number | null {
+  return process.platform === 'linux' ? parseStolen(readFileSync('/proc/stat', 'utf8')) : null;
+}
+
+/** proc(5): the eighth number of the first line. */
+export function parseStolen(text: string): number | null {
+  const ticks = Number(text.split('\n')[0]!.split(/ +/)[8]);
   return Number.isFinite(ticks) ? ticks * MICROS_PER_TICK : null;
 }
 

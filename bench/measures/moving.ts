@@ -9,7 +9,7 @@ import { clientOperations } from '../load/operations.js';
 import { workloadNamed } from '../load/workloads.js';
 import type { MeasuredProcess } from '../measure.js';
 import { VALUE_BYTES_USUAL } from '../plan.js';
-import { cpuMicrosOf } from '../process-cpu.js';
+import { cpuMicrosOf, stolenMicros } from '../process-cpu.js';
 import { alignedTable, type Column } from '../text/aligned-table.js';
 import { share, thousands } from '../text/figures.js';
 import { Progress } from '../text/progress.js';
@@ -137,6 +137,8 @@ interface Span {
   readonly failed: number;
   /** Processor time that all processes took for each call, the client's among them: other work on the machine hardly counts. */
   readonly micros: number;
+  /** Cores that the host gave to other machines meanwhile: spans that differ in this cannot be compared. */
+  readonly stolen: number | null;
 }
 
 /** A closed loop whose answers are counted second by second. */
@@ -166,7 +168,7 @@ class Seconds {
       atMs = nowMs;
     };
     this.#loop.takeTally();
-    const usedBefore = this.#used();
+    const [usedBefore, stolenBefore] = [this.#used(), stolenMicros()];
     const timer = setInterval(count, 1_000);
     await run().finally(() => clearInterval(timer));
     // On a busy machine a short time may pass without the end of any call, and would say nothing.
@@ -179,7 +181,8 @@ class Seconds {
     const perSecond = (done * 1_000) / ms;
     // A process that began meanwhile had used nothing before; what one used that has ended is not known.
     const micros = [...this.#used()].reduce((sum, [pid, used]) => sum + used - (usedBefore.get(pid) ?? 0), 0) / done;
-    return { seconds: ms / 1_000, perSecond, slowest: Math.min(slowest, perSecond), failed, micros };
+    const stolen = stolenBefore === null ? null : (stolenMicros()! - stolenBefore) / (ms * 1_000);
+    return { seconds: ms / 1_000, perSecond, slowest: Math.min(slowest, perSecond), failed, micros, stolen };
   }
 
   #used(): Map<number, number> {
@@ -189,7 +192,7 @@ class Seconds {
 
 const COLUMNS: readonly Column[] = [
   ['', false],
-  ...['took s', 'ops/s before', 'during', 'after', 'at rest', 'slowest second', 'failed', 'µs a call'].map(
+  ...['took s', 'ops/s before', 'during', 'after', 'at rest', 'slowest second', 'failed', 'µs a call', 'stolen'].map(
     (title) => [title, true] as const,
   ),
 ];
@@ -204,9 +207,10 @@ export function movingLines(rows: readonly MovingRow[]): string[] {
     ),
     String(during.failed + after.failed),
     [before, during, after, atRest].map(({ micros }) => thousands(micros)).join(', '),
+    [before, during].map(({ stolen }) => share(stolen)).join(', '),
   ]);
   return [
-    `${CALLERS} calls under way, half gets and half puts at QUORUM; shares are of the throughput before. Processor time a call: before, during, after, at rest.`,
+    `${CALLERS} calls under way, half gets and half puts at QUORUM; shares are of the throughput before. Processor time a call: before, during, after, at rest. Stolen: cores that the host gave to other machines, before and during.`,
     '',
     ...alignedTable(COLUMNS, cells),
   ];
