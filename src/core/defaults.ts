@@ -200,7 +200,7 @@ export const LINGER_MS = 20;
 export const LINGER_FROM_CALLS = 16;
 /** With so many calls, a frame costs about as much for them as for itself (`npm run bench -- --concurrency 1,256`). */
 export const FULL_FRAME_CALLS = 32;
-/** For so long a node that has started anew or joined is spared: under load it has caught up and compiled its code by then. */
+/** For so long a node that has started anew is spared: under load it has caught up and compiled its code by then. */
 export const SLOW_START_MS = 30_000;
 /** For so long after it has sent a write, a client asks the key's primary at ONE however busy it is: the time of a call. */
 export const READ_BACK_MS = 5_000;

@@ -234,7 +234,6 @@ export class Nodes implements NodePipeOwner {
       this.#ring = new Ring({ nodes, replicas: latest.replicas, move: latest.move });
     const isNews = this.#hello !== undefined && (this.#hello.policy !== latest.policy || known !== nodes.join(' '));
     this.#hello = latest;
-    this.#balancer.slowStart.know(nodes, this.#parts.clock.monotonicMs());
     this.#homes.clear();
     const { events } = this.#parts;
     if (isNews && events.isHeard) events.tell({ kind: 'cluster', policy: latest.policy, nodes });

@@ -1,7 +1,6 @@
 /**
- * A node that has started anew, or has just joined, is behind, owns no key and runs code that is not compiled. With its whole
- * share at once, all callers of a busy client end up waiting for it. So it gets its keys little by little, as with
- * `slowstart` of HAProxy.
+ * A node that has started anew is behind, owns no key and runs code that is not compiled. With its whole share at once, all
+ * callers of a busy client end up waiting for it. So it gets its keys little by little, as with `slowstart` of HAProxy.
  */
 import { SLOW_START_MS } from '../../core/defaults.js';
 import { hashText } from '../../core/hash.js';
@@ -16,7 +15,6 @@ export class SlowStart {
   /** When the slow start of each node ends, and the last of them. */
   readonly #endsMs = new Map<string, number>();
   #lastEndsMs = -Infinity;
-  #members: readonly string[] | undefined;
 
   /** False: no node is spared. */
   isUnderWay(nowMs: number): boolean {
@@ -27,12 +25,6 @@ export class SlowStart {
   met({ node, incarnation }: ProcessId, nowMs: number): void {
     if ((this.#incarnations.get(node) ?? incarnation) !== incarnation) this.#begin(node, nowMs);
     this.#incarnations.set(node, incarnation);
-  }
-
-  /** These nodes keep keys from now on. */
-  know(members: readonly string[], nowMs: number): void {
-    for (const node of members) if (this.#members?.includes(node) === false) this.#begin(node, nowMs);
-    this.#members = members;
   }
 
   /** It does not take part yet: its time counts from when it does. */

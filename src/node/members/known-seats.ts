@@ -99,13 +99,11 @@ export class KnownSeats {
     const isMoved = layout !== null && JSON.stringify(layout) !== JSON.stringify(this.#seats.layout);
     const isOther = isMoved || lost.join() !== lostBefore.join();
     const firstNew = this.#seats.epoch + 1;
-    const nodesBefore = ring.nodes;
     this.#seats = seats;
     if (given.length > 0)
       tools.log.warn({ lost: given }, 'An operator has accepted that what these nodes remembered is lost');
     if (isOther) ring.become({ nodes: ring.nodes, replicas: ring.replicas, ...layout, lost });
     if (isMoved) tools.links.know(layout.addresses);
-    for (const node of ring.nodes) if (!nodesBefore.includes(node)) tools.links.spare(node);
     tools.links.newEpoch();
     // One that waits for its turn to join is in no ring yet, and can lose its disk like any other.
     const nodes = layout === null ? ring.members : Object.keys(layout.addresses);

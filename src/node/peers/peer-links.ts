@@ -107,23 +107,17 @@ export class PeerLinks implements LinkReceiver {
     return this.#peers.get(id)?.votes === true;
   }
 
-  /** Whether it has started anew or joined a short while ago: it is slow, and behind with many keys. */
+  /** Whether it has started anew a short while ago: it is slow, and behind with many keys. */
   isCold(id: string): boolean {
     const untilMs = this.#peers.get(id)?.coldUntilMs ?? 0;
     return untilMs > 0 && this.#options.clock.monotonicMs() < untilMs;
-  }
-
-  /** It is cold from now on, for the time of a slow start. */
-  spare(id: string): void {
-    const peer = this.#peers.get(id);
-    if (peer !== undefined) peer.coldUntilMs = this.#options.clock.monotonicMs() + SLOW_START_MS;
   }
 
   votes(id: string, votes: boolean): void {
     const peer = this.#peers.get(id);
     if (peer === undefined || peer.votes === votes) return;
     peer.votes = votes;
-    if (votes && peer.coldUntilMs === Infinity) this.spare(id);
+    if (votes && peer.coldUntilMs === Infinity) peer.coldUntilMs = this.#options.clock.monotonicMs() + SLOW_START_MS;
     if (votes && peer.linkUp) this.#service.background.linkUp(id);
   }
 

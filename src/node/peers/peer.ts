@@ -10,7 +10,7 @@ export interface Peer {
   end: LinkEnd | undefined;
   /** Whether it takes part; others are only asked in the background. */
   votes: boolean;
-  /** Until when it is spared for being new, in monotonic milliseconds; Infinity: it does not take part yet. */
+  /** Until when it is spared for having started anew, in monotonic milliseconds; Infinity: it does not take part yet. */
   coldUntilMs: number;
   lastHeardMs: number;
   resetAtMs: number;

@@ -1,4 +1,4 @@
-/** A node that has started anew or joined gets the calls of a busy client little by little. */
+/** A node that has started anew gets the calls of a busy client little by little. */
 import test from 'ava';
 import { SLOW_START_MS } from '../../../src/core/defaults.js';
 import type { Level } from '../../../src/core/level.js';
@@ -19,14 +19,12 @@ async function reconnected({ isRestarted }: { readonly isRestarted: boolean }): 
   return here;
 }
 
-/** Of these keys, written all at once: the share for which this node is asked. */
-async function shareOf(here: Connected, node: string, keys: string[], level: Level = 'QUORUM'): Promise<number> {
+/** Of the keys whose primary it is, written all at once: the share for which n1 is asked. */
+async function shareOfFirst(here: Connected, level: Level = 'QUORUM'): Promise<number> {
   here.cluster.received.length = 0;
-  await settled(here, Promise.all(keys.map((key) => here.client.put(key, 1, { level }))), 1);
-  return (askedOf(here)[node] ?? 0) / keys.length;
+  await settled(here, Promise.all(KEYS.map((key) => here.client.put(key, 1, { level }))), 1);
+  return (askedOf(here)['n1'] ?? 0) / KEYS.length;
 }
-
-const shareOfFirst = (here: Connected, level?: Level): Promise<number> => shareOf(here, 'n1', KEYS, level);
 
 test('a node that has started anew gets few of its keys at first, then more, and in the end all', async (t) => {
   const here = await reconnected({ isRestarted: true });
@@ -62,18 +60,4 @@ test('it is not spared by few callers, nor at ONE, nor where the others are gone
 
 test('a process that was only out of reach is not spared', async (t) => {
   t.is(await shareOfFirst(await reconnected({ isRestarted: false })), 1);
-});
-
-test('a node that has joined gets its keys little by little as well', async (t) => {
-  const here = await connected();
-  here.cluster.script = goodReply;
-  here.cluster.join('n4');
-  here.cluster.announce('n1');
-  await here.clock.pass(1_000);
-  const ring = new Ring({ nodes: here.cluster.nodes, replicas: 3 });
-  const keys = Array.from({ length: 3_000 }, (_, at) => `key-${at}`).filter((key) => ring.primary(key) === 'n4');
-  const first = await shareOf(here, 'n4', keys);
-  t.true(first > 0 && first < 0.05, String(first));
-  await here.clock.pass(SLOW_START_MS);
-  t.is(await shareOf(here, 'n4', keys), 1);
 });
