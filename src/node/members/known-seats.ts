@@ -73,13 +73,16 @@ export class KnownSeats {
    * ones no more. `isWritten` false: nothing may be written into its log yet.
    */
   adopt(seats: Seats, isWritten: boolean, done: (isNew: boolean) => void): void {
-    const { tools } = this.#parts;
+    const { tools, heard } = this.#parts;
     const use = (): void => {
       const isNew = seats.epoch > this.#seats.epoch;
       if (isNew) this.#use(seats);
       done(isNew);
     };
-    if (seats.epoch > this.#newest.epoch) this.#newest = seats;
+    if (seats.epoch > this.#newest.epoch) {
+      this.#newest = seats;
+      heard.expect(this.#logsIn(seats));
+    }
     if (!isWritten || seats.epoch <= this.#seats.epoch) return use();
     this.write();
     tools.replica.whenWritten(use);
@@ -105,13 +108,24 @@ export class KnownSeats {
     if (isOther) ring.become({ nodes: ring.nodes, replicas: ring.replicas, ...layout, lost });
     if (isMoved) tools.links.know(layout.addresses);
     tools.links.newEpoch();
-    // One that waits for its turn to join is in no ring yet, and can lose its disk like any other.
-    const nodes = layout === null ? ring.members : Object.keys(layout.addresses);
-    for (const peer of nodes.filter((node) => node !== tools.self.node)) {
-      const log = seats.learner?.node === peer ? seats.learner.log : seats.logs[peer];
-      if (log !== undefined) heard.replaced(peer, log, firstNew);
-      if (!this.mayVote(peer)) tools.links.votes(peer, false);
-    }
+    for (const [peer, log] of this.#logsIn(seats)) heard.replaced(peer, log, firstNew);
+    for (const peer of this.#peersIn(seats)) if (!this.mayVote(peer)) tools.links.votes(peer, false);
     if (isOther) onLayout();
+  }
+
+  /** One that waits for its turn to join is in no ring yet, and can lose its disk like any other. */
+  #peersIn({ layout }: Seats): string[] {
+    const { tools, ring } = this.#parts;
+    return (layout === null ? ring.members : Object.keys(layout.addresses)).filter((node) => node !== tools.self.node);
+  }
+
+  /** Of the peers whose first log has been replaced, or is being. */
+  #logsIn(seats: Seats): Map<string, string> {
+    const logs = new Map<string, string>();
+    for (const peer of this.#peersIn(seats)) {
+      const log = seats.learner?.node === peer ? seats.learner.log : seats.logs[peer];
+      if (log !== undefined) logs.set(peer, log);
+    }
+    return logs;
   }
 }

@@ -21,6 +21,8 @@ export class HeardLogs {
    * with the epoch of the seats that such a process cannot have known.
    */
   readonly #replacedIn = new Map<string, number>();
+  /** The logs that the newest seats name, which may still be on their way to the disk. */
+  #expected: ReadonlyMap<string, string> = new Map();
   #isWritten = true;
 
   /** `logs`: as they were written by an earlier process. */
@@ -71,11 +73,23 @@ export class HeardLogs {
     this.#note(node, { log, position: 0, incarnation: this.#present.get(node) ?? '' });
   }
 
+  /**
+   * These logs are about to take the place of others. That is written with the seats that say so: a process that found the
+   * seats without it would hold the old log against a node that has learnt all.
+   */
+  expect(logs: ReadonlyMap<string, string>): void {
+    this.#expected = logs;
+    this.#isWritten = false;
+  }
+
   /** What is to be written with whatever is written next; undefined: it was. */
   unwritten(): { readonly [node: string]: HeardLog } | undefined {
     if (this.#isWritten) return undefined;
     this.#isWritten = true;
-    return Object.fromEntries(this.#logs);
+    const logs = new Map(this.#logs);
+    for (const [node, log] of this.#expected)
+      if (logs.get(node)?.log !== log) logs.set(node, { log, position: 0, incarnation: '' });
+    return Object.fromEntries(logs);
   }
 
   #note(node: string, log: HeardLog): void {

@@ -56,3 +56,21 @@ test('what was heard is written along with the next commit, once', (t) => {
   t.is(heard.unwritten(), undefined);
   t.regex(new HeardLogs('n1', logs).doubt(end('2', 2))!, /had heard of entry 3/);
 });
+
+test('a log that new seats name is written with them, before they count', (t) => {
+  const heard = new HeardLogs('n1', {});
+  heard.met(end('1', 9));
+  heard.unwritten();
+  heard.expect(new Map([['n2', NEW_LOG]]));
+  t.regex(heard.doubt(end('2', 8, NEW_LOG))!, /knows another disk/, 'this process still goes by the older ones');
+  const afterCrash = new HeardLogs('n1', heard.unwritten()!);
+  t.is(afterCrash.doubt(end('2', 8, NEW_LOG)), undefined);
+  t.regex(afterCrash.doubt(end('2', 9))!, /knows another disk/);
+});
+
+test('seats that name the log that is known take nothing from what was heard of it', (t) => {
+  const heard = new HeardLogs('n1', {});
+  heard.met(end('1', 9));
+  heard.expect(new Map([['n2', LOG]]));
+  t.regex(new HeardLogs('n1', heard.unwritten()!).doubt(end('2', 8))!, /had heard of entry 9/);
+});
