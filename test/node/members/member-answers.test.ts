@@ -43,21 +43,21 @@ function declinedMs(cold: string, { votes = true, isSettling = false } = {}): nu
   const move = { to: { nodes: ['n1', 'n2', 'n3'], replicas: 3 }, isSettling };
   const ring = new Ring({ nodes: ['n1', 'n2', 'n3', 'n4'], replicas: 3, move });
   const links = { isVoter: () => votes, isUp: () => true, isCold: (node: string) => node === cold };
-  let isGiven = false;
+  let given = 0;
   const answers = new MemberAnswers({
     ring,
     tools: { clock: timeline.clock(), links },
     members: { seats: { layout: { move } }, votes: true },
     givingWay: { isBusy: true },
     epoch: () => 1,
-    others: () => (isGiven = true),
+    others: () => (given += 1),
   } as unknown as ConstructorParameters<typeof MemberAnswers>[0]);
   answers.takesPart();
   timeline.advance(SLOW_START_MS);
   const groups = ring.arcs.filter(({ learners }) => learners.includes('n1')).map(({ group }) => group);
   for (let ms = 0; ms < 10 * SLOW_START_MS; ms += 1_000) {
     answers.answer('n1', { kind: 'roots', groups }, () => undefined);
-    if (isGiven) return ms;
+    if (given > 0) return ms;
     timeline.advance(1_000);
   }
   return Infinity;
