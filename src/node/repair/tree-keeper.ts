@@ -1,12 +1,10 @@
 /**
  * Keeps this node's Merkle trees: built by one scan of the store after the start, kept up to date by every write from
- * the first on (core/repair/merkle-forest). Beside the records the store lists each key by its place in the trees, so that
- * the keys of a leaf are found without a scan.
+ * the first on (core/repair/merkle-forest).
  */
 import { isNone, type Ballot } from '../../core/register/ballot.js';
 import { isAhead } from '../../core/register/learning.js';
 import { MerkleForest } from '../../core/repair/merkle-forest.js';
-import { keyOfPlaceName, leafPrefix, placeName } from '../../core/repair/merkle-tree.js';
 import type { KeyBallot } from '../../core/repair/merkle-comparison.js';
 import type { Ring } from '../../core/ring.js';
 import { emptyRecord, type Record } from '../../core/register/register.js';
@@ -15,44 +13,31 @@ import type { Timer } from '../../ports/clock.js';
 import type { Store } from '../../ports/store.js';
 import { fewAtOnce } from './few-at-once.js';
 import type { GivingWay } from './giving-way.js';
+import { LeafIndex, type LeafIndexParts } from './leaf-index.js';
 import type { RecordStep } from '../replica/record-watcher.js';
 import type { Tools } from '../requests/tools.js';
 
-interface TreeKeeperParts {
+interface TreeKeeperParts extends LeafIndexParts {
   readonly tools: Tools;
   readonly ring: Ring;
   readonly store: Store;
   readonly givingWay: GivingWay;
-  /** The store cannot be read: without its trees this node could neither learn nor repair. */
-  readonly onFatal: (error: Error) => void;
 }
 
 /** Records read together while the trees are built; requests are served between two of these. */
 const SCAN_PAGE = 512;
-/** Leaves that are looked up together: what requests need of the disk waits for no more. */
-const LEAVES_READ_AT_ONCE = 16;
-/** More than a node has in 256 leaves, of ten million keys. */
-const ROW_KEYS_MAX = 100_000;
-const LEAF_DIGITS = leafPrefix(0).length;
-/** Neighbouring leaves that may be read together: 256 of them are a row. */
-const ROW_DIGITS = LEAF_DIGITS - 2;
-const ROWS = 16 ** ROW_DIGITS;
-/** To look a leaf up takes as long as it takes to read so many keys more. */
-const KEYS_A_LOOK = 64;
 const AHEAD_PAGE = 10_000;
 /** Nobody waits for room on the disk: after each page dropped, callers have so many times as long for themselves. */
 const DROP_REST = 9;
-const NOTHING = new Uint8Array(0);
 
 export class TreeKeeper {
   forest: MerkleForest;
   readonly #parts: TreeKeeperParts;
+  readonly #index: LeafIndex;
   /** Keys whose records say more than their states: trees do not tell them apart (PROTOCOL.md rule 18h). */
   readonly #ahead = new Set<string>();
   #stopped = false;
   #scanned = 0;
-  /** Keys with a record here: as many as the last scan found, and what has come and gone since. */
-  #keys = 0;
   /** The names of all arcs. */
   #groups = '';
   /** Whether there are keys here that other nodes keep now. */
@@ -63,6 +48,7 @@ export class TreeKeeper {
 
   constructor(parts: TreeKeeperParts) {
     this.#parts = parts;
+    this.#index = new LeafIndex(parts);
     this.forest = new MerkleForest(parts.tools.self.node);
   }
 
@@ -98,6 +84,7 @@ export class TreeKeeper {
 
   stop(): void {
     this.#stopped = true;
+    this.#index.stop();
     this.#dropping?.cancel();
   }
 
@@ -121,15 +108,12 @@ export class TreeKeeper {
 
   /** Hears every change of a record, in the turn in which it happens. */
   changed({ key, before, after }: RecordStep): void {
-    const { ring, tools } = this.#parts;
     // An owner that goes on takes no record ahead that was not.
     if (this.#ahead.size > 0 && this.#ahead.has(key)) this.judge(key, after);
     if (before.accepted === after.accepted) return;
-    this.forest.wrote(key, ring.arcOf(key), before.accepted, after.accepted);
+    this.forest.wrote(key, this.#parts.ring.arcOf(key), before.accepted, after.accepted);
     const [wasThere, isThere] = [!isNone(before.accepted), !isNone(after.accepted)];
-    if (wasThere === isThere) return;
-    this.#keys += isThere ? 1 : -1;
-    tools.replica.note({ space: 'place', name: placeName(key), bytes: isThere ? NOTHING : null });
+    if (wasThere !== isThere) this.#index.changed(key, isThere);
   }
 
   /** The keys of these leaves with what is accepted under them now. */
@@ -137,21 +121,11 @@ export class TreeKeeper {
     const keys: KeyBallot[] = [];
     const tree = this.forest.isComplete ? this.forest.tree(group) : undefined;
     const leaves = tree === undefined ? asked : asked.filter((leaf) => tree.hasKeys(leaf));
-    const wanted = new Set(leaves.map(leafPrefix));
-    const rows = new Set(leaves.map((leaf) => leafPrefix(leaf).slice(0, ROW_DIGITS)));
-    const prefixes = leaves.length * KEYS_A_LOOK > (rows.size * this.#keys) / ROWS ? rows : wanted;
-    const read = (prefix: string, isRead: () => void): void => this.#keysAt(group, prefix, wanted, keys, isRead);
-    fewAtOnce([...prefixes], LEAVES_READ_AT_ONCE, read, () => done(keys));
-  }
-
-  #keysAt(group: string, prefix: string, wanted: ReadonlySet<string>, keys: KeyBallot[], done: () => void): void {
-    const { store, ring, tools } = this.#parts;
-    store.notes('place', prefix, '', ROW_KEYS_MAX, (error, notes) => {
-      if (error !== null) tools.log.warn({ error: error.message }, 'the keys of a leaf cannot be listed');
-      const found = notes.filter(({ name }) => wanted.has(name.slice(0, LEAF_DIGITS)));
-      const here = found.map(({ name }) => keyOfPlaceName(name)).filter((key) => ring.arcOf(key).group === group);
-      this.#ballotsOf(here, (key, accepted) => keys.push({ key, accepted }), done);
-    });
+    const found = (ofAll: readonly string[], next: () => void): void => {
+      const here = ofAll.filter((key) => this.#parts.ring.arcOf(key).group === group);
+      this.#ballotsOf(here, (key, accepted) => keys.push({ key, accepted }), next);
+    };
+    this.#index.keysOf(leaves, found, () => done(keys));
   }
 
   #ballotsOf(keys: readonly string[], add: (key: string, accepted: Ballot) => void, done: () => void): void {
@@ -166,7 +140,7 @@ export class TreeKeeper {
 
   #scan(forest: MerkleForest, after: string): void {
     const { store, ring, tools } = this.#parts;
-    if (after === '') this.#keys = 0;
+    if (after === '') this.#index.size = 0;
     store.scan(after, SCAN_PAGE, (error, { entries, more }) => {
       if (this.#stopped || forest !== this.forest) return;
       if (error !== null) return this.#parts.onFatal(error);
@@ -176,7 +150,7 @@ export class TreeKeeper {
         this.#hasForeign ||= this.#isForeign(key);
       }
       this.#scanned += entries.length;
-      this.#keys += entries.length;
+      this.#index.size += entries.length;
       if (!more) {
         forest.scanEnded();
         return this.#maybeDrop();

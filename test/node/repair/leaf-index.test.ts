@@ -1,0 +1,76 @@
+import test from 'ava';
+import { LEAVES } from '../../../src/core/repair/merkle-tree.js';
+import { KEPT_BYTES_MAX, KEPT_MS, LeafIndex } from '../../../src/node/repair/leaf-index.js';
+import type { NoteChange, Store } from '../../../src/ports/store.js';
+import { FakeStore } from '../fake-store.js';
+import { Timeline } from '../timeline.js';
+
+const ALL_LEAVES = Array.from({ length: LEAVES }, (_, leaf) => leaf);
+
+/** What is noted reaches the store only when somebody waits for that, a turn later. */
+function indexOf(keys: readonly string[]) {
+  const timeline = new Timeline();
+  const store = new FakeStore(timeline);
+  const unwritten: NoteChange[] = [];
+  const seen = { reads: 0, failures: [] as Error[] };
+  const notes: Store['notes'] = (...asked) => {
+    seen.reads += 1;
+    store.notes(...asked);
+  };
+  const replica = {
+    note: (note: NoteChange) => void unwritten.push(note),
+    whenWritten: (run: () => void) => store.write({ records: [], notes: unwritten.splice(0) }, run),
+  };
+  const onFatal = (error: Error): void => void seen.failures.push(error);
+  const index = new LeafIndex({ tools: { clock: timeline.clock(), replica }, store: { notes }, onFatal });
+  for (const key of keys) index.changed(key, true);
+  /** Undefined: it did not end. */
+  const listed = (): string[] | undefined => {
+    const found: string[] = [];
+    let hasEnded = false;
+    const add = (some: readonly string[], next: () => void): void => {
+      found.push(...some);
+      next();
+    };
+    index.keysOf(ALL_LEAVES, add, () => (hasEnded = true));
+    timeline.settle();
+    return hasEnded ? found.sort() : undefined;
+  };
+  return { index, listed, seen, store, timeline };
+}
+
+test('the store is read once for comparisons that follow each other, and again after a pause', (t) => {
+  const { listed, seen, timeline } = indexOf(['a', 'b']);
+  t.deepEqual(listed(), ['a', 'b']);
+  const { reads } = seen;
+  t.deepEqual(listed(), ['a', 'b']);
+  t.is(seen.reads, reads);
+  timeline.advance(KEPT_MS);
+  t.deepEqual(listed(), ['a', 'b']);
+  t.is(seen.reads, 2 * reads);
+});
+
+test('a key that comes after its row was read is found, once', (t) => {
+  const { index, listed } = indexOf(['a']);
+  listed();
+  index.changed('b', true);
+  index.changed('a', false);
+  index.changed('a', true);
+  t.deepEqual(listed(), ['a', 'b']);
+});
+
+test('keys for which there is no room are read each time, and none is left out', (t) => {
+  const keys = Array.from({ length: 40 }, (_, at) => String(at).padEnd(KEPT_BYTES_MAX / 32, '.')).sort();
+  const { listed, seen } = indexOf(keys);
+  listed();
+  const { reads } = seen;
+  t.true(listed()?.join() === keys.join());
+  t.true(seen.reads > reads && seen.reads < reads + keys.length / 2);
+});
+
+test('a list that cannot be read does not pass for an empty one', (t) => {
+  const { listed, seen, store } = indexOf(['a']);
+  store.noteFailure = new Error('a bad sector');
+  t.is(listed(), undefined);
+  t.is(seen.failures[0], store.noteFailure);
+});
