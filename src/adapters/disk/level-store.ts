@@ -227,7 +227,8 @@ function noteKey(space: NoteSpace, name: string): string {
 
 function decodeAt<T>(key: string, bytes: Uint8Array, decode: (bytes: Uint8Array) => T): T {
   try {
-    return decode(bytes);
+    // LevelDB hands out Buffers: the first would make V8 drop all that it has compiled for the records in memory.
+    return decode(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length));
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
     throw new CodecError(`The record of key ${JSON.stringify(key)} on this node's disk is damaged: ${reason}.`, {

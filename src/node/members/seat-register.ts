@@ -5,10 +5,22 @@ import { SEATS_KEY } from '../../core/ring.js';
 import type { Seats } from '../../core/members/seats.js';
 import { makeOperation, type Expectation } from '../../core/register/operation.js';
 import type { Micros } from '../../core/register/ballot.js';
+import type { GetRequest } from '../../core/request.js';
 import type { Kv } from '../../ports/kv.js';
 import type { Tools } from '../requests/tools.js';
 
 type Changed = (seats: Seats | undefined, error?: ErrorDetails) => void;
+
+/** Requests have the fields of those from the wire, in their order: for others V8 drops the compiled way of all requests. */
+const READ: GetRequest = {
+  kind: 'get',
+  key: SEATS_KEY,
+  level: 'QUORUM',
+  allowStale: false,
+  known: undefined,
+  after: undefined,
+  timeoutMs: TOTAL_TIMEOUT_MS,
+};
 
 export class SeatRegister {
   readonly #tools: Tools;
@@ -26,8 +38,7 @@ export class SeatRegister {
    * write where that failed.
    */
   change(known: Seats, step: (seats: Seats) => Seats | undefined, done: Changed): void {
-    const request = { kind: 'get', key: SEATS_KEY, level: 'QUORUM', allowStale: false } as const;
-    this.#execute({ ...request, timeoutMs: TOTAL_TIMEOUT_MS }, (reply) => {
+    this.#execute(READ, (reply) => {
       if (reply.kind !== 'value' || reply.receipt.degraded) return done(undefined);
       const written = reply.value === null ? known : (JSON.parse(new TextDecoder().decode(reply.value)) as Seats);
       const seats = written.epoch > known.epoch ? written : known;
@@ -43,8 +54,8 @@ export class SeatRegister {
     const value = new TextEncoder().encode(JSON.stringify(seats));
     const mutation = { kind: 'put', value, encoding: 'bytes', ttlMs: 0, expect } as const;
     const operation = makeOperation(mint.mint(SEATS_KEY, clock.physicalMicros(), above), 'consensus', mutation);
-    const request = { kind: 'mutate', key: SEATS_KEY, level: 'QUORUM', operation, name: null } as const;
-    this.#execute({ ...request, timeoutMs: TOTAL_TIMEOUT_MS }, (reply) => {
+    const { key, level, timeoutMs } = READ;
+    this.#execute({ kind: 'mutate', key, level, operation, name: null, above: undefined, timeoutMs }, (reply) => {
       const error = reply.kind === 'error' ? reply.error : undefined;
       const floor = error?.code === 'TOO_OLD' ? error.floor : undefined;
       if (floor !== undefined && above === undefined) this.#write(seats, expect, done, floor);

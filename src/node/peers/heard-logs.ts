@@ -42,7 +42,7 @@ export class HeardLogs {
       this.#logs.get(node)?.incarnation !== incarnation
     ) {
       this.#replacedIn.delete(node);
-      this.#note(node, { ...log, incarnation });
+      this.#note(node, { log: log.log, position: log.position, incarnation });
     }
     return true;
   }
