@@ -102,6 +102,8 @@ export const ANTI_ENTROPY_MENDS = 32;
  */
 export const GIVING_REST = 10;
 export const GIVING_BUSY_CALLS_PER_SECOND = 500;
+/** With more calls it rests longer still, up to this, while keys are only copied: none of them lacks a voter then. */
+export const COPYING_REST_MAX = 30;
 
 /** Items of a page where none are asked for, and at most. */
 export const PAGE_ITEMS = 50;

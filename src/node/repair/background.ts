@@ -68,7 +68,9 @@ export class Background implements RecordWatcher, Hinting {
     const { tools, ring, store, codec, memory, onStand } = parts;
     this.#parts = parts;
     this.#marks = new SettledMarks(memory.marks);
-    this.givingWay = new GivingWay(tools.clock, parts.calls, () => !ring.isCopying);
+    // A peer that starts anew cannot catch up with a node that has no trees.
+    const isUrgent = (): boolean => !ring.isCopying || !this.trees.forest.isComplete;
+    this.givingWay = new GivingWay(tools.clock, parts.calls, isUrgent);
     this.trees = new TreeKeeper({ ...parts, givingWay: this.givingWay });
     this.mender = new KeyMender(tools, ring);
     this.#hints = new HintKeeper({ tools, store, codec, mender: this.mender });

@@ -2,7 +2,7 @@
  * A node that gives its keys to others rests in between while it has callers of its own. Whoever learns asks for more only
  * once it is answered, so that it rests as well, and so do the nodes that settle keys for it. Without callers nobody rests.
  */
-import { GIVING_BUSY_CALLS_PER_SECOND, GIVING_REST } from '../../core/defaults.js';
+import { COPYING_REST_MAX, GIVING_BUSY_CALLS_PER_SECOND, GIVING_REST } from '../../core/defaults.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 
 /** Work between two rests. */
@@ -10,7 +10,7 @@ const SLICE_MS = 50;
 /** Of urgent work so much is done in one go: a node that was away for a moment votes again at once. */
 const GRACE_MS = 1_000;
 /** Well within the time for which an answer is waited for. */
-const REST_MS_MAX = 2_000;
+const REST_MS_MAX = 2_500;
 /** After so long without a question, the next one begins other work. */
 const OVER_MS = 3_000;
 
@@ -33,7 +33,7 @@ export class GivingWay {
     this.#counted = { atMs: clock.monotonicMs(), calls: 0 };
   }
 
-  /** Whether it would rest at least half as long as it can. */
+  /** Whether it serves at least half the calls of a busy node. */
   get isBusy(): boolean {
     return this.#busy(this.clock.monotonicMs()) >= 0.5;
   }
@@ -60,7 +60,8 @@ export class GivingWay {
     const sliceMs = nowMs - this.#sliceFromMs;
     if (sliceMs < SLICE_MS) return;
     this.#sliceFromMs = nowMs;
-    const restMs = Math.min(REST_MS_MAX, sliceMs * GIVING_REST * this.#busy(nowMs));
+    const times = Math.min(GIVING_REST * this.#busy(nowMs), this.isUrgent() ? GIVING_REST : COPYING_REST_MAX);
+    const restMs = Math.min(REST_MS_MAX, sliceMs * times);
     if (restMs < SLICE_MS) return;
     const waiting: (() => void)[] = (this.#waiting = []);
     this.#timer = this.clock.setTimer(restMs, () => {
@@ -70,13 +71,13 @@ export class GivingWay {
     });
   }
 
-  /** How busy callers were since it was last asked, 0 to 1. */
+  /** How busy callers were since it was last asked; 1: as those of a busy node. */
   #busy(nowMs: number): number {
     const { atMs, calls } = this.#counted;
     // A shorter time may lie between two frames.
     if (nowMs - atMs < SLICE_MS) return this.#wasBusy;
     this.#counted = { atMs: nowMs, calls: this.calls() };
     const perSecond = ((this.#counted.calls - calls) * 1_000) / (nowMs - atMs);
-    return (this.#wasBusy = Math.min(1, perSecond / GIVING_BUSY_CALLS_PER_SECOND));
+    return (this.#wasBusy = perSecond / GIVING_BUSY_CALLS_PER_SECOND);
   }
 }

@@ -1,9 +1,9 @@
 import test from 'ava';
-import { GIVING_BUSY_CALLS_PER_SECOND, GIVING_REST } from '../../../src/core/defaults.js';
+import { COPYING_REST_MAX, GIVING_BUSY_CALLS_PER_SECOND, GIVING_REST } from '../../../src/core/defaults.js';
 import { GivingWay } from '../../../src/node/repair/giving-way.js';
 import { Timeline } from '../timeline.js';
 
-const PORTION_MS = 100;
+const PORTION_MS = 75;
 
 /** How many times as long as by itself work of so many portions takes, each asked for once the one before is done. */
 function slowedBy(callsPerSecond: number, portions: number, isUrgent = true): number {
@@ -30,6 +30,11 @@ test('without callers, or with a few, keys are given as fast as they are asked f
 test('the more callers there are, the longer it rests, but it ends however many there are', (t) => {
   t.is(slowedBy(GIVING_BUSY_CALLS_PER_SECOND / 2, 500), 1 + GIVING_REST / 2);
   t.is(slowedBy(GIVING_BUSY_CALLS_PER_SECOND * 100, 500), 1 + GIVING_REST);
+});
+
+test('copies, which no key waits for, give way to more callers for longer', (t) => {
+  t.is(slowedBy(GIVING_BUSY_CALLS_PER_SECOND * 2, 500, false), 1 + 2 * GIVING_REST);
+  t.is(slowedBy(GIVING_BUSY_CALLS_PER_SECOND * 100, 500, false), 1 + COPYING_REST_MAX);
 });
 
 test('what takes less than a second is done in one go, where it is urgent', (t) => {
