@@ -27,14 +27,14 @@ function indexOf(keys: readonly string[]) {
   /** Undefined: it did not end. */
   const listed = (): string[] | undefined => {
     const found: string[] = [];
-    let hasEnded = false;
+    let all: string[] | undefined;
     const add = (some: readonly string[], next: () => void): void => {
       found.push(...some);
       next();
     };
-    index.keysOf(ALL_LEAVES, add, () => (hasEnded = true));
+    index.keysOf(ALL_LEAVES, add, () => (all = found.sort()));
     timeline.settle();
-    return hasEnded ? found.sort() : undefined;
+    return all;
   };
   return { index, listed, seen, store, timeline };
 }
