@@ -1,7 +1,7 @@
 /** The library `fulcrum-kv/chaos`: real clusters for your own tests, whose network and processes fail on demand. */
 export { startChaosCluster, type ChaosCluster, type StartChaosClusterOptions } from './chaos-cluster.js';
 export { confirmed, type ChaosTarget, type Fault, type Processes } from './faults/fault.js';
-export { rollbackDisk } from './faults/disk-rollback.js';
+export { loseDisk, rollbackDisk } from './faults/disk-losses.js';
 export { partition } from './faults/partition.js';
 export {
   bandwidth,

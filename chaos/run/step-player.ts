@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '../../src/core/errors.js';
 import { ChaosCluster } from '../chaos-cluster.js';
-import { rollbackDisk } from '../faults/disk-rollback.js';
+import { loseDisk, rollbackDisk } from '../faults/disk-losses.js';
 import type { Fault } from '../faults/fault.js';
 import { historyTimeMs } from '../history-writer.js';
 import { isInstant, type Action } from '../scenario/actions.js';
@@ -183,6 +183,8 @@ function makeFault(target: Subject, action: Action): Fault | undefined {
       return slowDisk(target, action.node, action.ms);
     case 'power-cut':
       return powerCut(target, action.node);
+    case 'lose-disk':
+      return target instanceof ChaosCluster ? loseDisk(target, action.node) : undefined;
     case 'rollback-disk':
       return target instanceof ChaosCluster ? rollbackDisk(target, action.node) : undefined;
     case 'skew':

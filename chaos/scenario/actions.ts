@@ -13,7 +13,7 @@ export type Action =
   | { readonly kind: 'bandwidth'; readonly from: string; readonly to: string; readonly kbPerSecond: number }
   | { readonly kind: 'resets'; readonly from: string; readonly to: string }
   | {
-      readonly kind: 'kill' | 'pause' | 'restart' | 'stall-disk' | 'power-cut' | 'rollback-disk';
+      readonly kind: 'kill' | 'pause' | 'restart' | 'stall-disk' | 'power-cut' | 'lose-disk' | 'rollback-disk';
       readonly node: string;
     }
   /** Changes the members of the cluster; the disk of a node that is replaced is lost. */
@@ -62,6 +62,7 @@ const WORDS: Readonly<Record<Action['kind'], Word>> = {
   replace: { usage: 'replace n1', fields: { node } },
   'stall-disk': { usage: 'stall-disk n1', fields: { node } },
   'power-cut': { usage: 'power-cut n1', fields: { node } },
+  'lose-disk': { usage: 'lose-disk n1', fields: { node } },
   'rollback-disk': { usage: 'rollback-disk n1', fields: { node } },
   'slow-disk': { usage: 'slow-disk n1 200ms', fields: { node, ms: time } },
   skew: { usage: 'skew n1 +1h', fields: { node, offsetMs: offset } },
@@ -69,6 +70,9 @@ const WORDS: Readonly<Record<Action['kind'], Word>> = {
   policy: { usage: 'policy PA/EC', fields: { policy: (word) => (isPolicy(word) ? word : undefined) } },
   heal: { usage: 'heal', fields: {} },
 };
+
+/** How each action is written. */
+export const ACTION_USAGES: readonly string[] = Object.values(WORDS).map(({ usage }) => usage);
 
 /** The words as their fields stand: an expression is one, and a jitter that is not given is none. */
 function fieldWords(kind: Action['kind'], words: readonly string[]): readonly string[] {

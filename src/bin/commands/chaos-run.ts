@@ -7,6 +7,7 @@ import { outcomeText, summaryOf } from '../../../chaos/report/report-page.js';
 import { writeReport } from '../../../chaos/report/write-report.js';
 import { ENGINES, policiesOn, type Engine } from '../../../chaos/run/engines.js';
 import { runScenario } from '../../../chaos/run/run-scenario.js';
+import { ACTION_USAGES } from '../../../chaos/scenario/actions.js';
 import { stretched, type Scenario } from '../../../chaos/scenario/scenario.js';
 import { findScenario, shippedScenarios } from '../../../chaos/scenario/shipped.js';
 import { CALL_TIMEOUT_MS, compareClients, type Side } from '../../../chaos/sdk/compare.js';
@@ -49,10 +50,8 @@ A scenario is a file of lines such as these; what is wrong with one is told with
   at 10s for 20s  partition n1 | n2 n3    taken back after "for", else by "heal" or the end
   from 35s to 50s every 4s for 1s  pause n2
   at 55s  heal
-Actions:
-  partition EXPRESSION (as \`chaos partition --help\` says), latency n1 n2 100ms [jitter 20ms],
-  bandwidth n1 n2 50KB/s, resets n1 n2, kill n1, pause n1, restart n1, skew n1 +1h, drift n1 +5%,
-  slow-disk n1 200ms, stall-disk n1, power-cut n1, policy PA/EC, heal`;
+Actions (\`chaos partition --help\` has more ways to write a partition):
+  ${ACTION_USAGES.join('\n  ')}`;
 
 export function addRuns(chaos: Command): void {
   addJson(chaos.command('run').argument('<scenario>', 'one of `fulcrum chaos scenarios`, or a file of your own'))

@@ -1,4 +1,6 @@
 /** Each fault has its effect in the stated direction and in no other, and goes away. */
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import {
   bandwidth,
@@ -12,6 +14,7 @@ import {
   type Fault,
 } from '../../../chaos/index.js';
 import { lookAlong } from '../../../chaos/faults/path-probe.js';
+import { loseDisk } from '../../../chaos/faults/disk-losses.js';
 import { confirmed } from '../../../chaos/faults/fault.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import { FulcrumError } from '../../../src/core/errors.js';
@@ -38,6 +41,15 @@ async function comesAndGoes(t: ExecutionContext, cluster: ChaosCluster, fault: F
   t.not(await fault.probe(), undefined, 'it is not there after');
   await fault.heal();
 }
+
+test.serial('a lost disk comes and goes: the node starts without its data, and is told so by the others', async (t) => {
+  const cluster = await whole(t);
+  await (await cluster.connect()).put('kept', 'by the others', { level: 'ALL' });
+  await comesAndGoes(t, cluster, loseDisk(cluster, 'n3'));
+  const log = join(cluster.nodes[2]!.folder, 'node.log');
+  t.true(await waitUntil(async () => (await readFile(log, 'utf8')).includes('knows another disk of it'), WAIT_MS));
+  await t.throwsAsync(loseDisk(cluster, 'n9').inject(), { message: /no node "n9", only n1, n2, n3/ });
+});
 
 test.serial('a partition comes and goes', async (t) => {
   const cluster = await whole(t);

@@ -1,0 +1,69 @@
+/** Disks that forget: all that they held, or what was written since a copy of them was made. */
+import { existsSync } from 'node:fs';
+import { cp, rename, rm } from 'node:fs/promises';
+import type { LocalCluster } from '../../cluster/local-cluster.js';
+import { invalidArgument } from '../../src/core/errors.js';
+import type { ChaosTarget, Fault } from './fault.js';
+import { kill } from './node-faults.js';
+
+type WithFolders = Pick<LocalCluster, 'nodes'>;
+
+/** Kills the node and deletes its folder. Healing starts it with an empty one, under its old name. */
+export function loseDisk(cluster: ChaosTarget & WithFolders, id: string): Fault {
+  const killed = kill(cluster, id);
+  return {
+    ...killed,
+    description: `disk of ${id} is lost`,
+    async inject() {
+      const folder = folderOf(cluster, id);
+      await killed.inject();
+      await rm(folder, { recursive: true, force: true });
+    },
+    probe: async () =>
+      (await killed.probe()) ?? (existsSync(folderOf(cluster, id)) ? `the folder of ${id} is there` : undefined),
+  };
+}
+
+/** Files come and go while a store is copied. */
+const ATTEMPTS = 5;
+
+/**
+ * Copies the folder of the node now. Healing it kills the node, puts the copy in the folder's place, and starts it again, as a
+ * restored virtual machine or a well-meant backup of the folder does it.
+ */
+export function rollbackDisk(cluster: WithFolders & Pick<LocalCluster, 'kill' | 'restart'>, id: string): Fault {
+  const copyOf = (folder: string): string => `${folder}.rollback`;
+  let isCopied = false;
+  return {
+    description: `disk of ${id} goes back to this moment`,
+    async inject() {
+      const folder = folderOf(cluster, id);
+      for (let attempt = 1; !isCopied; attempt += 1) {
+        await rm(copyOf(folder), { recursive: true, force: true });
+        try {
+          await cp(folder, copyOf(folder), { recursive: true });
+          isCopied = true;
+        } catch (error) {
+          if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || attempt === ATTEMPTS) throw error;
+        }
+      }
+    },
+    probe: () => Promise.resolve(isCopied ? undefined : `the folder of ${id} is not copied`),
+    async heal() {
+      if (!isCopied) return;
+      isCopied = false;
+      const folder = folderOf(cluster, id);
+      await cluster.kill(id);
+      await rm(folder, { recursive: true });
+      await rename(copyOf(folder), folder);
+      await cluster.restart(id);
+    },
+  };
+}
+
+/** Throws INVALID_ARGUMENT naming the nodes that exist. */
+function folderOf({ nodes }: WithFolders, id: string): string {
+  const node = nodes.find((one) => one.id === id);
+  if (node !== undefined) return node.folder;
+  throw invalidArgument(`There is no node ${JSON.stringify(id)}, only ${nodes.map((one) => one.id).join(', ')}.`);
+}
