@@ -4,14 +4,19 @@ import type { Level } from '../core/level.js';
 import type { Policy } from '../core/policy.js';
 import type { Guarantee } from '../core/receipt.js';
 
-/** `silent`: the process runs but does not answer. `starting`: it was told to start and is not ready yet. */
-export type ShownState = 'up' | 'not-ready' | 'paused' | 'silent' | 'down' | 'starting';
+/**
+ * `silent`: the process runs but does not answer. `starting`: it was told to start, or catches up, and is not ready yet.
+ * `learning`: what it remembers was in doubt. `joining`: it gets its first keys.
+ */
+export type ShownState = 'up' | 'not-ready' | 'learning' | 'joining' | 'paused' | 'silent' | 'down' | 'starting';
 
 export interface NodeView {
   readonly id: string;
   readonly address: string;
   readonly pid: number | null;
   readonly state: ShownState;
+  /** Why it is not ready, in its own words; absent where it is, or does not answer. */
+  readonly reason?: string | undefined;
   /** Milliseconds added to each of its links, 0 where none are. */
   readonly slowMs: number;
   /** What is wrong with its clock or its disk. */

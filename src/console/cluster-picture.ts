@@ -110,7 +110,9 @@ export class ClusterPicture {
 
   /** Nodes that are known not to answer are not asked. */
   async #lookInside(): Promise<ReadonlyMap<string, string>> {
-    const away = this.#nodes.value.filter(({ state }) => state !== 'up' && state !== 'not-ready').map(({ id }) => id);
+    const away = this.#nodes.value
+      .filter(({ state }) => ['down', 'paused', 'silent'].includes(state))
+      .map(({ id }) => id);
     const said = await Promise.all(
       this.#ids
         .filter((id) => !away.includes(id))
@@ -124,7 +126,7 @@ export class ClusterPicture {
     const isAway = seen === undefined || seen.state === 'down' || seen.state === 'silent';
     const state = isAway && this.underWay.starting.has(id) ? 'starting' : (seen?.state ?? 'silent');
     const inside = this.#insides.value.get(id);
-    return { id, address, pid: seen?.pid ?? null, state, slowMs: links.slowMsOf(id), inside };
+    return { id, address, pid: seen?.pid ?? null, state, reason: seen?.reason, slowMs: links.slowMsOf(id), inside };
   }
 
   #linkView(a: string, b: string, links: LinkPicture): LinkView {

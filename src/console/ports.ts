@@ -29,7 +29,9 @@ export interface ConsoleCluster {
 export interface NodeObservation {
   readonly id: string;
   readonly pid: number | null;
-  readonly state: Exclude<ShownState, 'starting'>;
+  readonly state: ShownState;
+  /** Why it is not ready, in its own words. */
+  readonly reason?: string | undefined;
   /** The other nodes, as this one hears them; empty where it does not answer. */
   readonly peers: readonly {
     readonly id: string;

@@ -2,7 +2,7 @@
  * The console in a real Chromium, on a real cluster whose links can be cut. What is seen is written to
  * dist/screenshots for a person to look at. Where there is no browser, each of these is reported as skipped.
  */
-import { mkdir } from 'node:fs/promises';
+import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test, { type ExecutionContext } from 'ava';
@@ -188,6 +188,21 @@ withBrowser('a node is paused and let go on by the keyboard alone', async (t) =>
   await page.locator('#health.good').waitFor();
   await close();
   t.pass();
+});
+
+withBrowser('a node that has lost its disk is seen to learn, and says why', async (t) => {
+  const { page, close } = await open();
+  const { cluster } = running;
+  await Promise.all([cluster.kill('n2'), cluster.kill('n3')]);
+  await rm(cluster.nodes[2]!.folder, { recursive: true });
+  await cluster.processes.start('n3');
+  await page.locator('[data-node=n3].learning').click();
+  await page.locator('#picked', { hasText: 'its memory is in doubt' }).waitFor();
+  t.regex(await page.locator('#health').innerText(), /n3 is learning/);
+  await shoot(page, 'learning');
+  await cluster.heal();
+  await page.locator('#health.good').waitFor();
+  await close();
 });
 
 withBrowser('the load is stopped and started, and its level chosen', async (t) => {

@@ -19,6 +19,8 @@ export interface ProcessStatus {
   readonly ready: boolean;
   /** What it takes part in; absent where it does not answer. */
   readonly phase?: MemberPhase | undefined;
+  /** Whether it has yet to get its first keys; absent where it does not answer. */
+  readonly joining?: boolean | undefined;
   /** Why it is not ready. */
   readonly reason?: string | undefined;
   readonly peers: NodeReadiness['peers'];
@@ -40,6 +42,6 @@ export async function nodeStatus(cluster: ClusterFile, node: NodeTopology): Prom
     const state = pid === null ? 'down' : 'silent';
     return { id, address, http, pid, state, ready: false, reason: `no answer from ${http}`, peers: [] };
   }
-  const { ready, reason, phase, peers, stand: policy, repair } = readiness;
-  return { id, address, http, pid: readiness.pid, state: 'up', ready, phase, reason, peers, policy, repair };
+  const { ready, reason, phase, joining, peers, stand: policy, repair } = readiness;
+  return { id, address, http, pid: readiness.pid, state: 'up', ready, phase, joining, reason, peers, policy, repair };
 }

@@ -11,7 +11,7 @@ import type { NodeObservation, Observer, ProcessFaults } from '../../console/por
 import { invalidArgument } from '../../core/errors.js';
 import type { Credentials } from '../../ports/tls.js';
 import { startAgain } from '../cluster/node-control.js';
-import { nodeStatus } from '../cluster/node-status.js';
+import { nodeStatus, type ProcessStatus } from '../cluster/node-status.js';
 
 export function observerOf(cluster: ClusterFile, credentials?: Credentials): Observer {
   const { nodes, chaos } = cluster.topology;
@@ -19,8 +19,9 @@ export function observerOf(cluster: ClusterFile, credentials?: Credentials): Obs
     observe: () =>
       Promise.all(
         nodes.map(async (node): Promise<NodeObservation> => {
-          const { id, pid, state, ready, peers } = await nodeStatus(cluster, node);
-          return { id, pid, state: state === 'up' && !ready ? 'not-ready' : state, peers };
+          const status = await nodeStatus(cluster, node);
+          const { id, pid, state, reason, peers } = status;
+          return state === 'up' ? { id, pid, state: shownOf(status), reason, peers } : { id, pid, state, peers };
         }),
       ),
     inside: async (id) => {
@@ -30,6 +31,14 @@ export function observerOf(cluster: ClusterFile, credentials?: Credentials): Obs
       return health === undefined ? undefined : healthText(health);
     },
   };
+}
+
+/** Of a node that answers. */
+function shownOf({ ready, phase, joining }: ProcessStatus): NodeObservation['state'] {
+  if (joining === true) return 'joining';
+  if (phase === 'in doubt' || phase === 'learning') return 'learning';
+  if (phase === 'catching up') return 'starting';
+  return ready ? 'up' : 'not-ready';
 }
 
 export function processesOf(cluster: ClusterFile): Processes & ProcessFaults {

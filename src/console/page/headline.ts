@@ -32,7 +32,7 @@ function problemOf(view: ConsoleView): string | undefined {
   const partition = sides.length > 1 ? sides.map((side) => side.join(' ')).join(' | ') : undefined;
   // It goes without saying that a node apart from the others has no majority, and does not hear them.
   const isInTrouble = ({ state }: NodeView): boolean =>
-    state === 'silent' || state === 'starting' || (state === 'not-ready' && partition === undefined);
+    ['silent', 'starting', 'learning', 'joining'].includes(state) || (state === 'not-ready' && partition === undefined);
   const isUp = (id: string): boolean => nodes.some((node) => node.id === id && node.state === 'up');
   const lost = links.filter(({ a, b, state }) => state === 'lost' && isUp(a) && isUp(b));
   const parts = [

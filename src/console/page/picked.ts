@@ -36,10 +36,8 @@ export class Picked {
   }
 
   #about(node: NodeView, { cluster, apart }: ConsoleView): HTMLElement[] {
-    const { id, address, pid, slowMs, inside } = node;
-    const facts = [address, ...(pid === null ? [] : [`pid ${pid}`]), ...(inside === undefined ? [] : [inside])].join(
-      ' · ',
-    );
+    const { id, address, pid, slowMs, inside, reason } = node;
+    const facts = [address, pid === null ? undefined : `pid ${pid}`, inside, reason].filter(Boolean).join(' · ');
     return [
       el('p', { class: 'facts' }, el('strong', {}, id), ` ${facts}`),
       el(

@@ -26,6 +26,8 @@ const DRAG_FROM = 8;
 const STATES: Readonly<Record<NodeView['state'], string>> = {
   up: 'up',
   'not-ready': 'cut off',
+  learning: 'learning',
+  joining: 'joining',
   paused: 'paused',
   silent: 'silent',
   down: 'down',

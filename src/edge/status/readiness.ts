@@ -10,6 +10,8 @@ export interface NodeReadiness extends NodeIdentity {
   readonly peers: readonly Pick<PeerStats, 'id' | 'reachable' | 'roundTripMs' | 'clockOffsetMs'>[];
   /** What it takes part in. */
   readonly phase: MemberPhase;
+  /** Whether it is new, and has yet to get its first keys. */
+  readonly joining: boolean;
   readonly stand: NodeState['stand'];
   readonly repair: RepairReadiness;
 }
@@ -35,7 +37,7 @@ export interface NodeIdentity {
 /** `refusals`: why peers refuse this node. */
 export function readinessOf(
   identity: NodeIdentity,
-  { ready, standing, peers, stand, repair }: NodeState,
+  { ready, standing, members, peers, stand, repair }: NodeState,
   stopping: boolean,
   refusals: ReadonlyMap<string, string>,
 ): NodeReadiness {
@@ -46,6 +48,7 @@ export function readinessOf(
     ...(stopping ? { reason: 'the node is stopping' } : !ready && { reason: unreadyReason(standing, peers, refusals) }),
     ...identity,
     phase: standing.phase,
+    joining: !members.layout.nodes.includes(identity.node) && identity.node in members.layout.addresses,
     peers: peers.map(({ id, reachable, roundTripMs, clockOffsetMs }) => ({
       id,
       reachable,

@@ -1,0 +1,44 @@
+/** What the console says of real nodes that do not vote yet. */
+import { rm } from 'node:fs/promises';
+import test, { type ExecutionContext } from 'ava';
+import type { ConsoleView, NodeView } from '../../src/console/api.js';
+import { until } from '../integration/calls/calls-through.js';
+import { startChaosConsole } from './chaos-console.js';
+
+async function start(t: ExecutionContext) {
+  t.timeout(300_000);
+  const running = await startChaosConsole();
+  t.teardown(() => running.stop());
+  const shown = async (node: string): Promise<NodeView | undefined> => {
+    const { nodes } = (await (await fetch(new URL('/api/state', running.url))).json()) as ConsoleView;
+    return nodes.find(({ id }) => id === node);
+  };
+  const shows = (node: string, state: string) => until(async () => (await shown(node))?.state === state);
+  return { cluster: running.cluster, shown, shows };
+}
+
+test.serial('a node whose disk was lost is shown as learning, with the reason, until it votes', async (t) => {
+  const { cluster, shown, shows } = await start(t);
+  await (await cluster.connect()).put('key', 'value', { level: 'ALL' });
+  // Without n2 it cannot finish.
+  await Promise.all([cluster.kill('n2'), cluster.kill('n3')]);
+  await rm(cluster.nodes[2]!.folder, { recursive: true });
+  await cluster.processes.start('n3');
+  await shows('n3', 'learning');
+  t.regex((await shown('n3'))!.reason!, /in doubt/);
+  await cluster.heal();
+  await shows('n3', 'up');
+  t.is((await shown('n3'))!.reason, undefined);
+});
+
+test.serial('a new node is shown as joining until it has its keys', async (t) => {
+  const { cluster, shown, shows } = await start(t);
+  // Without n2 no key moves.
+  await cluster.kill('n2');
+  const adding = cluster.add();
+  await shows('n4', 'joining');
+  await cluster.restart('n2');
+  await adding;
+  await shows('n4', 'up');
+  t.is((await shown('n4'))!.reason, undefined);
+});
