@@ -7,7 +7,7 @@ export interface Segment {
    * start.
    */
   read(): Uint8Array;
-  /** Makes the room that it needs. Calls back later, once the bytes are synced; one write at a time. */
+  /** Makes the room that it needs, and more: a segment that ends with an entry was cut. Calls back later, once the bytes are synced; one write at a time. */
   write(at: number, bytes: Uint8Array, done: (error: Error | null) => void): void;
 }
 

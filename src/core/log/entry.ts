@@ -63,10 +63,15 @@ function entryAt(segment: Uint8Array, at: number, id: string, checksum: Checksum
   return { position, payload: segment.subarray(at + ENTRY_HEAD_BYTES, end), end };
 }
 
-/** Whether somebody has begun to write an entry here, from `at` on, and did not get to its end. */
-export function isTorn(segment: Uint8Array, at: number, id: string, position: number): boolean {
-  const isBegun = at + ENTRY_HEAD_BYTES <= segment.length && isIncarnationAt(segment, at, packedIncarnation(id));
-  return isBegun && readUint64(segment, at + POSITION_AT) === position;
+/**
+ * Whether there may have been an entry of this position at `at`, where no whole one is: it was begun, is damaged, or was cut
+ * off. Either half of its head is enough to tell, since the damage may be in the other; and a file that was not cut has room
+ * ahead of its entries.
+ */
+export function isTorn(segment: Uint8Array, at: number, id: string, position: number, checksum: Checksum): boolean {
+  if (at + ENTRY_HEAD_BYTES > segment.length || readUint64(segment, at + POSITION_AT) === position) return true;
+  // A whole one is from an earlier use of the segment.
+  return isIncarnationAt(segment, at, packedIncarnation(id)) && entryAt(segment, at, id, checksum) === undefined;
 }
 
 /** The place where the log's identity stands next; -1: nowhere. */

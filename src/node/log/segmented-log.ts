@@ -23,7 +23,7 @@ export interface Checkpoint {
 
 export class SegmentedLog {
   readonly id: string;
-  /** The process before was writing an entry when it ended: it may have lost more than that. */
+  /** The log ends in an entry that is not whole, or where its file was cut: it may have lost more than that. */
   readonly wasTorn: boolean;
   readonly #disk: LogDisk;
   readonly #segmentBytes: number;
@@ -63,9 +63,9 @@ export class SegmentedLog {
       const last = entries.reduce((newest, entry) => (entry.position > newest.position ? entry : newest), NO_ENTRY);
       return {
         segment,
+        bytes,
         last: last.position,
         end: last.end,
-        isTorn: isTorn(bytes, last.end, id, last.position + 1),
         newer: entries.filter((entry) => entry.position >= position),
       };
     });
@@ -75,7 +75,15 @@ export class SegmentedLog {
       position,
     );
     const newest = found.at(-1);
-    const log = new SegmentedLog(disk, id, segmentBytes, found, newest?.end ?? 0, newest?.isTorn ?? false);
+    const { last = 0, end = 0 } = newest ?? {};
+    // After a full segment, the next entry begins any other one.
+    const wasTorn = found.some((one) =>
+      one === newest
+        ? isTorn(one.bytes, end, id, last + 1, disk.checksum)
+        : end >= segmentBytes && isTorn(one.bytes, 0, id, last + 1, disk.checksum),
+    );
+    const held = found.map(({ segment, last }) => ({ segment, last }));
+    const log = new SegmentedLog(disk, id, segmentBytes, held, end, wasTorn);
     log.release(position);
     return [log, newer.map(({ payload }) => payload)];
   }
