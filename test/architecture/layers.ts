@@ -22,6 +22,7 @@ const wire = [
   'protobufjs',
   'level',
   'crc-32',
+  'snappyjs',
   'msgpackr',
   'prom-client',
   'pino',

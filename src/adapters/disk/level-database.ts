@@ -3,6 +3,7 @@ import { mkdir, readdir } from 'node:fs/promises';
 import { Level } from 'level';
 import { FulcrumError, refusedForGood } from '../../core/errors.js';
 import { checkLogs } from './level-log.js';
+import { checkTables } from './level-tables.js';
 import { openFailure } from './store-failures.js';
 import type { Micros } from '../../core/register/ballot.js';
 import type { Expiry } from '../../ports/store.js';
@@ -68,13 +69,14 @@ function levelAt(folder: string, tuning: LevelTuning): LevelDatabase {
   });
 }
 
-/** LevelDB takes a folder whose root file was lost for an empty one, and forgets what is in it; so it does with a log. */
+/** LevelDB takes a folder whose root file was lost for an empty one, and forgets what is in it; so it does with a log, or a key of a table. */
 async function checkWhole(folder: string): Promise<void> {
   await mkdir(folder, { recursive: true });
   const files = await readdir(folder);
   if (!files.includes('CURRENT') && files.some((file) => /^\d+\.(log|ldb|sst)$/.test(file)))
     throw new Error('corruption: the file CURRENT is missing');
   await checkLogs(folder);
+  await checkTables(folder);
 }
 
 async function checkFormat(database: LevelDatabase, folder: string): Promise<void> {

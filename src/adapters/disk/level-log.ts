@@ -54,23 +54,40 @@ function lostAt(log: Uint8Array): number | undefined {
   return undefined;
 }
 
+/** The records of a log, or of a manifest, which has the same format, up to the first that is not whole. */
+export function* recordsOf(log: Uint8Array): Generator<Uint8Array> {
+  let fragments: Uint8Array[] = [];
+  for (let block = 0; block < log.length; block += BLOCK_BYTES) {
+    const end = Math.min(block + BLOCK_BYTES, log.length);
+    for (let at = block; end - at >= HEAD_BYTES; at += HEAD_BYTES + lengthAt(log, at)) {
+      const kind = kindAt(log, at, end);
+      if (kind === undefined) return;
+      if (kind === FULL || kind === FIRST) fragments = [];
+      fragments.push(log.subarray(at + HEAD_BYTES, at + HEAD_BYTES + lengthAt(log, at)));
+      if (kind === FULL || kind === LAST) yield Buffer.concat(fragments);
+    }
+  }
+}
+
 /** The kind of the fragment that begins at `at`; undefined where none does that is whole. */
 function kindAt(log: Uint8Array, at: number, end: number): number | undefined {
   const kind = log[at + KIND_AT]!;
   const length = lengthAt(log, at);
   if (kind < FULL || kind > LAST || at + HEAD_BYTES + length > end) return undefined;
-  const actual = crc32c.buf(log.subarray(at + KIND_AT, at + HEAD_BYTES + length));
-  return masked(actual) === checksumAt(log, at) ? kind : undefined;
+  return checksumOf(log.subarray(at + KIND_AT, at + HEAD_BYTES + length)) === checksumAt(log, at) ? kind : undefined;
 }
 
 function lengthAt(log: Uint8Array, at: number): number {
   return log[at + LENGTH_AT]! | (log[at + LENGTH_AT + 1]! << 8);
 }
 
-function checksumAt(log: Uint8Array, at: number): number {
-  return (log[at]! | (log[at + 1]! << 8) | (log[at + 2]! << 16) | (log[at + 3]! << 24)) >>> 0;
+/** The checksum that LevelDB has written at this place. */
+export function checksumAt(file: Uint8Array, at: number): number {
+  return (file[at]! | (file[at + 1]! << 8) | (file[at + 2]! << 16) | (file[at + 3]! << 24)) >>> 0;
 }
 
-function masked(checksum: number): number {
+/** The checksum that LevelDB writes for these bytes. */
+export function checksumOf(bytes: Uint8Array): number {
+  const checksum = crc32c.buf(bytes);
   return (((checksum >>> 15) | (checksum << 17)) + MASK_DELTA) >>> 0;
 }
