@@ -192,9 +192,12 @@ export function aboveClientLimit(cost: number, burst: number): ErrorReply {
   );
 }
 
+/** Clients know this refusal by its words, so that they have to stay as they are. */
+export const STOPPING = 'this node is stopping. Nothing was done; ask another node';
+
 /** The refusal of a node that has asked nobody: whoever hears it goes on to another node at once. */
 export function stopping(): ErrorReply {
-  return notNow('UNAVAILABLE', 'this node is stopping. Nothing was done; ask another node', { received: 0 });
+  return notNow('UNAVAILABLE', STOPPING, { received: 0 });
 }
 
 /** Likewise. */

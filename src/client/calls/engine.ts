@@ -19,7 +19,7 @@ import { Nodes, type NodesSettings } from '../nodes/nodes.js';
 import type { RetryBudgetOptions } from '../resilience/retry-budget.js';
 import { toAnswerError } from '../results.js';
 import { allowForBurst, isLate, nextLook, patienceWith, timeForNode } from './patience.js';
-import { Retries, type Missed } from './retries.js';
+import { noteRefusal, Retries, type Missed } from './retries.js';
 import { Straggler, Stragglers, notePushback, report, verdictOf, type Verdict } from './verdicts.js';
 import { TurnClock } from './turn-clock.js';
 
@@ -188,7 +188,7 @@ export class Engine implements AttemptSink, GateKeeper {
       this.#reject(call, toAnswerError(reply));
     } else if (!wasOut || hasOut(call)) return;
     else if (error.code === 'TOO_OLD') this.#startOver(call, new FulcrumError(error));
-    else this.#failed(call, new FulcrumError(error), isCutOff ? 'cutOff' : 'refused');
+    else this.#failed(call, new FulcrumError(error), noteRefusal(call, error, isCutOff));
   }
 
   /**

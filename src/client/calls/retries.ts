@@ -1,6 +1,7 @@
 /** Whether and when a call is tried again, and what that takes from the budget that all calls share. */
 import { RETRY_ATTEMPTS } from '../../core/defaults.js';
-import type { FulcrumError } from '../../core/errors.js';
+import type { ErrorDetails, FulcrumError } from '../../core/errors.js';
+import { STOPPING } from '../../core/refusals.js';
 import type { Random } from '../../ports/random.js';
 import type { Call } from '../call.js';
 import { pauseBefore } from '../failures.js';
@@ -81,6 +82,17 @@ export class Retries {
   #pauseMs(call: Call, failure: FulcrumError): number {
     return Math.max(1, pauseBefore(call.tries + 1, failure, this.random.unit()));
   }
+}
+
+/**
+ * Why a refused attempt has missed. A node that stops is as good as none, and the attempt does not count: it is about to close
+ * its connection, and behind a balancer the next one leads to another node.
+ */
+export function noteRefusal(call: Call, { message }: ErrorDetails, isCutOff: boolean): Missed {
+  if (isCutOff) return 'cutOff';
+  if (message !== STOPPING || call.target !== null) return 'refused';
+  call.tries -= 1;
+  return 'nobody';
 }
 
 function causeOf(why: Missed, waits: boolean): RetryCause {

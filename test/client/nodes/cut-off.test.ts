@@ -2,6 +2,7 @@
 import test from 'ava';
 import type { ClientEvent } from '../../../src/client/events.js';
 import { CUT_OFF_RETRY_MS } from '../../../src/core/defaults.js';
+import { stopping } from '../../../src/core/refusals.js';
 import { askedOf, connected, fails, goodReply, keyOf, settled, type Connected } from '../connected.js';
 import { errorReply } from '../fake-cluster.js';
 
@@ -78,4 +79,15 @@ test('where no node has a majority, a call fails soon, definitely, and is not se
   for (const error of await settled(here, Promise.all(refused))) t.true(error.definite);
   t.true(here.clock.nowMs - startedMs < 500);
   t.true(here.cluster.received.length <= 3 * CALLERS);
+});
+
+test('where every node that can be asked is stopping, a call waits in its time for one that is not', async (t) => {
+  const here = await connected({ retryBudget: { tokens: 0 } });
+  const servedMs = here.clock.nowMs + 2_000;
+  here.cluster.script = (node, request) => (here.clock.nowMs < servedMs ? stopping() : goodReply(node, request));
+  await t.notThrowsAsync(settled(here, here.client.put(KEY, 1)));
+
+  here.cluster.script = stopping;
+  const error = await settled(here, fails(t, here.client.put(KEY, 2), 'UNAVAILABLE'));
+  t.true(error.definite);
 });

@@ -1,7 +1,8 @@
 /** What operators do about members, by the command: add, remove, replace, and how many replicas each key has. */
 import test from 'ava';
 import type { Members } from '../../../src/index.js';
-import { cliIn, ownPorts, workFolder, type Finished } from '../cli/run-cli.js';
+import { until } from '../calls/calls-through.js';
+import { cliIn, ownPorts, RunningCli, workFolder, type Finished } from '../cli/run-cli.js';
 
 const documentOf = ({ out }: Finished): unknown => JSON.parse(out);
 
@@ -42,4 +43,26 @@ test('a node is added, another removed, a lost one replaced, and the cluster sta
   await done('up', '--detach');
   t.deepEqual(await members(), ['n2 voting', 'n3 voting', 'n4 voting']);
   await isKept();
+});
+
+test.serial('a change goes on after Ctrl-C, and can be asked for again', async (t) => {
+  t.timeout(300_000);
+  const folder = await workFolder(t);
+  const fulcrum = cliIn(folder);
+  const members = async (): Promise<Members> => documentOf(await fulcrum('members', '--json')) as Members;
+  t.is((await fulcrum('up', '--detach', '--nodes', '5', '--replicas', '3', ...(await ownPorts()))).code, 0);
+  await fulcrum('put', 'greeting', 'hello');
+  // Keys move only while all nodes run, so that the command is still waiting.
+  await fulcrum('kill', 'n5');
+  const asking = new RunningCli(folder, ['replicas', '5']);
+  await until(async () => (await members()).wanted !== null);
+  asking.child.kill('SIGINT');
+  t.not((await asking.finished).code, 0);
+
+  await fulcrum('restart', 'n5');
+  await until(async () => (await members()).replicas === 5);
+  const again = await fulcrum('replicas', '5');
+  t.is(again.code, 0, again.err);
+  t.like(await members(), { replicas: 5, wanted: null });
+  t.like(documentOf(await fulcrum('get', 'greeting', '--level', 'ALL', '--json')), { receipt: { acks: 5 } });
 });
