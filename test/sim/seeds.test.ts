@@ -127,3 +127,7 @@ test('a node that falls silent only while its removal is decided does not go bef
 test('a latency write knows the write of its owner that it was made on, also where it leaves before that', (t) => {
   t.is(runPlan(drawPlan(551_000_271)).violation, undefined);
 });
+
+test('where reads are not consistent, those of the seats are: nobody goes by a change that was never chosen', (t) => {
+  t.is(runPlan(drawMemberPlan(1_231_006_255)).violation, undefined);
+});

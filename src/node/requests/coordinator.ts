@@ -1,4 +1,5 @@
 /** Chooses how a request to a home replica is carried out, by its level, the cluster's policy and who can be reached. */
+import { isReserved } from '../../core/claim.js';
 import { countBits, majority, perLevel, replicasIn, requiredReplicas, type Level } from '../../core/level.js';
 import { isConsensus, servesWithoutMajority, type Policy, type PolicyStand } from '../../core/policy.js';
 import type { Record as Held } from '../../core/register/register.js';
@@ -42,11 +43,11 @@ export class Coordinator {
       if (request.allowStale) this.#readHere(pending);
       else this.#refuse(pending, majority(homes.length), reachable);
     } else if (level === 'ONE') this.#readHere(pending);
-    else if (reachable >= required) this.#read(pending, required, isConsensus(this.#policy, level), false);
+    else if (reachable >= required) this.#read(pending, required, this.#isConsistent(pending), false);
     else if (!servesWithoutMajority(this.#policy)) this.#refuse(pending, required, reachable);
     else {
       const met = reachable >= majority(homes.length);
-      this.#read(pending, met ? majority(homes.length) : reachable, met && isConsensus(this.#policy, level), true);
+      this.#read(pending, met ? majority(homes.length) : reachable, met && this.#isConsistent(pending), true);
     }
   }
 
@@ -70,6 +71,11 @@ export class Coordinator {
     }
   }
 
+  /** The cluster acts on what it reads under its own keys: under no policy may that be a write that was never chosen. */
+  #isConsistent({ key, level }: Pending): boolean {
+    return isConsensus(this.#policy, level) || isReserved(key);
+  }
+
   /** Whether it goes with the other writes of this turn. */
   #isTaken(pending: Pending<MutateRequest>, rounds: Tools['ownerWrites']): boolean {
     return !this.#tools.queue.isBusy(pending.key) && rounds.take(pending);
@@ -85,7 +91,8 @@ export class Coordinator {
   }
 
   #read(pending: Pending<GetRequest>, required: number, consistent: boolean, degraded: boolean): void {
-    if (!degraded && this.#reads[pending.level].take(pending)) return;
+    const isUsual = !degraded && consistent === isConsensus(this.#policy, pending.level);
+    if (isUsual && this.#reads[pending.level].take(pending)) return;
     new ReadCall(this.#tools, pending, { required, consistent, degraded }).start();
   }
 
