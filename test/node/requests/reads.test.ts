@@ -1,6 +1,8 @@
 import test from 'ava';
-import { text } from '../../core/register/operations.js';
-import { TestCluster } from '../test-cluster.js';
+import { RESERVED_PREFIX } from '../../../src/core/claim.js';
+import type { Request } from '../../../src/core/request.js';
+import { putOperation, text } from '../../core/register/operations.js';
+import { TestCluster, type Answer } from '../test-cluster.js';
 import { isAccept } from '../fake-network.js';
 
 /** A write that reached only the disk of n1, and nobody was told of. */
@@ -151,3 +153,28 @@ test('a ONE read judges expiry by its own clock and says eventual', (t) => {
   cluster.timeline.advance(2_000);
   t.like(cluster.value(cluster.get('n2', key, { level: 'ONE' })), { value: null, receipt: { guarantee: 'eventual' } });
 });
+
+for (const policy of ['PC/EL', 'PA/EL'] as const)
+  test(`under ${policy}, what the cluster has read under a key of its own is not taken back by a later read`, (t) => {
+    const cluster = new TestCluster({ policy });
+    const asked = { key: `${RESERVED_PREFIX}own`, level: 'QUORUM', timeoutMs: 200 } as const;
+    const own = (id: string, request: Request): Answer => {
+      const answer: Answer = { replies: [] };
+      cluster.of(id).node.own.execute(request, (reply) => answer.replies.push(reply));
+      return answer;
+    };
+    const put = (value: string): Answer => {
+      const operation = putOperation(cluster.opTime(), value, { form: 'consensus' });
+      return own('n1', { ...asked, kind: 'mutate', operation, name: null });
+    };
+    const readWithout = (id: string, away: string): string | undefined => {
+      cluster.network.passes = ({ from, to }) => from !== away && to !== away;
+      const read = own(id, { ...asked, kind: 'get', allowStale: false, timeoutMs: 5_000 });
+      return text(cluster.value(read).value) ?? undefined;
+    };
+    cluster.mutated(put('old'));
+    cluster.network.passes = ({ from, frame }) => from !== 'n1' || !isAccept(frame);
+    t.is(cluster.error(put('new')).code, 'OUTCOME_UNKNOWN');
+    t.is(readWithout('n1', 'n3'), 'new');
+    t.is(readWithout('n3', 'n1'), 'new');
+  });
