@@ -2,9 +2,8 @@
 import { existsSync } from 'node:fs';
 import { cp, rename, rm } from 'node:fs/promises';
 import type { LocalCluster } from '../../cluster/local-cluster.js';
-import { invalidArgument } from '../../src/core/errors.js';
 import type { ChaosTarget, Fault } from './fault.js';
-import { kill } from './node-faults.js';
+import { kill, nodeAmong } from './node-faults.js';
 
 type WithFolders = Pick<LocalCluster, 'nodes'>;
 
@@ -15,12 +14,13 @@ export function loseDisk(cluster: ChaosTarget & WithFolders, id: string): Fault 
     ...killed,
     description: `disk of ${id} is lost`,
     async inject() {
-      const folder = folderOf(cluster, id);
+      const folder = nodeAmong(cluster.nodes, id).folder;
       await killed.inject();
       await rm(folder, { recursive: true, force: true });
     },
     probe: async () =>
-      (await killed.probe()) ?? (existsSync(folderOf(cluster, id)) ? `the folder of ${id} is there` : undefined),
+      (await killed.probe()) ??
+      (existsSync(nodeAmong(cluster.nodes, id).folder) ? `the folder of ${id} is there` : undefined),
   };
 }
 
@@ -37,7 +37,7 @@ export function rollbackDisk(cluster: WithFolders & Pick<LocalCluster, 'kill' | 
   return {
     description: `disk of ${id} goes back to this moment`,
     async inject() {
-      const folder = folderOf(cluster, id);
+      const folder = nodeAmong(cluster.nodes, id).folder;
       for (let attempt = 1; !isCopied; attempt += 1) {
         await rm(copyOf(folder), { recursive: true, force: true });
         try {
@@ -52,18 +52,11 @@ export function rollbackDisk(cluster: WithFolders & Pick<LocalCluster, 'kill' | 
     async heal() {
       if (!isCopied) return;
       isCopied = false;
-      const folder = folderOf(cluster, id);
+      const folder = nodeAmong(cluster.nodes, id).folder;
       await cluster.kill(id);
       await rm(folder, { recursive: true });
       await rename(copyOf(folder), folder);
       await cluster.restart(id);
     },
   };
-}
-
-/** Throws INVALID_ARGUMENT naming the nodes that exist. */
-function folderOf({ nodes }: WithFolders, id: string): string {
-  const node = nodes.find((one) => one.id === id);
-  if (node !== undefined) return node.folder;
-  throw invalidArgument(`There is no node ${JSON.stringify(id)}, only ${nodes.map((one) => one.id).join(', ')}.`);
 }

@@ -186,10 +186,15 @@ export function healthText({ clockErrorMs, driftPpm, stalled, writeDelayMs }: Ch
   return said.length === 0 ? undefined : said.join(', ');
 }
 
-/** The address where a node itself is reached, past every proxy. Throws INVALID_ARGUMENT naming those that exist. */
+/** The address where a node itself is reached, past every proxy. */
 function addressOf({ targets }: ChaosTarget, id: string): string {
-  const node = targets.find((one) => one.id === id);
-  if (node !== undefined) return node.address;
-  const known = targets.map((one) => one.id).join(', ');
+  return nodeAmong(targets, id).address;
+}
+
+/** Throws INVALID_ARGUMENT naming those that exist. */
+export function nodeAmong<Node extends { readonly id: string }>(nodes: readonly Node[], id: string): Node {
+  const node = nodes.find((one) => one.id === id);
+  if (node !== undefined) return node;
+  const known = nodes.map((one) => one.id).join(', ');
   throw invalidArgument(`There is no node ${JSON.stringify(id)}, only ${known}.`);
 }

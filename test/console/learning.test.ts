@@ -1,6 +1,6 @@
 /** What the console says of real nodes that do not vote yet. */
-import { rm } from 'node:fs/promises';
 import test, { type ExecutionContext } from 'ava';
+import { loseDisk } from '../../chaos/index.js';
 import type { ConsoleView, NodeView } from '../../src/console/api.js';
 import { until } from '../integration/calls/calls-through.js';
 import { startChaosConsole } from './chaos-console.js';
@@ -21,9 +21,9 @@ test.serial('a node whose disk was lost is shown as learning, with the reason, u
   const { cluster, shown, shows } = await start(t);
   await (await cluster.connect()).put('key', 'value', { level: 'ALL' });
   // Without n2 it cannot finish.
-  await Promise.all([cluster.kill('n2'), cluster.kill('n3')]);
-  await rm(cluster.nodes[2]!.folder, { recursive: true });
-  await cluster.processes.start('n3');
+  const lost = loseDisk(cluster, 'n3');
+  await Promise.all([cluster.kill('n2'), lost.inject()]);
+  await lost.heal();
   await shows('n3', 'learning');
   t.regex((await shown('n3'))!.reason!, /in doubt/);
   await cluster.heal();

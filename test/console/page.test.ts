@@ -2,11 +2,12 @@
  * The console in a real Chromium, on a real cluster whose links can be cut. What is seen is written to
  * dist/screenshots for a person to look at. Where there is no browser, each of these is reported as skipped.
  */
-import { mkdir, rm } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test, { type ExecutionContext } from 'ava';
 import type { Browser, Page } from 'playwright-core';
+import { loseDisk } from '../../chaos/index.js';
 import { waitUntil } from '../../cluster/processes/wait.js';
 import { hasBrowser, launchBrowser } from './browser.js';
 import { startChaosConsole, type ChaosConsole } from './chaos-console.js';
@@ -193,9 +194,9 @@ withBrowser('a node is paused and let go on by the keyboard alone', async (t) =>
 withBrowser('a node that has lost its disk is seen to learn, and says why', async (t) => {
   const { page, close } = await open();
   const { cluster } = running;
-  await Promise.all([cluster.kill('n2'), cluster.kill('n3')]);
-  await rm(cluster.nodes[2]!.folder, { recursive: true });
-  await cluster.processes.start('n3');
+  const lost = loseDisk(cluster, 'n3');
+  await Promise.all([cluster.kill('n2'), lost.inject()]);
+  await lost.heal();
   await page.locator('[data-node=n3].learning').click();
   await page.locator('#picked', { hasText: 'its memory is in doubt' }).waitFor();
   t.regex(await page.locator('#health').innerText(), /n3 is learning/);
