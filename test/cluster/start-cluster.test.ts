@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { copyFile, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -105,11 +105,10 @@ test.serial('a node that cannot start is reported with the end of its log', asyn
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-test-'));
   t.teardown(() => rm(folder, { recursive: true }));
   await (await startCluster({ nodes: 2, folder })).stop();
-  const identity = join(folder, 'n2', 'identity.json');
-  await writeFile(identity, (await readFile(identity, 'utf8')).replace('"n2"', '"n7"'));
+  await copyFile(join(folder, 'n1', 'identity.json'), join(folder, 'n2', 'identity.json'));
   await t.throwsAsync(startCluster({ folder }), {
     code: 'UNAVAILABLE',
-    message: /Node n2 .*log:.*belongs to node n7/s,
+    message: /Node n2 .*log:.*belongs to node n1/s,
   });
 });
 

@@ -1,7 +1,9 @@
 /**
  * A node's data folder says whose it is, so that a node never serves from another's records: its promises
- * would be counted twice (PROTOCOL.md rules 2 and 18).
+ * would be counted twice (PROTOCOL.md rules 2 and 18). It says so twice, by names and by their fingerprint: either one
+ * is enough for a node to know its folder, and only both are enough to trust it.
  */
+import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { mkdir, open, readFile, rename, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
@@ -23,13 +25,15 @@ interface Identity {
   readonly node: string;
   /** The inode of this very file, which no copy has; undefined: written before this was kept. */
   readonly inode?: string | undefined;
+  /** Of the two names; undefined: written before this was kept. */
+  readonly fingerprint?: string | undefined;
 }
 
 const IDENTITY_FILE = 'identity.json';
 const DAMAGE_FILE = 'damaged.txt';
 
 export interface DataFolder {
-  /** False: this is a copy of the folder that the node has voted from, as far as a file system can tell. */
+  /** False: this may be a copy of the folder that the node has voted from, as far as a file system can tell. */
   readonly isOriginal: boolean;
   /** Makes this folder the one that the node votes from. */
   claim(): Promise<void>;
@@ -41,16 +45,20 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
   try {
     await mkdir(folder, { recursive: true, mode: PRIVATE_FOLDER });
     await makePrivate(folder);
-    const identity = (await readIdentity(folder)) ?? (await writeIdentity(folder, options));
-    if (identity.cluster !== options.cluster || identity.node !== options.node) {
-      throw wrongFolder(folder, identity, options);
+    const file = join(folder, IDENTITY_FILE);
+    const text = (await readIfThere(file))?.toString() ?? (await writeIdentity(folder, options));
+    const found = parseIdentity(text);
+    const isNamed = found?.cluster === options.cluster && found.node === options.node;
+    if (!isNamed && !hasTraceOf(options, text)) {
+      throw found === undefined ? unreadable(folder) : wrongFolder(folder, found, options);
     }
-    const { ino } = await stat(join(folder, IDENTITY_FILE), { bigint: true });
+    const inode = String((await stat(file, { bigint: true })).ino);
+    const isAsWritten = text === formatIdentity(options, inode);
+    const isOfEarlierVersion = isNamed && found.fingerprint === undefined && (found.inode ?? inode) === inode;
     const claim = async (): Promise<void> => {
-      if (!isOriginal) await writeIdentity(folder, options);
+      if (!isAsWritten) await writeIdentity(folder, options);
     };
-    const isOriginal = identity.inode === undefined || identity.inode === String(ino);
-    return { isOriginal, claim };
+    return { isOriginal: isAsWritten || isOfEarlierVersion, claim };
   } catch (error) {
     throw error instanceof FulcrumError ? error : openFailure(folder, error);
   }
@@ -79,21 +87,14 @@ export async function setAside(folder: string): Promise<string> {
   return aside;
 }
 
-async function readIdentity(folder: string): Promise<Identity | undefined> {
-  const text = await readIfThere(join(folder, IDENTITY_FILE));
-  if (text === undefined) return undefined;
-  const identity = parseIdentity(text.toString());
-  if (identity === undefined) throw unreadable(folder);
-  return identity;
-}
-
-async function writeIdentity(folder: string, { cluster, node, random }: DataFolderOptions): Promise<Identity> {
-  const draft = join(folder, `${IDENTITY_FILE}.${random.hex64()}`);
+/** Gives the text that was written. */
+async function writeIdentity(folder: string, options: DataFolderOptions): Promise<string> {
+  const draft = join(folder, `${IDENTITY_FILE}.${options.random.hex64()}`);
   const file = await open(draft, 'wx', PRIVATE_FILE);
-  let identity: Identity;
+  let text: string;
   try {
-    identity = { cluster, node, inode: String((await file.stat({ bigint: true })).ino) };
-    await file.writeFile(`${JSON.stringify(identity, null, 2)}\n`);
+    text = formatIdentity(options, String((await file.stat({ bigint: true })).ino));
+    await file.writeFile(text);
     await file.sync();
   } finally {
     await file.close();
@@ -101,7 +102,25 @@ async function writeIdentity(folder: string, { cluster, node, random }: DataFold
   await rename(draft, join(folder, IDENTITY_FILE));
   await syncFolder(folder);
   await syncFolder(dirname(folder));
-  return identity;
+  return text;
+}
+
+function formatIdentity({ cluster, node }: Identity, inode: string): string {
+  const identity: Identity = { cluster, node, inode, fingerprint: fingerprintOf({ cluster, node }) };
+  return `${JSON.stringify(identity, null, 2)}\n`;
+}
+
+/** Whether what is left of a damaged file is this node's: the names at its beginning, or their fingerprint. */
+function hasTraceOf({ cluster, node }: Identity, text: string): boolean {
+  const names = JSON.stringify({ cluster, node }, null, 2).slice(0, -'\n}'.length);
+  return text.startsWith(names) || text.includes(fingerprintOf({ cluster, node }));
+}
+
+function fingerprintOf({ cluster, node }: Identity): string {
+  return createHash('sha256')
+    .update(JSON.stringify([cluster, node]))
+    .digest('hex')
+    .slice(0, 16);
 }
 
 function parseIdentity(text: string): Identity | undefined {
@@ -112,25 +131,22 @@ function parseIdentity(text: string): Identity | undefined {
     return undefined;
   }
   if (typeof found !== 'object' || found === null) return undefined;
-  const { cluster, node, inode } = found as { [key: string]: unknown };
+  const { cluster, node, inode, fingerprint } = found as { [key: string]: unknown };
   if (typeof cluster !== 'string' || typeof node !== 'string') return undefined;
-  return { cluster, node, inode: typeof inode === 'string' ? inode : undefined };
+  const ifText = (field: unknown): string | undefined => (typeof field === 'string' ? field : undefined);
+  return { cluster, node, inode: ifText(inode), fingerprint: ifText(fingerprint) };
 }
 
 function wrongFolder(folder: string, found: Identity, wanted: DataFolderOptions): FulcrumError {
-  return refusal(
+  return invalidArgument(
     `The data folder ${folder} belongs to node ${found.node} of cluster ${found.cluster}, not to node ${wanted.node} ` +
       `of cluster ${wanted.cluster}. Nothing was changed. Give this node its own folder.`,
   );
 }
 
 function unreadable(folder: string): FulcrumError {
-  return refusal(
-    `The file ${join(folder, IDENTITY_FILE)} does not say whose folder this is. Nothing was changed. ` +
-      `${DAMAGED_FOLDER_ADVICE}.`,
+  return invalidArgument(
+    `The data folder ${folder} is damaged: its ${IDENTITY_FILE} does not say whose folder this is. ` +
+      `Nothing was changed. ${DAMAGED_FOLDER_ADVICE}.`,
   );
-}
-
-function refusal(message: string): FulcrumError {
-  return invalidArgument(message);
 }

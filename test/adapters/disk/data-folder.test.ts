@@ -1,4 +1,4 @@
-import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
@@ -69,6 +69,59 @@ test('an identity that cannot be understood is refused and left alone', async (t
     await writeFile(join(folder, 'identity.json'), text);
     await t.throwsAsync(openDataFolder(options), { instanceOf: FulcrumError, message: /does not say whose folder/ });
     t.is(await readFile(join(folder, 'identity.json'), 'utf8'), text);
+  }
+});
+
+/** The file of a new folder of n1, and every content that it has with one bit, or one byte, flipped. */
+async function flippedIdentities(t: ExecutionContext) {
+  const options = { folder: await newFolder(t), cluster: 'c', node: 'n1', random: countingRandom() };
+  await openDataFolder(options);
+  const file = join(options.folder, 'identity.json');
+  const whole = await readFile(file);
+  const masks = [1, 2, 4, 8, 16, 32, 64, 128, 255];
+  const flips = [...whole].flatMap((byte, at) => masks.map((mask) => Buffer.from(whole).fill(byte ^ mask, at, at + 1)));
+  return { options, file, flips };
+}
+
+test('with any byte of its identity flipped a copy is still known as its own, and as a copy', async (t) => {
+  const { options, flips } = await flippedIdentities(t);
+  const folder = `${options.folder}-copy`;
+  await mkdir(folder);
+  for (const flipped of flips) {
+    await writeFile(join(folder, 'identity.json'), flipped);
+    t.false((await openDataFolder({ ...options, folder })).isOriginal, flipped.toString());
+  }
+});
+
+test('with any byte of its identity flipped a folder never passes for the original of another node', async (t) => {
+  const { options, file, flips } = await flippedIdentities(t);
+  for (const flipped of flips) {
+    await writeFile(file, flipped);
+    // One bit makes n3 of n1.
+    const found = await openDataFolder({ ...options, node: 'n3' }).catch(() => undefined);
+    t.not(found?.isOriginal, true, flipped.toString());
+  }
+});
+
+test('a damaged identity is written anew once its node votes', async (t) => {
+  const { options, file, flips } = await flippedIdentities(t);
+  await writeFile(file, flips[0]!);
+  const damaged = await openDataFolder(options);
+  t.false(damaged.isOriginal);
+  await damaged.claim();
+  t.true((await openDataFolder(options)).isOriginal);
+});
+
+test('an identity of an earlier version is believed, and survives a flipped byte once its node has voted', async (t) => {
+  const { options, file } = await flippedIdentities(t);
+  for (const knowsInode of [false, true]) {
+    const inode = knowsInode ? String((await stat(file, { bigint: true })).ino) : undefined;
+    await writeFile(file, JSON.stringify({ cluster: 'c', node: 'n1', inode }));
+    const earlier = await openDataFolder(options);
+    t.true(earlier.isOriginal);
+    await earlier.claim();
+    await writeFile(file, (await readFile(file)).fill(0, 0, 1));
+    await t.notThrowsAsync(openDataFolder(options));
   }
 });
 

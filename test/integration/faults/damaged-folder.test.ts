@@ -1,0 +1,38 @@
+/** Real nodes, of which one starts with a wrong byte in the small files beside its log and its store. */
+import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import test from 'ava';
+import { startChaosCluster } from '../../../chaos/index.js';
+import { untilAnswered } from '../calls/calls-through.js';
+
+const PLACES: Readonly<Record<string, (content: Buffer) => number>> = {
+  'their first byte': () => 0,
+  // Its last bit makes n2 of n3.
+  'the name of their node': (content) => content.indexOf('"n3"') + 2,
+};
+
+for (const [title, placeIn] of Object.entries(PLACES))
+  test.serial(`a node whose small files have a bit flipped in ${title} is whole again by itself`, async (t) => {
+    t.timeout(120_000);
+    await using cluster = await startChaosCluster({ toxiproxy: 'embedded' });
+    const client = await cluster.connect();
+    await client.put('key', 'old', { level: 'ALL' });
+    await cluster.kill('n1');
+    await untilAnswered(() => client.put('key', 'new', { level: 'QUORUM' }));
+    await cluster.kill('n3');
+
+    const { folder } = cluster.nodes[2]!;
+    const names = (await readdir(folder)).filter((name) => name.endsWith('.json'));
+    t.true(names.includes('identity.json'));
+    for (const name of names) {
+      const content = await readFile(join(folder, name));
+      const at = placeIn(content);
+      await writeFile(join(folder, name), content.fill(content[at]! ^ 1, at, at + 1));
+    }
+
+    await Promise.all([cluster.restart('n1'), cluster.restart('n3')]);
+    await untilAnswered(() => client.put('all', 'are back', { level: 'ALL' }));
+    await cluster.kill('n2');
+    const { value, receipt } = await untilAnswered(() => client.get('key', { level: 'QUORUM' }));
+    t.deepEqual([value, receipt.guarantee], ['new', 'linearizable']);
+  });
