@@ -25,7 +25,7 @@ import { spawnNode, type NodeChild } from './processes/node-child.js';
 import { pauseProcess, resumeProcess, endNow, stopProcess } from './processes/signals.js';
 import { waitUntil } from './processes/wait.js';
 import { randomFreePorts } from './processes/ports.js';
-import { topologyOfMembers, withNewNode } from './planned-topology.js';
+import { topologyAfter, withNewNode } from './planned-topology.js';
 import {
   clientAddress,
   memberAddress,
@@ -68,6 +68,7 @@ export class LocalCluster implements AsyncDisposable {
   readonly #clients = new Set<Client>();
   /** Each node's start that is under way, or was the last. Two processes would fight for the folder. */
   readonly #starts = new Map<string, Promise<void>>();
+  #rewritten: Promise<Topology> | undefined;
   #admin: Promise<Admin> | undefined;
   #stopped: Promise<void> | undefined;
 
@@ -133,10 +134,11 @@ export class LocalCluster implements AsyncDisposable {
 
   /** Starts one more node, and resolves with its name once it has its share of the keys. */
   async add(options: ChangeMembersOptions = {}): Promise<string> {
-    const [grpc, http] = (await randomFreePorts(2)) as [number, number];
-    const grown = withNewNode(this.#cluster.topology, { grpc, http });
-    this.#cluster = await writeClusterFile(this.file, await this.wired(grown.topology));
-    const node = nodeNamed(this.#cluster.topology, grown.node.id);
+    const grown = await this.#rewrite(async (topology) => {
+      const [grpc, http] = (await randomFreePorts(2)) as [number, number];
+      return this.wired(withNewNode(topology, { grpc, http }).topology);
+    });
+    const node = grown.nodes.at(-1)!;
     await this.#start(node, 'listening');
     await this.#change({ kind: 'add', node: node.id, at: memberAddress(node) }, options);
     await awaitLinks(this.#cluster.topology.nodes);
@@ -176,9 +178,18 @@ export class LocalCluster implements AsyncDisposable {
   }
 
   async #change(change: MemberChange, options: ChangeMembersOptions): Promise<void> {
-    const { nodes, replicas } = await (await this.admin()).changeMembers(change, options);
-    const members = { nodes: nodes.map(({ id }) => id), replicas };
-    this.#cluster = await writeClusterFile(this.file, topologyOfMembers(this.#cluster.topology, members));
+    const { replicas } = await (await this.admin()).changeMembers(change, options);
+    await this.#rewrite((topology) => topologyAfter(topology, change, replicas));
+  }
+
+  /** Edits the cluster file after all edits before, so that changes which overlap lose nothing of each other. */
+  #rewrite(edit: (topology: Topology) => Topology | Promise<Topology>): Promise<Topology> {
+    const write = async (): Promise<Topology> => {
+      this.#cluster = await writeClusterFile(this.file, await edit(this.#cluster.topology));
+      return this.#cluster.topology;
+    };
+    this.#rewritten = this.#rewritten?.then(write, write) ?? write();
+    return this.#rewritten;
   }
 
   /**

@@ -3,7 +3,7 @@ import type { ClientLimit } from '../src/core/limits/token-bucket.js';
 import { checked } from '../src/core/limits/checked.js';
 import { parseTopology, type NodeTopology, type TlsFiles, type Topology } from '../src/core/cluster-file/topology.js';
 import { GRPC_PORT_FIRST, HTTP_PORT_FIRST, NODES_MAX } from '../src/core/defaults.js';
-import type { Membership } from '../src/core/ring.js';
+import type { MemberChange } from '../src/core/members/layout.js';
 import type { Policy } from '../src/core/policy.js';
 import { invalidArgument } from '../src/core/errors.js';
 import { hostOf } from '../src/core/cluster-file/address.js';
@@ -94,16 +94,18 @@ export function withNewNode(
   return { topology: parseTopology({ ...topology, nodes: [...topology.nodes, node] }), node };
 }
 
-/** The topology once these nodes alone keep keys. */
-export function topologyOfMembers(topology: Topology, { nodes, replicas }: Membership): Topology {
-  const staying = topology.nodes.filter(({ id }) => nodes.includes(id));
-  const withoutOthers = (dial: NodeTopology['dial']): NodeTopology['dial'] =>
-    dial && Object.fromEntries(Object.entries(dial).filter(([id]) => nodes.includes(id)));
-  return {
-    ...topology,
-    replicas,
-    nodes: staying.map((node) => (node.dial === undefined ? node : { ...node, dial: withoutOthers(node.dial) })),
-  };
+/**
+ * The topology once the change is made and `replicas` nodes keep each key. It forgets only the node that was removed: another
+ * one that is no member may be about to join.
+ */
+export function topologyAfter(topology: Topology, change: MemberChange, replicas: number): Topology {
+  const stays = (id: string): boolean => change.kind !== 'remove' || id !== change.node;
+  const withoutLeft = (dial: NodeTopology['dial']): NodeTopology['dial'] =>
+    dial && Object.fromEntries(Object.entries(dial).filter(([id]) => stays(id)));
+  const nodes = topology.nodes
+    .filter(({ id }) => stays(id))
+    .map((node) => (node.dial === undefined ? node : { ...node, dial: withoutLeft(node.dial) }));
+  return { ...topology, replicas, nodes };
 }
 
 /** The id of a node that is to come: n and the next number. */

@@ -26,12 +26,16 @@ interface Located extends Credentials {
   readonly nodes: readonly string[];
 }
 
+/** Whether the nodes are those of a cluster file, and not of --nodes or FULCRUM_URL. */
+export function isByClusterFile({ nodes, cluster }: NodesOptions): boolean {
+  return nodes === undefined && (cluster !== undefined || !process.env['FULCRUM_URL']);
+}
+
 /** The nodes and credentials that the options name, as {@link connect} takes them. */
 export async function locateNodes(options: NodesOptions): Promise<Located> {
   const given = await givenCredentials(options);
   if (options.nodes !== undefined) return { nodes: options.nodes, ...given };
-  const url = process.env['FULCRUM_URL'];
-  if (url && options.cluster === undefined) return { ...(await readConnectionString(url)), ...given };
+  if (!isByClusterFile(options)) return { ...(await readConnectionString(process.env['FULCRUM_URL']!)), ...given };
   const cluster = await locateCluster(options);
   return { nodes: cluster.topology.nodes.map(clientAddress), ...(given ?? (await clientCredentials(cluster))) };
 }

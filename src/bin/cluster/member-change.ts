@@ -1,11 +1,11 @@
 /** Changes the members of a cluster, and its file with them. */
-import { topologyOfMembers } from '../../../cluster/planned-topology.js';
+import { topologyAfter } from '../../../cluster/planned-topology.js';
 import { writeClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import type { MemberChange, Members } from '../../index.js';
 import type { NodesOptions } from '../arguments.js';
 import { startProgress } from '../terminal/progress.js';
 import { withAdmin } from './connected.js';
-import { locateCluster } from './located-cluster.js';
+import { isByClusterFile, locateCluster } from './located-cluster.js';
 
 /** Resolves once the keys have moved. `title`: of the progress bar. */
 export async function changeMembers(title: string, change: MemberChange, options: NodesOptions): Promise<Members> {
@@ -14,10 +14,13 @@ export async function changeMembers(title: string, change: MemberChange, options
   const members = await withAdmin(options, (admin) => admin.changeMembers(change, { onProgress })).finally(() =>
     progress.stop(),
   );
-  if (options.nodes === undefined) {
-    const { file, topology } = await locateCluster(options);
-    const present = { nodes: members.nodes.map(({ id }) => id), replicas: members.replicas };
-    await writeClusterFile(file, topologyOfMembers(topology, present));
-  }
+  await recordChange(change, members, options);
   return members;
+}
+
+/** Brings the cluster file up to a change that is made, where the nodes were found by one. */
+export async function recordChange(change: MemberChange, { replicas }: Members, options: NodesOptions): Promise<void> {
+  if (!isByClusterFile(options)) return;
+  const { file, topology } = await locateCluster(options);
+  await writeClusterFile(file, topologyAfter(topology, change, replicas));
 }

@@ -5,7 +5,7 @@ import type { Admin, NodeReport, NodeStatus, PolicyStep } from '../../index.js';
 import { addNodes, parsePolicy, type NodesOptions } from '../arguments.js';
 import { standIn, standOf } from '../cluster/cluster-report.js';
 import { withAdmin } from '../cluster/connected.js';
-import { locateCluster } from '../cluster/located-cluster.js';
+import { isByClusterFile, locateCluster } from '../cluster/located-cluster.js';
 import { example, perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
 import { startProgress } from '../terminal/progress.js';
@@ -26,7 +26,7 @@ async function policy(wanted: Policy | undefined, options: NodesOptions, output:
   return withAdmin(options, async (admin) => {
     const before = policyOf(await admin.status());
     const last = wanted === undefined ? undefined : await change(admin, wanted);
-    if (wanted !== undefined && options.nodes === undefined) await remember(options, wanted);
+    if (wanted !== undefined && isByClusterFile(options)) await remember(options, wanted);
     const nodes = await admin.status();
     const document = { ...policyOf(nodes), nodes: nodes.map(rowOf) };
     if (last === undefined) output.result(document, headline(document, output), table(nodes, output));

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { addNodes, type NodesOptions } from '../../arguments.js';
 import { withAdmin } from '../../cluster/connected.js';
-import { changeMembers } from '../../cluster/member-change.js';
+import { changeMembers, recordChange } from '../../cluster/member-change.js';
 import { example, perform } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { memberTable } from './members.js';
@@ -18,11 +18,14 @@ export function setup(command: Command): void {
 }
 
 async function remove(id: string, options: NodesOptions, output: Output): Promise<void> {
+  const change = { kind: 'remove', node: id } as const;
   const before = await withAdmin(options, (admin) => admin.members());
   if (before.nodes.every((node) => node.id !== id)) {
+    // The node may have left while nobody waited.
+    await recordChange(change, before, options);
     output.result({ node: id, ...before }, `There is no ${id} in the cluster`, ...memberTable(before, output));
     return;
   }
-  const members = await changeMembers(`remove ${id}`, { kind: 'remove', node: id }, options);
+  const members = await changeMembers(`remove ${id}`, change, options);
   output.result({ node: id, ...members }, `${id} keeps no keys any more`, ...memberTable(members, output));
 }

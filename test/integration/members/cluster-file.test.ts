@@ -1,0 +1,64 @@
+/** What changes do to the cluster file, also where they overlap: it loses no node that is to come, and keeps none that was removed. */
+import test from 'ava';
+import { startCluster } from '../../../cluster/index.js';
+import { withNewNode } from '../../../cluster/planned-topology.js';
+import { randomFreePorts } from '../../../cluster/processes/ports.js';
+import { readClusterFile, writeClusterFile } from '../../../src/adapters/cluster-file/cluster-file.js';
+import { until } from '../calls/calls-through.js';
+import { cliIn, RunningCli, workFolder } from '../cli/run-cli.js';
+
+const namedIn = async (file: string): Promise<string[]> =>
+  (await readClusterFile(file))!.topology.nodes.map(({ id }) => id);
+
+test.serial('a node that starts while another change ends stays in the cluster file', async (t) => {
+  t.timeout(180_000);
+  await using cluster = await startCluster();
+  const added = cluster.add();
+  await until(() => cluster.nodes.length === 4);
+  // A node that stands still is not asked to join before the other change has ended.
+  await cluster.pause('n4');
+  await cluster.changeReplicas(3);
+  t.deepEqual(await namedIn(cluster.file), ['n1', 'n2', 'n3', 'n4']);
+  await cluster.resume('n4');
+  t.is(await added, 'n4');
+});
+
+test.serial('two nodes that are added at once both come', async (t) => {
+  t.timeout(180_000);
+  await using cluster = await startCluster();
+  t.deepEqual(await Promise.all([cluster.add(), cluster.add()]), ['n4', 'n5']);
+  t.deepEqual(await namedIn(cluster.file), ['n1', 'n2', 'n3', 'n4', 'n5']);
+  t.is((await (await cluster.admin()).members()).nodes.length, 5);
+});
+
+test.serial('the command leaves a node that is to come in the cluster file', async (t) => {
+  t.timeout(180_000);
+  await using cluster = await startCluster();
+  const [grpc, http] = (await randomFreePorts(2)) as [number, number];
+  const { topology } = (await readClusterFile(cluster.file))!;
+  await writeClusterFile(cluster.file, withNewNode(topology, { grpc, http }).topology);
+  const { code, err } = await cliIn(await workFolder(t))('replicas', '2', '--cluster', cluster.file);
+  t.is(code, 0, err);
+  t.deepEqual(await namedIn(cluster.file), ['n1', 'n2', 'n3', 'n4']);
+});
+
+test.serial('a removal that ended while nobody waited reaches the cluster file when asked for again', async (t) => {
+  t.timeout(180_000);
+  await using cluster = await startCluster({ nodes: 4 });
+  await (await cluster.admin()).changeMembers({ kind: 'remove', node: 'n4' });
+  await until(() => cluster.nodes.some(({ running }) => !running));
+  const { code, err } = await cliIn(await workFolder(t))('remove', 'n4', '--cluster', cluster.file);
+  t.is(code, 0, err);
+  t.deepEqual(await namedIn(cluster.file), ['n1', 'n2', 'n3']);
+});
+
+test.serial('changes of a cluster that FULCRUM_URL names need no cluster file', async (t) => {
+  t.timeout(180_000);
+  await using cluster = await startCluster();
+  const folder = await workFolder(t);
+  const settings = { FULCRUM_URL: `fulcrum://${cluster.addresses.join(',')}` };
+  for (const line of ['replicas 2', 'remove n9', 'policy PA/EL']) {
+    const { code, err } = await new RunningCli(folder, line.split(' '), undefined, settings).finished;
+    t.is(code, 0, `${line}: ${err}`);
+  }
+});
