@@ -5,7 +5,7 @@ import { withNewNode } from '../../../cluster/planned-topology.js';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
 import { readClusterFile, writeClusterFile } from '../../../src/adapters/cluster-file/cluster-file.js';
 import { until } from '../calls/calls-through.js';
-import { cliIn, RunningCli, workFolder } from '../cli/run-cli.js';
+import { cliIn, ownPorts, RunningCli, workFolder } from '../cli/run-cli.js';
 
 const namedIn = async (file: string): Promise<string[]> =>
   (await readClusterFile(file))!.topology.nodes.map(({ id }) => id);
@@ -61,4 +61,20 @@ test.serial('changes of a cluster that FULCRUM_URL names need no cluster file', 
     const { code, err } = await new RunningCli(folder, line.split(' '), undefined, settings).finished;
     t.is(code, 0, `${line}: ${err}`);
   }
+});
+
+test.serial('a node that is added joins the cluster of its file, whichever one FULCRUM_URL names', async (t) => {
+  t.timeout(180_000);
+  await using other = await startCluster();
+  const folder = await workFolder(t);
+  const settings = { FULCRUM_URL: `fulcrum://${other.addresses.join(',')}` };
+  t.is((await cliIn(folder)('up', '--detach', ...(await ownPorts()))).code, 0);
+  const adding = new RunningCli(folder, ['add'], undefined, settings);
+  t.teardown(() => void adding.child.kill());
+  const membersOfOther = async (): Promise<number> => (await (await other.admin()).members()).nodes.length;
+  // The wrong cluster would wait for the node for ever.
+  await until(async () => adding.child.exitCode !== null || (await membersOfOther()) > 3);
+  t.is(await membersOfOther(), 3);
+  const { code, err } = await adding.finished;
+  t.is(code, 0, err);
 });

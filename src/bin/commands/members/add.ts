@@ -28,11 +28,9 @@ export function setup(command: Command): void {
 async function add(id: string | undefined, options: ClusterOptions, output: Output): Promise<void> {
   const before = await locateCluster(options);
   const node = isLocal(before.topology) ? await started(before, id) : startedElsewhere(before, id);
-  const members = await changeMembers(
-    `add ${node.id}`,
-    { kind: 'add', node: node.id, at: memberAddress(node) },
-    options,
-  );
+  const change = { kind: 'add', node: node.id, at: memberAddress(node) } as const;
+  // The node belongs to the cluster of the file, whichever one FULCRUM_URL names.
+  const members = await changeMembers(`add ${node.id}`, change, { ...options, cluster: before.file });
   output.result({ node: node.id, ...members }, `${node.id} keeps keys now`, ...memberTable(members, output));
 }
 
