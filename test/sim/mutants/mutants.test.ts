@@ -81,7 +81,18 @@ test('without a planted bug every directed scenario holds', async (t) => {
   t.deepEqual(directed, []);
 });
 
-for (const [name, scenario] of Object.entries(BY_DIRECTED_SCENARIO)) {
+/** The check of epochs is the rule of two scenarios: of a read in D30, of a write in D20. */
+const CAUGHT = [...Object.entries(BY_DIRECTED_SCENARIO), ['the epoch not checked', 'D20'] as const];
+
+test('D8 and D17 to D30, the scenarios of changing members, each have a planted bug', (t) => {
+  const scenarios = ['D8', ...Array.from({ length: 14 }, (_, index) => `D${17 + index}`)];
+  t.deepEqual(
+    scenarios.filter((one) => !CAUGHT.some(([, scenario]) => scenario === one)),
+    [],
+  );
+});
+
+for (const [name, scenario] of CAUGHT) {
   test(`planted and caught by ${scenario}: ${name}`, async (t) => {
     const mutant = MUTANTS.find((candidate) => candidate.name === name);
     t.truthy(mutant);
