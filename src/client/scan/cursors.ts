@@ -2,7 +2,7 @@
 import { decodeCursor, encodeCursor, openCursor, rangeFingerprint, type Cursor } from '../../core/scan/cursor.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
 import type { Level } from '../../core/level.js';
-import { joinMac, sameMac } from '../../core/scan/mac.js';
+import { joinMac, macKey, sameMac } from '../../core/scan/mac.js';
 import type { CursorSeal } from '../../ports/cursor-seal.js';
 import { refuse } from '../calls/settings.js';
 
@@ -18,7 +18,7 @@ export class Cursors {
     cluster: string,
     secret: string | undefined,
   ) {
-    this.#secret = secret === undefined ? `fulcrum cursor of cluster ${cluster}` : `fulcrum cursor by secret ${secret}`;
+    this.#secret = macKey('cursor', cluster, secret);
   }
 
   make(range: KeyRange, level: Level, position: string): string {

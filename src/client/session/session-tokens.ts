@@ -1,5 +1,5 @@
 /** Tokens of sessions as callers see them: opaque texts, made and checked. */
-import { joinMac, sameMac, splitMac } from '../../core/scan/mac.js';
+import { joinMac, macKey, sameMac, splitMac } from '../../core/scan/mac.js';
 import {
   decodeStandings,
   encodeStandings,
@@ -22,8 +22,7 @@ export class SessionTokens {
     cluster: string,
     secret: string | undefined,
   ) {
-    this.#secret =
-      secret === undefined ? `fulcrum session of cluster ${cluster}` : `fulcrum session of ${cluster} by ${secret}`;
+    this.#secret = macKey('session', cluster, secret);
   }
 
   make(standings: ReadonlyMap<KeyHash, KeyStanding>): string {

@@ -1,7 +1,7 @@
 /** Cursors of watches: how far the log of each node was followed, sealed as those of scans are. */
 import { rangeFingerprint } from '../../core/scan/cursor.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
-import { joinMac, sameMac, splitMac } from '../../core/scan/mac.js';
+import { joinMac, macKey, sameMac, splitMac } from '../../core/scan/mac.js';
 import type { Places } from '../../core/watch/coverage.js';
 import type { CursorSeal } from '../../ports/cursor-seal.js';
 import { refuse } from '../calls/settings.js';
@@ -36,7 +36,7 @@ export class WatchCursors {
     cluster: string,
     secret: string | undefined,
   ) {
-    this.#secret = secret === undefined ? `fulcrum watch of cluster ${cluster}` : `fulcrum watch by secret ${secret}`;
+    this.#secret = macKey('watch', cluster, secret);
   }
 
   make({ places, through }: WatchCursor, nowMs: number): string {

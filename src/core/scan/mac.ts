@@ -7,6 +7,14 @@ export interface Sealed {
   readonly mac: Uint8Array;
 }
 
+/**
+ * The key of a MAC. The cluster is always part of it: one that was restored from a backup has the callers of the old one,
+ * and their secret, but not what they saw last.
+ */
+export function macKey(of: 'cursor' | 'watch' | 'session', cluster: string, secret: string | undefined): string {
+  return secret === undefined ? `fulcrum ${of} of cluster ${cluster}` : `fulcrum ${of} of ${cluster} by ${secret}`;
+}
+
 export function joinMac(encoded: Uint8Array, mac: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(encoded.length + MAC_BYTES);
   bytes.set(encoded);
