@@ -50,6 +50,11 @@ export const COMMANDS: readonly ListedCommand[] = [
     () => import('./commands/members/replicas.js'),
   ],
   [
+    'version [options]',
+    'print the release that is installed here; members shows the one that each node runs',
+    () => import('./commands/members/version.js'),
+  ],
+  [
     'conflicts [options]',
     'list acknowledged writes that the merge after a partition discarded',
     () => import('./commands/conflicts.js'),

@@ -7,6 +7,7 @@ import { startCluster, type LocalCluster } from '../../../cluster/index.js';
 import { WIRE_VERSION_MAX, WIRE_VERSION_MIN } from '../../../src/core/wire-version.js';
 import { fixture } from '../../fixtures/fixture.js';
 import { until } from '../calls/calls-through.js';
+import { cliIn, workFolder } from '../cli/run-cli.js';
 import { Load } from './load.js';
 
 const [OLD, NEW] = [WIRE_VERSION_MIN, WIRE_VERSION_MAX];
@@ -66,4 +67,12 @@ test.serial('the data folders of a cluster of wire version 8 are taken over as t
   t.deepEqual((await client.get('at one')).value, { level: 'ONE again' });
   t.is((await client.get('gone')).value, undefined);
   t.is((await client.get('created')).value, 2);
+});
+
+test.serial('fulcrum version says what a node that is started with it shows in members', async (t) => {
+  startAt(NEW);
+  await using cluster = await startCluster({ nodes: 1 });
+  const { release, wireVersion } = (await (await cluster.admin()).members()).nodes[0]!;
+  const { out } = await cliIn(await workFolder(t))('version', '--json');
+  t.deepEqual(JSON.parse(out), { release, wireVersionMin: OLD, wireVersionMax: wireVersion });
 });

@@ -1,0 +1,18 @@
+import type { Command } from 'commander';
+import { WIRE_VERSION_MAX, WIRE_VERSION_MIN } from '../../../core/wire-version.js';
+import { addJson } from '../../arguments.js';
+import { ownRelease } from '../../own-release.js';
+import { example, perform } from '../../program.js';
+import type { Output } from '../../terminal/output.js';
+
+export function setup(command: Command): void {
+  addJson(command).addHelpText('after', example('version', 'version --json')).action(perform(version));
+}
+
+async function version(_options: object, output: Output): Promise<void> {
+  const release = ownRelease();
+  output.result(
+    { release, wireVersionMin: WIRE_VERSION_MIN, wireVersionMax: WIRE_VERSION_MAX },
+    `fulcrum ${release}, wire versions ${WIRE_VERSION_MIN} to ${WIRE_VERSION_MAX}`,
+  );
+}
