@@ -121,7 +121,7 @@ export function parseClientLimit(text: string): ClientLimit {
   return burst === undefined ? { ratePerSecond } : { ratePerSecond, burst: Number(burst) };
 }
 
-function oneOf<Word extends string>(words: readonly Word[]): (text: string) => Word {
+export function oneOf<Word extends string>(words: readonly Word[]): (text: string) => Word {
   return (text) => {
     const word = words.find((one) => one === text.toUpperCase());
     if (word !== undefined) return word;

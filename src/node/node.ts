@@ -162,6 +162,9 @@ export class Node implements Kv, NodeClock, Taker {
     return this.#part.changes.layout;
   }
 
+  /** Nodes whose loss was accepted. */
+  readonly lost = (): readonly string[] => lostIn(this.#part.members.seats);
+
   /** Whether it takes part, and why not. */
   get standing(): Standing {
     return this.#part.members.standing;
@@ -227,7 +230,7 @@ export class Node implements Kv, NodeClock, Taker {
 
   /** What the cluster holds under keys of which this node is a home replica. */
   records(...args: Parameters<AdminService['records']>): void {
-    wholeRecords(this.#executeOwn, this.#ring.replicas, ...args);
+    wholeRecords(this.#executeOwn, this.#ring, ...args);
   }
 
   /** Refuses new requests, waits for those in progress, and for the disk. */

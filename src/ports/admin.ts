@@ -35,8 +35,12 @@ export interface RefusedChange {
   readonly reason: string;
 }
 
-/** `records`: null where a key has no value. */
-export type RecordsDone = (error: Error | null, records: readonly (Record | null)[]) => void;
+/** `records`: null where a key has no value. `missing`: as in {@link RecordReport}. */
+export type RecordsDone = (
+  error: Error | null,
+  records: readonly (Record | null)[],
+  missing: readonly string[],
+) => void;
 
 /** `next`: where the following page begins; undefined: there is none. */
 export type ConflictsDone = (error: Error | null, conflicts: readonly Conflict[], next: string | undefined) => void;
@@ -69,6 +73,8 @@ export interface RecordReport {
   readonly records: readonly Uint8Array[];
   /** The node's clock. */
   readonly clock: Micros;
+  /** Home replicas without which one of the keys was read. */
+  readonly missing: readonly string[];
 }
 
 /** The users as one node knows them. */

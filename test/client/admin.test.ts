@@ -62,7 +62,7 @@ class FakeNode implements AdminCalls {
   }
 
   records(): ReturnType<AdminCalls['records']> {
-    return this.#unlessDown({ records: [], clock: 0 });
+    return this.#unlessDown({ records: [], clock: 0, missing: [] });
   }
 
   changeMembers(): Promise<void> {

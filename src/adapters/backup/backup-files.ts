@@ -12,10 +12,12 @@ interface Contents {
   readonly entries: AsyncIterable<readonly BackupEntry[]>;
   /** The latest that a clock of its nodes has said. */
   readonly clock: () => Micros;
+  /** Nodes without which some entries were read; it grows with them. */
+  readonly missing: ReadonlySet<string>;
 }
 
 export async function* backupOf(
-  { cluster, entries, clock }: Contents,
+  { cluster, entries, clock, missing }: Contents,
   partBytes = PART_BYTES,
 ): AsyncGenerator<BackupFile, void, undefined> {
   const begunAt = new Date().toISOString();
@@ -33,6 +35,7 @@ export async function* backupOf(
     begunAt,
     endedAt: new Date().toISOString(),
     clock: clock(),
+    missing: [...missing].sort(),
     keys: sum(({ keys }) => keys),
     bytes: sum(({ bytes }) => bytes),
     parts,

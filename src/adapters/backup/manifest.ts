@@ -7,11 +7,13 @@ export interface Manifest {
   readonly format: number;
   /** Name of the cluster. */
   readonly cluster: string;
-  /** Every write that was acknowledged before this is in it. */
+  /** Every write that was acknowledged before this is in it, but see {@link missing}. */
   readonly begunAt: string;
   readonly endedAt: string;
   /** What the clocks of the nodes said at the end, in microseconds since 1970. */
   readonly clock: Micros;
+  /** Nodes without which some keys were read: a write that only they had is not in it. Older backups do not say. */
+  readonly missing?: readonly string[];
   readonly keys: number;
   /** Size of all parts. */
   readonly bytes: number;

@@ -32,14 +32,21 @@ export class RecordReader {
   #sources = new Map<string, Source>();
   /** Which of several home replicas is asked: another one after a failure. */
   #turn = 0;
+  #isClosed = false;
 
-  /** `addresses`: of nodes; others are found when one of them is needed. */
+  /**
+   * @param addresses - of nodes; others are found when one of them is needed
+   * @param onMissing - is told of each home replica without which a key was read
+   */
   constructor(
     private addresses: readonly string[],
     private readonly open: (address: string) => AdminCalls,
+    private readonly onMissing?: (node: string) => void,
   ) {}
 
+  /** A read that is under way fails, instead of asking again. */
   close(): void {
+    this.#isClosed = true;
     for (const calls of this.#calls.values()) calls.close();
   }
 
@@ -54,6 +61,7 @@ export class RecordReader {
       if (performance.now() > endMs) throw problem;
       this.#turn += 1;
       await pause(PAUSE_MS);
+      if (this.#isClosed) throw problem;
       await this.#look();
     }
     return keys.flatMap((key) => {
@@ -82,9 +90,10 @@ export class RecordReader {
   async #ask(source: Source, keys: readonly string[], found: Map<string, Uint8Array>): Promise<void> {
     for (let at = 0; at < keys.length;) {
       const some = keys.slice(at, at + source.atOnce);
-      const { records, clock } = await source.calls.records(some, RECORDS_TIMEOUT_MS);
+      const { records, clock, missing } = await source.calls.records(some, RECORDS_TIMEOUT_MS);
       if (records.length === 0) throw nobodyReady(some[0]!);
       for (const [index, record] of records.entries()) found.set(some[index]!, record);
+      for (const node of missing) this.onMissing?.(node);
       this.clock = Math.max(this.clock, clock);
       source.atOnce = records.length < some.length ? records.length : Math.min(KEYS_AT_ONCE, source.atOnce * 2);
       at += records.length;

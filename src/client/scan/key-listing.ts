@@ -11,7 +11,15 @@ import type { NodePipe } from '../nodes/node-pipe.js';
 import { checkTimeout, refuse } from '../calls/settings.js';
 import { rangeOf, type RangeOptions } from './scan-options.js';
 
-export interface ListKeysOptions extends RangeOptions {
+/** For whoever also wants keys that no majority has. */
+interface StragglerOptions {
+  /** How long a node is waited for once the others suffice, in milliseconds; 100 by default. */
+  readonly graceMs?: number | undefined;
+  /** Is told of each node without which the listing goes on, maybe more than once. */
+  readonly onMissing?: ((node: string) => void) | undefined;
+}
+
+export interface ListKeysOptions extends RangeOptions, StragglerOptions {
   /** Time for each page of each node, retries included, in milliseconds. */
   readonly timeoutMs?: number | undefined;
   /** Records that one node is asked to look at in one request; 1000 by default. */
@@ -32,7 +40,7 @@ export async function* listKeys(
   if (!Number.isSafeInteger(pageSize) || pageSize < 1) refuse('pageSize must be a whole number of at least 1');
   const timeoutMs = checkTimeout('timeoutMs', options.timeoutMs);
   let range: KeyRange = rangeOf(options);
-  let listing = new KeyListing(parts, range, 'QUORUM');
+  let listing = new KeyListing(parts, range, 'QUORUM', options);
   while (!listing.isDone) {
     try {
       await listing.feed(pageSize, parts.engine.now() + timeoutMs);
@@ -40,7 +48,7 @@ export async function* listKeys(
       if (listing.through === undefined) throw error;
       // A node that hung may have used up the time in which those lost earlier could have been asked again.
       range = restAfter(range, listing.through);
-      listing = new KeyListing(parts, range, 'QUORUM');
+      listing = new KeyListing(parts, range, 'QUORUM', options);
       continue;
     }
     const keys = listing.take(Infinity).map(({ key }) => key);
@@ -78,7 +86,7 @@ export class KeyListing {
     private readonly parts: ListingParts,
     range: KeyRange,
     private readonly level: Level,
-    private readonly options: ScanMergeOptions = {},
+    private readonly options: ScanMergeOptions & StragglerOptions = {},
   ) {
     this.#range = range;
     this.#begin();
@@ -118,6 +126,7 @@ export class KeyListing {
     if (this.#isOutdated) return this.#goOnWithOthers(deadlineMs);
     const homes = this.#uncovered([]);
     if (homes !== undefined) throw incomplete(this.level, homes, this.#problems);
+    for (const node of this.#problems.keys()) this.options.onMissing?.(node);
   }
 
   async #askHungry(limit: number, bounds: Bounds): Promise<void> {
@@ -169,6 +178,7 @@ export class KeyListing {
 
   /** Waits for everybody; but once the others suffice, for a straggler no longer than a grace. */
   #answered(nodes: readonly string[], answers: readonly Promise<void>[]): Promise<void> {
+    const { graceMs = LIST_GRACE_MS } = this.options;
     const pending = new Set(nodes);
     const suffices = (): boolean => this.#isOutdated || this.#uncovered(pending) === undefined;
     return new Promise((resolve) => {
@@ -181,7 +191,7 @@ export class KeyListing {
         if (pending.size === 0) {
           grace?.cancel();
           resolve();
-        } else if (grace === undefined && suffices()) grace = this.parts.clock.setTimer(LIST_GRACE_MS, giveUp);
+        } else if (grace === undefined && suffices()) grace = this.parts.clock.setTimer(graceMs, giveUp);
       };
       answers.forEach((answer, index) => {
         void answer.then(() => {

@@ -4,6 +4,7 @@ import { FulcrumError } from '../../core/errors.js';
 import type { ReceiptShape } from '../../core/receipt.js';
 import type { ErrorReply } from '../../core/request.js';
 import type { Record } from '../../core/register/register.js';
+import type { Ring } from '../../core/ring.js';
 import type { Kv } from '../../ports/kv.js';
 import type { RecordsDone } from '../../ports/admin.js';
 import { fewAtOnce } from './few-at-once.js';
@@ -16,31 +17,35 @@ const BYTES_MAX = 2 * 1024 * 1024;
 /** A home replica that has stopped is known to have by then. */
 const TIMEOUT_MS = 2_000;
 
-/** `execute`: carries out a request of the cluster's own. `replicas`: home replicas of a key. */
-export function wholeRecords(
-  execute: Kv['execute'],
-  replicas: number,
-  keys: readonly string[],
-  done: RecordsDone,
-): void {
+interface WholeRead {
+  /** null: the key has no value. */
+  readonly record: Record | null;
+  readonly answered: readonly string[];
+}
+
+/** `execute`: carries out a request of the cluster's own. */
+export function wholeRecords(execute: Kv['execute'], ring: Ring, keys: readonly string[], done: RecordsDone): void {
   const found: (Record | null)[] = [];
+  const missing = new Set<string>();
   let failure: FulcrumError | undefined;
   let bytes = 0;
   const read = (index: number, ended: () => void): void => {
     // Whatever began earlier is still answered, so that no key is left out before the last one that is there.
     if (failure !== undefined || bytes > BYTES_MAX) return ended();
-    readWhole(execute, replicas, keys[index]!, 'ALL', (record) => {
-      if (record instanceof FulcrumError) failure = record;
+    const homes = ring.homeReplicas(keys[index]!);
+    readWhole(execute, homes.length, keys[index]!, 'ALL', (whole) => {
+      if (whole instanceof FulcrumError) failure = whole;
       else {
-        found[index] = record;
-        bytes += record?.state?.size ?? 0;
+        found[index] = whole.record;
+        bytes += whole.record?.state?.size ?? 0;
+        for (const home of homes) if (!whole.answered.includes(home)) missing.add(home);
       }
       ended();
     });
   };
   fewAtOnce([...keys.keys()], AT_ONCE, read, () => {
-    if (failure === undefined) done(null, found.slice(0, fitting(found)));
-    else done(failure, []);
+    if (failure === undefined) done(null, found.slice(0, fitting(found)), [...missing]);
+    else done(failure, [], []);
   });
 }
 
@@ -53,14 +58,15 @@ function readWhole(
   replicas: number,
   key: string,
   level: Level,
-  done: (record: Record | null | FulcrumError) => void,
+  done: (whole: WholeRead | FulcrumError) => void,
 ): void {
   execute({ kind: 'get', key, level, allowStale: false, timeoutMs: TIMEOUT_MS, whole: true }, (reply) => {
     if (reply.kind === 'value' && reply.receipt.replicas.length >= majority(replicas)) {
       const { accepted, state, value } = reply;
-      if (value === null) return done(null);
+      const answered = reply.receipt.replicas;
+      if (value === null) return done({ record: null, answered });
       if (state === undefined) return done(new FulcrumError(refusals.notHome().error));
-      return done({ promised: accepted, accepted, state, maxOpTime: state.opTimeMax });
+      return done({ record: { promised: accepted, accepted, state, maxOpTime: state.opTimeMax }, answered });
     }
     if (level === 'ALL') return readWhole(execute, replicas, key, 'QUORUM', done);
     done(new FulcrumError((reply.kind === 'value' ? tooFew(reply.receipt, replicas) : (reply as ErrorReply)).error));

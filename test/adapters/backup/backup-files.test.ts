@@ -22,7 +22,7 @@ async function* pagesOf(entries: readonly BackupEntry[]): AsyncGenerator<readonl
 }
 
 function backup(entries: readonly BackupEntry[] = ENTRIES): AsyncGenerator<BackupFile> {
-  return backupOf({ cluster: 'shop', entries: pagesOf(entries), clock: () => 5 }, PART_BYTES);
+  return backupOf({ cluster: 'shop', entries: pagesOf(entries), clock: () => 5, missing: new Set() }, PART_BYTES);
 }
 
 async function* given(files: readonly BackupFile[]): AsyncGenerator<BackupFile> {

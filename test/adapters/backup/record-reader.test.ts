@@ -21,7 +21,7 @@ function node(id: string, { most = Infinity, lastsFor = Infinity } = {}) {
       return unlessGone(() => {
         if (keys.some((key) => !ring.homeReplicas(key).includes(id))) throw new Error('not one of its keys');
         const records = keys.slice(0, most).map((key) => Buffer.from(key.endsWith('7') ? '' : `record of ${key}`));
-        return { records, clock: asked.length };
+        return { records, clock: asked.length, missing: [] };
       });
     },
     close: () => undefined,

@@ -3,7 +3,7 @@ import type { Client } from '../../../src/client/client.js';
 import { compareKeys } from '../../../src/core/scan/key-range.js';
 import type { Request, Reply } from '../../../src/core/request.js';
 import { Ring } from '../../../src/core/ring.js';
-import { connected, fails, type Connected } from '../connected.js';
+import { connected, fails, settled, type Connected } from '../connected.js';
 import { errorReply } from '../fake-cluster.js';
 
 const FIVE = ['n1', 'n2', 'n3', 'n4', 'n5'];
@@ -59,6 +59,25 @@ test('the keys of a node that is gone come from the others', async (t) => {
   here.cluster.down.add('n2');
   here.cluster.pipeTo('n2').lose('killed');
   t.deepEqual(await listed(here), KEYS);
+});
+
+test('a key that only a slow node has is listed within its grace; after that the node is named as missing', async (t) => {
+  for (const [graceMs, expected] of [
+    [undefined, { keys: [], missing: ['n2'] }],
+    [500, { keys: ['only'], missing: [] }],
+  ] as const) {
+    const here = await connected();
+    here.cluster.script = (node, request) => {
+      if (node !== 'n2') return page([], request);
+      const { pipe, sent } = here.cluster.received.at(-1)!;
+      here.clock.setTimer(300, () => pipe.answer(sent, page(['only'], request)!));
+      return undefined;
+    };
+    const missing: string[] = [];
+    const pages = here.client.listKeys({ graceMs, onMissing: (node) => missing.push(node) });
+    const keys = (await settled(here, pages.next())).value ?? [];
+    t.deepEqual({ keys, missing }, expected);
+  }
 });
 
 test('a node that fails half-way does not lose a key', async (t) => {

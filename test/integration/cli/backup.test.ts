@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { randomBytes } from 'node:crypto';
 import test, { type ExecutionContext } from 'ava';
+import { startChaosCluster } from '../../../chaos/index.js';
 import { startCluster } from '../../../cluster/index.js';
 import { localTopology } from '../../../cluster/planned-topology.js';
 import { readBackup } from '../../../src/adapters/backup/backup-files.js';
@@ -13,14 +14,15 @@ import { AdminClient } from '../../../src/adapters/grpc/admin/admin-client.js';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
 import { USERS_KEY } from '../../../src/core/rights.js';
 import { connect, FulcrumError, type Client } from '../../../src/index.js';
-import { until } from '../calls/calls-through.js';
-import { RunningCli, workFolder, type Finished } from './run-cli.js';
+import { putAll, until, untilAnswered } from '../calls/calls-through.js';
+import { cliIn, workFolder, type Finished } from './run-cli.js';
 
 const KEYS = Array.from({ length: 400 }, (_, index) => `key/${index}`);
 
 interface BackedUp {
   readonly keys: number;
   readonly parts: number;
+  readonly missing: readonly string[];
   readonly written: { readonly parts: number };
 }
 
@@ -91,7 +93,7 @@ class Counting {
 test('a backup taken under load with a node down becomes clusters of other sizes, equal in every record', async (t) => {
   t.timeout(400_000);
   const folder = await workFolder(t);
-  const run = (...args: string[]): Promise<Finished> => new RunningCli(folder, args).finished;
+  const run = cliIn(folder);
   await using cluster = await startCluster();
   const client = await cluster.connect({ timeoutMs: 30_000 });
   const value = randomBytes(32 * 1024).toString('base64');
@@ -109,6 +111,7 @@ test('a backup taken under load with a node down becomes clusters of other sizes
   await counting.stop();
   t.is(first.keys, KEYS.length + 1);
   t.true(first.parts > 2);
+  t.deepEqual(first.missing, ['n2']);
   t.true(((await backedUp(join(folder, 'b'), 'counter')) as number) >= atLeast);
 
   await client.put('key/7', 'changed');
@@ -148,4 +151,35 @@ test('a backup taken under load with a node down becomes clusters of other sizes
   const healed = await connect({ cluster: file, timeoutMs: 30_000 });
   t.teardown(() => healed.close());
   t.deepEqual(await recordsOf(healed, ada), records);
+});
+
+test('a backup that may lack what a node beyond a partition acknowledged says so, and is refused at ALL', async (t) => {
+  t.timeout(400_000);
+  const folder = await workFolder(t);
+  const run = cliIn(folder);
+  const cluster = await startChaosCluster({ policy: 'PA/EL' });
+  t.teardown(() => cluster.stop());
+  const backup = (...args: string[]): Promise<Finished> => run('backup', 'b', '--cluster', cluster.file, ...args);
+  await using beyond = await connect({ nodes: [cluster.nodes[0]!.address], discover: false });
+  await putAll(beyond, [{ key: 'stock', value: 1 }], 'ALL');
+  await cluster.partition('n1 | n2 n3');
+  await untilAnswered(() => beyond.put('stock', 2));
+
+  const partial = await backup();
+  t.is(partial.code, 0, partial.err);
+  t.is(await backedUp(join(folder, 'b'), 'stock'), 1);
+  const warning = /warning .*without n1/;
+  t.regex(partial.err, warning);
+  const refused = await backup('--level', 'ALL', '--json');
+  t.is(refused.code, 3);
+  t.like(JSON.parse(refused.out), { error: { code: 'UNAVAILABLE', missing: ['n1'] } });
+  for (const later of [backup('--verify', '--json'), run('restore', 'b', '--cluster', 'new', '--json')]) {
+    t.like(await saidBy(t, later), { keys: 1, missing: ['n1'] });
+    t.regex((await later).err, warning);
+  }
+
+  await cluster.heal();
+  await until(async () => (await backup('--level', 'ALL')).code === 0);
+  t.is(await backedUp(join(folder, 'b'), 'stock'), 2);
+  t.notRegex((await backup('--verify')).err, /warning/);
 });

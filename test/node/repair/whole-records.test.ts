@@ -1,5 +1,6 @@
 import test from 'ava';
 import { VALUE_BYTES_MAX } from '../../../src/core/defaults.js';
+import { POLICIES } from '../../../src/core/policy.js';
 import type { Record } from '../../../src/core/register/register.js';
 import { sameVersion } from '../../../src/core/register/version.js';
 import { text } from '../../core/register/operations.js';
@@ -9,11 +10,12 @@ import { TestCluster } from '../test-cluster.js';
 interface Found {
   readonly error: Error | null;
   readonly records: readonly (Record | null)[];
+  readonly missing: readonly string[];
 }
 
 function recordsOf(cluster: TestCluster, id: string, keys: readonly string[]): Found {
   const answers: Found[] = [];
-  cluster.of(id).node.records(keys, (error, records) => answers.push({ error, records }));
+  cluster.of(id).node.records(keys, (error, records, missing) => answers.push({ error, records, missing }));
   cluster.timeline.settle();
   for (let ms = 0; ms < 10_000 && answers.length === 0; ms += 5) cluster.timeline.advance(5);
   if (answers.length !== 1) throw new Error(`answered ${answers.length} times`);
@@ -59,6 +61,21 @@ test('with one of three nodes gone a majority is read; with two gone nothing is,
     t.like(recordsOf(cluster, 'n1', [key]).error, { code: 'UNAVAILABLE', received: 1, required: 2 }, policy);
   }
 });
+
+for (const policy of POLICIES) {
+  test(`under ${policy} a write that one replica alone has is read, or that replica is named as missing`, (t) => {
+    for (const isCutOff of [false, true]) {
+      const cluster = new TestCluster({ policy });
+      const key = cluster.key('n1');
+      cluster.network.passes = ({ frame }) => !isAccept(frame);
+      cluster.written('n1', key, 'only here', 'ONE');
+      cluster.network.passes = () => true;
+      if (isCutOff) cluster.network.isolate('n1');
+      const { records, missing } = recordsOf(cluster, 'n2', [key]);
+      t.deepEqual([valueOf(records[0]), missing], isCutOff ? [null, ['n1']] : ['only here', []]);
+    }
+  });
+}
 
 test('large values are answered as far as a message takes them, the first ones first', (t) => {
   const cluster = new TestCluster();

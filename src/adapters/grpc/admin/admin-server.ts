@@ -87,10 +87,10 @@ function conflictsHandler(admin: AdminService) {
 
 function recordsHandler(admin: AdminService, hello: () => Hello) {
   return ({ request }: ServerUnaryCall<RecordsRequest, object>, answer: sendUnaryData<object>): void => {
-    admin.records(request.keys, (error, records) => {
+    admin.records(request.keys, (error, records, missing) => {
       if (error !== null) return answer(refusal('UNAVAILABLE', error.message));
       const encoded = records.map((record) => (record === null ? new Uint8Array(0) : encodeRecord(record)));
-      answer(null, { records: encoded, clock: hello().clock });
+      answer(null, { records: encoded, clock: hello().clock, missing });
     });
   };
 }

@@ -26,7 +26,7 @@ import { RestoredNode } from '../../node-process/restored-node.js';
 import { example, perform } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { describeRate, rateOf, startProgress } from '../../terminal/progress.js';
-import { manifestThere } from './backup.js';
+import { manifestThere, warnOfMissing } from './backup.js';
 
 interface RestoreOptions extends ClusterOptions {
   readonly nodes?: number;
@@ -70,11 +70,13 @@ async function restore(from: string, options: RestoreOptions, output: Output): P
   const rate = rateOf(manifest.keys, since);
   const ids = wanted.map(({ id }) => id);
   const { name, replicas } = cluster.topology;
+  const { keys, missing } = manifest;
   output.result(
-    { cluster: name, file: cluster.file, nodes: ids, replicas, keys: manifest.keys, from: manifest.cluster, ...rate },
-    `restored ${describeRate(manifest.keys, rate)}, into ${ids.join(', ')} of cluster ${name}`,
+    { cluster: name, file: cluster.file, nodes: ids, replicas, keys, from: manifest.cluster, missing, ...rate },
+    `restored ${describeRate(keys, rate)}, into ${ids.join(', ')} of cluster ${name}`,
     `Start it with: npx fulcrum ${startOf(cluster, options)}`,
   );
+  warnOfMissing(manifest, output);
 }
 
 /** The cluster that `up` would start with these options, or the one of which `--id` is a node. */

@@ -47,6 +47,7 @@ export class FakeAdmin implements AdminService {
     done(
       null,
       keys.map(() => null),
+      [],
     );
   }
 }
