@@ -169,9 +169,13 @@ export class LocalCluster implements AsyncDisposable {
     await this.#change({ kind: 'replicas', replicas }, options);
   }
 
-  /** The disk of a node is lost: a fresh one takes its place. Resolves once it has learnt what it has to know. */
+  /**
+   * The disk of a node is lost: a fresh one takes its place. Resolves once it has learnt what it has to know. Rejects with
+   * UNAVAILABLE, nothing changed, where some keys have no majority without it.
+   */
   async replace(id: string): Promise<void> {
     const { folder } = this.#child(id);
+    await (await this.admin()).checkReplaceable(id);
     await this.kill(id);
     await rm(folder, { recursive: true, force: true });
     await this.restart(id);

@@ -156,7 +156,9 @@ async function change(cluster: ChaosCluster, action: Action): Promise<unknown> {
     case 'remove':
       return cluster.remove(action.node, IN_TIME);
     case 'replace':
-      return cluster.replace(action.node);
+      // A scenario takes the disk at its time, also where an operator would be refused.
+      await loseDisk(cluster, action.node).inject();
+      return cluster.restart(action.node);
     default:
       throw new Error(`${action.kind} lasts`);
   }

@@ -21,6 +21,7 @@ interface Readiness {
   readonly pid: number;
   readonly ready: boolean;
   readonly reason?: string | undefined;
+  readonly learnt: number;
   readonly peers: readonly { readonly id: string; readonly reachable: boolean }[];
   readonly repair: { readonly mended: number; readonly keysScanned: number };
 }

@@ -1,16 +1,22 @@
 /** Operators' view of a whole cluster: what its nodes say of themselves, its policy, and its conflict ledger. */
 import { compareKeys } from '../core/scan/key-range.js';
-import { FulcrumError, invalidArgument, refusedForNow } from '../core/errors.js';
+import { FulcrumError, refusedForNow } from '../core/errors.js';
 import { checkOptions, type OptionNames } from '../core/option-names.js';
 import type { AcceptedLoss, MemberChange } from '../core/members/layout.js';
 import type { Policy } from '../core/policy.js';
 import type { Grants } from '../core/rights.js';
-import { isSaid } from '../core/wire-version.js';
 import type { Clock } from '../ports/clock.js';
 import type { AdminCalls, PolicyStep, ReportedConflict, UserReport } from '../ports/admin.js';
 import type { NodeAddress } from '../ports/pipe.js';
 import { changedMembers, type ChangingCluster, type SeenMembers } from './member-change.js';
-import { latestReport, membersOf, type Members, type NodeStatus } from './members.js';
+import {
+  checkLossUnderstood,
+  checkReplaceable,
+  latestReport,
+  membersOf,
+  type Members,
+  type NodeStatus,
+} from './members.js';
 import type { GivenNode } from './nodes/nodes.js';
 
 const STATUS_TIMEOUT_MS = 2_000;
@@ -129,6 +135,11 @@ export class Admin {
     return changedMembers(cluster, change, timeoutMs, onProgress);
   }
 
+  /** Asked before a node's disk is taken: rejects with UNAVAILABLE where some keys have no majority without that node. */
+  async checkReplaceable(id: string): Promise<void> {
+    checkReplaceable(id, await this.status());
+  }
+
   /** The ledger of all nodes that answer, together. Entries are kept for 7 days. */
   async conflicts(options: ConflictsOptions = {}): Promise<ConflictLedger> {
     checkOptions('conflicts', options, CONFLICTS);
@@ -189,11 +200,7 @@ export class Admin {
   }
 
   async #acceptLoss(change: AcceptedLoss): Promise<Members> {
-    const { wireVersion } = await this.members();
-    if (!isSaid('acceptedLoss', wireVersion))
-      throw invalidArgument(
-        'A loss can be accepted once every node that runs is of this release. Nothing was changed.',
-      );
+    checkLossUnderstood(await this.members(), change.lost);
     await (await this.#ready(change.lost)).changeMembers(change, CHANGE_MEMBERS_TIMEOUT_MS);
     return this.members();
   }

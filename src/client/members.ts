@@ -5,7 +5,8 @@ import { workLeft } from '../core/members/progress.js';
 import type { MemberReport, NodeReport } from '../ports/admin.js';
 import type { NodeAddress } from '../ports/pipe.js';
 import type { FulcrumError } from '../core/errors.js';
-import { WIRE_VERSION_MIN } from '../core/wire-version.js';
+import { invalidArgument, refusedForNow } from '../core/errors.js';
+import { isSaid, WIRE_VERSION_MIN } from '../core/wire-version.js';
 
 /** What one node says of itself, or why it says nothing. */
 export interface NodeStatus extends NodeAddress {
@@ -28,6 +29,8 @@ export interface Member {
   readonly state: MemberState;
   /** Why it does not vote; empty: it does, or does not answer. */
   readonly reason: string;
+  /** Share of its learning that is done, 0 to 1; 0 also where it does not say. */
+  readonly learnt: number;
   /** Share of all keys that the node keeps now, 0 to 1. */
   readonly share: number;
   /** Its release of Fulcrum, such as 0.1.0; of one that is down the last that others heard of. Empty: it does not say. */
@@ -67,6 +70,7 @@ export function membersOf(nodes: readonly NodeStatus[], latest: MemberReport): M
       http: addresses[id]?.http ?? '',
       state: stateOf(id, report?.members, latest),
       reason: report?.members.reason ?? '',
+      learnt: report?.members.learnt ?? 0,
       share: ring.shareOf(id),
       release: report?.release ?? heardOf(id, nodes),
       wireVersion: report === undefined ? 0 : report.wireVersion || WIRE_VERSION_MIN,
@@ -75,6 +79,36 @@ export function membersOf(nodes: readonly NodeStatus[], latest: MemberReport): M
     left: workLeft(layoutOf(latest), movedBy(nodes, latest)),
     wireVersion: Math.min(...reports.map((report) => report.commonWireVersion || WIRE_VERSION_MIN)),
   };
+}
+
+/**
+ * Throws INVALID_ARGUMENT where a node may be of a release that would go on counting lost seats. Lost nodes that are down
+ * have no say: whoever has started since their end never hears which version they spoke.
+ */
+export function checkLossUnderstood({ nodes, wireVersion }: Members, lost: readonly string[]): void {
+  if (isSaid('acceptedLoss', wireVersion)) return;
+  for (const node of nodes.filter((one) => !isSaid('acceptedLoss', one.wireVersion))) {
+    if (node.state !== 'down')
+      throw invalidArgument(`A loss can be accepted once ${node.id} is of this release, too. Nothing was changed.`);
+    if (!lost.includes(node.id))
+      throw invalidArgument(`${node.id} does not answer: wait for it, or accept its loss, too. Nothing was changed.`);
+  }
+}
+
+/** Throws UNAVAILABLE unless the others that vote are a majority for every key of this node (rule 18b). */
+export function checkReplaceable(id: string, nodes: readonly NodeStatus[]): void {
+  const ring = new Ring(latestReport(nodes)!.members);
+  const others = nodes.filter((node) => node.id !== id);
+  const voters = others.filter(({ report }) => report?.members.phase === 'voting').map((node) => node.id);
+  if (ring.hasMajorities(id, voters)) return;
+  const absent = others.map((node) => node.id).filter((other) => !voters.includes(other));
+  const why =
+    ring.replicas < 3 ? 'since they have fewer than three replicas' : `until ${absent.join(', ')} can vote again`;
+  throw refusedForNow(
+    'UNAVAILABLE',
+    `${id} keeps its disk: without it some keys have no majority, ${why}. Nothing was changed. ` +
+      'Where disks are lost for good: npx fulcrum members --accept-loss',
+  );
 }
 
 /** The release of a node that does not answer, as another one heard it last. */

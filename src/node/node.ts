@@ -134,9 +134,9 @@ export class Node implements Kv, NodeClock, Taker {
 
   /** Changes the policy of the cluster, unless this node may have forgotten which holds; tells how it goes. */
   changePolicy(...[policy, report]: Parameters<AdminService['changePolicy']>): void {
-    const { votes, reason } = this.#part.members;
+    const { votes, standing } = this.#part.members;
     if (votes) this.#background.policy.change(policy, report);
-    else report(refusedChange(policy, this.stand.epoch, reason));
+    else report(refusedChange(policy, this.stand.epoch, standing.reason));
   }
 
   /** Carried by every request between nodes. */
@@ -211,7 +211,7 @@ export class Node implements Kv, NodeClock, Taker {
     return {
       ready: this.ready(),
       standing: this.standing,
-      members: { epoch: this.epochs.config, layout: this.layout, moved: this.#part.mover.moved },
+      members: { epoch: this.epochs.config, layout: this.layout, lost: this.lost(), moved: this.#part.mover.moved },
       inFlightRequests: this.#admission.requests,
       peers: this.#tools.links.stats().map((link) => ({ ...link, ...this.#background.doneFor(link.id) })),
       ...this.#background.state(this.#part.members.learnt),
@@ -263,7 +263,7 @@ export class Node implements Kv, NodeClock, Taker {
     const { origin, connection } = source;
     const { members } = this.#part;
     if (this.#stopping && origin !== 'self') done(refusals.stopping());
-    else if (!members.votes) done(refusals.notVoting(members.reason));
+    else if (!members.votes) done(refusals.notVoting(members.standing.reason));
     else if (request.kind === 'list')
       listHere({ ...this.#options, admission: this.#admission, node: this }, request, connection, done);
     else this.#executeOnKey(request, done, source);

@@ -100,6 +100,8 @@ export interface MemberReport extends Standing, Membership {
   readonly isSettling: boolean;
   /** Share of its part in this step that the node has done, 0 to 1. */
   readonly moved: number;
+  /** Nodes whose loss was accepted, and that do not vote yet. */
+  readonly lost: readonly string[];
 }
 
 /** What one node says of itself. */

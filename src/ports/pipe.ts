@@ -15,6 +15,8 @@ export interface Hello {
   readonly nodes: readonly NodeAddress[];
   /** Where keys are moving; null: nowhere. */
   readonly move: Move | null;
+  /** Nodes whose loss was accepted and that do not vote yet: majorities do without them. Left out where there are none. */
+  readonly lost?: readonly string[] | undefined;
   /** Epoch of the members: of two nodes that say different ones, the higher knows better. */
   readonly membersEpoch: number;
   readonly clock: Micros;

@@ -31,10 +31,13 @@ export class FrameReader {
     this.#openEnvelope();
   }
 
+  get isAtEnd(): boolean {
+    return this.#at === this.#bytes.length;
+  }
+
   /** Nothing may follow: a frame with something behind it is not one of ours. */
   end(): void {
-    if (this.#at !== this.#bytes.length)
-      throw new CodecError(`${this.#bytes.length - this.#at} bytes after the end of the frame`);
+    if (!this.isAtEnd) throw new CodecError(`${this.#bytes.length - this.#at} bytes after the end of the frame`);
   }
 
   bool(): boolean {

@@ -2,7 +2,7 @@
 import { BALLOT_TIME_MAX, type Micros, type ProcessId } from '../../core/register/ballot.js';
 import { POLICIES } from '../../core/policy.js';
 import type { Move } from '../../core/ring.js';
-import { WIRE_VERSION_MAX, WIRE_VERSION_MIN } from '../../core/wire-version.js';
+import { isSaid, WIRE_VERSION_MAX, WIRE_VERSION_MIN } from '../../core/wire-version.js';
 import type { Hello, NodeAddress, PipeReply, PipeRequest } from '../../ports/pipe.js';
 import { readNodeName, readProcess, writeProcess } from './columns/ballot-column.js';
 import { readByteArrays, writeByteArrays, readTexts, writeTexts } from './columns/run-columns.js';
@@ -93,6 +93,7 @@ export function encodeNodeHello(hello: Hello, wireVersion: number): Buffer {
   writeMove(hello.move);
   writer.number(hello.membersEpoch);
   writer.number(hello.clock);
+  if (hello.lost?.length && isSaid('acceptedLoss', wireVersion)) writeNodeNames(hello.lost);
   return writer.finish();
 }
 
@@ -161,22 +162,30 @@ function readNodeHello(reader: FrameReader): Hello {
   const nodes: NodeAddress[] = [];
   for (let i = 0; i < count; i += 2) nodes.push({ id: readNodeName(reader), address: reader.text(ADDRESS_BYTES_MAX) });
   const members = { replicas, nodes, move: readMove(reader), membersEpoch: reader.uint(Number.MAX_SAFE_INTEGER) };
-  return { cluster, process, policy, policyEpoch, ...members, clock: reader.uint(BALLOT_TIME_MAX) };
+  const hello = { cluster, process, policy, policyEpoch, ...members, clock: reader.uint(BALLOT_TIME_MAX) };
+  return reader.isAtEnd ? hello : { ...hello, lost: readNodeNames(reader) };
 }
 
 function writeMove(move: Move | null): void {
-  writer.array(move?.to.nodes.length ?? 0);
+  writeNodeNames(move?.to.nodes ?? []);
   if (move === null) return;
-  for (const node of move.to.nodes) writer.text(node);
   writer.number(move.to.replicas);
   writer.bool(move.isSettling);
 }
 
 function readMove(reader: FrameReader): Move | null {
-  const count = reader.array(TOLD_NODES_MAX);
-  if (count === 0) return null;
-  const nodes = Array.from({ length: count }, () => readNodeName(reader));
+  const nodes = readNodeNames(reader);
+  if (nodes.length === 0) return null;
   return { to: { nodes, replicas: reader.uint(TOLD_NODES_MAX) }, isSettling: reader.bool() };
+}
+
+function writeNodeNames(nodes: readonly string[]): void {
+  writer.array(nodes.length);
+  for (const node of nodes) writer.text(node);
+}
+
+function readNodeNames(reader: FrameReader): string[] {
+  return Array.from({ length: reader.array(TOLD_NODES_MAX) }, () => readNodeName(reader));
 }
 
 export function readWireVersion(reader: FrameReader): number {

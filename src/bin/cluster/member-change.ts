@@ -10,7 +10,7 @@ import { isByClusterFile, locateCluster } from './located-cluster.js';
 /** Resolves once the keys have moved. `title`: of the progress bar. */
 export async function changeMembers(title: string, change: MemberChange, options: NodesOptions): Promise<Members> {
   const progress = startProgress(title, 100, '%');
-  const onProgress = (done: number): void => progress.update(done * 100);
+  const onProgress = (done: number): void => progress.update(Math.floor(done * 100));
   const members = await withAdmin(options, (admin) => admin.changeMembers(change, { onProgress })).finally(() =>
     progress.stop(),
   );

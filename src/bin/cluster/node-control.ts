@@ -45,8 +45,18 @@ export async function startAgain(cluster: ClusterFile, node: NodeTopology, until
     if (problem !== undefined) throw refusedForNow('UNAVAILABLE', problem.message);
     return child.pid;
   }
+  await requestRestart(supervisor, folderOf(cluster, node));
+  return awaitNode(cluster, node, until);
+}
+
+/** Resolves to the pid of a node, whoever started it, once it is ready, or listens. `onLearnt`: is told its share, 0 to 1. */
+export async function awaitNode(
+  cluster: ClusterFile,
+  node: NodeTopology,
+  until: Awaited,
+  onLearnt?: (share: number) => void,
+): Promise<number> {
   const folder = folderOf(cluster, node);
-  await requestRestart(supervisor, folder);
   let progress = '';
   const pid = await waitFor(
     async () => {
@@ -54,6 +64,7 @@ export async function startAgain(cluster: ClusterFile, node: NodeTopology, until
       if (run === undefined) return undefined;
       const said = await readinessAt(node.http);
       progress = progressOf(said);
+      if (said !== undefined) onLearnt?.(said.learnt);
       return said?.pid === run.pid && (said.ready || until === 'listening') ? run.pid : undefined;
     },
     START_TIMEOUT_MS,

@@ -39,7 +39,7 @@ function addressesIn(nodes: Topology['nodes']): Layout['addresses'] {
 }
 
 /** What clients are told: who keeps keys, where they reach them, and by which policy. */
-export function helloOf({ layout, epochs, stand, now }: Node, self: ProcessId, topology: Topology): Hello {
+export function helloOf({ layout, lost, epochs, stand, now }: Node, self: ProcessId, topology: Topology): Hello {
   const { nodes, replicas, addresses, move } = layout;
   const own = addressesIn(topology.nodes);
   return {
@@ -51,6 +51,7 @@ export function helloOf({ layout, epochs, stand, now }: Node, self: ProcessId, t
     nodes: nodes.map((id) => ({ id, address: (own[id] ?? addresses[id]!).clients })),
     replicas: Math.min(replicas, nodes.length),
     move,
+    lost: lost(),
     membersEpoch: epochs.config,
   };
 }

@@ -231,7 +231,7 @@ export class Nodes implements NodePipeOwner {
     const nodes = latest.nodes.map(({ id }) => id);
     const known = this.#hello?.nodes.map(({ id }) => id).join(' ');
     if (latest.membersEpoch !== this.#hello?.membersEpoch)
-      this.#ring = new Ring({ nodes, replicas: latest.replicas, move: latest.move });
+      this.#ring = new Ring({ nodes, replicas: latest.replicas, move: latest.move, lost: latest.lost ?? [] });
     const isNews = this.#hello !== undefined && (this.#hello.policy !== latest.policy || known !== nodes.join(' '));
     this.#hello = latest;
     this.#homes.clear();

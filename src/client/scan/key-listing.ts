@@ -126,7 +126,7 @@ export class KeyListing {
     if (this.#isOutdated) return this.#goOnWithOthers(deadlineMs);
     const homes = this.#uncovered([]);
     if (homes !== undefined) throw incomplete(this.level, homes, this.#problems);
-    for (const node of this.#problems.keys()) this.options.onMissing?.(node);
+    for (const node of this.#problems.keys()) if (this.#pipes.has(node)) this.options.onMissing?.(node);
   }
 
   async #askHungry(limit: number, bounds: Bounds): Promise<void> {

@@ -28,6 +28,8 @@ export interface MemberStats {
   /** Epoch of the seats: rises with every change. */
   readonly epoch: number;
   readonly layout: Layout;
+  /** Nodes whose loss was accepted. */
+  readonly lost: readonly string[];
   /** Share of its part in the present step that the node has done, 0 to 1. */
   readonly moved: number;
 }

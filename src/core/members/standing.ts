@@ -8,6 +8,8 @@ export interface Standing {
   readonly phase: MemberPhase;
   /** Why it does not vote, for people; empty: it does. */
   readonly reason: string;
+  /** Share of what it has to compare with others before it votes that is done, 0 to 1. */
+  readonly learnt: number;
 }
 
 /** What is behind a phase, as far as it matters for people. */
@@ -16,12 +18,18 @@ interface Obstacle {
   readonly silent: readonly string[];
   /** What speaks against its memory. */
   readonly doubt: string;
-  /** Share of the comparison under way that is done, 0 to 1. */
-  readonly progress: number;
+  /** Peers that it has compared its keys with; the one under way counts by its share. */
+  readonly compared: number;
+  readonly peers: number;
+}
+
+export function standingOf(phase: MemberPhase, obstacle: Obstacle): Standing {
+  const learnt = phase === 'voting' ? 1 : Math.min(1, obstacle.compared / Math.max(1, obstacle.peers));
+  return { phase, reason: reasonOf(phase, obstacle, learnt), learnt };
 }
 
 /** Why a node in this phase does not vote; empty: it does. */
-export function reasonOf(phase: MemberPhase, { silent, doubt, progress }: Obstacle): string {
+function reasonOf(phase: MemberPhase, { silent, doubt }: Obstacle, learnt: number): string {
   const names = silent.join(', ');
   switch (phase) {
     case 'voting':
@@ -33,6 +41,6 @@ export function reasonOf(phase: MemberPhase, { silent, doubt, progress }: Obstac
     case 'in doubt':
       return `its memory is in doubt (${doubt}), and too few others vote to say what it has to know; silent: ${names || 'none'}`;
     case 'learning':
-      return `its memory was in doubt (${doubt}), so it learns from the others: ${Math.floor(progress * 100)} % compared`;
+      return `its memory was in doubt (${doubt}), so it learns from the others: ${Math.floor(learnt * 100)} % compared`;
   }
 }

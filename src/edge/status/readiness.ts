@@ -10,6 +10,8 @@ export interface NodeReadiness extends NodeIdentity {
   readonly peers: readonly Pick<PeerStats, 'id' | 'reachable' | 'roundTripMs' | 'clockOffsetMs'>[];
   /** What it takes part in. */
   readonly phase: MemberPhase;
+  /** Share of its learning that is done, 0 to 1. */
+  readonly learnt: number;
   /** Whether it is new, and has yet to get its first keys. */
   readonly joining: boolean;
   readonly stand: NodeState['stand'];
@@ -48,6 +50,7 @@ export function readinessOf(
     ...(stopping ? { reason: 'the node is stopping' } : !ready && { reason: unreadyReason(standing, peers, refusals) }),
     ...identity,
     phase: standing.phase,
+    learnt: standing.learnt,
     joining: !members.layout.nodes.includes(identity.node) && identity.node in members.layout.addresses,
     peers: peers.map(({ id, reachable, roundTripMs, clockOffsetMs }) => ({
       id,

@@ -97,15 +97,15 @@ export class MemberAnswers {
       case 'record':
         if (!request.settled) return tools.replica.durable(request.key, toldTo(done));
         if (members.votes) return settledRecord(this.parts, request.key, toldTo(done));
-        return done({ kind: 'declined', reason: members.reason });
+        return done({ kind: 'declined', reason: members.standing.reason });
       case 'inspect':
-        if (!members.votes) return done({ kind: 'declined', reason: members.reason });
+        if (!members.votes) return done({ kind: 'declined', reason: members.standing.reason });
         return tools.replica.durable(request.key, (record) =>
           done({ kind: 'inspected', ...inspect(record), epoch: members.seats.epoch }),
         );
       default:
         if (members.votes || OF_TREES.includes(request.kind)) others(request, done);
-        else done({ kind: 'declined', reason: members.reason });
+        else done({ kind: 'declined', reason: members.standing.reason });
     }
   }
 }

@@ -11,7 +11,7 @@ import type { SeatRegister } from './seat-register.js';
 interface MemberChangesParts {
   /** The cluster as it was when it was made. */
   readonly cluster: Omit<Layout, 'goal' | 'move'>;
-  readonly members: Pick<Members, 'votes' | 'standing' | 'reason' | 'seats' | 'seat' | 'adopt'>;
+  readonly members: Pick<Members, 'votes' | 'standing' | 'seats' | 'seat' | 'adopt'>;
   readonly register: SeatRegister;
   readonly tools: Tools;
 }
@@ -36,7 +36,7 @@ export class MemberChanges {
   ask(change: MemberChange, done: (refused: RefusedChange | undefined) => void): void {
     const { members, register, tools } = this.#parts;
     if (change.kind === 'accept-loss') return this.#acceptLoss(change.lost, done);
-    if (!members.votes) return done({ code: 'UNAVAILABLE', reason: members.reason });
+    if (!members.votes) return done({ code: 'UNAVAILABLE', reason: members.standing.reason });
     let refused: RefusedChange | undefined;
     const isHere = (node: string): boolean => node === tools.self.node || tools.links.reachable(node);
     // A node that goes first leaves keys with fewer copies for a while: a moment of silence is not enough for that.
@@ -79,7 +79,7 @@ export class MemberChanges {
     if (alive.length > 0) return `${alive.join(', ')} takes part: nothing of it is lost`;
     const missing = others.filter((node) => !links.isUp(node) || !links.isVoter(node));
     if (missing.length > 0) return `${missing.join(', ')} does not take part: wait for it, or accept its loss, too`;
-    if (!members.votes && members.standing.phase !== 'in doubt') return members.reason;
+    if (!members.votes && members.standing.phase !== 'in doubt') return members.standing.reason;
     if (!members.votes && others.length > 0) return `${self.node} is in doubt itself: ask one that takes part`;
     if (lossOf({ nodes, replicas }, lost).still === 0 && members.votes)
       return 'every key has a majority without them: start them again, or remove them';

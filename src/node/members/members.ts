@@ -6,7 +6,7 @@
 import { majority } from '../../core/level.js';
 import type { LogMark } from '../../core/members/log-mark.js';
 import { isLearning, isSeated, withLearner, withVoter, type Seat, type Seats } from '../../core/members/seats.js';
-import { reasonOf, type MemberPhase, type Standing } from '../../core/members/standing.js';
+import { standingOf, type MemberPhase, type Standing } from '../../core/members/standing.js';
 import type { RepairReply, RepairRequest } from '../../core/repair/repair-message.js';
 import { hasSeat, type Arc } from '../../core/ring.js';
 import type { Timer } from '../../ports/clock.js';
@@ -92,7 +92,9 @@ export class Members {
   }
 
   get standing(): Standing {
-    return { phase: this.#phase, reason: this.reason };
+    const compared = this.#learnt.size + (this.#isBusy ? this.#parts.learner.progress : 0);
+    const peers = this.#parts.ring.nodes.length - 1;
+    return standingOf(this.#phase, { silent: this.#witnesses.silent, doubt: this.#doubt, compared, peers });
   }
 
   get learnt(): number {
@@ -106,12 +108,6 @@ export class Members {
   /** The log of this node, as its process found it. */
   get log(): LogMark {
     return { log: this.#log, position: this.#parts.position };
-  }
-
-  /** Why this node does not vote, for people; empty: it does. */
-  get reason(): string {
-    const { progress } = this.#parts.learner;
-    return reasonOf(this.#phase, { silent: this.#witnesses.silent, doubt: this.#doubt, progress });
   }
 
   /** A link to this peer has come up. */
@@ -142,7 +138,7 @@ export class Members {
 
   /** A peer wants to learn, or has learnt. */
   exchange({ seat, hasLearnt }: Asked<'exchange'>, done: Answer): void {
-    if (!this.votes) return done({ kind: 'declined', reason: `this node does not vote: ${this.reason}` });
+    if (!this.votes) return done({ kind: 'declined', reason: `this node does not vote: ${this.standing.reason}` });
     const step = (seats: Seats): Seats | undefined => (hasLearnt ? withVoter(seats, seat) : withLearner(seats, seat));
     this.#parts.register.change(this.seats, step, (seats) => {
       if (seats === undefined) return done({ kind: 'declined', reason: 'the seats cannot be changed now' });

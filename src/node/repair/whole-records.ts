@@ -32,13 +32,14 @@ export function wholeRecords(execute: Kv['execute'], ring: Ring, keys: readonly 
   const read = (index: number, ended: () => void): void => {
     // Whatever began earlier is still answered, so that no key is left out before the last one that is there.
     if (failure !== undefined || bytes > BYTES_MAX) return ended();
-    const homes = ring.homeReplicas(keys[index]!);
-    readWhole(execute, homes.length, keys[index]!, 'ALL', (whole) => {
+    const key = keys[index]!;
+    readWhole(execute, ring.homeReplicas(key).length, key, 'ALL', (whole) => {
       if (whole instanceof FulcrumError) failure = whole;
       else {
         found[index] = whole.record;
         bytes += whole.record?.state?.size ?? 0;
-        for (const home of homes) if (!whole.answered.includes(home)) missing.add(home);
+        // Asked anew: the read may have waited for its key to move.
+        for (const home of ring.homeReplicas(key)) if (!whole.answered.includes(home)) missing.add(home);
       }
       ended();
     });

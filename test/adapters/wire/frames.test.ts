@@ -89,6 +89,12 @@ test('hellos are decoded as they were encoded', (t) => {
   t.deepEqual(decodeLinkReply(encodeLinkHello(linkHello)), { kind: 'hello', hello: linkHello });
 });
 
+test('a hello names lost nodes, but not to a client of wire version 8, which could not read it', (t) => {
+  const hello = { ...nodeHello, lost: ['n2', 'n3'] };
+  t.deepEqual(decodeNodeFrame(encodeNodeHello(hello, 9)), { kind: 'hello', hello });
+  t.deepEqual(decodeNodeFrame(encodeNodeHello(hello, 8)), { kind: 'hello', hello: nodeHello });
+});
+
 test('a frame is MessagePack, readable by any other reader', (t) => {
   const items: unknown = unpackMultiple(payloadOf(encodeRequests([getOf('greeting')])));
   t.true(Array.isArray(items) && items.length > 4);

@@ -60,3 +60,31 @@ test('with two of three disks wiped, keys stand still until the loss is accepted
   await cluster.kill('n1');
   t.is((await untilAnswered(() => client.get('key/7'))).value, 7, 'the others have learnt it');
 });
+
+test('the only node that comes back from a power cut accepts the loss of those that it never hears', async (t) => {
+  t.timeout(180_000);
+  await using cluster = await startCluster();
+  const client = await clientOf(t, cluster);
+  await putAll(client, [{ key: 'kept', value: 1 }], 'ALL');
+  for (const { id } of cluster.nodes) await cluster.kill(id);
+  const isReady = cluster.restart('n1');
+  isReady.catch(() => undefined);
+  const fulcrum = cliIn(await workFolder(t));
+  const members = (...args: string[]): Promise<Finished> => fulcrum('members', '--cluster', cluster.file, ...args);
+  await until(async () => /n1 +voting/.test((await members()).out));
+  const backup = (): Promise<Finished> => fulcrum('backup', 'left', '--cluster', cluster.file, '--json');
+  t.like(await backup(), { code: 3, err: '' }, 'without a majority a backup is refused, and does not crash');
+
+  t.regex((await members('--accept-loss', 'n2')).err, /n3 .*wait for it, or accept its loss, too/);
+  const accepted = await members('--accept-loss', LOST.join());
+  t.is(accepted.code, 0, accepted.err);
+  await isReady;
+  t.is((await untilAnswered(() => client.get('kept'))).value, 1);
+  t.like(await untilAnswered(() => client.page()), { items: [{ key: 'kept' }] });
+  for await (const { key } of client.watch({ snapshot: true })) if (t.is(key, 'kept')) break;
+  t.like(JSON.parse((await backup()).out), { keys: 1 }, 'the last copy can be backed up');
+
+  for (const id of LOST) await cluster.replace(id);
+  await cluster.kill('n1');
+  t.is((await untilAnswered(() => client.get('kept'))).value, 1, 'the others have learnt it');
+});

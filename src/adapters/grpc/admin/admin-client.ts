@@ -1,5 +1,5 @@
 /** What operators ask of one node, over gRPC (proto/admin.proto). */
-import { Client, type ClientReadableStream, type ServiceError } from '@grpc/grpc-js';
+import { Client, connectivityState, type ClientReadableStream, type ServiceError } from '@grpc/grpc-js';
 import { FulcrumError } from '../../../core/errors.js';
 import type { MemberChange } from '../../../core/members/layout.js';
 import type { Policy } from '../../../core/policy.js';
@@ -27,7 +27,8 @@ const NOT_FOR_CERTAIN: readonly Method[] = ['Conflicts', 'ChangeMembers', 'Chang
 
 /** Every call rejects with a FulcrumError. */
 export class AdminClient implements AdminCalls {
-  readonly #client: Client;
+  #client: Client;
+  readonly #dial: () => Client;
   readonly #address: string;
   readonly #codec: ValueCodec;
 
@@ -36,7 +37,8 @@ export class AdminClient implements AdminCalls {
     const { credentials: channel, options } = diallingWith(credentials)(address);
     this.#address = address;
     this.#codec = codec;
-    this.#client = new Client(address, channel, { ...CLIENT_OPTIONS, ...options });
+    this.#dial = () => new Client(address, channel, { ...CLIENT_OPTIONS, ...options });
+    this.#client = this.#dial();
   }
 
   status(timeoutMs: number): Promise<NodeReport> {
@@ -50,7 +52,7 @@ export class AdminClient implements AdminCalls {
   ): Promise<PolicyStep> {
     const { path, requestSerialize, responseDeserialize } = ADMIN_SERVICE['ChangePolicy']!;
     const deadline = Date.now() + timeoutMs;
-    const stream: ClientReadableStream<PolicyStep> = this.#client.makeServerStreamRequest(
+    const stream: ClientReadableStream<PolicyStep> = this.#connection().makeServerStreamRequest(
       path,
       requestSerialize,
       responseDeserialize as (bytes: Buffer) => PolicyStep,
@@ -97,6 +99,15 @@ export class AdminClient implements AdminCalls {
     this.#client.close();
   }
 
+  /** A channel that failed refuses calls until its next attempt, up to two minutes later: its node may be back long before. */
+  #connection(): Client {
+    if (this.#client.getChannel().getConnectivityState(false) === connectivityState.TRANSIENT_FAILURE) {
+      this.#client.close();
+      this.#client = this.#dial();
+    }
+    return this.#client;
+  }
+
   #ask<T>(method: Method, request: object, timeoutMs: number): Promise<T> {
     const { path, requestSerialize, responseDeserialize } = ADMIN_SERVICE[method]!;
     return new Promise((resolve, reject) => {
@@ -106,7 +117,7 @@ export class AdminClient implements AdminCalls {
       };
       const deserialize = responseDeserialize as (bytes: Buffer) => T;
       const options = { deadline: Date.now() + timeoutMs };
-      this.#client.makeUnaryRequest(path, requestSerialize, deserialize, request, options, answered);
+      this.#connection().makeUnaryRequest(path, requestSerialize, deserialize, request, options, answered);
     });
   }
 

@@ -128,9 +128,9 @@ function statusMessage({ cluster, process, replicas, nodes }: Hello, stats: Node
   };
 }
 
-function membersMessage(standing: Standing, { epoch, layout, moved }: MemberStats): object {
+function membersMessage(standing: Standing, { epoch, layout, lost, moved }: MemberStats): object {
   const { move, ...rest } = layout;
-  return { ...standing, epoch, ...rest, next: move?.to, isSettling: move?.isSettling, moved };
+  return { ...standing, epoch, ...rest, next: move?.to, isSettling: move?.isSettling, lost, moved };
 }
 
 function conflictMessage({ key, discarded, winner, certain, heldBy, seenAt }: Conflict): object {

@@ -54,10 +54,11 @@ export class FakeAdmin implements AdminService {
 
 const STATE: NodeState = {
   ready: true,
-  standing: { phase: 'voting', reason: '' },
+  standing: { phase: 'voting', reason: '', learnt: 1 },
   members: {
     epoch: 1,
     layout: { nodes: ['n1', 'n2', 'n3'], replicas: 3, addresses: {}, goal: null, move: null },
+    lost: [],
     moved: 1,
   },
   inFlightRequests: 0,

@@ -1,0 +1,64 @@
+/** A disk is taken from a node only where the others can fill the next one. */
+import { readdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import test from 'ava';
+import { startChaosCluster } from '../../../chaos/index.js';
+import { startCluster } from '../../../cluster/index.js';
+import { putAll, refusal, until, untilAnswered } from '../calls/calls-through.js';
+import { cliIn, ownPorts, RunningCli, workFolder } from '../cli/run-cli.js';
+
+test.serial('replace is refused where keys would have no majority, and the node keeps its disk', async (t) => {
+  t.timeout(180_000);
+  const folder = await workFolder(t);
+  const fulcrum = cliIn(folder);
+  await fulcrum('up', '--detach', ...(await ownPorts()));
+  await fulcrum('kill', 'n3');
+  await fulcrum('put', 'greeting', 'hello');
+  const before = await readdir(join(folder, '.fulcrum'));
+  const refused = await fulcrum('replace', 'n2');
+  t.is(refused.code, 3);
+  t.regex(refused.err, /n2 keeps its disk: .*no majority.*n3/);
+  t.deepEqual(await readdir(join(folder, '.fulcrum')), before);
+  t.is((await fulcrum('get', 'greeting')).out, 'hello');
+  t.is((await fulcrum('replace', 'n3')).code, 0, 'the one that is down was meant');
+});
+
+test.serial('with two replicas no disk can be replaced, in a cluster of tests neither', async (t) => {
+  t.timeout(180_000);
+  await using cluster = await startCluster({ nodes: 3, replicas: 2 });
+  const before = cluster.nodes;
+  const { code, message } = await refusal(cluster.replace('n2'));
+  t.is(code, 'UNAVAILABLE');
+  t.regex(message, /no majority.*fewer than three replicas/);
+  t.deepEqual(cluster.nodes, before);
+});
+
+test.serial('asked for while the node learns, replace follows that, and does not begin anew', async (t) => {
+  t.timeout(180_000);
+  await using cluster = await startChaosCluster();
+  const client = await cluster.connect();
+  await putAll(client, [{ key: 'kept', value: 1 }], 'ALL');
+  await cluster.kill('n3');
+  await rm(cluster.nodes[2]!.folder, { recursive: true });
+  // Without n2 it gets half of the way.
+  await cluster.partition('bridge n1');
+  await cluster.restart('n3');
+  const admin = await cluster.admin();
+  await until(async () => (await admin.members()).nodes[2]!.learnt === 0.5);
+
+  const asking = new RunningCli(await workFolder(t), ['replace', 'n3', '--cluster', cluster.file, '--json']);
+  await asking.says(/n3 learns already/);
+  await cluster.heal();
+  t.deepEqual(JSON.parse((await asking.finished).out), { node: 'n3', pid: cluster.nodes[2]!.pid, aside: null });
+  t.is((await untilAnswered(() => client.get('kept', { level: 'ALL' }))).value, 1);
+});
+
+test.serial('a node that was seen to be down is seen to vote as soon as it does', async (t) => {
+  t.timeout(180_000);
+  await using cluster = await startCluster();
+  const admin = await cluster.admin();
+  await cluster.kill('n3');
+  t.is((await refusal(admin.checkReplaceable('n2'))).code, 'UNAVAILABLE');
+  await cluster.restart('n3');
+  await t.notThrowsAsync(admin.checkReplaceable('n2'));
+});
