@@ -32,7 +32,7 @@ export function takingPart(parts: TakingPartParts): TakingPart {
   const { tools, ring, background, execute } = parts;
   const { trees, mender, givingWay } = background;
   const learner = new Learner({ tools, ring, trees, mender, givingWay, epoch: () => members.seats.epoch });
-  const register = new SeatRegister(tools, execute);
+  const register = new SeatRegister(tools, execute, (seats) => members.adopt(seats));
   const members: Members = new Members({
     ...parts,
     learner,

@@ -131,3 +131,7 @@ test('a latency write knows the write of its owner that it was made on, also whe
 test('where reads are not consistent, those of the seats are: nobody goes by a change that was never chosen', (t) => {
   t.is(runPlan(drawMemberPlan(1_231_006_255)).violation, undefined);
 });
+
+test('seats whose writer died before it told anybody are gone by once they are read: no learner waits for ever', (t) => {
+  t.is(runPlan(drawMemberPlan(1_411_001_618)).violation, undefined);
+});

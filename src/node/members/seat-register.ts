@@ -25,11 +25,13 @@ const READ: GetRequest = {
 export class SeatRegister {
   readonly #tools: Tools;
   readonly #execute: Kv['execute'];
+  readonly #adopt: (seats: Seats) => void;
 
-  /** `execute`: carries out a request of the cluster's own. */
-  constructor(tools: Tools, execute: Kv['execute']) {
+  /** `execute`: carries out a request of the cluster's own. `adopt`: makes this node go by newer seats. */
+  constructor(tools: Tools, execute: Kv['execute'], adopt: (seats: Seats) => void) {
     this.#tools = tools;
     this.#execute = execute;
+    this.#adopt = adopt;
   }
 
   /**
@@ -43,6 +45,8 @@ export class SeatRegister {
       const written = reply.value === null ? known : (JSON.parse(new TextDecoder().decode(reply.value)) as Seats);
       const seats = written.epoch > known.epoch ? written : known;
       const next = step(seats);
+      // Their writer may have died before it told anybody: the same step would be asked for, and declined, for ever.
+      if (next === undefined && seats !== known) this.#adopt(seats);
       if (next === undefined || next === seats) done(next);
       else this.#write(next, reply.value === null ? 'absent' : reply.version, done);
     });
