@@ -135,3 +135,7 @@ test('where reads are not consistent, those of the seats are: nobody goes by a c
 test('seats whose writer died before it told anybody are gone by once they are read: no learner waits for ever', (t) => {
   t.is(runPlan(drawMemberPlan(1_411_001_618)).violation, undefined);
 });
+
+test('a node that leaves may agree to a write whose record it drops in the same commit', (t) => {
+  t.is(runPlan(drawMemberPlan(1_431_000_345)).violation, undefined);
+});

@@ -24,6 +24,7 @@ import type { PolicyStand } from '../../../src/core/policy.js';
 import type { Reply, Request } from '../../../src/core/request.js';
 import { sameState, type State } from '../../../src/core/register/state.js';
 import type { Version } from '../../../src/core/register/version.js';
+import { memoryFrom, MEMORY_NOTES_MAX } from '../../../src/node/replica/node-memory.js';
 import type { Heartbeat, ReplyFrame, RequestFrame, WholeFrame } from '../../../src/ports/peers.js';
 import type { Durable } from '../cluster/durable.js';
 import { EpochWatch } from './epoch-watch.js';
@@ -198,10 +199,21 @@ export class Watch implements Observer {
       if (frame.exceptions.includes(index)) continue;
       const named = ballotNamedBy(message);
       const held = maxBallot(disk.synced(message.key)?.accepted ?? NO_BALLOT, disk.floor);
-      if (compareBallots(held, named) >= 0) continue;
+      if (compareBallots(held, named) >= 0 || this.#isHandedOver(node, message.key, request.epochs.config)) continue;
       const what = `${node} agrees to ${message.kind} ${message.key}: ${formatBallot(named)}`;
       throw new Violation('durable before revealed', `${what}, but its disk has ${formatBallot(held)}`);
     }
+  }
+
+  /**
+   * Whether the node has dropped this key under seats that are durable, and newer than `epoch` (rule 18e). What it accepted
+   * just before may have shared its commit with the drop, and then never shows on the disk.
+   */
+  #isHandedOver(node: string, key: string, epoch: number): boolean {
+    const disk = this.#diskOf(node);
+    if (this.#homes.keeps(node, key) || !this.#givenUp.has(`${node} ${key}`) || disk.synced(key) !== undefined)
+      return false;
+    return memoryFrom(disk.notes('meta', MEMORY_NOTES_MAX), 'PC/EC').seats.epoch > epoch;
   }
 
   /** Rule 3. */
