@@ -98,6 +98,7 @@ class PlanRun {
       // Of a key that moves, everybody may have been a home replica when it was answered.
       of: (key) => (plan.keepers === undefined ? this.#ring.homeReplicas(key) : plan.nodes),
       keeps: (node, key) => plan.keepers === undefined || this.#cluster.node(node).keeps(key),
+      reaches: (node, peer) => this.#cluster.node(node).reaches(peer),
     });
     this.#recorder = new Recorder(this.#cluster.scheduler);
     this.#faults = new Faults(this.#cluster, plan.faults, this.#say);

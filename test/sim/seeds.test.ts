@@ -139,3 +139,7 @@ test('seats whose writer died before it told anybody are gone by once they are r
 test('a node that leaves may agree to a write whose record it drops in the same commit', (t) => {
   t.is(runPlan(drawMemberPlan(1_431_000_345)).violation, undefined);
 });
+
+test('a write at ONE whose only copy is cut off while its node is removed is not looked for', (t) => {
+  t.is(runPlan(drawMemberPlan(1_441_008_504)).violation, undefined);
+});

@@ -25,6 +25,7 @@ interface Acknowledged {
   readonly what: string;
   /** Disks that had it when it was acknowledged. */
   readonly copies: number;
+  readonly replicas: readonly string[];
 }
 
 const CONFLICTS_MAX = 10_000;
@@ -59,6 +60,13 @@ export class Lineage {
   /** A disk was lost: what was acknowledged on one alone may have gone with it. */
   forgot(): void {
     this.#acknowledged = this.#acknowledged.filter(({ copies }) => copies > 1);
+  }
+
+  /** The node was out of reach while it was removed: what it alone had acknowledged goes with it (docs/operations.md). */
+  leftUnreached(node: string, key: string): void {
+    this.#acknowledged = this.#acknowledged.filter(
+      (one) => one.key !== key || one.copies > 1 || one.replicas.join() !== node,
+    );
   }
 
   /** Its deletion was held by all home replicas, and is forgotten. */
@@ -130,7 +138,7 @@ export class Lineage {
     const known = this.#known.get(ballotName(key, held));
     for (const earlier of [name, ...(this.#known.get(name) ?? [])]) known?.add(earlier);
     const what = `${receipt.operation} ${formatVersion(version)}, acknowledged by ${node} as ${receipt.guarantee}`;
-    this.#acknowledged.push({ node, key, version, what, copies: receipt.durableCopies });
+    this.#acknowledged.push({ node, key, version, what, copies: receipt.durableCopies, replicas: receipt.replicas });
   }
 
   /** `last`: what all home replicas hold of a key in the end. */

@@ -20,6 +20,8 @@ import type {
   WriteMessage,
 } from '../../../src/core/register/peer-message.js';
 import { emptyRecord, type Record } from '../../../src/core/register/register.js';
+import type { Seats } from '../../../src/core/members/seats.js';
+import { SEATS_KEY } from '../../../src/core/ring.js';
 import type { PolicyStand } from '../../../src/core/policy.js';
 import type { Reply, Request } from '../../../src/core/request.js';
 import { sameState, type State } from '../../../src/core/register/state.js';
@@ -51,6 +53,8 @@ export class Watch implements Observer {
   readonly #forgetful = new Set<string>();
   /** What nodes had accepted of keys that have moved away: an answer that waited for ALL may name them still. */
   readonly #givenUp = new Map<string, Ballot>();
+  /** Nodes that were out of reach for whoever took the last step of their removal. */
+  readonly #unreached = new Set<string>();
   highestBallotTime = 0;
 
   use(diskOf: (node: string) => Durable, homes: Homes): void {
@@ -77,6 +81,7 @@ export class Watch implements Observer {
     if (after === null) return;
     this.highestBallotTime = Math.max(this.highestBallotTime, after.promised.time);
     this.lineage.synced(node, key, before, after);
+    if (key === SEATS_KEY && after.accepted.node === node) this.#seatsWritten(node, before, after);
     if (after.state !== null) this.#oneState(key, after.accepted, after.state);
     if (isNone(after.accepted) !== (after.state === null)) {
       throw new Violation('a state for every accepted ballot', `${node} ${key}: ${formatBallot(after.accepted)}`);
@@ -87,8 +92,14 @@ export class Watch implements Observer {
   }
 
   #dropped(node: string, key: string, record: Record, votes: boolean): void {
-    if (votes) this.lineage.forgotten(key, record);
-    else this.#givenUp.set(`${node} ${key}`, record.accepted);
+    if (votes) return this.lineage.forgotten(key, record);
+    this.#givenUp.set(`${node} ${key}`, record.accepted);
+    if (this.#unreached.has(node)) this.lineage.leftUnreached(node, key);
+  }
+
+  #seatsWritten(writer: string, before: Record | undefined, after: Record): void {
+    for (const node of keepersIn(before)) if (this.#homes.reaches?.(writer, node) === false) this.#unreached.add(node);
+    for (const node of keepersIn(after)) this.#unreached.delete(node);
   }
 
   /** Whether any disk was lost or set back. */
@@ -257,6 +268,12 @@ export class Watch implements Observer {
       case 'refused':
     }
   }
+}
+
+/** The nodes that keep keys by this record of the seats; none where it does not say. */
+function keepersIn(record: Record | undefined): readonly string[] {
+  const value = record?.state?.value;
+  return value == null ? [] : ((JSON.parse(new TextDecoder().decode(value)) as Seats).layout?.nodes ?? []);
 }
 
 /** What a replica that agrees holds at least. */
