@@ -1,6 +1,6 @@
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { chmod, chown, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { chmod, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test, { type ExecutionContext } from 'ava';
@@ -13,7 +13,6 @@ import { clientOf, sharedCluster } from '../shared-cluster.js';
 
 const NODE_PROCESS = fileURLToPath(new URL('../../../src/bin/node-process.js', import.meta.url));
 const CLI = fileURLToPath(new URL('../../../src/bin/cli.js', import.meta.url));
-const NOBODY = 65_534;
 
 interface Started {
   readonly cluster: LocalCluster;
@@ -139,19 +138,20 @@ test.serial('a second process on the same folder is refused, and the first one g
   t.is((await client.put('both', 'are here', { level: 'ALL' })).receipt.acks, 3);
 });
 
-test.serial('a data folder that may not be written is refused by name, and what it holds is kept', async (t) => {
+// Root may write anywhere, so it gives that right up. Another user will not do: a clone in root's home is closed to them.
+const [UNPRIVILEGED, ...WITHOUT_OVERRIDE]: [string, ...string[]] =
+  process.getuid?.() === 0 ? ['setpriv', '--bounding-set=-dac_override', '--inh-caps=-dac_override'] : ['env'];
+const canBeDenied = spawnSync(UNPRIVILEGED, [...WITHOUT_OVERRIDE, 'test', '-r', NODE_PROCESS]).status === 0;
+const testDenied = canBeDenied ? test.serial : test.serial.skip;
+
+testDenied('a data folder that may not be written is refused by name, and what it holds is kept', async (t) => {
   const started = await filled(t, await sharedCluster());
   const { cluster, client, folder } = started;
   await cluster.kill('n3');
-  const isRoot = process.getuid?.() === 0;
-  // Root may write anywhere: somebody else has to try, who may read everything.
-  const who = isRoot ? { uid: NOBODY, gid: NOBODY } : {};
   await everything(join(folder, '..'), (path) => chmod(path, 0o555));
-  if (isRoot) await everything(folder, (path) => chown(path, NOBODY, NOBODY));
-  const denied = spawn(process.execPath, [NODE_PROCESS, '--config', cluster.file, '--id', 'n3'], {
-    stdio: ['ignore', 'ignore', 'pipe'],
-    ...who,
-  });
+  const node = [process.execPath, NODE_PROCESS, '--config', cluster.file, '--id', 'n3'];
+  const denied = spawn(UNPRIVILEGED, [...WITHOUT_OVERRIDE, ...node], { stdio: ['ignore', 'ignore', 'pipe'] });
+  t.teardown(() => denied.kill('SIGKILL'));
   let said = '';
   denied.stderr.setEncoding('utf8').on('data', (text: string) => (said += text));
   const [code] = (await once(denied, 'close')) as [number];
