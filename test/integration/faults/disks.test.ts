@@ -1,6 +1,6 @@
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn, spawnSync, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
-import { chmod, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { chmod, chown, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test, { type ExecutionContext } from 'ava';
@@ -13,6 +13,7 @@ import { clientOf, sharedCluster } from '../shared-cluster.js';
 
 const NODE_PROCESS = fileURLToPath(new URL('../../../src/bin/node-process.js', import.meta.url));
 const CLI = fileURLToPath(new URL('../../../src/bin/cli.js', import.meta.url));
+const NOBODY = { uid: 65_534, gid: 65_534 };
 
 interface Started {
   readonly cluster: LocalCluster;
@@ -138,19 +139,22 @@ test.serial('a second process on the same folder is refused, and the first one g
   t.is((await client.put('both', 'are here', { level: 'ALL' })).receipt.acks, 3);
 });
 
-// Root may write anywhere, so it gives that right up. Another user will not do: a clone in root's home is closed to them.
-const [UNPRIVILEGED, ...WITHOUT_OVERRIDE]: [string, ...string[]] =
-  process.getuid?.() === 0 ? ['setpriv', '--bounding-set=-dac_override', '--inh-caps=-dac_override'] : ['env'];
-const canBeDenied = spawnSync(UNPRIVILEGED, [...WITHOUT_OVERRIDE, 'test', '-r', NODE_PROCESS]).status === 0;
-const testDenied = canBeDenied ? test.serial : test.serial.skip;
+/** Runs Node as somebody whom the modes of files bind: root may write anywhere. */
+function spawnUnprivileged(args: readonly string[]): ChildProcessWithoutNullStreams {
+  if (process.getuid?.() !== 0) return spawn(process.execPath, args);
+  const isOpenToAll = spawnSync(process.execPath, ['--check', NODE_PROCESS], NOBODY).status === 0;
+  if (isOpenToAll) return spawn(process.execPath, args, NOBODY);
+  // A clone in root's home is closed to others, so root gives up its right instead.
+  return spawn('setpriv', ['--bounding-set=-dac_override', '--inh-caps=-dac_override', process.execPath, ...args]);
+}
 
-testDenied('a data folder that may not be written is refused by name, and what it holds is kept', async (t) => {
+test.serial('a data folder that may not be written is refused by name, and what it holds is kept', async (t) => {
   const started = await filled(t, await sharedCluster());
   const { cluster, client, folder } = started;
   await cluster.kill('n3');
   await everything(join(folder, '..'), (path) => chmod(path, 0o555));
-  const node = [process.execPath, NODE_PROCESS, '--config', cluster.file, '--id', 'n3'];
-  const denied = spawn(UNPRIVILEGED, [...WITHOUT_OVERRIDE, ...node], { stdio: ['ignore', 'ignore', 'pipe'] });
+  if (process.getuid?.() === 0) await everything(folder, (path) => chown(path, NOBODY.uid, NOBODY.gid));
+  const denied = spawnUnprivileged([NODE_PROCESS, '--config', cluster.file, '--id', 'n3']);
   t.teardown(() => denied.kill('SIGKILL'));
   let said = '';
   denied.stderr.setEncoding('utf8').on('data', (text: string) => (said += text));
