@@ -183,3 +183,18 @@ test('a backup that may lack what a node beyond a partition acknowledged says so
   t.is(await backedUp(join(folder, 'b'), 'stock'), 2);
   t.notRegex((await backup('--verify')).err, /warning/);
 });
+
+test('neither a backup nor a restore is faster than --rate allows', async (t) => {
+  t.timeout(400_000);
+  const run = cliIn(await workFolder(t));
+  await using cluster = await startCluster({ nodes: 1 });
+  await using client = await cluster.connect({ timeoutMs: 30_000 });
+  await client.putMany(KEYS.map((key) => ({ key, value: 'x'.repeat(1_000) })));
+  for (const [command, where] of Object.entries({ backup: cluster.file, restore: 'new' })) {
+    const limited = run(command, 'b', '--cluster', where, '--rate', '100000', '--json');
+    const { keys, seconds } = await saidBy<{ keys: number; seconds: number }>(t, limited);
+    t.is(keys, KEYS.length);
+    // A lower bound, which no busy machine can break.
+    t.true(seconds >= 4, `${command} of 400 kB took ${seconds} s`);
+  }
+});

@@ -1,10 +1,10 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { pipeline } from 'node:stream/promises';
 import type { Command } from 'commander';
 import { backupOf, readBackup } from '../../../adapters/backup/backup-files.js';
 import { filesIn, manifestIn, saveBackup } from '../../../adapters/backup/backup-folder.js';
 import { MANIFEST_FILE, unpackManifest, type Manifest } from '../../../adapters/backup/manifest.js';
 import type { BackupEntry, BackupFile } from '../../../adapters/backup/parts.js';
+import { RateLimit } from '../../../adapters/backup/rate-limit.js';
 import { RecordReader } from '../../../adapters/backup/record-reader.js';
 import { fromTar, toTar } from '../../../adapters/backup/tar.js';
 import { AdminClient } from '../../../adapters/grpc/admin/admin-client.js';
@@ -103,7 +103,7 @@ async function save(client: Client, to: string, options: BackupOptions, progress
   );
   try {
     const listing = client.listKeys({ graceMs: STRAGGLER_GRACE_MS, onMissing });
-    const read = entriesOf(listing, reader, options.rate ?? Infinity, progress);
+    const read = entriesOf(listing, reader, new RateLimit(options.rate), progress);
     const entries = options.level === 'ALL' ? fromAllNodes(read, missing) : read;
     const noted = new NotedFiles(backupOf({ cluster, entries, clock: () => reader.clock, missing }));
     if (to === '-') await pipeline(toTar(noted.files()), process.stdout, { end: false });
@@ -133,12 +133,10 @@ class NotedFiles {
 async function* entriesOf(
   listing: AsyncIterable<readonly string[]>,
   reader: RecordReader,
-  bytesPerSecond: number,
+  limit: RateLimit,
   progress: Progress,
 ): AsyncGenerator<readonly BackupEntry[]> {
-  const since = performance.now();
   let keys = 0;
-  let bytes = 0;
   const readAhead = (some: readonly string[]): Promise<readonly BackupEntry[]> => {
     const entries = reader.read(some);
     // Where the listing fails first, nobody waits for this any more.
@@ -148,9 +146,7 @@ async function* entriesOf(
   let reading = readAhead([USERS_KEY]);
   const page = async (): Promise<readonly BackupEntry[]> => {
     const entries = await reading;
-    for (const { key, record } of entries) bytes += key.length + record.length;
-    const dueMs = since + (bytes / bytesPerSecond) * 1_000;
-    if (dueMs > performance.now()) await pause(dueMs - performance.now());
+    await limit.admit(entries);
     return entries;
   };
   for await (const listed of listing) {

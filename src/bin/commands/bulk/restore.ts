@@ -5,6 +5,7 @@ import { readBackup } from '../../../adapters/backup/backup-files.js';
 import { filesIn } from '../../../adapters/backup/backup-folder.js';
 import type { Manifest } from '../../../adapters/backup/manifest.js';
 import { sha256, type BackupEntry } from '../../../adapters/backup/parts.js';
+import { RateLimit } from '../../../adapters/backup/rate-limit.js';
 import { fromTar } from '../../../adapters/backup/tar.js';
 import { readClusterFile, writeClusterFile, type ClusterFile } from '../../../adapters/cluster-file/cluster-file.js';
 import { decodeRecord } from '../../../adapters/disk/record-codec.js';
@@ -19,7 +20,7 @@ import { USERS_KEY } from '../../../core/rights.js';
 import { Ring } from '../../../core/ring.js';
 import { floorNote, logNote, membersNote, seatsNote } from '../../../node/replica/node-memory.js';
 import type { NoteChange } from '../../../ports/store.js';
-import { addCluster, parsePolicy, wholeNumber, type ClusterOptions } from '../../arguments.js';
+import { addCluster, parseBytes, parsePolicy, wholeNumber, type ClusterOptions } from '../../arguments.js';
 import { clusterPath, FOLDER_DEFAULT } from '../../cluster/located-cluster.js';
 import { planCluster } from '../../cluster/planned-cluster.js';
 import { RestoredNode } from '../../node-process/restored-node.js';
@@ -33,6 +34,8 @@ interface RestoreOptions extends ClusterOptions {
   readonly replicas?: number;
   readonly policy?: Policy;
   readonly id?: string;
+  /** Bytes a second. */
+  readonly rate?: number;
 }
 
 const WHAT = `
@@ -45,6 +48,7 @@ export function setup(command: Command): void {
     .option('--replicas <number>', 'home replicas of each key (default: 3)', wholeNumber(1, REPLICAS_MAX))
     .option('--policy <policy>', 'PC/EC, PC/EL, PA/EC or PA/EL (default: PC/EC)', parsePolicy)
     .option('--id <node>', 'only this node, where each has a machine of its own')
+    .option('--rate <bytes>', 'read at most so much a second, such as 10M', parseBytes)
     .addHelpText('after', WHAT)
     .addHelpText(
       'after',
@@ -64,9 +68,13 @@ async function restore(from: string, options: RestoreOptions, output: Output): P
   const { nodes } = cluster.topology;
   const wanted = options.id === undefined ? nodes : [nodeNamed(cluster.topology, options.id)];
   const progress = startProgress(`restore ${from}`, known?.keys, 'keys');
-  const manifest = await fill(cluster, wanted, from, (keys) => progress.update(keys), isNew).finally(() =>
-    progress.stop(),
-  );
+  const limit = new RateLimit(options.rate);
+  let restored = 0;
+  const onWritten = (entries: readonly BackupEntry[]): Promise<void> => {
+    progress.update((restored += entries.length));
+    return limit.admit(entries);
+  };
+  const manifest = await fill(cluster, wanted, from, onWritten, isNew).finally(() => progress.stop());
   const rate = rateOf(manifest.keys, since);
   const ids = wanted.map(({ id }) => id);
   const { name, replicas } = cluster.topology;
@@ -115,12 +123,11 @@ async function fill(
   cluster: ClusterFile,
   wanted: readonly NodeTopology[],
   from: string,
-  update: (keys: number) => void,
+  onWritten: (entries: readonly BackupEntry[]) => Promise<void>,
   isNew: boolean,
 ): Promise<Manifest> {
   const ring = new Ring({ nodes: cluster.topology.nodes.map(({ id }) => id), replicas: cluster.topology.replicas });
   const nodes: RestoredNode[] = [];
-  let keys = 0;
   try {
     // LevelDB's files are for nobody else to read.
     process.umask(0o077);
@@ -129,7 +136,7 @@ async function fill(
     const files = from === '-' ? fromTar(process.stdin) : filesIn(from);
     const { manifest, problems } = await readBackup(files, async (entries) => {
       await write(entries, nodes, ring);
-      update((keys += entries.length));
+      await onWritten(entries);
     });
     refuseSameName(manifest, cluster);
     if (problems.length > 0)
