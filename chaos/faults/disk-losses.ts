@@ -27,6 +27,18 @@ export function loseDisk(cluster: ChaosTarget & WithFolders, id: string): Fault 
 /** Files come and go while a store is copied. */
 const ATTEMPTS = 5;
 
+/** Copies the data folder of a node that runs. What was at `copy` before is deleted. */
+export async function copyRunningFolder(folder: string, copy: string): Promise<void> {
+  for (let attempt = 1; ; attempt += 1) {
+    await rm(copy, { recursive: true, force: true });
+    try {
+      return await cp(folder, copy, { recursive: true });
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || attempt === ATTEMPTS) throw error;
+    }
+  }
+}
+
 /**
  * Copies the folder of the node now. Healing it kills the node, puts the copy in the folder's place, and starts it again, as a
  * restored virtual machine or a well-meant backup of the folder does it.
@@ -37,16 +49,10 @@ export function rollbackDisk(cluster: WithFolders & Pick<LocalCluster, 'kill' | 
   return {
     description: `disk of ${id} goes back to this moment`,
     async inject() {
+      if (isCopied) return;
       const folder = nodeAmong(cluster.nodes, id).folder;
-      for (let attempt = 1; !isCopied; attempt += 1) {
-        await rm(copyOf(folder), { recursive: true, force: true });
-        try {
-          await cp(folder, copyOf(folder), { recursive: true });
-          isCopied = true;
-        } catch (error) {
-          if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || attempt === ATTEMPTS) throw error;
-        }
-      }
+      await copyRunningFolder(folder, copyOf(folder));
+      isCopied = true;
     },
     probe: () => Promise.resolve(isCopied ? undefined : `the folder of ${id} is not copied`),
     async heal() {

@@ -85,6 +85,9 @@ export const READ_REPAIR_WAIT_MS = 250;
 
 /** How often each peer's Merkle trees are compared with this node's; equal ones cost one exchange of a few bytes. */
 export const ANTI_ENTROPY_PERIOD_MS = 10_000;
+
+/** How often a node that votes stamps its data folder anew, for two syncs: as often as its records follow the log. */
+export const FOLDER_CLAIM_PERIOD_MS = 10_000;
 /** A write younger than this is taken to be still on its way. */
 export const ANTI_ENTROPY_YOUNG_MS = 2_000;
 /**

@@ -1,15 +1,22 @@
 /**
  * A node's data folder says whose it is, so that a node never serves from another's records: its promises
  * would be counted twice (PROTOCOL.md rules 2 and 18). It says so twice, by names and by their fingerprint: either one
- * is enough for a node to know its folder, and only both are enough to trust it.
+ * is enough for a node to know its folder, and only both are enough to trust it. A stamp tells it from its copies (rule 2e).
  */
 import { createHash } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
-import { mkdir, open, readFile, rename, stat } from 'node:fs/promises';
+import { existsSync, writeFileSync, type BigIntStats } from 'node:fs';
+import { mkdir, readFile, rename, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { FulcrumError, invalidArgument } from '../../core/errors.js';
-import type { Random } from '../../ports/random.js';
-import { makePrivate, PRIVATE_FILE, PRIVATE_FOLDER, readIfThere, syncFolder } from './private-files.js';
+import {
+  makePrivate,
+  PRIVATE_FILE,
+  PRIVATE_FOLDER,
+  readIfThere,
+  syncFolder,
+  writeFileAtomic,
+} from './private-files.js';
 import { DAMAGED_FOLDER_ADVICE, openFailure } from './store-failures.js';
 
 interface DataFolderOptions {
@@ -17,25 +24,37 @@ interface DataFolderOptions {
   readonly folder: string;
   readonly cluster: string;
   readonly node: string;
-  readonly random: Random;
 }
 
 interface Identity {
   readonly cluster: string;
   readonly node: string;
-  /** The inode of this very file, which no copy has; undefined: written before this was kept. */
+  /** Of this very file, by which earlier versions tell a copy; undefined: written before this was kept. */
   readonly inode?: string | undefined;
   /** Of the two names; undefined: written before this was kept. */
   readonly fingerprint?: string | undefined;
+  /** See {@link stampOf}; undefined: written before this was kept. */
+  readonly stamp?: string | undefined;
+}
+
+/** What the file says, and which file it is. */
+interface IdentityFile {
+  readonly text: string;
+  readonly inode: string;
+  readonly stamp: string;
 }
 
 const IDENTITY_FILE = 'identity.json';
 const DAMAGE_FILE = 'damaged.txt';
+const DATA_PARTS = ['store', 'log'];
 
 export interface DataFolder {
   /** False: this may be a copy of the folder that the node has voted from, as far as a file system can tell. */
   readonly isOriginal: boolean;
-  /** Makes this folder the one that the node votes from. */
+  /**
+   * Makes this folder the one that the node votes from, with a new stamp: a copy from before is known as such even if it
+   * is written into the files that are here. One call at a time. Throws where somebody else has changed the identity.
+   */
   claim(): Promise<void>;
 }
 
@@ -46,19 +65,22 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
     await mkdir(folder, { recursive: true, mode: PRIVATE_FOLDER });
     await makePrivate(folder);
     const file = join(folder, IDENTITY_FILE);
-    const text = (await readIfThere(file))?.toString() ?? (await writeIdentity(folder, options));
-    const found = parseIdentity(text);
-    const isNamed = found?.cluster === options.cluster && found.node === options.node;
-    if (!isNamed && !hasTraceOf(options, text)) {
-      throw found === undefined ? unreadable(folder) : wrongFolder(folder, found, options);
+    // Data without an identity has come from somewhere else.
+    const isNew = ![IDENTITY_FILE, ...DATA_PARTS].some((part) => existsSync(join(folder, part)));
+    if (isNew) {
+      await writeIdentity(file, options);
+      await syncFolder(folder);
+      await syncFolder(dirname(folder));
     }
-    const inode = String((await stat(file, { bigint: true })).ino);
-    const isAsWritten = text === formatIdentity(options, inode);
-    const isOfEarlierVersion = isNamed && found.fingerprint === undefined && (found.inode ?? inode) === inode;
+    let known = await readIdentity(file);
+    if (known !== undefined) refuseForeign(folder, known.text, options);
     const claim = async (): Promise<void> => {
-      if (!isAsWritten) await writeIdentity(folder, options);
+      // A copy that was put here under a running node must not get its stamp.
+      if (!isDeepStrictEqual(await readIdentity(file), known)) throw new Error(`${file} was changed by somebody else`);
+      known = await writeIdentity(file, options);
+      await syncFolder(folder);
     };
-    return { isOriginal: isAsWritten || isOfEarlierVersion, claim };
+    return { isOriginal: known !== undefined && isOriginal(known, options), claim };
   } catch (error) {
     throw error instanceof FulcrumError ? error : openFailure(folder, error);
   }
@@ -78,7 +100,7 @@ export async function foundDamaged(folder: string): Promise<string | undefined> 
 export async function setAside(folder: string): Promise<string> {
   const aside = join(folder, `damaged-${new Date().toISOString().replaceAll(/[:.]/g, '-')}`);
   await mkdir(aside, { mode: PRIVATE_FOLDER });
-  for (const part of ['store', 'log', DAMAGE_FILE]) {
+  for (const part of [...DATA_PARTS, DAMAGE_FILE]) {
     await rename(join(folder, part), join(aside, part)).catch((error: unknown) => {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
     });
@@ -87,40 +109,61 @@ export async function setAside(folder: string): Promise<string> {
   return aside;
 }
 
-/** Gives the text that was written. */
-async function writeIdentity(folder: string, options: DataFolderOptions): Promise<string> {
-  const draft = join(folder, `${IDENTITY_FILE}.${options.random.hex64()}`);
-  const file = await open(draft, 'wx', PRIVATE_FILE);
-  let text: string;
-  try {
-    text = formatIdentity(options, String((await file.stat({ bigint: true })).ino));
-    await file.writeFile(text);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-  await rename(draft, join(folder, IDENTITY_FILE));
-  await syncFolder(folder);
-  await syncFolder(dirname(folder));
-  return text;
+async function readIdentity(file: string): Promise<IdentityFile | undefined> {
+  const text = (await readIfThere(file))?.toString();
+  return text === undefined ? undefined : { text, ...stampOf(await stat(file, { bigint: true })) };
 }
 
-function formatIdentity({ cluster, node }: Identity, inode: string): string {
-  const identity: Identity = { cluster, node, inode, fingerprint: fingerprintOf({ cluster, node }) };
+async function writeIdentity(file: string, owner: Identity): Promise<IdentityFile | undefined> {
+  let written: IdentityFile | undefined;
+  await writeFileAtomic(file, (created) => {
+    const { inode, stamp } = stampOf(created);
+    written = { text: formatIdentity(owner, inode, stamp), inode, stamp };
+    return written.text;
+  });
+  return written;
+}
+
+/**
+ * The inode alone does not tell a file from its copy: ext4 gives that of a deleted file to the next new one. The stamp is
+ * a hash, since the numbers of two files may be one flipped bit apart.
+ */
+function stampOf({ ino, birthtimeNs }: BigIntStats): Omit<IdentityFile, 'text'> {
+  return { inode: String(ino), stamp: hashOf([String(ino), String(birthtimeNs)]) };
+}
+
+function refuseForeign(folder: string, text: string, owner: Identity): void {
+  const found = parseIdentity(text);
+  if (isNamed(found, owner) || hasTraceOf(owner, text)) return;
+  throw found === undefined ? unreadable(folder) : wrongFolder(folder, found, owner);
+}
+
+function isOriginal({ text, inode, stamp }: IdentityFile, owner: Identity): boolean {
+  if (text === formatIdentity(owner, inode, stamp)) return true;
+  // Earlier versions wrote no stamp, and the first ones no fingerprint either.
+  if (text === formatIdentity(owner, inode)) return true;
+  const found = parseIdentity(text);
+  if (found === undefined || found.fingerprint !== undefined || found.stamp !== undefined) return false;
+  return isNamed(found, owner) && (found.inode ?? inode) === inode;
+}
+
+function isNamed(found: Identity | undefined, { cluster, node }: Identity): boolean {
+  return found?.cluster === cluster && found.node === node;
+}
+
+function formatIdentity({ cluster, node }: Identity, inode: string, stamp?: string): string {
+  const identity: Identity = { cluster, node, inode, fingerprint: hashOf([cluster, node]), stamp };
   return `${JSON.stringify(identity, null, 2)}\n`;
 }
 
 /** Whether what is left of a damaged file is this node's: the names at its beginning, or their fingerprint. */
 function hasTraceOf({ cluster, node }: Identity, text: string): boolean {
   const names = JSON.stringify({ cluster, node }, null, 2).slice(0, -'\n}'.length);
-  return text.startsWith(names) || text.includes(fingerprintOf({ cluster, node }));
+  return text.startsWith(names) || text.includes(hashOf([cluster, node]));
 }
 
-function fingerprintOf({ cluster, node }: Identity): string {
-  return createHash('sha256')
-    .update(JSON.stringify([cluster, node]))
-    .digest('hex')
-    .slice(0, 16);
+function hashOf(parts: readonly string[]): string {
+  return createHash('sha256').update(JSON.stringify(parts)).digest('hex').slice(0, 16);
 }
 
 function parseIdentity(text: string): Identity | undefined {
@@ -131,13 +174,13 @@ function parseIdentity(text: string): Identity | undefined {
     return undefined;
   }
   if (typeof found !== 'object' || found === null) return undefined;
-  const { cluster, node, inode, fingerprint } = found as { [key: string]: unknown };
+  const { cluster, node, inode, fingerprint, stamp } = found as { [key: string]: unknown };
   if (typeof cluster !== 'string' || typeof node !== 'string') return undefined;
   const ifText = (field: unknown): string | undefined => (typeof field === 'string' ? field : undefined);
-  return { cluster, node, inode: ifText(inode), fingerprint: ifText(fingerprint) };
+  return { cluster, node, inode: ifText(inode), fingerprint: ifText(fingerprint), stamp: ifText(stamp) };
 }
 
-function wrongFolder(folder: string, found: Identity, wanted: DataFolderOptions): FulcrumError {
+function wrongFolder(folder: string, found: Identity, wanted: Identity): FulcrumError {
   return invalidArgument(
     `The data folder ${folder} belongs to node ${found.node} of cluster ${found.cluster}, not to node ${wanted.node} ` +
       `of cluster ${wanted.cluster}. Nothing was changed. Give this node its own folder.`,

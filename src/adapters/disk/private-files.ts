@@ -1,6 +1,6 @@
 /** A node's data is for the user that runs it and for nobody else: folders 0700, files 0600. */
 import { randomInt } from 'node:crypto';
-import type { Dirent } from 'node:fs';
+import type { BigIntStats, Dirent } from 'node:fs';
 import { chmod, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
@@ -42,15 +42,18 @@ export function readIfThere(file: string): Promise<Buffer | undefined> {
 
 /**
  * Writes a file for this user alone: beside it, synced and renamed, so that readers see the old content or the new one,
- * never a part.
+ * never a part. `content` may be made from what the file system says of the new file.
  */
-export async function writeFileAtomic(file: string, content: string | Uint8Array): Promise<void> {
+export async function writeFileAtomic(
+  file: string,
+  content: string | Uint8Array | ((created: BigIntStats) => string),
+): Promise<void> {
   // Not the id of the process: one process may write a file twice at once.
   const beside = `${file}.${randomInt(2 ** 47)}.tmp`;
   try {
     const handle = await open(beside, 'w', PRIVATE_FILE);
     try {
-      await handle.writeFile(content);
+      await handle.writeFile(typeof content === 'function' ? content(await handle.stat({ bigint: true })) : content);
       await handle.sync();
     } finally {
       await handle.close();

@@ -3,13 +3,8 @@ import { removeRunFile, writeRunFile } from '../../../cluster/processes/run-file
 import { nodeNamed, type Topology } from '../../core/cluster-file/topology.js';
 import { formatAddress, hostOf, parseAddress } from '../../core/cluster-file/address.js';
 import { certificateEnd } from '../../adapters/cluster-file/certificate-files.js';
-import {
-  foundDamaged,
-  markDamaged,
-  openDataFolder,
-  setAside,
-  type DataFolder,
-} from '../../adapters/disk/data-folder.js';
+import { foundDamaged, markDamaged, openDataFolder, setAside } from '../../adapters/disk/data-folder.js';
+import { FolderClaim } from '../../adapters/disk/folder-claim.js';
 import { CodecError } from '../../adapters/wire/codec-error.js';
 import { damagedBefore, DamagedStore } from '../../adapters/disk/store-failures.js';
 import type { LogStore } from '../../node/log/log-store.js';
@@ -99,7 +94,7 @@ export class NodeAssembly {
   /** For whoever watches. */
   readonly #changes: ChangeLog;
   #stopping = false;
-  #folder: DataFolder | undefined;
+  #claim: FolderClaim | undefined;
   #isWhole = false;
   #doubt: string | undefined;
   /** For clients in this process; undefined until it listens. */
@@ -165,16 +160,17 @@ export class NodeAssembly {
 
   async #openStore(): Promise<LoggedStore> {
     const { self, topology, folder, log } = this.#options;
-    const identity = { folder, cluster: topology.name, node: self.node, random: systemRandom };
-    this.#folder = await opened(openDataFolder(identity));
+    const dataFolder = await opened(openDataFolder({ folder, cluster: topology.name, node: self.node }));
     const system = { clock: systemClock, random: systemRandom };
     const options = { ...system, folder, log, frames: replayOf(followCodec), took: this.#changes.took };
     const damage = topology.nodes.length === 1 ? undefined : await foundDamaged(folder);
     const opening = damage === undefined ? openNodeStore(options) : Promise.reject(damagedBefore(damage));
     const real = await opened(opening.catch((error: unknown) => this.#beginAnew(options, error)));
-    this.#isWhole = this.#folder.isOriginal && real.isWhole;
+    this.#isWhole = dataFolder.isOriginal && real.isWhole;
     const store = this.#ground.store(real);
     this.#undo.push(() => store.close());
+    this.#claim = new FolderClaim(dataFolder, systemClock, log);
+    this.#undo.push(() => this.#claim?.stop());
     return store;
   }
 
@@ -230,7 +226,7 @@ export class NodeAssembly {
       transport: links,
       log,
       isWhole: this.#isWhole,
-      onVote: () => void this.#folder?.claim().catch(onFatal),
+      onVote: () => this.#claim?.start(),
       onFatal,
       onDoubt,
       memory,

@@ -27,7 +27,7 @@ export class RestoredNode {
     await refuseData(node.id, folder);
     const draft = `${folder}.restoring`;
     await rm(draft, { recursive: true, force: true });
-    await openDataFolder({ folder: draft, cluster: cluster.topology.name, node: node.id, random: systemRandom });
+    await openDataFolder({ folder: draft, cluster: cluster.topology.name, node: node.id });
     const log = createLogger({ fields: { node: node.id }, level: 'error' });
     const store = await openNodeStore({ folder: draft, clock: systemClock, random: systemRandom, log });
     return new RestoredNode(node.id, folder, draft, store);

@@ -1,16 +1,10 @@
-import { cp, mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { chmod, cp, mkdir, mkdtemp, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
+import { waitUntil } from '../../../cluster/processes/wait.js';
 import { foundDamaged, markDamaged, openDataFolder, setAside } from '../../../src/adapters/disk/data-folder.js';
 import { FulcrumError } from '../../../src/core/errors.js';
-import type { Random } from '../../../src/ports/random.js';
-
-/** Draws 1, 2, 3 and so on. */
-function countingRandom(): Random {
-  let drawn = 0;
-  return { unit: () => 0.5, hex64: () => (drawn += 1).toString(16).padStart(16, '0') };
-}
 
 async function newFolder(t: ExecutionContext): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-folder-'));
@@ -20,7 +14,7 @@ async function newFolder(t: ExecutionContext): Promise<string> {
 
 test('a new folder is created, and is the same one when it is opened again', async (t) => {
   const folder = await newFolder(t);
-  const options = { folder, cluster: 'c', node: 'n1', random: countingRandom() };
+  const options = { folder, cluster: 'c', node: 'n1' };
   t.true((await openDataFolder(options)).isOriginal);
   t.true((await openDataFolder(options)).isOriginal);
   t.deepEqual(await readdir(folder), ['identity.json']);
@@ -28,7 +22,7 @@ test('a new folder is created, and is the same one when it is opened again', asy
 
 test('a copy of a folder is known as such, until its node has voted from it', async (t) => {
   const folder = await newFolder(t);
-  const options = { folder, cluster: 'c', node: 'n1', random: countingRandom() };
+  const options = { folder, cluster: 'c', node: 'n1' };
   await openDataFolder(options);
   await cp(folder, `${folder}-copy`, { recursive: true });
   const copy = await openDataFolder({ ...options, folder: `${folder}-copy` });
@@ -37,9 +31,88 @@ test('a copy of a folder is known as such, until its node has voted from it', as
   t.true((await openDataFolder({ ...options, folder: `${folder}-copy` })).isOriginal);
 });
 
+/** A folder of n1 and what its identity says, once files are born later than that one: their clock goes in ticks. */
+async function usedFolder(t: ExecutionContext) {
+  const options = { folder: await newFolder(t), cluster: 'c', node: 'n1' };
+  const opened = await openDataFolder(options);
+  const file = join(options.folder, 'identity.json');
+  const probe = `${options.folder}-clock`;
+  await waitUntil(async () => {
+    await writeFile(probe, 'now');
+    return (await stat(probe)).mtimeMs > (await stat(file)).mtimeMs;
+  }, 60_000);
+  return { options, opened, file, text: await readFile(file, 'utf8') };
+}
+
+test('a copy is known as such where a wrong digit names its own inode', async (t) => {
+  const { options, text } = await usedFolder(t);
+  const folder = `${options.folder}-copy`;
+  await cp(options.folder, folder, { recursive: true });
+  const file = join(folder, 'identity.json');
+  const { ino } = await stat(file, { bigint: true });
+  await writeFile(file, text.replace(/(?<="inode": ")\d+/, String(ino)));
+  t.false((await openDataFolder({ ...options, folder })).isOriginal);
+});
+
+test.serial(
+  'a copy is known as such where it takes the place, and on ext4 the inode, of what was deleted',
+  async (t) => {
+    for (let round = 0; round < 10; round += 1) {
+      const { options, file, text } = await usedFolder(t);
+      await rm(file);
+      await writeFile(file, text);
+      t.false((await openDataFolder(options)).isOriginal);
+    }
+  },
+);
+
+test('a copy from before the last claim is known as such where it is written into the files that are there', async (t) => {
+  const { options, opened, file, text } = await usedFolder(t);
+  // The second one may have the first inode again.
+  await opened.claim();
+  await opened.claim();
+  t.true((await openDataFolder(options)).isOriginal);
+  await writeFile(file, text);
+  t.false((await openDataFolder(options)).isOriginal);
+});
+
+test('a copy that is put in place under a running node is not claimed by it', async (t) => {
+  const { options, opened } = await usedFolder(t);
+  await rename(options.folder, `${options.folder}-aside`);
+  await cp(`${options.folder}-aside`, options.folder, { recursive: true });
+  await t.throwsAsync(opened.claim(), { message: /changed by somebody else/ });
+  t.false((await openDataFolder(options)).isOriginal);
+});
+
+test('data without an identity is a copy at every start, until its node has voted from it', async (t) => {
+  const options = { folder: await newFolder(t), cluster: 'c', node: 'n1' };
+  await mkdir(join(options.folder, 'log'), { recursive: true });
+  t.false((await openDataFolder(options)).isOriginal);
+  const again = await openDataFolder(options);
+  t.false(again.isOriginal);
+  await again.claim();
+  t.true((await openDataFolder(options)).isOriginal);
+});
+
+test('a folder stays the original where it is moved, or its modes are changed', async (t) => {
+  const { options, file } = await usedFolder(t);
+  await chmod(file, 0o660);
+  await rename(options.folder, `${options.folder}-moved`);
+  t.true((await openDataFolder({ ...options, folder: `${options.folder}-moved` })).isOriginal);
+});
+
+test('an identity without a stamp is believed, and has one once its node has voted', async (t) => {
+  const { options, file, text } = await usedFolder(t);
+  await writeFile(file, text.replace(/,\s+"stamp": "\w+"/, ''));
+  const earlier = await openDataFolder(options);
+  t.true(earlier.isOriginal);
+  await earlier.claim();
+  t.regex(await readFile(file, 'utf8'), /"stamp"/);
+});
+
 test('what cannot be read is put aside, and the folder begins anew', async (t) => {
   const folder = await newFolder(t);
-  await openDataFolder({ folder, cluster: 'c', node: 'n1', random: countingRandom() });
+  await openDataFolder({ folder, cluster: 'c', node: 'n1' });
   await mkdir(join(folder, 'store'));
   markDamaged(folder, 'the record of a key');
   t.is(await foundDamaged(folder), 'the record of a key\n');
@@ -50,7 +123,7 @@ test('what cannot be read is put aside, and the folder begins anew', async (t) =
 
 test('the folder of another node or of another cluster is refused and left alone', async (t) => {
   const folder = await newFolder(t);
-  const options = { folder, cluster: 'c', node: 'n1', random: countingRandom() };
+  const options = { folder, cluster: 'c', node: 'n1' };
   await openDataFolder(options);
   const before = await readFile(join(folder, 'identity.json'), 'utf8');
   for (const wrong of [{ node: 'n2' }, { cluster: 'd' }]) {
@@ -63,7 +136,7 @@ test('the folder of another node or of another cluster is refused and left alone
 
 test('an identity that cannot be understood is refused and left alone', async (t) => {
   const folder = await newFolder(t);
-  const options = { folder, cluster: 'c', node: 'n1', random: countingRandom() };
+  const options = { folder, cluster: 'c', node: 'n1' };
   await openDataFolder(options);
   for (const text of ['', '{', 'null', '[]', '{"cluster":"c","node":1,"folderId":"x"}']) {
     await writeFile(join(folder, 'identity.json'), text);
@@ -74,7 +147,7 @@ test('an identity that cannot be understood is refused and left alone', async (t
 
 /** The file of a new folder of n1, and every content that it has with one bit, or one byte, flipped. */
 async function flippedIdentities(t: ExecutionContext) {
-  const options = { folder: await newFolder(t), cluster: 'c', node: 'n1', random: countingRandom() };
+  const options = { folder: await newFolder(t), cluster: 'c', node: 'n1' };
   await openDataFolder(options);
   const file = join(options.folder, 'identity.json');
   const whole = await readFile(file);
@@ -100,6 +173,14 @@ test('with any byte of its identity flipped a folder never passes for the origin
     // One bit makes n3 of n1.
     const found = await openDataFolder({ ...options, node: 'n3' }).catch(() => undefined);
     t.not(found?.isOriginal, true, flipped.toString());
+  }
+});
+
+test('no flipped byte makes an identity pass for one of an earlier version, which goes by the inode alone', async (t) => {
+  const { options, file, flips } = await flippedIdentities(t);
+  for (const flipped of flips) {
+    await writeFile(file, flipped);
+    t.false((await openDataFolder(options)).isOriginal, flipped.toString());
   }
 });
 
@@ -129,7 +210,7 @@ test('a folder that cannot be made is refused', async (t) => {
   const folder = await newFolder(t);
   const file = join(folder, '..', '..', 'file');
   await writeFile(file, '');
-  const options = { folder: join(file, 'n1'), cluster: 'c', node: 'n1', random: countingRandom() };
+  const options = { folder: join(file, 'n1'), cluster: 'c', node: 'n1' };
   const error = await t.throwsAsync(openDataFolder(options), { instanceOf: FulcrumError });
   t.is(error.code, 'UNAVAILABLE');
 });

@@ -210,6 +210,11 @@ test.serial(
 /** The folder and all in it, the innermost first. */
 async function everything(folder: string, change: (path: string) => Promise<void>): Promise<void> {
   const inside = await readdir(folder, { recursive: true });
-  for (const name of inside.sort().reverse()) await change(join(folder, name));
+  for (const name of inside.sort().reverse()) {
+    await change(join(folder, name)).catch((error: unknown) => {
+      // Files of the nodes that run come and go.
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    });
+  }
   await change(folder);
 }

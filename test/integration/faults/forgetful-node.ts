@@ -1,0 +1,57 @@
+/** A node loses writes that only one other node has, and starts while that one is down. */
+import type { ExecutionContext } from 'ava';
+import { startChaosCluster } from '../../../chaos/index.js';
+import { readinessAt } from '../../../cluster/processes/readiness.js';
+import { waitUntil } from '../../../cluster/processes/wait.js';
+import { FulcrumError } from '../../../src/index.js';
+import { putAll, until, untilAnswered } from '../calls/calls-through.js';
+
+const KEYS = Array.from({ length: 40 }, (_, index) => `key/${index}`);
+const LAST_KEY = KEYS.at(-1)!;
+export const LAST_VALUE = `new ${LAST_KEY}`;
+/** Twice as long as a node waits for a silent one. */
+const DECIDES_WITHIN_MS = 4_000;
+
+/** What is done to the data folder of that node. */
+interface Loss {
+  /** While the node runs, before the writes that it will lose. */
+  readonly prepare?: (folder: string) => Promise<void>;
+  /** After it was killed. */
+  readonly inflict: (folder: string) => Promise<void>;
+}
+
+/** No old value comes back, and the node is whole again by itself once the other one is there. */
+export async function outlives(t: ExecutionContext, loss: Loss): Promise<void> {
+  t.timeout(300_000);
+  await using cluster = await startChaosCluster({ toxiproxy: 'embedded' });
+  const client = await cluster.connect();
+  const n3 = cluster.nodes[2]!;
+  const old = KEYS.map((key) => ({ key, value: 'old' }));
+  await putAll(client, old, 'ALL');
+  await cluster.kill('n1');
+  await loss.prepare?.(n3.folder);
+  for (const key of KEYS) await untilAnswered(() => client.put(key, `new ${key}`, { level: 'QUORUM' }));
+  await Promise.all([cluster.kill('n2'), cluster.kill('n3')]);
+  await loss.inflict(n3.folder);
+
+  await Promise.all([cluster.processes.start('n1'), cluster.processes.start('n3')]);
+  // Without a word from n2 it decides by its own disk.
+  const isReady = async (): Promise<boolean> => (await readinessAt(n3.http))?.ready === true;
+  const hasVoted = await waitUntil(isReady, DECIDES_WITHIN_MS);
+  // What told of the damage has to be there for the next process, too.
+  await cluster.kill('n3');
+  await cluster.processes.start('n3');
+  const hasVotedThen = await waitUntil(isReady, DECIDES_WITHIN_MS);
+  const read = await client.get(LAST_KEY, { level: 'QUORUM' }).catch((error: unknown) => error);
+  t.true(read instanceof FulcrumError, `nobody who runs has the last write, and yet: ${JSON.stringify(read)}`);
+  t.deepEqual([hasVoted, hasVotedThen], [false, false]);
+
+  await cluster.restart('n2');
+  await until(isReady);
+  await untilAnswered(() => client.put('all', 'are back', { level: 'ALL' }));
+  await cluster.kill('n2');
+  for (const key of KEYS) {
+    const { value, receipt } = await untilAnswered(() => client.get(key, { level: 'QUORUM' }));
+    t.deepEqual([value, receipt.guarantee], [`new ${key}`, 'linearizable']);
+  }
+}
