@@ -83,11 +83,11 @@ export const READ_SPREAD_AFTER_MS = 50;
 /** A read that repairs waits so long for the replicas that have not refused, before it prepares. */
 export const READ_REPAIR_WAIT_MS = 250;
 
+/** How often a node that votes stamps its data folder anew, for two syncs: as often as its records follow the log. */
+export const FOLDER_STAMP_PERIOD_MS = 10_000;
+
 /** How often each peer's Merkle trees are compared with this node's; equal ones cost one exchange of a few bytes. */
 export const ANTI_ENTROPY_PERIOD_MS = 10_000;
-
-/** How often a node that votes stamps its data folder anew, for two syncs: as often as its records follow the log. */
-export const FOLDER_CLAIM_PERIOD_MS = 10_000;
 /** A write younger than this is taken to be still on its way. */
 export const ANTI_ENTROPY_YOUNG_MS = 2_000;
 /**

@@ -55,7 +55,7 @@ export interface DataFolder {
    * Makes this folder the one that the node votes from, with a new stamp: a copy from before is known as such even if it
    * is written into the files that are here. One call at a time. Throws where somebody else has changed the identity.
    */
-  claim(): Promise<void>;
+  stamp(): Promise<void>;
 }
 
 /** Throws {@link FulcrumError} for the folder of another node or cluster, and where it cannot be written. */
@@ -74,13 +74,13 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
     }
     let known = await readIdentity(file);
     if (known !== undefined) refuseForeign(folder, known.text, options);
-    const claim = async (): Promise<void> => {
+    const stamp = async (): Promise<void> => {
       // A copy that was put here under a running node must not get its stamp.
       if (!isDeepStrictEqual(await readIdentity(file), known)) throw new Error(`${file} was changed by somebody else`);
       known = await writeIdentity(file, options);
       await syncFolder(folder);
     };
-    return { isOriginal: known !== undefined && isOriginal(known, options), claim };
+    return { isOriginal: known !== undefined && isOriginal(known, options), stamp };
   } catch (error) {
     throw error instanceof FulcrumError ? error : openFailure(folder, error);
   }

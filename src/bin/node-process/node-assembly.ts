@@ -4,7 +4,7 @@ import { nodeNamed, type Topology } from '../../core/cluster-file/topology.js';
 import { formatAddress, hostOf, parseAddress } from '../../core/cluster-file/address.js';
 import { certificateEnd } from '../../adapters/cluster-file/certificate-files.js';
 import { foundDamaged, markDamaged, openDataFolder, setAside } from '../../adapters/disk/data-folder.js';
-import { FolderClaim } from '../../adapters/disk/folder-claim.js';
+import { FolderStamper } from '../../adapters/disk/folder-stamper.js';
 import { CodecError } from '../../adapters/wire/codec-error.js';
 import { damagedBefore, DamagedStore } from '../../adapters/disk/store-failures.js';
 import type { LogStore } from '../../node/log/log-store.js';
@@ -94,7 +94,7 @@ export class NodeAssembly {
   /** For whoever watches. */
   readonly #changes: ChangeLog;
   #stopping = false;
-  #claim: FolderClaim | undefined;
+  #stamper: FolderStamper | undefined;
   #isWhole = false;
   #doubt: string | undefined;
   /** For clients in this process; undefined until it listens. */
@@ -169,8 +169,8 @@ export class NodeAssembly {
     this.#isWhole = dataFolder.isOriginal && real.isWhole;
     const store = this.#ground.store(real);
     this.#undo.push(() => store.close());
-    this.#claim = new FolderClaim(dataFolder, systemClock, log);
-    this.#undo.push(() => this.#claim?.stop());
+    this.#stamper = new FolderStamper(dataFolder, systemClock, log);
+    this.#undo.push(() => this.#stamper?.stop());
     return store;
   }
 
@@ -226,7 +226,7 @@ export class NodeAssembly {
       transport: links,
       log,
       isWhole: this.#isWhole,
-      onVote: () => this.#claim?.start(),
+      onVote: () => this.#stamper?.start(),
       onFatal,
       onDoubt,
       memory,

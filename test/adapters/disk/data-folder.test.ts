@@ -27,7 +27,7 @@ test('a copy of a folder is known as such, until its node has voted from it', as
   await cp(folder, `${folder}-copy`, { recursive: true });
   const copy = await openDataFolder({ ...options, folder: `${folder}-copy` });
   t.false(copy.isOriginal);
-  await copy.claim();
+  await copy.stamp();
   t.true((await openDataFolder({ ...options, folder: `${folder}-copy` })).isOriginal);
 });
 
@@ -66,21 +66,21 @@ test.serial(
   },
 );
 
-test('a copy from before the last claim is known as such where it is written into the files that are there', async (t) => {
+test('a copy from before the last stamp is known as such where it is written into the files that are there', async (t) => {
   const { options, opened, file, text } = await usedFolder(t);
   // The second one may have the first inode again.
-  await opened.claim();
-  await opened.claim();
+  await opened.stamp();
+  await opened.stamp();
   t.true((await openDataFolder(options)).isOriginal);
   await writeFile(file, text);
   t.false((await openDataFolder(options)).isOriginal);
 });
 
-test('a copy that is put in place under a running node is not claimed by it', async (t) => {
+test('a copy that is put in place under a running node is not stamped by it', async (t) => {
   const { options, opened } = await usedFolder(t);
   await rename(options.folder, `${options.folder}-aside`);
   await cp(`${options.folder}-aside`, options.folder, { recursive: true });
-  await t.throwsAsync(opened.claim(), { message: /changed by somebody else/ });
+  await t.throwsAsync(opened.stamp(), { message: /changed by somebody else/ });
   t.false((await openDataFolder(options)).isOriginal);
 });
 
@@ -90,7 +90,7 @@ test('data without an identity is a copy at every start, until its node has vote
   t.false((await openDataFolder(options)).isOriginal);
   const again = await openDataFolder(options);
   t.false(again.isOriginal);
-  await again.claim();
+  await again.stamp();
   t.true((await openDataFolder(options)).isOriginal);
 });
 
@@ -106,7 +106,7 @@ test('an identity without a stamp is believed, and has one once its node has vot
   await writeFile(file, text.replace(/,\s+"stamp": "\w+"/, ''));
   const earlier = await openDataFolder(options);
   t.true(earlier.isOriginal);
-  await earlier.claim();
+  await earlier.stamp();
   t.regex(await readFile(file, 'utf8'), /"stamp"/);
 });
 
@@ -189,7 +189,7 @@ test('a damaged identity is written anew once its node votes', async (t) => {
   await writeFile(file, flips[0]!);
   const damaged = await openDataFolder(options);
   t.false(damaged.isOriginal);
-  await damaged.claim();
+  await damaged.stamp();
   t.true((await openDataFolder(options)).isOriginal);
 });
 
@@ -200,7 +200,7 @@ test('an identity of an earlier version is believed, and survives a flipped byte
     await writeFile(file, JSON.stringify({ cluster: 'c', node: 'n1', inode }));
     const earlier = await openDataFolder(options);
     t.true(earlier.isOriginal);
-    await earlier.claim();
+    await earlier.stamp();
     await writeFile(file, (await readFile(file)).fill(0, 0, 1));
     await t.notThrowsAsync(openDataFolder(options));
   }

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import test from 'ava';
 import { copyRunningFolder } from '../../../chaos/faults/disk-losses.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
-import { FOLDER_CLAIM_PERIOD_MS } from '../../../src/core/defaults.js';
+import { FOLDER_STAMP_PERIOD_MS } from '../../../src/core/defaults.js';
 import { outlives } from './forgetful-node.js';
 
 const identityIn = (folder: string): string => join(folder, 'identity.json');
@@ -36,7 +36,7 @@ test.serial('a copy that is written over its folder brings no old value back', (
     async prepare(folder) {
       await copy(folder);
       const copied = await readFile(identityIn(`${folder}.old`));
-      await waitUntil(async () => !copied.equals(await readFile(identityIn(folder))), 6 * FOLDER_CLAIM_PERIOD_MS);
+      await waitUntil(async () => !copied.equals(await readFile(identityIn(folder))), 6 * FOLDER_STAMP_PERIOD_MS);
     },
     inflict: copyBack,
   }),

@@ -1,15 +1,15 @@
-/** A node that votes claims its data folder again and again, so that no older copy has the folder's stamp. */
-import { FOLDER_CLAIM_PERIOD_MS } from '../../core/defaults.js';
+/** A node that votes stamps its data folder again and again, so that no older copy passes for it. */
+import { FOLDER_STAMP_PERIOD_MS } from '../../core/defaults.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { DataFolder } from './data-folder.js';
 
-export class FolderClaim {
+export class FolderStamper {
   #last: Promise<void> | undefined;
   #next: Timer | undefined;
 
   constructor(
-    private readonly folder: Pick<DataFolder, 'claim'>,
+    private readonly folder: Pick<DataFolder, 'stamp'>,
     private readonly clock: Pick<Clock, 'setTimer'>,
     private readonly log: Pick<Log, 'warn'>,
   ) {}
@@ -26,10 +26,10 @@ export class FolderClaim {
 
   async #renew(): Promise<void> {
     // No write depends on the stamp, so a node that is short of room or of file descriptors goes on.
-    await this.folder.claim().catch((error: unknown) => {
+    await this.folder.stamp().catch((error: unknown) => {
       this.log.warn({ error: String(error) }, 'The data folder could not be stamped anew. This is tried again');
     });
-    this.#next = this.clock.setTimer(FOLDER_CLAIM_PERIOD_MS, () => {
+    this.#next = this.clock.setTimer(FOLDER_STAMP_PERIOD_MS, () => {
       this.#last = this.#renew();
     });
   }

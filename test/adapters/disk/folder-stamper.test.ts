@@ -1,0 +1,40 @@
+import { setImmediate as turn } from 'node:timers/promises';
+import test from 'ava';
+import { FolderStamper } from '../../../src/adapters/disk/folder-stamper.js';
+import { FOLDER_STAMP_PERIOD_MS } from '../../../src/core/defaults.js';
+import { Timeline } from '../../node/timeline.js';
+
+/** On a folder whose stamps end when the test says so. */
+function rig() {
+  const timeline = new Timeline();
+  const calls: { resolve: () => void; reject: (error: Error) => void }[] = [];
+  const warnings: object[] = [];
+  const folder = { stamp: () => new Promise<void>((resolve, reject) => calls.push({ resolve, reject })) };
+  const stamper = new FolderStamper(folder, timeline.clock(), { warn: (fields) => warnings.push(fields) });
+  return { timeline, calls, warnings, stamper };
+}
+
+test('a folder is stamped once its node votes, one stamp at a time, and again after one that failed', async (t) => {
+  const { timeline, calls, warnings, stamper } = rig();
+  timeline.advance(FOLDER_STAMP_PERIOD_MS);
+  t.is(calls.length, 0);
+  stamper.start();
+  stamper.start();
+  timeline.advance(FOLDER_STAMP_PERIOD_MS);
+  t.is(calls.length, 1);
+  calls[0]!.reject(new Error('no room'));
+  await turn();
+  timeline.advance(FOLDER_STAMP_PERIOD_MS);
+  t.is(calls.length, 2);
+  t.deepEqual(warnings, [{ error: 'Error: no room' }]);
+});
+
+test('a stop waits for the stamp under way, and none follows', async (t) => {
+  const { timeline, calls, stamper } = rig();
+  stamper.start();
+  const stopped = stamper.stop();
+  t.is(await Promise.race([stopped, turn('waits')]), 'waits');
+  calls[0]!.resolve();
+  await stopped;
+  t.is(timeline.timers, 0);
+});
