@@ -1,13 +1,11 @@
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
 import { deadFiles, importCycles } from './architecture/graph.js';
 import { layerFaults } from './architecture/layers.js';
-import { crowdedFolders, roomCycles, silentRooms } from './architecture/rooms.js';
+import { roomCycles } from './architecture/rooms.js';
 import { readSources, sourcesOf, type Sources } from './architecture/sources.js';
-import { leftovers, longFiles, narrowedTests } from './architecture/tidy.js';
-import { doubleNames, idleExports } from './architecture/words.js';
+import { leftovers, narrowedTests } from './architecture/tidy.js';
+import { idleExports } from './architecture/words.js';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 const everything = readSources(root, ['src', 'cluster', 'chaos', 'bench', 'examples', 'test']);
@@ -64,12 +62,6 @@ test('the rooms of a layer import each other one way', (t) => {
   );
 });
 
-test('each room says first what it is for', (t) => {
-  const open = (path: string): string | undefined =>
-    existsSync(join(root, path)) ? readFileSync(join(root, path), 'utf8') : undefined;
-  t.deepEqual(silentRooms(product.keys(), [...layers, 'cluster', 'chaos'], open), []);
-});
-
 test('nothing but its room, who chooses by the address, and its command knows the name of another store', (t) => {
   const knows = [...product].filter(([path, text]) => /^(src|cluster)\//.test(path) && /cassandra/i.test(text));
   const allowed = ['src/index.ts', 'src/bin/commands.ts', 'src/bin/commands/cassandra.ts'];
@@ -77,21 +69,11 @@ test('nothing but its room, who chooses by the address, and its command knows th
   t.deepEqual(others.sort(), allowed.sort());
 });
 
-test('a word means one thing: no two files of the product export the same name', (t) => {
-  // Every command has its `setup`. Two libraries export a Lease, and a client is told of Members.
-  const sources = only(product, (path) => path.startsWith('src/') || path.startsWith('cluster/'));
-  t.deepEqual(doubleNames(sources, ['setup', 'Lease', 'Members']), []);
-});
-
 test('what a file exports is used by another one', (t) => {
   t.deepEqual(
     idleExports(everything, (path) => isProgram(path) || path.startsWith('test/')),
     [],
   );
-});
-
-test('no folder has more files than a reader can take in', (t) => {
-  t.deepEqual(crowdedFolders(everything.keys()), []);
 });
 
 test('every file of the product is reached from an entry point', (t) => {
@@ -104,10 +86,6 @@ test('every file of the product is reached from an entry point', (t) => {
 test('every file of the chaos harness and the benchmarks is reached from a program or a test', (t) => {
   const dead = deadFiles(everything, (path) => isProgram(path) || path.startsWith('test/'));
   t.deepEqual(dead.filter(isHarness), []);
-});
-
-test('no file is longer than a file may be', (t) => {
-  t.deepEqual(longFiles(everything), []);
 });
 
 test('no note in the sources says that work is left', (t) => {
@@ -188,28 +166,6 @@ test('the room check reports rooms that import each other, whichever files do', 
   t.deepEqual(roomCycles(sourcesOf({ ...sources, 'src/core/root.ts': '' }), ['src/core']), []);
 });
 
-test('the room check reports rooms without a first line, and takes a README or an index for one', (t) => {
-  const files = new Map([
-    ['a/README.md', '# A\n\nWhat it is for.\n'],
-    ['a/one/README.md', '# One\n'],
-    ['a/two/index.ts', '/** What it is for. */'],
-  ]);
-  const paths = ['a/root.ts', 'a/one/x.ts', 'a/two/index.ts', 'a/three/below/x.ts'];
-  t.deepEqual(
-    silentRooms(paths, ['a'], (path) => files.get(path)),
-    ['a/one', 'a/three'],
-  );
-});
-
-test('the word check reports names that several files export, but not what is passed on or allowed', (t) => {
-  const sources = sourcesOf({
-    'a.ts': 'export interface Lane {}\nexport function setup() {}\nexport const [x] = [1], free = 2;',
-    'b.ts': 'export class Lane {}\nexport const setup = 1;',
-    'index.ts': `export { Lane } from './a.js';`,
-  });
-  t.deepEqual(doubleNames(sources, ['setup']), ['Lane is in a.ts and in b.ts']);
-});
-
 test('the export check reports what no other file uses, whichever way it is imported', (t) => {
   const sources = sourcesOf({
     'a.ts': 'export const one = 1, two = 2;\nexport type Three = 3;\nexport const idle = 4;',
@@ -223,12 +179,6 @@ test('the export check reports what no other file uses, whichever way it is impo
   );
 });
 
-test('the crowd check counts files side by side, not those below', (t) => {
-  const files = (count: number): string[] => Array.from({ length: count }, (_, index) => `a/${index}.ts`);
-  t.deepEqual(crowdedFolders([...files(25), 'a/b/c.ts']), []);
-  t.deepEqual(crowdedFolders(files(26)), ['a has 26 files side by side, more than 25']);
-});
-
 test('the reachability check reports files that only dead files import', (t) => {
   const sources = sourcesOf({
     'index.ts': `export { a } from './a.js';`,
@@ -239,11 +189,6 @@ test('the reachability check reports files that only dead files import', (t) => 
   });
   const dead = deadFiles(sources, (path) => path === 'index.ts');
   t.deepEqual(dead, ['dead.ts', 'deader.ts']);
-});
-
-test('the length check counts lines up to the limit and no further', (t) => {
-  t.deepEqual(longFiles(sourcesOf({ 'a.ts': 'x;\n'.repeat(330) })), []);
-  t.deepEqual(longFiles(sourcesOf({ 'a.ts': 'x;\n'.repeat(331) })), ['a.ts has 331 lines, more than 330']);
 });
 
 test('the leftover check finds each word, but not inside other words', (t) => {

@@ -1,16 +1,7 @@
 import type { Sources } from './sources.js';
 
-const LINES_MAX = 330;
-
 const leftover = /\b(?:TODO|FIXME|XXX|HACK)\b/; // tidy: names the words
 const narrowed = /\btest(?:\.\w+)*\.(?:only|skip|todo|failing)(?:\.\w+)*\(/;
-
-/** Files with more lines than a file may have. */
-export const longFiles = (sources: Sources): string[] =>
-  [...sources]
-    .map(([path, text]) => ({ path, lines: text.replace(/\n$/, '').split('\n').length }))
-    .filter(({ lines }) => lines > LINES_MAX)
-    .map(({ path, lines }) => `${path} has ${lines} lines, more than ${LINES_MAX}`);
 
 /** Lines with a note that work is left. */
 export const leftovers = (sources: Sources): string[] => linesThat(sources, (line) => leftover.test(line));

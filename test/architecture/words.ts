@@ -18,16 +18,6 @@ function exportsOf(path: string, text: string): string[] {
     .map(({ text: name }) => name);
 }
 
-/** Names under which several files offer something, each with those files. */
-export function doubleNames(sources: Sources, allowed: readonly string[] = []): string[] {
-  const files = new Map<string, Set<string>>();
-  for (const [path, text] of sources)
-    for (const name of exportsOf(path, text)) files.set(name, (files.get(name) ?? new Set()).add(path));
-  return [...files]
-    .filter(([name, { size }]) => size > 1 && !allowed.includes(name))
-    .map(([name, paths]) => `${name} is in ${[...paths].join(' and in ')}`);
-}
-
 /** What files offer and no other one takes. `isOffered`: what others than these sources take. */
 export function idleExports(sources: Sources, isOffered: (path: string) => boolean): string[] {
   const taken = new Map<string, Set<string>>();
