@@ -2,6 +2,7 @@
 import { checkedTls, clientCredentials, type TlsOptions } from './adapters/cluster-file/tls-files.js';
 import { readConnectionString } from './adapters/cluster-file/connection-string.js';
 import { readClusterFile } from './adapters/cluster-file/cluster-file.js';
+import { clusterPath } from './adapters/cluster-file/cluster-path.js';
 import { clientAddress, type NodeTopology } from './core/cluster-file/topology.js';
 import { GrpcPipeTransport } from './adapters/grpc/grpc-pipe.js';
 import { changesLater } from './adapters/grpc/watch/later.js';
@@ -14,6 +15,7 @@ import { Client, type ClientParts } from './client/client.js';
 import { CLIENT, type ClientOptions } from './client/calls/options.js';
 import { refuse, settingsOf } from './client/calls/settings.js';
 import type { GivenNode } from './client/nodes/nodes.js';
+import { waitForReady } from './client/wait-for-ready.js';
 import type { ClusterWatch } from './adapters/grpc/admin/cluster-watch.js';
 import { FulcrumError, refusedForGood } from './core/errors.js';
 import { checkOptions, type OptionNames } from './core/option-names.js';
@@ -101,7 +103,7 @@ export interface ConnectOptions extends ClientOptions {
   /** Addresses, host:port each. One is enough: the client finds the others. */
   readonly nodes?: readonly string[] | undefined;
   /**
-   * The cluster's file, as `fulcrum up` writes it. Where neither is given: the file named by the environment
+   * The cluster file, or the folder that holds it. Where neither is given: the file named by the environment
    * variable FULCRUM_CLUSTER, else .fulcrum/cluster.json in the current folder. FULCRUM_URL, a connection string, goes
    * before both.
    */
@@ -116,6 +118,11 @@ export interface ConnectOptions extends ClientOptions {
    * beside the cluster's file, where it may be read.
    */
   readonly token?: string | undefined;
+  /**
+   * How long to wait for a cluster that is still starting, in milliseconds: until its cluster file exists and it serves a
+   * read at this client's level. Default: 0, which fails immediately. `Infinity` waits without a limit.
+   */
+  readonly waitForReadyMs?: number | undefined;
 }
 
 /** What an operator's connection needs. */
@@ -129,7 +136,7 @@ export type { Grants } from './core/rights.js';
 export type { NodeReport, PolicyStep, ReportedConflict, ReportedSide, UserReport } from './ports/admin.js';
 
 const WHEREABOUTS: OptionNames<AdminConnectOptions> = { nodes: true, cluster: true, tls: true, token: true };
-const CONNECT: OptionNames<ConnectOptions> = { ...CLIENT, ...WHEREABOUTS, url: true };
+const CONNECT: OptionNames<ConnectOptions> = { ...CLIENT, ...WHEREABOUTS, url: true, waitForReadyMs: true };
 
 const CLUSTER_FILE_DEFAULT = '.fulcrum/cluster.json';
 const KEYSPACE_SCHEME = 'cassandra://';
@@ -145,6 +152,12 @@ const TOOLS = { clock: systemClock, random: systemRandom };
 export async function connect(options: ConnectOptions | string = {}): Promise<Client> {
   const asked: ConnectOptions = typeof options === 'string' ? inText(options) : options;
   checkOptions('connect', asked, CONNECT);
+  const { waitForReadyMs = 0, ...rest } = asked;
+  await waitForReady(() => openClient({ ...rest, onCall: undefined }), waitForReadyMs, systemClock);
+  return openClient(rest);
+}
+
+async function openClient(asked: ConnectOptions): Promise<Client> {
   const url = urlOf(asked);
   const ways = url?.startsWith(KEYSPACE_SCHEME) ? await toKeyspace(url, asked) : await toNodes(asked);
   const { nodes, attemptTimeoutMs, transport, changes } = ways;
@@ -231,7 +244,8 @@ async function whereabouts(asked: ConnectOptions): Promise<Whereabouts> {
   const { nodes, cluster, tls, token } = url === undefined ? asked : { ...(await readConnectionString(url)), ...asked };
   const given = { tls: tls && checkedTls(tls), token: token === undefined ? undefined : checkedToken(token) };
   if (nodes !== undefined) return { nodes: givenNodes(nodes, cluster), credentials: given };
-  const file = cluster ?? process.env['FULCRUM_CLUSTER'] ?? CLUSTER_FILE_DEFAULT;
+  if (cluster !== undefined && typeof cluster !== 'string') refuse('cluster must be the path of a file or folder');
+  const file = clusterPath(cluster ?? (process.env['FULCRUM_CLUSTER'] || CLUSTER_FILE_DEFAULT));
   const found = await readClusterFile(file);
   if (found === undefined) {
     const message = `there is no cluster file at ${file}: start a cluster with "fulcrum up", or name its nodes`;

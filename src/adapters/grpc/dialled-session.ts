@@ -11,6 +11,7 @@ import {
   type OutgoingHttpHeaders,
 } from 'node:http2';
 import { status } from '@grpc/grpc-js';
+import { setRealImmediate } from '../system/real-timers.js';
 import { CodecError } from '../wire/codec-error.js';
 import { WIRE_VERSION_HEADER } from './frame-stream.js';
 import { FLOW_CONTROL_WINDOW_BYTES, KEEPALIVE_TIME_MS, MESSAGE_BYTES_MAX } from './grpc-options.js';
@@ -80,7 +81,7 @@ export class DialledSession {
 
   /** Ends it and what is on it: not at once, since Node's memory is corrupted where it still reads what has come (nodejs/node#65093). */
   close(): void {
-    setImmediate(() => this.#session.destroy());
+    setRealImmediate(() => this.#session.destroy());
   }
 
   /** Nothing else notices a machine that is gone. */

@@ -2,6 +2,7 @@
 import { performance } from 'node:perf_hooks';
 import type { Micros } from '../../core/register/ballot.js';
 import type { Clock, Timer } from '../../ports/clock.js';
+import { setRealImmediate, setRealTimer } from './real-timers.js';
 
 const MICROS_PER_MS = 1_000;
 
@@ -33,12 +34,11 @@ class SystemClock implements Clock {
   }
 
   setTimer(delayMs: number, run: () => void): Timer {
-    const timer = setTimeout(run, delayMs);
-    return { cancel: () => clearTimeout(timer) };
+    return setRealTimer(delayMs, run);
   }
 
   defer(run: () => void): void {
-    setImmediate(run);
+    setRealImmediate(run);
   }
 }
 

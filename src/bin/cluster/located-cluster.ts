@@ -1,6 +1,6 @@
-import { statSync } from 'node:fs';
-import { join, relative } from 'node:path';
-import { CLUSTER_FILE, readClusterFile, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
+import { relative } from 'node:path';
+import { readClusterFile, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
+import { clusterPath } from '../../adapters/cluster-file/cluster-path.js';
 import { isConnectionString, readConnectionString } from '../../adapters/cluster-file/connection-string.js';
 import { clientCredentials, nodeTls, readTls } from '../../adapters/cluster-file/tls-files.js';
 import { clientAddress } from '../../core/cluster-file/topology.js';
@@ -72,10 +72,4 @@ export async function givenCredentials({
   if (missing.length === 3 && tlsName === undefined) return undefined;
   const message = `TLS takes --tls-ca, --tls-cert and --tls-key together, and ${missing.join(' and ')} is missing.`;
   throw invalidArgument(`${message} Nothing was dialled.`);
-}
-
-/** A folder stands for the cluster file in it. */
-export function clusterPath(path: string): string {
-  const isFolder = statSync(path, { throwIfNoEntry: false })?.isDirectory() ?? !path.endsWith('.json');
-  return isFolder ? join(path, CLUSTER_FILE) : path;
 }

@@ -31,7 +31,8 @@ import {
   type ClusterOptions,
 } from '../arguments.js';
 import { nodeTable, reportNow, type ClusterReport } from '../cluster/cluster-report.js';
-import { clusterPath, FOLDER_DEFAULT, servedTls } from '../cluster/located-cluster.js';
+import { clusterPath } from '../../adapters/cluster-file/cluster-path.js';
+import { FOLDER_DEFAULT, servedTls } from '../cluster/located-cluster.js';
 import { planCluster } from '../cluster/planned-cluster.js';
 import { supervise } from '../cluster/supervisor.js';
 import { putBackPolicy } from '../console/policy-note.js';

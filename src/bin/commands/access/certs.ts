@@ -9,7 +9,8 @@ import type { Topology } from '../../../core/cluster-file/topology.js';
 import { ROOT } from '../../../core/rights.js';
 import { invalidArgument } from '../../../core/errors.js';
 import { addCluster, wholeNumber, type ClusterOptions } from '../../arguments.js';
-import { clusterPath, FOLDER_DEFAULT } from '../../cluster/located-cluster.js';
+import { clusterPath } from '../../../adapters/cluster-file/cluster-path.js';
+import { FOLDER_DEFAULT } from '../../cluster/located-cluster.js';
 import { example, perform } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 
