@@ -3,7 +3,7 @@ import { awaitLinks } from '../cluster/processes/readiness.js';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HEARTBEAT_MS } from '../src/core/defaults.js';
 import { refusedForNow } from '../src/core/errors.js';
-import type { ChaosTarget } from './faults/fault.js';
+import { credentialsOf, type ChaosTarget } from './faults/fault.js';
 import { healNode } from './faults/node-faults.js';
 
 /** Nodes dial again after 2 s at most and a restart takes a moment; the rest is for slow machines. */
@@ -17,14 +17,15 @@ type Hurt = Omit<ChaosTarget, 'network'> & { readonly network: ChaosTarget['netw
  * Takes every toxic away, lets paused nodes go on, starts those that are down, and sets clocks and disks right. Resolves
  * once all reach each other; throws TIMEOUT where they do not in time.
  */
-export async function makeWhole({ network, processes, targets, credentials }: Hurt): Promise<void> {
+export async function makeWhole(target: Hurt): Promise<void> {
+  const { network, processes, targets } = target;
   await network?.remove();
   await Promise.all(
     targets.map(async ({ id, address }) => {
       const state = processes.state(id);
       if (state === 'paused') await processes.resume(id);
       if (state === 'down') await processes.start(id);
-      else await healNode(address, credentials);
+      else await healNode(address, credentialsOf(target));
     }),
   );
   const wholeWithin = { timeoutMs: WHOLE_TIMEOUT_MS, all: true } as const;

@@ -15,7 +15,7 @@ import {
   type Policy,
   type PolicyStep,
 } from '../src/index.js';
-import type { Credentials } from '../src/ports/tls.js';
+import type { Credentials, Tls } from '../src/ports/tls.js';
 import { awaitLinks, awaitReady, START_TIMEOUT_MS, type Awaited } from './processes/readiness.js';
 import { writeClusterFile, type ClusterFile } from '../src/adapters/cluster-file/cluster-file.js';
 import { PORT_ATTEMPTS, startFailure, type StartedCluster } from './processes/start-nodes.js';
@@ -81,6 +81,11 @@ export class LocalCluster implements AsyncDisposable {
     this.#children = new Map(children.map((child) => [child.node.id, child]));
   }
 
+  /** The client certificate, for `connect({ nodes, tls })`; undefined if the cluster does not use TLS. */
+  get tls(): Tls | undefined {
+    return this.credentials.tls;
+  }
+
   get name(): string {
     return this.#cluster.topology.name;
   }
@@ -104,7 +109,8 @@ export class LocalCluster implements AsyncDisposable {
 
   /** A client of this cluster, by default of all of its nodes; closed by {@link stop} if it is still open then. */
   async connect(options: ConnectOptions = {}): Promise<Client> {
-    const client = await connect({ ...this.credentials, nodes: this.addresses, ...options });
+    const tls = options.tls ?? this.tls;
+    const client = await connect({ ...this.credentials, nodes: this.addresses, ...options, tls });
     this.#clients.add(client);
     return client;
   }

@@ -1,7 +1,7 @@
 /** What can go wrong on purpose. Each file of this folder makes one kind; they may be put together as one likes. */
 import type { Network } from '../network.js';
 import { refusedForNow } from '../../src/core/errors.js';
-import type { Credentials } from '../../src/ports/tls.js';
+import type { Credentials, Tls } from '../../src/ports/tls.js';
 import { waitFor } from '../../cluster/processes/wait.js';
 
 export interface Fault {
@@ -72,8 +72,15 @@ export interface ChaosTarget {
   readonly processes: Processes;
   /** What is shown to the nodes; undefined: connections are plain. */
   readonly credentials?: Credentials | undefined;
+  /** The client certificate. `credentials.tls` takes precedence. */
+  readonly tls?: Tls | undefined;
   /** How to ask nodes that are not of Fulcrum; they say nothing before they are asked. */
   readonly look?: Look | undefined;
+}
+
+/** Returns the credentials with which faults and probes connect to the target's nodes. */
+export function credentialsOf({ credentials, tls }: Pick<ChaosTarget, 'credentials' | 'tls'>): Credentials {
+  return { ...credentials, tls: credentials?.tls ?? tls };
 }
 
 const CONFIRM_TIMEOUT_MS = 15_000;

@@ -5,7 +5,7 @@ import { FulcrumError, invalidArgument } from '../../src/core/errors.js';
 import { checkOptions, type OptionNames } from '../../src/core/option-names.js';
 import type { ChaosState, DiskFault } from '../../src/ports/chaos.js';
 import type { Credentials } from '../../src/ports/tls.js';
-import type { ChaosTarget, Fault, ProcessState } from './fault.js';
+import { credentialsOf, type ChaosTarget, type Fault, type ProcessState } from './fault.js';
 
 /** kill -9: the process gets no chance to do anything. Healing starts it again with its data. */
 export function kill(target: ChaosTarget, id: string): Fault {
@@ -73,7 +73,7 @@ export function powerCut(target: ChaosTarget, id: string): Fault {
     async inject() {
       await stalled.inject();
       const held = async (): Promise<number | undefined> =>
-        (await chaosState(address, target.credentials)).heldWrites || undefined;
+        (await chaosState(address, credentialsOf(target))).heldWrites || undefined;
       await waitFor(held, WRITES_PATIENCE_MS);
       await killed.inject();
     },
@@ -139,7 +139,7 @@ interface InnerFault {
 /** A fault that the node itself feigns. One that was not started for chaos refuses. */
 function innerFault(target: ChaosTarget, id: string, { description, inject, missing, heal }: InnerFault): Fault {
   const address = addressOf(target, id);
-  const { credentials } = target;
+  const credentials = credentialsOf(target);
   return {
     description,
     async inject() {

@@ -2,7 +2,7 @@
 import { CLIENTS, isSamePair, type Pair } from '../network.js';
 import type { DirectionSight } from './path-probe.js';
 import { pairsFault } from './link-faults.js';
-import { newLabel, type ChaosTarget, type Fault } from './fault.js';
+import { credentialsOf, newLabel, type ChaosTarget, type Fault } from './fault.js';
 import { parsePartition } from './partition-expression.js';
 
 /** How long nothing must come through, while the nodes answer when they are asked directly. */
@@ -47,7 +47,7 @@ async function oneWayProblem(
   { from, to }: Pair,
   sight: DirectionSight,
 ): Promise<string | undefined> {
-  if (target.credentials?.tls !== undefined || target.look !== undefined) return undefined;
+  if (credentialsOf(target).tls !== undefined || target.look !== undefined) return undefined;
   if (sight.asked === undefined || sight.asked.firstFrameMs !== undefined) return undefined;
   const hurt = await target.network.toxics();
   const isHurt = hurt.some((toxic) => isSamePair(toxic, { from: to, to: from }));

@@ -8,7 +8,7 @@ import { connect as connectSecurely } from 'node:tls';
 import { parseAddress, type HostPort } from '../../src/core/cluster-file/address.js';
 import type { Tls } from '../../src/ports/tls.js';
 import { CLIENTS } from '../network.js';
-import type { ChaosTarget, Look, LookOptions, PathSight } from './fault.js';
+import { credentialsOf, type ChaosTarget, type Look, type LookOptions, type PathSight } from './fault.js';
 
 interface ProbeOptions extends LookOptions {
   /** What is shown to the node; undefined: connections are plain. */
@@ -122,11 +122,12 @@ export async function lookAlong(
   return { asked, answered, nodesAnswer: bare.every((sight) => sight?.roundTripMs !== undefined) };
 }
 
-function lookByHttp({ targets, network, credentials }: ChaosTarget): Look {
+function lookByHttp(target: ChaosTarget): Look {
+  const { targets, network } = target;
   const directly = new Map(targets.map(({ id, address }) => [id, address]));
   return (from, to, options) =>
     probePath(from === undefined ? directly.get(to)! : network.address(from, to), {
       ...options,
-      tls: credentials?.tls,
+      tls: credentialsOf(target).tls,
     });
 }

@@ -11,6 +11,8 @@ interface ReplicaReader {
   readonly clients: ReadonlyMap<string, Client>;
   readonly replicas: number;
   readonly keys: readonly string[];
+  /** Nodes that are left out of the comparison. */
+  readonly late?: readonly string[] | undefined;
 }
 
 export interface Converged {
@@ -26,7 +28,8 @@ const READ_TIMEOUT_MS = 5_000;
 /** Waits until all home replicas of every key hold the same, `timeoutMs` at most. */
 export async function awaitConvergence(reader: ReplicaReader, timeoutMs: number): Promise<Converged> {
   const ring = new Ring({ nodes: [...reader.clients.keys()], replicas: reader.replicas });
-  const homes = (key: string): readonly string[] => ring.homeReplicas(key);
+  const { late = [] } = reader;
+  const homes = (key: string): readonly string[] => ring.homeReplicas(key).filter((node) => !late.includes(node));
   const startMs = historyTimeMs();
   for (;;) {
     const dumps = await Promise.all(

@@ -93,7 +93,7 @@ async function runOn(
   scenario: Scenario,
   { engine = 'fulcrum', policy, seed, pauseMs = PAUSE_MS, watcher }: RunOptions,
 ): Promise<RunResult> {
-  const { replicas, steps, seconds } = scenario;
+  const { replicas, steps, seconds, late } = scenario;
   const history: HistoryEvent[] = [];
   const workloads = scenario.workloads.map((name) => WORKLOADS[name]({ levels: LEVELS, timeoutMs: CALL_TIMEOUT_MS }));
   const keys = workloads.flatMap((workload) => workload.keys);
@@ -115,7 +115,7 @@ async function runOn(
   // Nodes may have come and gone.
   const present = await pinnedClients(cluster);
   if (engine === 'cassandra') await repair(keys, any);
-  const converged = await awaitConvergence({ clients: present, replicas, keys }, CONVERGENCE_TIMEOUT_MS);
+  const converged = await awaitConvergence({ clients: present, replicas, keys, late }, CONVERGENCE_TIMEOUT_MS);
   await readFinals(keys, any, history);
   watcher?.phase('checking', history);
   return {

@@ -16,6 +16,7 @@
  *
  * `title`, `workload` and at least one step must be there. Times are those of a run of `seconds` (60 by default):
  * a run of another length stretches them. A fault without `for` stays until `heal`, or until the end.
+ * `late n2` leaves the replicas of n2 out of the final comparison.
  */
 import { type FulcrumError, invalidArgument } from '../../src/core/errors.js';
 import { isPolicy, POLICIES, POLICY_DEFAULT, type Policy } from '../../src/core/policy.js';
@@ -34,6 +35,7 @@ interface Draft {
   nodes: number;
   replicas: number | undefined;
   policies: Policy[];
+  late: { readonly nodes: readonly string[]; readonly line: number };
   workloads: WorkloadName[];
   seconds: number;
   steps: Step[];
@@ -67,6 +69,10 @@ const HEADS: Readonly<Record<string, Read>> = {
     draft.policies = words.includes('each') ? [...POLICIES] : words.filter(isPolicy);
     const fits = words.length > 0 && (words.join() === 'each' || draft.policies.length === words.length);
     return fits ? undefined : `"policy" takes one or more of ${POLICIES.join(', ')}, or "each"`;
+  },
+  late: (draft, nodes, line) => {
+    draft.late = { nodes, line };
+    return nodes.length > 0 ? undefined : '"late" takes the names of nodes';
   },
   workload: (draft, words) => {
     draft.workloads = words.filter(isWorkload);
@@ -108,18 +114,19 @@ function addStep(draft: Draft, line: number, times: readonly number[], words: re
 }
 
 /** `file` names it in errors. Throws INVALID_ARGUMENT with the number of the first bad line and what is wrong with it. */
-export function parseScenario(name: string, text: string, file = name): Scenario {
+export function parseScenario(name: string, text: string, file = name): Required<Scenario> {
   const draft: Draft = {
     title: '',
     about: [],
     nodes: 3,
     replicas: undefined,
     policies: [POLICY_DEFAULT],
+    late: { nodes: [], line: 1 },
     workloads: [],
     seconds: 60,
     steps: [],
   };
-  text.split('\n').forEach((written, index) => {
+  text.split(/\r\n?|\n/).forEach((written, index) => {
     const [word, ...rest] = written
       .replace(/(^|\s)#.*$/, '')
       .split(/\s+/)
@@ -135,7 +142,7 @@ export function parseScenario(name: string, text: string, file = name): Scenario
   return finished(name, draft, file);
 }
 
-function finished(name: string, draft: Draft, file: string): Scenario {
+function finished(name: string, draft: Draft, file: string): Required<Scenario> {
   const { title, about, nodes, policies, workloads, seconds, steps } = draft;
   const { replicas = Math.min(3, nodes) } = draft;
   if (title === '') throw refusal(file, 1, 'it has no title');
@@ -144,12 +151,16 @@ function finished(name: string, draft: Draft, file: string): Scenario {
   if (replicas > nodes) throw refusal(file, 1, `${replicas} replicas need as many nodes, and there are ${nodes}`);
   const added = steps.filter(({ action }) => action.kind === 'add').length;
   const names = Array.from({ length: nodes + added }, (_, index) => `n${index + 1}`);
+  const late = draft.late.nodes;
+  const unknown = late.find((one) => !names.includes(one));
+  if (unknown !== undefined)
+    throw refusal(file, draft.late.line, `there is no node ${unknown}, only ${names.join(', ')}`);
   for (const { line, atMs, action } of steps) {
     const problem = actionProblem(action, names) ?? timeProblem(atMs, seconds);
     if (problem !== undefined) throw refusal(file, line, problem);
   }
   const ordered = [...steps].sort((a, b) => a.atMs - b.atMs);
-  return { name, title, about: about.join(' '), nodes, replicas, policies, workloads, seconds, steps: ordered };
+  return { name, title, about: about.join(' '), nodes, replicas, policies, late, workloads, seconds, steps: ordered };
 }
 
 function timeProblem(atMs: number, seconds: number): string | undefined {

@@ -13,6 +13,8 @@ export interface Scenario {
   readonly replicas: number;
   /** The policies that it is meant for; run one after the other unless one is asked for. */
   readonly policies: readonly Policy[];
+  /** Nodes whose replicas may converge late. The final comparison of replicas leaves them out. */
+  readonly late?: readonly string[];
   readonly workloads: readonly WorkloadName[];
   /** How long its times are meant for: another length stretches them. */
   readonly seconds: number;

@@ -10,13 +10,13 @@ import type { Scenario } from './scenario.js';
 const FOLDER = fileURLToPath(new URL('../../../chaos/scenarios/', import.meta.url));
 const ENDING = '.scenario';
 
-export async function shippedScenarios(): Promise<Scenario[]> {
+export async function shippedScenarios(): Promise<Required<Scenario>[]> {
   const files = (await readdir(FOLDER)).filter((file) => file.endsWith(ENDING)).sort();
   return Promise.all(files.map((file) => readScenario(join(FOLDER, file))));
 }
 
 /** Finds a scenario by the name of a shipped one, or by the path of a file. Throws INVALID_ARGUMENT. */
-export async function findScenario(nameOrPath: string): Promise<Scenario> {
+export async function findScenario(nameOrPath: string): Promise<Required<Scenario>> {
   if (nameOrPath.includes('/') || nameOrPath.endsWith(ENDING)) return readScenario(nameOrPath);
   const shipped = await shippedScenarios();
   const found = shipped.find(({ name }) => name === nameOrPath);
@@ -27,7 +27,7 @@ export async function findScenario(nameOrPath: string): Promise<Scenario> {
   );
 }
 
-async function readScenario(path: string): Promise<Scenario> {
+async function readScenario(path: string): Promise<Required<Scenario>> {
   let text: string;
   try {
     text = await readFile(path, 'utf8');

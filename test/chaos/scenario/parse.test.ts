@@ -116,3 +116,15 @@ test('a scenario that is not there is refused with those that are', async (t) =>
   await t.throwsAsync(findScenario('splitbrain'), { code: 'INVALID_ARGUMENT', message: /only bridge, clock-ahead/ });
   await t.throwsAsync(findScenario('./none.scenario'), { code: 'INVALID_ARGUMENT', message: /cannot be read/ });
 });
+
+test('"late" lists nodes of the scenario', (t) => {
+  t.deepEqual(parse(`${HEAD}late n1 n3\nat 1s pause n1`).late, ['n1', 'n3']);
+  t.deepEqual(parse(`${HEAD}at 1s pause n1`).late, []);
+  t.throws(() => parse(`${HEAD}late n4\nat 1s pause n1`), { message: /:3: there is no node n4/ });
+  t.throws(() => parse(`${HEAD}late\nat 1s pause n1`), { message: /:3: "late" takes/ });
+});
+
+test('a scenario with comments may have Windows line endings', (t) => {
+  const text = `# a comment\n${HEAD}at 1s pause n1 # another\n`;
+  t.deepEqual(parse(text.replaceAll('\n', '\r\n')), parse(text));
+});

@@ -172,7 +172,9 @@ test.serial('certificates that are of no use are refused before anything is star
 test.serial('faults are put into a network with TLS, and seen there', async (t) => {
   const hurt = await startChaosCluster({ tls: files.tls, toxiproxy: 'embedded' });
   t.teardown(() => hurt.stop());
-  const along = (to: string): ReturnType<typeof lookAlong> => lookAlong(hurt, 'n1', to, { timeoutMs: LOOK_MS });
+  // A target that a user assembles may have `tls` and no `credentials`.
+  const target = { targets: hurt.targets, network: hurt.network, processes: hurt.processes, tls: hurt.tls };
+  const along = (to: string): ReturnType<typeof lookAlong> => lookAlong(target, 'n1', to, { timeoutMs: LOOK_MS });
   t.true(await waitUntil(async () => (await along('n2')).nodesAnswer, WAIT_MS));
   await hurt.inject(latency(hurt, { from: 'n1', to: 'n2', ms: 100 }));
   t.true(await waitUntil(async () => Number((await along('n2')).asked?.roundTripMs) >= 98, WAIT_MS));
