@@ -1,7 +1,7 @@
 /** Files of lines: those that import reads and export writes, {"key": …, "value": …}, and histories. */
 import { type FulcrumError, invalidArgument } from '../core/errors.js';
 import { keyProblem } from '../core/limits.js';
-import { parseJson, fromJson, toJson, type Json } from '../edge/gateway/json-value.js';
+import { parseJson, fromJson, toJson, type Json } from '../core/json-value.js';
 
 export interface Line {
   /** Counted from 1. */

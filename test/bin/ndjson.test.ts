@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import fc from 'fast-check';
 import test from 'ava';
 import { MsgpackValueCodec } from '../../src/adapters/wire/value-codec.js';
-import { fromJson, toJson, type Json } from '../../src/edge/gateway/json-value.js';
+import { fromJson, toJson, type Json } from '../../src/core/json-value.js';
 import { formatLine, linesOf, parseLine, type Line } from '../../src/bin/ndjson.js';
 import { EXIT, exitCodeOf } from '../../src/bin/terminal/exit-codes.js';
 import { FulcrumError, type ErrorCode } from '../../src/core/errors.js';

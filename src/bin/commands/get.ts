@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { toJson } from '../../edge/gateway/json-value.js';
+import { toJson } from '../../core/json-value.js';
 import type { GetResult } from '../../index.js';
 import { addClient, type ClientFlags } from '../arguments.js';
 import { withClient } from '../cluster/connected.js';

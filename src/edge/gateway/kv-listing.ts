@@ -3,7 +3,7 @@ import type { Client } from '../../client/client.js';
 import type { Page, PageOptions } from '../../client/scan/scan-options.js';
 import type { Answer, Exchange } from './exchange.js';
 import { JSON_TYPE } from '../http-server.js';
-import { JsonRoom, toJson } from './json-value.js';
+import { JsonRoom, toJson } from '../../core/json-value.js';
 import { checkNames, flagOf, levelOf, numberOf } from './kv-query.js';
 
 const NAMES = ['from', 'to', 'limit', 'cursor', 'offset', 'reverse', 'level'] as const;

@@ -2,7 +2,7 @@
 import type { Client } from '../../client/client.js';
 import type { WatchedChange } from '../../client/watch/watch-options.js';
 import type { Answer, Exchange } from './exchange.js';
-import { toJson } from './json-value.js';
+import { toJson } from '../../core/json-value.js';
 import { checkNames, flagOf } from './kv-query.js';
 
 const NAMES = ['watch', 'from', 'to', 'cursor', 'snapshot'] as const;

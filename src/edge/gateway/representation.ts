@@ -5,7 +5,7 @@
 import type { Receipt } from '../../core/receipt.js';
 import { invalidArgument } from '../../core/errors.js';
 import { JSON_TYPE } from '../http-server.js';
-import { parseJson, fromJson, toJson } from './json-value.js';
+import { parseJson, fromJson, toJson } from '../../core/json-value.js';
 
 interface Representation {
   readonly type: string;

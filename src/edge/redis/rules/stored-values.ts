@@ -2,7 +2,7 @@
  * What the SDK and Redis make of each other's values. Redis writes bytes; it reads texts as their UTF-8, numbers as their
  * digits, and everything else as the JSON that the gateway and `fulcrum export` write.
  */
-import { toJson } from '../../gateway/json-value.js';
+import { toJson } from '../../../core/json-value.js';
 import { Failure } from '../resp/reply.js';
 
 /** The bytes that Redis' clients see of a value that the SDK has read. */

@@ -7,8 +7,9 @@
  *
  * A plain object that looks like one of these is wrapped as {"$object": …}.
  */
-import { type FulcrumError, invalidArgument } from '../../core/errors.js';
-import { BIGINT_BITS_MAX, NESTING_MAX } from '../../core/defaults.js';
+/* oxlint-disable no-restricted-globals -- Dates are data here; this file never reads the clock. */
+import { type FulcrumError, invalidArgument } from './errors.js';
+import { BIGINT_BITS_MAX, NESTING_MAX } from './defaults.js';
 
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
