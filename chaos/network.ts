@@ -45,6 +45,7 @@ const itsAddress: Upstream = (_, { address }) => address;
 interface ListedProxy {
   readonly name: string;
   readonly listen: string;
+  readonly upstream: string;
   readonly toxics: readonly {
     readonly name: string;
     readonly type: ToxicType;
@@ -83,17 +84,18 @@ export class Network {
     return Network.extend(url, topology, upstream);
   }
 
-  /** Makes the proxies that are missing: nodes have come. */
+  /** Creates the proxies of new nodes. A client proxy listens on the node's advertised address, if it has one. */
   static async extend(url: string, topology: Topology, upstream = itsAddress): Promise<Network> {
-    const there = new Set((await proxiesOf(url, topology.name)).map(({ name }) => name));
-    const missing = pathsOf(topology).filter(({ from, to }) => !there.has(proxyName(topology.name, from, to)));
-    const wanted = missing.map(({ from, to }) => ({
+    const existing = new Map((await proxiesOf(url, topology.name)).map((proxy) => [proxy.name, proxy.upstream]));
+    const wanted = pathsOf(topology).map(({ from, to }) => ({
       name: proxyName(topology.name, from, to),
-      listen: '127.0.0.1:0',
+      listen: (from === CLIENTS ? nodeNamed(topology, to).advertise : undefined) ?? '127.0.0.1:0',
       upstream: upstream(from, nodeNamed(topology, to)),
       enabled: true,
     }));
-    await asked(url, new Toxiproxy(url).populate(wanted));
+    // A proxy with another upstream belonged to a removed node of the same name; populate replaces it.
+    const missing = wanted.filter((proxy) => existing.get(proxy.name) !== proxy.upstream);
+    if (missing.length > 0) await asked(url, new Toxiproxy(url).populate(missing));
     return Network.attach(url, topology);
   }
 
@@ -163,7 +165,9 @@ export class Network {
         return { label: labelOf(toxic), from, to, type, attributes, toxicity };
       }),
     );
-    return [...new Map(placed.map((one) => [`${one.label} ${one.from} ${one.to}`, one])).values()];
+    const isPresent = (party: string): boolean => party === CLIENTS || this.nodes.includes(party);
+    const active = placed.filter(({ from, to }) => isPresent(from) && isPresent(to));
+    return [...new Map(active.map((one) => [`${one.label} ${one.from} ${one.to}`, one])).values()];
   }
 
   /** The proxies themselves. */

@@ -44,13 +44,18 @@ export class ProxiedLinks {
 
   /** Lays the links, instead of those there were; the topology says where everybody is reached now. */
   async rewire(topology: Topology): Promise<Topology> {
-    await this.#network?.close();
+    await this.releasePorts();
     if (this.toxiproxy.kind === 'given' && this.janitor !== undefined) reapLater(this.toxiproxy.url, topology.name);
     this.#network = await Network.create(this.toxiproxy.url, topology, this.upstream);
     return this.#network.rewire(topology);
   }
 
-  /** Lays those that are missing, of nodes that have come. */
+  /** Removes the proxies and keeps the server. */
+  async releasePorts(): Promise<void> {
+    await this.#network?.close();
+  }
+
+  /** Updates the links after a membership change. */
   async extend(topology: Topology): Promise<Topology> {
     this.#network = await Network.extend(this.toxiproxy.url, topology, this.upstream);
     return this.#network.rewire(topology);

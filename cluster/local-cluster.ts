@@ -25,7 +25,7 @@ import { spawnNode, type NodeChild } from './processes/node-child.js';
 import { pauseProcess, resumeProcess, endNow, stopProcess } from './processes/signals.js';
 import { waitUntil } from './processes/wait.js';
 import { randomFreePorts } from './processes/ports.js';
-import { topologyAfter, withNewNode } from './planned-topology.js';
+import { nextId, topologyAfter, withNewNode } from './planned-topology.js';
 import {
   clientAddress,
   memberAddress,
@@ -68,6 +68,8 @@ export class LocalCluster implements AsyncDisposable {
   readonly #clients = new Set<Client>();
   /** Each node's start that is under way, or was the last. Two processes would fight for the folder. */
   readonly #starts = new Map<string, Promise<void>>();
+  /** Removed nodes keep their folders, so a new node must not take one of their names. */
+  readonly #removed: NodeTopology[] = [];
   #rewritten: Promise<Topology> | undefined;
   #admin: Promise<Admin> | undefined;
   #stopped: Promise<void> | undefined;
@@ -142,7 +144,8 @@ export class LocalCluster implements AsyncDisposable {
   async add(options: ChangeMembersOptions = {}): Promise<string> {
     const grown = await this.#rewrite(async (topology) => {
       const [grpc, http] = (await randomFreePorts(2)) as [number, number];
-      return this.wired(withNewNode(topology, { grpc, http }).topology);
+      const id = nextId({ ...topology, nodes: [...topology.nodes, ...this.#removed] });
+      return this.wired(withNewNode(topology, { grpc, http }, id).topology);
     });
     const node = grown.nodes.at(-1)!;
     await this.#start(node, 'listening');
@@ -156,7 +159,7 @@ export class LocalCluster implements AsyncDisposable {
     return this.#cluster.topology;
   }
 
-  /** Says how a node that is to come and the others reach each other. */
+  /** Returns the topology with the routes between its nodes. Called for every membership change. */
   protected wired(topology: Topology): Promise<Topology> {
     return Promise.resolve(topology);
   }
@@ -165,6 +168,7 @@ export class LocalCluster implements AsyncDisposable {
   async remove(id: string, options: ChangeMembersOptions = {}): Promise<void> {
     const child = this.#child(id);
     await this.#change({ kind: 'remove', node: id }, options);
+    this.#removed.push(child.node);
     // The node ends by itself, unless it could not hear that it may.
     if (!(await waitUntil(() => Promise.resolve(child.exit !== undefined), LEAVE_TIMEOUT_MS))) await stopProcess(child);
     this.#children.delete(id);
@@ -189,7 +193,7 @@ export class LocalCluster implements AsyncDisposable {
 
   async #change(change: MemberChange, options: ChangeMembersOptions): Promise<void> {
     const { replicas } = await (await this.admin()).changeMembers(change, options);
-    await this.#rewrite((topology) => topologyAfter(topology, change, replicas));
+    await this.#rewrite((topology) => this.wired(topologyAfter(topology, change, replicas)));
   }
 
   /** Edits the cluster file after all edits before, so that changes which overlap lose nothing of each other. */

@@ -58,7 +58,9 @@ export function rollbackDisk(cluster: WithFolders & Pick<LocalCluster, 'kill' | 
     async heal() {
       if (!isCopied) return;
       isCopied = false;
-      const folder = nodeAmong(cluster.nodes, id).folder;
+      const folder = cluster.nodes.find((node) => node.id === id)?.folder;
+      // The node was removed after the copy was made.
+      if (folder === undefined) return;
       await cluster.kill(id);
       await rm(folder, { recursive: true });
       await rename(copyOf(folder), folder);

@@ -19,13 +19,15 @@ export function pause(target: ChaosTarget, id: string): Fault {
 
 /** `state`: of the process under this fault. */
 function processFault(
-  { processes }: ChaosTarget,
+  target: ChaosTarget,
   id: string,
   inject: 'kill' | 'pause',
   state: ProcessState,
   heal: 'start' | 'resume',
 ): Fault {
-  const isThere = (): boolean => processes.state(id) === state;
+  const { processes } = target;
+  // A node that is not a member has no process, which must not count as killed.
+  const isThere = (): boolean => target.targets.some((node) => node.id === id) && processes.state(id) === state;
   return {
     description: `${inject} ${id}`,
     inject: async () => (isThere() ? undefined : processes[inject](id)),

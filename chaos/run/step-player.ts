@@ -59,16 +59,23 @@ export class StepPlayer {
     await this.#healAll();
   }
 
-  async #perform({ action, atMs, forMs }: Step, endMs: number): Promise<void> {
-    if (isInstant(action)) return this.#noted(Object.values(action).join(' '), () => this.#carryOut(action));
-    const fault = makeFault(this.cluster, action)!;
+  async #perform({ action, forMs }: Step, endMs: number): Promise<void> {
+    const title = Object.values(action).join(' ');
+    if (isInstant(action)) return this.#noted(title, () => this.#carryOut(action));
+    let fault: Fault;
+    try {
+      fault = makeFault(this.cluster, action)!;
+    } catch (error) {
+      // The step names a node that is not a member at this time.
+      return this.#noted(title, () => Promise.reject(error as Error));
+    }
     const span = this.#begin(fault.description);
     const healAtMs = forMs === undefined ? endMs : span.fromMs + forMs;
     const active = { span, fault };
     this.#active.push(active);
     try {
       await fault.inject();
-      await this.#confirm(active, healAtMs, forMs ?? endMs - atMs);
+      await this.#confirm(active, healAtMs, forMs ?? endMs - span.fromMs);
       if (forMs === undefined) return;
       await sleep(Math.max(0, healAtMs - historyTimeMs()));
       await this.#heal(active);

@@ -48,6 +48,10 @@ export async function randomPortRun(length: number, host = '127.0.0.1'): Promise
   }
 }
 
+export function isInRandomRange(port: number): boolean {
+  return port >= RANDOM_FIRST && port <= RANDOM_LAST;
+}
+
 /** The first free port from `from` on that is not in `except`. */
 export async function nextFreePort(from: number, except: ReadonlySet<number>, host = '127.0.0.1'): Promise<number> {
   for (let port = from; port <= PORT_LAST; port += 1) {

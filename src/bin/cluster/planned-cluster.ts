@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { plannedNodes, plannedTopology, type WantedShape } from '../../../cluster/planned-topology.js';
 import { choosePorts, type MovedPort } from '../../../cluster/processes/ports.js';
+import { withWellKnownPorts } from '../../../cluster/proxy-ports.js';
 import { readClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import type { Topology } from '../../core/cluster-file/topology.js';
 
@@ -22,7 +23,7 @@ export async function planCluster(file: string, wanted: Wanted): Promise<Plan> {
   // Refuses before any port is looked for.
   plannedTopology('planned', existing, wanted, { grpc: [], http: [] });
   const wishes = { grpcFirst: wanted.grpcPort, httpFirst: wanted.httpPort };
-  const ports = await choosePorts(plannedNodes(existing, wanted), existing, wishes);
+  const ports = await choosePorts(plannedNodes(existing, wanted), existing && withWellKnownPorts(existing), wishes);
   const topology = plannedTopology(`local-${randomBytes(3).toString('hex')}`, existing, wanted, ports);
   return { topology, moved: ports.moved };
 }

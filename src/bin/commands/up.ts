@@ -10,6 +10,7 @@ import type { NodeChild } from '../../../cluster/processes/node-child.js';
 import type { MovedPort } from '../../../cluster/processes/ports.js';
 import { runningNode } from '../../../cluster/processes/run-file.js';
 import { startAll, startFailure, startMissing, type StartedCluster } from '../../../cluster/processes/start-nodes.js';
+import { withNodesBehindProxies } from '../../../cluster/proxy-ports.js';
 import {
   folderOf,
   readClusterFile,
@@ -101,6 +102,8 @@ async function up(asked: UpOptions, output: Output): Promise<void> {
   const file = clusterPath(options.folder ?? options.cluster ?? FOLDER_DEFAULT);
   const existing = await readClusterFile(file);
   if (existing !== undefined && runningPids(existing).size > 0) return joinRunning(existing, options, output);
+  // Proxies that outlived their nodes still hold the gRPC ports.
+  if (existing !== undefined) await endProxies(existing);
   if (options.detach === true) return upDetached(file, options, output);
   // Every process has been told to end: what the console is still waiting for does not come any more.
   await upInForeground(file, options, output);
@@ -207,10 +210,12 @@ async function start(file: string, options: UpOptions, output: Output, parent?: 
   let links: ProxiedLinks | undefined;
   try {
     const write = async (): Promise<ClusterFile> => {
+      await links?.releasePorts();
       const { topology, moved } = await planCluster(file, options);
       for (const one of moved) output.note(describeMove(topology, one));
       links ??= await linksFor(file, options, parent);
-      const cluster = await writeClusterFile(file, links === undefined ? topology : await links.rewire(topology));
+      const proxied = await links?.rewire(await withNodesBehindProxies(topology));
+      const cluster = await writeClusterFile(file, proxied ?? topology);
       if (links !== undefined) await writeChaosFile(cluster, links.toxiproxy);
       return cluster;
     };

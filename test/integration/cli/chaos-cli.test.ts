@@ -2,6 +2,7 @@
 import test from 'ava';
 import { processState } from '../../../cluster/processes/process-state.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
+import { connect } from '../../../src/index.js';
 import { cliIn, ownPorts, RunningCli, workFolder } from './run-cli.js';
 
 const WAIT_MS = 60_000;
@@ -106,3 +107,25 @@ for (const signal of ['SIGINT', 'SIGKILL'] as const) {
     t.true(await waitUntil(isSilent, WAIT_MS));
   });
 }
+
+test.serial('client faults apply at the well-known gRPC port, which stays the same across restarts', async (t) => {
+  const fulcrum = cliIn(await workFolder(t));
+  const ports = await ownPorts();
+  const address = `127.0.0.1:${ports[ports.indexOf('--grpc-port') + 1]}`;
+  const up = async (...flags: readonly string[]): Promise<void> => {
+    const { out } = await fulcrum('up', '--detach', '--json', ...flags);
+    t.like(JSON.parse(out), { nodes: [{ address }] });
+  };
+  await up('--chaos', '--nodes', '1', ...ports);
+  const client = await connect(address);
+  t.teardown(() => client.close());
+  await client.put('key', 'kept');
+  t.like(await fulcrum('chaos', 'partition', 'clients | n1'), { code: 0 });
+  await t.throwsAsync(client.get('key', { timeoutMs: 500 }));
+  await fulcrum('chaos', 'kill', 'n1');
+  await up('--chaos');
+  t.like(await fulcrum('add'), { code: 0 });
+  await fulcrum('down');
+  await up();
+  t.is((await fulcrum('get', 'key')).out, 'kept');
+});

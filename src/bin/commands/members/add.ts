@@ -4,6 +4,7 @@ import { Network } from '../../../../chaos/network.js';
 import { isLocal, LOOPBACK, nextId, withNewNode } from '../../../../cluster/planned-topology.js';
 import { portsBeside } from '../../../../cluster/processes/ports.js';
 import { runningNode } from '../../../../cluster/processes/run-file.js';
+import { withNodesBehindProxies, withWellKnownPorts } from '../../../../cluster/proxy-ports.js';
 import { folderOf, writeClusterFile, type ClusterFile } from '../../../adapters/cluster-file/cluster-file.js';
 import { memberAddress, nodeNamed, type NodeTopology } from '../../../core/cluster-file/topology.js';
 import { invalidArgument } from '../../../core/errors.js';
@@ -59,9 +60,10 @@ async function planned(
 ): Promise<{ readonly cluster: ClusterFile; readonly node: NodeTopology }> {
   const known = topology.nodes.find((node) => node.id === id);
   if (known !== undefined) return { cluster: { file, topology }, node: known };
-  const grown = withNewNode(topology, await portsBeside(topology.nodes, LOOPBACK), id);
+  const grown = withNewNode(topology, await portsBeside(withWellKnownPorts(topology).nodes, LOOPBACK), id);
   const proxies = readChaosFile({ file, topology });
-  const network = proxies && (await Network.extend(proxies.url, grown.topology));
-  const cluster = await writeClusterFile(file, network?.rewire(grown.topology) ?? grown.topology);
+  const placed = proxies === undefined ? grown.topology : await withNodesBehindProxies(grown.topology);
+  const network = proxies && (await Network.extend(proxies.url, placed));
+  const cluster = await writeClusterFile(file, network?.rewire(placed) ?? placed);
   return { cluster, node: nodeNamed(cluster.topology, grown.node.id) };
 }

@@ -1,0 +1,29 @@
+/**
+ * Ports of a cluster started with `up --chaos`. The client proxies take the well-known gRPC ports (7401, …) and the nodes
+ * listen on random ones, so that a client with a hard-coded address cannot bypass a fault.
+ */
+import { parseAddress } from '../src/core/cluster-file/address.js';
+import { clientAddress, type NodeTopology, type Topology } from '../src/core/cluster-file/topology.js';
+import { LOOPBACK } from './planned-topology.js';
+import { isInRandomRange, randomPortRun } from './processes/ports.js';
+
+/** Moves each node that has no proxy yet to a random port, and advertises its planned address for the proxy. */
+export async function withNodesBehindProxies(topology: Topology): Promise<Topology> {
+  const planned = new Set(topology.nodes.flatMap(({ address, http }) => [address, http]));
+  const moved = async (node: NodeTopology): Promise<NodeTopology> => {
+    if (node.advertise !== undefined) return node;
+    const address = `${LOOPBACK}:${await randomPortRun(1)}`;
+    return planned.has(address) ? moved(node) : { ...node, address, advertise: node.address };
+  };
+  return { ...topology, nodes: await Promise.all(topology.nodes.map(moved)) };
+}
+
+/** Reverses {@link withNodesBehindProxies}, so that ports are planned from the addresses that clients know. */
+export function withWellKnownPorts(topology: Topology): Topology {
+  if (topology.chaos !== true) return topology;
+  // In cluster files of earlier releases the node itself has the well-known port.
+  const nodes = topology.nodes.map((node) =>
+    isInRandomRange(parseAddress(node.address)!.port) ? { ...node, address: clientAddress(node) } : node,
+  );
+  return { ...topology, nodes };
+}
