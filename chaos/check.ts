@@ -1,5 +1,6 @@
 /** Runs all checkers over one history. */
 import { checkConvergence, type ReplicaDump } from './checkers/convergence.js';
+import { coverageProblem } from './checkers/coverage.js';
 import { checkDefiniteFailures } from './checkers/definite-failures.js';
 import { checkDeletedKeys } from './checkers/deleted-keys.js';
 import { checkEffectOnce } from './checkers/effect-once.js';
@@ -40,8 +41,10 @@ const CHECK: OptionNames<CheckOptions> = {
 };
 
 export interface CheckResult {
-  /** `invalid` where any checker says so, otherwise `undecided` where any says so. */
+  /** `invalid` if any checker says so; otherwise `undecided` if any says so or if nothing could be checked. */
   readonly verdict: Outcome;
+  /** Why the verdict is `undecided` although every checker finished. */
+  readonly reason?: string;
   readonly operations: number;
   readonly keys: number;
   readonly outcomes: { readonly ok: number; readonly fail: number; readonly unknown: number };
@@ -68,19 +71,25 @@ export function check(history: readonly HistoryEvent[], options: CheckOptions = 
     verdicts.push(checkReceipts(operations, { replicas: options.replicas, copies: options.copies }));
   }
   if (options.dumps !== undefined) verdicts.push(checkConvergence(options.dumps, options.homes));
-  return {
+  const result = {
     verdict: overall(verdicts),
     operations: operations.length,
     keys: new Set(operations.map(({ key }) => key)).size,
     outcomes: { ok: count(operations, 'ok'), fail: count(operations, 'fail'), unknown: count(operations, 'unknown') },
     verdicts,
   };
+  return undecidedIf(result, coverageProblem(operations, verdicts));
+}
+
+/** Downgrades a `valid` result if there is a reason why it proves nothing. */
+export function undecidedIf(result: CheckResult, reason: string | undefined): CheckResult {
+  return reason === undefined || result.verdict !== 'valid' ? result : { ...result, verdict: 'undecided', reason };
 }
 
 /** The same judgement with one more checker's. */
-export function withVerdict(result: CheckResult, verdict: Verdict): CheckResult {
+export function withVerdict({ reason, ...result }: CheckResult, verdict: Verdict): CheckResult {
   const verdicts = [...result.verdicts, verdict];
-  return { ...result, verdict: overall(verdicts), verdicts };
+  return undecidedIf({ ...result, verdict: overall(verdicts), verdicts }, reason);
 }
 
 function overall(verdicts: readonly Verdict[]): Outcome {
@@ -106,6 +115,7 @@ export function renderVerdicts(result: CheckResult): string {
       ? [`${checker}: ${undecidedKeys.length} keys too hard for the budget, first ${JSON.stringify(undecidedKeys[0])}`]
       : []),
   ]);
+  if (result.reason !== undefined) reasons.push(result.reason);
   const summary = `${result.operations} operations on ${result.keys} keys: ${ok} ok, ${fail} failed, ${unknown} unknown. Verdict: ${result.verdict}.`;
   return [...lines, '', ...reasons, ...(reasons.length > 0 ? [''] : []), summary, ''].join('\n');
 }

@@ -68,7 +68,9 @@ async function main(): Promise<number> {
   if (values.json) process.stdout.write(`${JSON.stringify(matrix, null, 2)}\n`);
   else print(matrix);
   if (matrix.cells.some(({ verdict }) => verdict === 'invalid')) return 1;
-  return matrix.cells.some(({ verdict }) => verdict === 'undecided') ? 3 : 0;
+  // Some cells are expected to refuse every call, such as ALL during a partition, and have nothing to check.
+  const served = matrix.cells.filter(({ availability }) => availability > 0);
+  return served.length === 0 || served.some(({ verdict }) => verdict === 'undecided') ? 3 : 0;
 }
 
 async function write(matrix: Matrix): Promise<void> {

@@ -51,6 +51,7 @@ export function claimText({ claimed }: Cell): string {
 
 /** Whether every checker agreed, and what the answers looked like beyond what they claimed. */
 export function heldText({ verdict, looksLinearizable, claimed }: Cell): string {
+  if (verdict === 'undecided' && looksLinearizable === null) return 'nothing to check';
   const said = verdict === 'valid' ? 'yes' : verdict === 'invalid' ? 'NO' : 'undecided';
   const claimsLess = claimed.quorum > 0 || claimed.eventual > 0;
   if (looksLinearizable === null || !claimsLess) return said;

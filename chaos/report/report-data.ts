@@ -35,6 +35,8 @@ export interface ReportData extends Measured, Pick<Scenario, 'title' | 'about' |
   /** Whether every promise held. */
   readonly held: boolean;
   readonly verdict: Outcome;
+  /** Why the run proves nothing, if that makes it `undecided`. */
+  readonly reason?: string | undefined;
   readonly operations: number;
   /** Time from the heal until all home replicas held the same, in milliseconds; null: never. */
   readonly convergedMs: number | null;
@@ -63,6 +65,7 @@ export function reportOf(run: RunResult): ReportData {
     toxiproxy,
     held: result.verdict === 'valid',
     verdict: result.verdict,
+    reason: result.reason,
     operations: result.operations,
     convergedMs: settledMs === undefined ? null : Math.round(settledMs),
     verdicts: result.verdicts.map(verdictOf),

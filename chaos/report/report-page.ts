@@ -30,8 +30,9 @@ ${explanationsOf(report)}
   });
 }
 
-export function outcomeText({ verdict }: ReportData): string {
+export function outcomeText({ verdict, reason }: ReportData): string {
   if (verdict === 'valid') return 'Every promise held.';
+  if (reason !== undefined) return `Undecided. ${reason}`;
   return verdict === 'invalid' ? 'A promise was broken.' : 'Not everything could be decided.';
 }
 

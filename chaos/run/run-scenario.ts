@@ -3,9 +3,9 @@ import type { Client } from '../../src/client/client.js';
 import type { Level } from '../../src/core/level.js';
 import { checkOptions, type OptionNames } from '../../src/core/option-names.js';
 import type { Policy } from '../../src/core/policy.js';
-import { check, withVerdict, type CheckResult } from '../check.js';
+import { check, undecidedIf, withVerdict, type CheckResult } from '../check.js';
 import { checkCounters } from '../checkers/counters.js';
-import { pairOperations } from '../checkers/operation.js';
+import { isAcknowledged, pairOperations, type Operation } from '../checkers/operation.js';
 import type { HistoryEvent } from '../history.js';
 import { historyTimeMs } from '../history-writer.js';
 import type { Scenario } from '../scenario/scenario.js';
@@ -118,6 +118,7 @@ async function runOn(
   const converged = await awaitConvergence({ clients: present, replicas, keys, late }, CONVERGENCE_TIMEOUT_MS);
   await readFinals(keys, any, history);
   watcher?.phase('checking', history);
+  const operations = pairOperations(history);
   return {
     scenario,
     engine,
@@ -127,9 +128,9 @@ async function runOn(
     history,
     startMs,
     spans: player.spans,
-    measured: measure(pairOperations(history), startMs, endMs),
+    measured: measure(operations, startMs, endMs),
     settledMs: converged.tookMs,
-    result: judge(history, replicas, converged),
+    result: undecidedIf(judge(history, replicas, converged), runProblem(player.spans, operations)),
   };
 }
 
@@ -140,4 +141,13 @@ export function judge(history: readonly HistoryEvent[], replicas: number, conver
     result,
     checkCounters(pairOperations(history), (key) => key.startsWith(COUNTER_PREFIX)),
   );
+}
+
+/** Returns why a run proves nothing about behaviour under faults, or undefined. */
+export function runProblem(spans: readonly Span[], operations: readonly Operation[]): string | undefined {
+  if (spans.every(({ title, problem }) => title === 'heal' || problem !== undefined)) return 'No fault took effect.';
+  if (!operations.some(isAcknowledged)) return 'No write succeeded, so none could have been lost.';
+  const finals = operations.filter(({ final }) => final);
+  const isUnread = finals.length > 0 && finals.every(({ outcome }) => outcome !== 'ok');
+  return isUnread ? 'No key could be read after the faults were healed.' : undefined;
 }

@@ -5,14 +5,14 @@
 import type { Client } from '../../src/client/client.js';
 import type { ClientOptions } from '../../src/client/calls/options.js';
 import { startChaosCluster, type ChaosCluster } from '../chaos-cluster.js';
-import type { CheckResult } from '../check.js';
+import { undecidedIf, type CheckResult } from '../check.js';
 import { pairOperations } from '../checkers/operation.js';
 import type { HistoryEvent } from '../history.js';
 import { historyTimeMs } from '../history-writer.js';
 import { halfAndHalf, keysOf } from '../workloads.js';
 import { Callers, groupOf } from '../run/callers.js';
 import { isAnswered, latencyOf } from '../run/measures.js';
-import { judge } from '../run/run-scenario.js';
+import { judge, runProblem } from '../run/run-scenario.js';
 import { StepPlayer } from '../run/step-player.js';
 import { SITUATION_SECONDS, situations, type Situation } from './situations.js';
 
@@ -35,6 +35,8 @@ interface Comparison {
   readonly sides: readonly Side[];
   /** Promises that were broken, in words: none may be, whatever the network does. */
   readonly broken: readonly string[];
+  /** The situations that could not be checked, each with the reason. */
+  readonly undecided: readonly string[];
 }
 
 interface CompareOptions {
@@ -60,17 +62,20 @@ export async function compareClients(options: CompareOptions): Promise<Compariso
   try {
     const sides: Side[] = [];
     const broken: string[] = [];
+    const undecided: string[] = [];
     for (const situation of situations()) {
       options.onSituation?.(situation);
       const { rows, result } = await runSituation(cluster, situation, options.seed);
       sides.push(...rows);
+      if (result.verdict === 'undecided')
+        undecided.push(`${situation.name}: ${result.reason ?? 'The search budget ran out.'}`);
       for (const { checker, violations } of result.verdicts) {
         broken.push(
           ...violations.slice(0, 3).map(({ explanation }) => `${situation.name}: ${checker}: ${explanation}`),
         );
       }
     }
-    return { sides, broken };
+    return { sides, broken, undecided };
   } finally {
     await cluster.stop();
   }
@@ -121,7 +126,7 @@ async function runSituation(
       ...clients[resilience].counts,
     };
   });
-  return { rows, result: judge(history, cluster.nodes.length) };
+  return { rows, result: undecidedIf(judge(history, cluster.nodes.length), runProblem(player.spans, operations)) };
 }
 
 async function countedClient(cluster: ChaosCluster, resilience: Side['resilience']): Promise<Counted> {

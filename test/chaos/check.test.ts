@@ -1,8 +1,9 @@
 import test from 'ava';
 import { check, renderVerdicts } from '../../chaos/check.js';
 import { timelineHtml, timelineText } from '../../chaos/report/timeline.js';
+import { judge, runProblem } from '../../chaos/run/run-scenario.js';
 import { atomicHistory } from './support/atomic-register.js';
-import { get, put, unknownPut, vouched } from './support/written-history.js';
+import { call, failedPut, get, operationsOf, put, unknownPut, vouched, weakPut } from './support/written-history.js';
 
 const stale = [
   ...put('a', 0, 1, 'x', 'v1'),
@@ -84,4 +85,42 @@ test('the page is self-contained, escaped, and drawn for light and dark', (t) =>
   t.regex(page, /prefers-color-scheme: dark/);
   t.is(page.match(/<rect /g)!.length, counterexample.operations.length);
   t.is(page.match(/<g class="offending">/g)!.length, 1);
+});
+
+const bareRead = call('a', 4, 5, 'get', {}, { value: 'x' });
+
+for (const [what, calls, reason] of [
+  ['no operations', [], /is empty/],
+  ['only failures', [failedPut('a', 0, 1, 'x'), unknownPut('a', 2, 'y')], /No operation succeeded/],
+  ['no receipts', [call('a', 0, 1, 'put', { value: 'y' }, {}), bareRead], /No read has a receipt/],
+  ['receipts on writes only', [put('a', 0, 1, 'y', 'v1'), bareRead], /No read has a receipt/],
+  ['only eventual results', [weakPut('a', 0, 1, 'y', 'v1'), get('a', 2, 3, 'x', 'v0', vouched('eventual'))], /stale/],
+] as const) {
+  test(`a history with ${what} is undecided, and the result says why`, (t) => {
+    for (const result of [check(calls.flat()), judge(calls.flat(), 3)]) {
+      t.is(result.verdict, 'undecided');
+      t.regex(renderVerdicts(result), reason);
+    }
+  });
+}
+
+test('a run needs a fault that took effect, a successful write and a final read', (t) => {
+  const pause = { title: 'pause n1', fromMs: 0, confirmedMs: 1, toMs: 2, problem: undefined };
+  const write = put('a', 0, 1, 'x', 'v1');
+  t.is(runProblem([pause], operationsOf(write)), undefined);
+  t.regex(
+    runProblem(
+      [
+        { ...pause, problem: 'not seen' },
+        { ...pause, title: 'heal' },
+      ],
+      operationsOf(write),
+    )!,
+    /No fault/,
+  );
+  t.regex(runProblem([pause], operationsOf(get('a', 0, 1, null)))!, /No write/);
+  t.regex(
+    runProblem([pause], operationsOf(write, call('a', 2, 3, 'get', { final: true }, { type: 'fail' })))!,
+    /No key/,
+  );
 });

@@ -100,3 +100,12 @@ test.serial('a promise that was broken is exit code 1, and the report says which
 test('a scenario that is not there is refused before anything is started', async (t) => {
   await t.throwsAsync(chaosRun('no-such-scenario', {}, new Kept()), { code: 'INVALID_ARGUMENT' });
 });
+
+test.serial('a run in which no fault took effect is exit code 3', async (t) => {
+  t.timeout(180_000);
+  const { folder, scenario } = await workplace(t);
+  await writeFile(scenario, 'title T\nnodes 1\nworkload register\nseconds 1\nat 0s latency * * 5ms\nat 1s heal\n');
+  const output = new Kept();
+  t.is(await chaosRun(scenario, { report: folder, toxiproxy: 'embedded' }, output), EXIT.failed);
+  t.like(output.documents[0], { held: false, verdict: 'undecided', reason: 'No fault took effect.' });
+});

@@ -38,7 +38,7 @@ A run is judged, so that these exit codes are its own:
   0  every promise held
   1  a promise was broken
   2  wrong usage, or the scenario cannot be read
-  3  not refuted, but not decided either, or no fault took effect`;
+  3  undecided: no fault took effect, nothing could be checked, or the search budget ran out`;
 
 const SCENARIO_FILES = `
 A scenario is a file of lines such as these; what is wrong with one is told with its number:
@@ -179,11 +179,9 @@ function overview(reported: readonly Reported[], { style }: Output): string[] {
   return [textTable(['policy', 'verdict', 'answered', 'p99', 'converged'], rows, style)];
 }
 
-/** A run in which nothing took effect shows nothing. */
 function exitCodeFor(reports: readonly ReportData[]): ExitCode {
   if (reports.some(({ verdict }) => verdict === 'invalid')) return EXIT.notFound;
-  const showsNothing = ({ spans, unseenFaults }: ReportData): boolean => unseenFaults === spans.length;
-  return reports.some((one) => !one.held || showsNothing(one)) ? EXIT.failed : EXIT.done;
+  return reports.every(({ held }) => held) ? EXIT.done : EXIT.failed;
 }
 
 async function listScenarios(_options: object, output: Output): Promise<void> {
@@ -206,18 +204,20 @@ async function listScenarios(_options: object, output: Output): Promise<void> {
 /** What breakers and hedging are worth while one node misbehaves. */
 async function compareSdk(options: { readonly seed?: number | undefined }, output: Output): Promise<ExitCode> {
   const { seed = SEED_DEFAULT } = options;
-  const { sides, broken } = await compareClients({
+  const { sides, broken, undecided } = await compareClients({
     seed,
     onSituation: ({ name, about }) => output.note(output.noteStyle.dim(`  ${name}: ${about} …`)),
   });
+  const problems = [...broken, ...undecided];
   const head = ['situation', 'breakers, hedging', 'calls', 'success', 'p50', 'p99', 'retries', 'hedges', 'opened'];
   output.result(
-    { callTimeoutMs: CALL_TIMEOUT_MS, sides, broken },
+    { callTimeoutMs: CALL_TIMEOUT_MS, sides, broken, undecided },
     textTable(head, sides.map(rowOf), output.style),
     `  success: answered within ${CALL_TIMEOUT_MS} ms. Reads and writes at QUORUM through both clients at the same time.`,
-    broken.length === 0 ? output.style.good('  Every promise held.') : output.style.bad(broken.join('\n')),
+    problems.length === 0 ? output.style.good('  Every promise held.') : output.style.bad(problems.join('\n')),
   );
-  return broken.length === 0 ? EXIT.done : EXIT.notFound;
+  if (broken.length > 0) return EXIT.notFound;
+  return undecided.length > 0 ? EXIT.failed : EXIT.done;
 }
 
 function rowOf({

@@ -26,7 +26,7 @@ A history is judged, and nothing is sent, so that these exit codes are its own:
   0  every checker found it valid
   1  at least one checker refuted it
   2  it was not judged: the file cannot be read as a history, or the page not be written
-  3  not refuted, but too hard to decide within the budget`;
+  3  undecided: nothing in it could be checked, or the search budget ran out`;
 
 const EXIT_OF: Readonly<Record<Outcome, ExitCode>> = {
   valid: EXIT.done,
@@ -88,7 +88,7 @@ async function readLines(file: string): Promise<string[]> {
   return lines;
 }
 
-/** A history without operations would be valid whatever happened. */
+/** Throws INVALID_ARGUMENT for a file without operations. */
 function parse(lines: readonly string[], file: string): HistoryEvent[] {
   const isLog = lines.some((line) => /^INFO\s+jepsen/.test(line));
   const events = isLog ? parseJepsenRegisterLog(lines) : parseHistory(lines);

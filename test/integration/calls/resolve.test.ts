@@ -3,6 +3,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import test, { type ExecutionContext } from 'ava';
 import type { LocalCluster } from '../../../cluster/index.js';
+import { waitFor } from '../../../cluster/processes/wait.js';
 import { connect, type Client, type Resolution } from '../../../src/index.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
 import { untilAnswered } from './calls-through.js';
@@ -53,7 +54,8 @@ test.serial(
       // Two of three nodes stand still: whatever is sent cannot be answered, and may go on when they run again.
       const lost = await putThenDie(cluster, [key, 'paid', 'QUORUM', opId], ['n2', 'n3']);
       if (lost.definite === true || lost.operation === undefined) {
-        t.log(`${key}: ${JSON.stringify(lost)}`);
+        t.true(lost.definite, JSON.stringify(lost));
+        t.false((await untilAnswered(() => client.get(key))).found);
         continue;
       }
       if (opId !== '') t.is(lost.operation, opId);
@@ -61,7 +63,7 @@ test.serial(
       outcomes.push(first.outcome);
       const { value, version } = await untilAnswered(() => client.get(key));
       if (first.outcome === 'applied') t.deepEqual([value, version], ['paid', first.version]);
-      else t.is(value, undefined, `${key} ${first.outcome}`);
+      else t.deepEqual([first.outcome, value], ['notApplied', undefined], key);
       await client.put(key, 'later');
       const again = await resolved(await connectTo(t, cluster, 'n3'), key, lost.operation);
       t.deepEqual([again.outcome, again.version], [first.outcome, first.version]);
@@ -87,13 +89,15 @@ test.serial('under PA/EL a lost write at ONE is settled once all home replicas a
   const cluster = await sharedCluster({ policy: 'PA/EL' });
   const client = await clientOf(t, cluster);
   const lost = await putThenDie(cluster, ['k', 'v', 'ONE'], ['n1', 'n2', 'n3']);
-  if (lost.operation === undefined || lost.definite === true) return t.log(JSON.stringify(lost));
-  const { outcome, version } = await resolved(client, 'k', lost.operation);
+  t.like(lost, { code: 'OUTCOME_UNKNOWN', definite: false });
+  // The outcome is unknown only until every home replica answers again.
+  const resolution = await waitFor(async () => {
+    const latest = await resolved(client, 'k', lost.operation!);
+    return latest.outcome === 'unknown' ? undefined : latest;
+  }, 60_000);
   const read = await untilAnswered(() => client.get('k', { level: 'ALL', timeoutMs: 10_000 }));
-  if (outcome === 'applied') t.deepEqual([read.value, read.version], ['v', version]);
-  else if (outcome === 'notApplied') t.false(read.found);
-  t.log(outcome);
-  t.pass();
+  t.like(resolution, read.found ? { outcome: 'applied', version: read.version } : { outcome: 'notApplied' });
+  t.is(read.value, read.found ? 'v' : undefined);
 });
 
 async function connectTo(t: ExecutionContext, cluster: LocalCluster, id: string): Promise<Client> {

@@ -131,3 +131,10 @@ test('a history is read from standard input', async (t) => {
   const { folder } = await withFile(t, '');
   t.is((await new RunningCli(folder, ['check', '-'], serializeHistory(GOOD)).finished).code, 0);
 });
+
+test('a stale read without receipts is exit code 3, with the remedy', async (t) => {
+  const { check } = await withFile(t, serializeHistory(STALE.map(({ receipt: _, ...event }) => event)));
+  const { code, out } = await check();
+  t.is(code, 3);
+  t.regex(out, /add "receipt".*Verdict: undecided/s);
+});
