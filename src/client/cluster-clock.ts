@@ -27,6 +27,8 @@ export interface ClockExchange {
 export class ClusterClock {
   readonly #samples = new Map<string, Sample>();
   #offset = 0;
+  /** An upper bound for the offset of every node that is within the allowed skew. */
+  #latestOffset = 0;
   /** The largest time seen that may be followed. */
   #seen: Micros = 0;
   #minted: Micros = 0;
@@ -44,9 +46,22 @@ export class ClusterClock {
     const known = this.#samples.get(node);
     if (known === undefined || replaces(sample, known)) {
       this.#samples.set(node, sample);
-      this.#offset = lowerMedian([...this.#samples.values()].map(({ offset }) => offset));
+      const samples = [...this.#samples.values()];
+      this.#offset = lowerMedian(samples.map(({ offset }) => offset));
+      const limit = this.#offset + CLOCK_BOUND;
+      this.#latestOffset = Math.max(...samples.map(({ offset, error }) => Math.min(offset, limit) + error));
     }
     this.follow(clock, receivedMs);
+  }
+
+  /** Returns the best estimate of the cluster's time, in whole milliseconds since 1970. */
+  estimateMs(nowMs: number): number {
+    return Math.floor(this.#estimate(nowMs) / MICROS_PER_MS);
+  }
+
+  /** Returns the latest time that a node's clock may show, in whole milliseconds since 1970. */
+  latestMs(nowMs: number): number {
+    return Math.ceil(nowMs + this.#latestOffset / MICROS_PER_MS);
   }
 
   /**

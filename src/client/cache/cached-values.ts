@@ -12,9 +12,7 @@ export interface CachedValue {
   readonly version: string | undefined;
   /** When the value was asked for, or written, on the monotonic clock. */
   readonly atMs: number;
-  /** When the value is gone because of its time to live, where that is known. */
-  readonly expiresMs: number;
-  /** The same on the cluster's clock, as results say it. */
+  /** When the value's TTL ends, on the cluster's clock; undefined if it has none. */
   readonly expiresAtMs: number | undefined;
 }
 
@@ -66,11 +64,12 @@ export class CachedValues {
     return this.#young.bytes + this.#old.bytes;
   }
 
-  get(key: string, nowMs: number): CachedValue | undefined {
+  /** Returns the entry unless it has expired at `clusterMs`. */
+  get(key: string, clusterMs: number): CachedValue | undefined {
     const young = this.#young.entries.get(key);
     const value = young ?? this.#old.entries.get(key);
     if (value === undefined) return undefined;
-    if (nowMs >= value.expiresMs) {
+    if (value.expiresAtMs !== undefined && clusterMs >= value.expiresAtMs) {
       this.delete(key);
       return undefined;
     }

@@ -19,10 +19,14 @@ export function fetchedBy(
   sentMs: number,
 ): Fetched {
   if (unchanged !== undefined && known !== undefined) {
-    return { value: { ...known, atMs: sentMs }, receipt, lookup: 'revalidated' };
+    return {
+      value: { ...known, atMs: sentMs, expiresAtMs: expiresAtMs ?? known.expiresAtMs },
+      receipt,
+      lookup: 'revalidated',
+    };
   }
   // A copy: the bytes are part of a frame, which would be kept with them.
   const own = value === null ? null : Uint8Array.from(value);
-  const held = { value: own, encoding, version, atMs: sentMs, expiresMs: Infinity, expiresAtMs };
+  const held = { value: own, encoding, version, atMs: sentMs, expiresAtMs };
   return { value: held, receipt, lookup: known === undefined ? 'misses' : 'stale' };
 }

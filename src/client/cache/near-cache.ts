@@ -10,6 +10,7 @@ import type { Clock } from '../../ports/clock.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { checkKey, signalOf, checkAge, type CacheSettings } from '../calls/settings.js';
 import { CALL, type CallOptions } from '../calls/options.js';
+import type { ClusterClock } from '../cluster-clock.js';
 import { CachedValues, type CachedValue } from './cached-values.js';
 import type { Waiter } from '../calls/calls.js';
 import { CacheCounters, type CacheStats } from './cache-counters.js';
@@ -51,7 +52,7 @@ const CACHED_GET: OptionNames<CachedGetOptions> = { ...CALL, maxAgeMs: true };
 interface NearCacheParts {
   readonly clock: Clock;
   readonly codec: ValueCodec;
-  readonly nodes: { readonly policy: Policy };
+  readonly nodes: { readonly policy: Policy; readonly clusterClock: ClusterClock };
   readonly dispatch: Dispatch;
 }
 
@@ -82,7 +83,7 @@ const SILENT: readonly ErrorCode[] = ['UNAVAILABLE', 'TIMEOUT', 'CIRCUIT_OPEN', 
  *
  * A hit vouches for `eventual` and nothing more: others may have written since, up to `maxAgeMs` ago. So does the answer
  * to another call's question, which may have been given before this call began. A revalidated value has the receipt of the
- * read that found it current.
+ * read that found it current. No option lets the cache return a value after its TTL has ended.
  */
 export class NearCache {
   readonly #settings: CacheSettings;
@@ -108,7 +109,7 @@ export class NearCache {
     const maxAgeMs = options.maxAgeMs === undefined ? this.#settings.maxAgeMs : checkAge(options.maxAgeMs);
     const level = this.#parts.dispatch.level(options);
     const nowMs = this.#parts.clock.monotonicMs();
-    const known = this.#values.get(key, nowMs);
+    const known = this.#unexpired(key, nowMs);
     if (known !== undefined && isYoung(nowMs - known.atMs, maxAgeMs)) {
       this.#counters.count('hits');
       return this.#result(key, known, 'cache', this.#hitReceipt(level, known), nowMs);
@@ -116,7 +117,7 @@ export class NearCache {
     if (known !== undefined && this.#mayRefresh(nowMs - known.atMs, options)) {
       this.#counters.count('refreshing');
       if (this.#flightOf(key, level) === undefined) {
-        this.#takeOff(key, level, known, { level }).answer.catch(() => undefined);
+        this.#takeOff(key, level, known, this.#parts.dispatch.deadline({})).answer.catch(() => undefined);
       }
       return this.#result(key, known, 'refreshing', this.#hitReceipt(level, known), nowMs);
     }
@@ -132,7 +133,7 @@ export class NearCache {
   /** What `get` would give without asking anybody, at once; undefined: it would ask. */
   fresh<T = unknown>(key: string): CachedResult<T> | undefined {
     const nowMs = this.#parts.clock.monotonicMs();
-    const known = this.#values.get(key, nowMs);
+    const known = this.#unexpired(key, nowMs);
     if (known === undefined || !isYoung(nowMs - known.atMs, this.#settings.maxAgeMs)) return undefined;
     this.#counters.count('hits');
     return this.#result(key, known, 'cache', this.#hitReceipt(this.#parts.dispatch.level({}), known), nowMs);
@@ -141,8 +142,15 @@ export class NearCache {
   /** What it has of a key, whatever its age; nobody is asked, and nothing counted. */
   held(key: string): HeldValue | undefined {
     const nowMs = this.#parts.clock.monotonicMs();
-    const known = this.#values.get(key, nowMs);
+    const known = this.#unexpired(key, nowMs);
     return known === undefined ? undefined : { version: known.version, ageMs: Math.max(0, nowMs - known.atMs) };
+  }
+
+  /** Returns how many milliseconds a result's value certainly has left before it expires; Infinity if it has no TTL. */
+  remainingTtlMs({ expiresAtMs }: Pick<GetResult, 'expiresAtMs'>): number {
+    if (expiresAtMs === undefined) return Infinity;
+    const { clock, nodes } = this.#parts;
+    return Math.max(0, expiresAtMs - nodes.clusterClock.latestMs(clock.monotonicMs()));
   }
 
   /** Forgets what it has of a key, or of all. */
@@ -164,8 +172,12 @@ export class NearCache {
   }
 
   /** Internal: a write of this client begins. What it resolves and rejects with is to go through the returned waiter. */
-  watch(key: string, mutation: Mutation, waiter: Waiter<MutateResult>): Waiter<MutateResult> {
+  watch(key: string, mutation: Mutation, waiter: Waiter<MutateResult>, hasOpId = false): Waiter<MutateResult> {
     const startedMs = this.#parts.clock.monotonicMs();
+    const ttlMs = mutation.kind === 'put' ? mutation.ttlMs : 0;
+    // With an opId, the TTL counts from the first attempt, which another process may have made long ago.
+    const isExpiryKnown = ttlMs === 0 || (ttlMs !== KEEP_EXPIRY && !hasOpId);
+    const expiresAtMs = ttlMs > 0 ? this.#parts.nodes.clusterClock.estimateMs(startedMs) + ttlMs : undefined;
     this.#values.delete(key);
     this.#outdate(key);
     const writing = this.#writing.get(key) ?? { count: 0, isMixed: false };
@@ -175,7 +187,9 @@ export class NearCache {
     return {
       resolve: (result, reply) => {
         const { superseded, replayed } = (reply as MutateReply).receipt;
-        if (this.#wrote(key, writing) && !superseded && !replayed) this.#keepWritten(key, mutation, result, startedMs);
+        if (this.#wrote(key, writing) && !superseded && !replayed && isExpiryKnown) {
+          this.#values.set(key, { ...contentOf(mutation), version: result.version, atMs: startedMs, expiresAtMs });
+        }
         waiter.resolve(result, reply);
       },
       reject: (error) => {
@@ -201,25 +215,8 @@ export class NearCache {
     return !writing.isMixed;
   }
 
-  #keepWritten(key: string, mutation: Mutation, { version }: MutateResult, atMs: number): void {
-    const isPut = mutation.kind === 'put';
-    const ttlMs = isPut ? mutation.ttlMs : 0;
-    // Only the cluster knows when the value expires.
-    if (ttlMs === KEEP_EXPIRY) return this.#values.delete(key);
-    this.#values.set(key, {
-      value: isPut ? Uint8Array.from(mutation.value) : null,
-      encoding: isPut ? mutation.encoding : 'bytes',
-      version,
-      atMs,
-      expiresMs: ttlMs > 0 ? atMs + ttlMs : Infinity,
-      expiresAtMs: ttlMs > 0 ? this.#wallMs(atMs) + ttlMs : undefined,
-    });
-  }
-
-  /** What the wall clock said at a time of the monotonic one. */
-  #wallMs(atMs: number): number {
-    const { clock } = this.#parts;
-    return Math.round(clock.physicalMicros() / 1_000 - (clock.monotonicMs() - atMs));
+  #unexpired(key: string, nowMs: number): CachedValue | undefined {
+    return this.#values.get(key, this.#parts.nodes.clusterClock.latestMs(nowMs));
   }
 
   async #fetched<T>(
@@ -228,29 +225,39 @@ export class NearCache {
     known: CachedValue | undefined,
     options: CachedGetOptions & { readonly maxAgeMs: number },
   ): Promise<CachedResult<T>> {
-    const nowMs = this.#parts.clock.monotonicMs();
-    const under = this.#flightOf(key, level);
-    if (under !== undefined && isYoung(nowMs - under.sentMs, options.maxAgeMs)) {
-      const { value } = await under.answer;
-      this.#counters.count('shared');
-      return this.#result(key, value, 'shared', this.#hitReceipt(level, value), this.#parts.clock.monotonicMs());
+    const { clock, dispatch } = this.#parts;
+    const deadlineMs = dispatch.deadline(options);
+    let shared = this.#flightOf(key, level);
+    if (shared !== undefined && !isYoung(clock.monotonicMs() - shared.sentMs, options.maxAgeMs)) shared = undefined;
+    let fetched = await (shared ?? this.#takeOff(key, level, known, deadlineMs)).answer;
+    if (this.remainingTtlMs(fetched.value) === 0) {
+      // The value expired while the reply was in flight. Only a read that was sent after that moment can confirm it.
+      shared = options.maxAgeMs > 0 ? this.#flightAfterExpiry(key, level, fetched.value) : undefined;
+      fetched = await (shared ?? this.#takeOff(key, level, undefined, deadlineMs)).answer;
     }
-    const { value, receipt, lookup } = await this.#takeOff(key, level, known, options).answer;
-    this.#counters.count(lookup);
+    const { value, receipt, lookup } = fetched;
+    const nowMs = clock.monotonicMs();
+    this.#counters.count(shared === undefined ? lookup : 'shared');
+    if (shared !== undefined) return this.#result(key, value, 'shared', this.#hitReceipt(level, value), nowMs);
     return this.#result(key, value, lookup === 'revalidated' ? 'revalidated' : 'cluster', receipt, nowMs);
   }
 
-  #takeOff(key: string, level: Level, known: CachedValue | undefined, options: CachedGetOptions): Flight {
+  #flightAfterExpiry(key: string, level: Level, { expiresAtMs = Infinity }: CachedValue): Flight | undefined {
+    const flight = this.#flightOf(key, level);
+    const { clusterClock } = this.#parts.nodes;
+    return flight !== undefined && clusterClock.latestMs(flight.sentMs) >= expiresAtMs ? flight : undefined;
+  }
+
+  #takeOff(key: string, level: Level, known: CachedValue | undefined, deadlineMs: number): Flight {
     const { clock, dispatch } = this.#parts;
     const sentMs = clock.monotonicMs();
-    const { timeoutMs } = options;
-    const asked = { level, timeoutMs, knownVersion: known?.version };
+    const asked = { level, knownVersion: known?.version };
     let settle!: { readonly resolve: (fetched: Fetched) => void; readonly reject: (error: Error) => void };
     const answer = new Promise<Fetched>((resolve, reject) => (settle = { resolve, reject }));
     const flight: Flight = { level, sentMs, answer, isOutdated: false };
     this.#flights.set(key, (this.#flights.get(key) ?? new Set()).add(flight));
     // Last: a call that is refused at once ends while it is begun.
-    dispatch.get(key, asked, dispatch.deadline(options), {
+    dispatch.get(key, asked, deadlineMs, {
       resolve: (result, reply) => {
         this.#land(key, flight);
         const fetched = fetchedBy(result, reply as ValueReply, known, sentMs);
@@ -287,7 +294,7 @@ export class NearCache {
     const nowMs = this.#parts.clock.monotonicMs();
     const isSilence = error instanceof FulcrumError && SILENT.includes(error.code);
     // This client may have overwritten the value meanwhile.
-    const left = known === undefined || !isSilence ? undefined : this.#values.get(key, nowMs);
+    const left = known === undefined || !isSilence ? undefined : this.#unexpired(key, nowMs);
     if (left === undefined || nowMs - left.atMs > this.#settings.fallbackMs) {
       this.#counters.count('failed');
       throw error;
@@ -315,6 +322,11 @@ export class NearCache {
   #hitReceipt(level: Level, { version }: CachedValue): Receipt {
     return hitReceipt(level, this.#parts.nodes.policy, version);
   }
+}
+
+function contentOf(mutation: Mutation): Pick<CachedValue, 'value' | 'encoding'> {
+  if (mutation.kind !== 'put') return { value: null, encoding: 'bytes' };
+  return { value: Uint8Array.from(mutation.value), encoding: mutation.encoding };
 }
 
 /** Where nothing older than now will do, also what was asked for this very moment may be. */

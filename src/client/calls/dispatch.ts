@@ -27,7 +27,7 @@ const ANY: Aim = Object.freeze({});
 /** Looks on at each write, from its beginning to its answer. */
 interface WriteWatcher {
   /** Whom to tell the outcome instead of `waiter`, which is then told as well. */
-  watch(key: string, mutation: Mutation, waiter: Waiter<MutateResult>): Waiter<MutateResult>;
+  watch(key: string, mutation: Mutation, waiter: Waiter<MutateResult>, hasOpId: boolean): Waiter<MutateResult>;
 }
 
 export class Dispatch {
@@ -79,7 +79,7 @@ export class Dispatch {
     checkKey(key);
     const defaults = { policy: this.engine.nodes.policy, level: this.level(options) };
     const [write, signal] = [writeOf(mutation, above, options, defaults), signalOf(options)];
-    const told = this.cache?.watch(key, mutation, waiter) ?? waiter;
+    const told = this.cache?.watch(key, mutation, waiter, write.name !== null) ?? waiter;
     this.#start(new MutateCall(key, deadlineMs, write, told), waiter, signal);
   }
 

@@ -81,6 +81,10 @@ export class Nodes implements NodePipeOwner {
     for (const pipe of this.#pipes) pipe.stop(reason);
   }
 
+  get clusterClock(): ClusterClock {
+    return this.#time;
+  }
+
   /** Known from the moment that `connect` resolved. */
   get view(): ClusterView {
     return viewOf(this.#known(), (id) => this.#byId.get(id));

@@ -74,6 +74,21 @@ export function freshnessOf({ freshMs, refreshMs, fallbackMs }: FreshnessOptions
   return { freshMs, refreshMs, fallbackMs, cacheControl: parts.join(', ') };
 }
 
+/**
+ * Returns the Cache-Control of a value that expires in `ttlMs`, with every window cut off at the expiry. The response's
+ * age is not added, so the header is also safe for caches that ignore Age.
+ */
+export function cacheControlWithin(freshness: Freshness, ttlMs: number): string {
+  if (ttlMs === Infinity) return freshness.cacheControl;
+  const freshMs = Math.min(freshness.freshMs, ttlMs);
+  const refreshMs = Math.min(freshness.refreshMs, ttlMs - freshMs);
+  const fallbackMs = Math.min(freshness.fallbackMs, ttlMs);
+  const { cacheControl } = freshnessOf({ freshMs, refreshMs, fallbackMs });
+  // must-revalidate forbids every stale response (RFC 9111, 5.2.2.2), so it would cancel the stale windows.
+  const hasStaleWindow = seconds(Math.max(refreshMs, fallbackMs - freshMs)) > 0;
+  return hasStaleWindow ? cacheControl : `${cacheControl}, must-revalidate`;
+}
+
 function seconds(milliseconds: number): number {
   return Math.floor(milliseconds / 1_000);
 }

@@ -6,7 +6,13 @@ import type { GetResult } from '../../client/results.js';
 import type { Level } from '../../core/level.js';
 import type { Clock } from '../../ports/clock.js';
 import type { CacheAnalytics } from './cache/cache-analytics.js';
-import { ageAllowedMs, directivesOf, type CacheDirectives, type Freshness } from './cache-directives.js';
+import {
+  ageAllowedMs,
+  cacheControlWithin,
+  directivesOf,
+  type CacheDirectives,
+  type Freshness,
+} from './cache-directives.js';
 import { cacheStatus, lookupOutcome, type GivenOutcome, type LookupOutcome } from './cache/cache-lookup.js';
 import type { Answer, Exchange } from './exchange.js';
 import { checkNames, levelOf } from './kv-query.js';
@@ -87,9 +93,10 @@ function answerOf(parts: ReadParts, exchange: Exchange, level: Level | undefined
   const nowMs = parts.clock.physicalMicros() / 1_000;
   const tag = entityTag(version);
   const modifiedMs = lastModifiedMs(version, nowMs);
+  const ttlMs = parts.cache.remainingTtlMs(result);
   const headers: Record<string, string> = {
-    'cache-control': cacheControlOf(exchange.headers, level, parts.freshness),
-    'cache-status': cacheStatus(outcome, parts.freshness.freshMs, { ageMs, heldAgeMs }),
+    'cache-control': cacheControlOf(exchange.headers, level, cacheControlWithin(parts.freshness, ttlMs)),
+    'cache-status': cacheStatus(outcome, parts.freshness.freshMs, { ageMs, heldAgeMs, ttlMs }),
     age: String(Math.floor(ageMs / 1_000)),
     ...receiptHeaders(receipt),
   };
@@ -108,7 +115,7 @@ function answerOf(parts: ReadParts, exchange: Exchange, level: Level | undefined
 function cacheControlOf(
   { authorization, cookie }: IncomingHttpHeaders,
   level: Level | undefined,
-  { cacheControl }: Freshness,
+  cacheControl: string,
 ): string {
   const isPersonal = authorization !== undefined || cookie !== undefined;
   if (level !== undefined) return isPersonal ? 'private, no-cache' : 'no-cache';

@@ -11,7 +11,6 @@ const valueOf = (bytes: number): CachedValue => ({
   encoding: 'bytes',
   version: 'v',
   atMs: 0,
-  expiresMs: Infinity,
   expiresAtMs: undefined,
 });
 

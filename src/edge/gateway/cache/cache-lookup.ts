@@ -49,13 +49,15 @@ interface Ages {
   readonly ageMs: number;
   /** Age of what was held when the request came; undefined: nothing was. */
   readonly heldAgeMs: number | undefined;
+  /** Time left before the value expires; Infinity if it has no TTL. */
+  readonly ttlMs: number;
 }
 
 /** `freshMs`: how long values stay fresh. */
-export function cacheStatus(outcome: GivenOutcome, freshMs: number, { ageMs, heldAgeMs }: Ages): string {
+export function cacheStatus(outcome: GivenOutcome, freshMs: number, { ageMs, heldAgeMs, ttlMs }: Ages): string {
   const isAsked = outcome === 'revalidated' || outcome === 'changed';
   // What was still fresh was asked for because the request wanted it so.
   const why = isAsked ? `fwd=${heldAgeMs !== undefined && heldAgeMs <= freshMs ? 'request' : 'stale'}; ` : '';
-  const ttl = outcome === 'bypass' ? '' : `; ttl=${Math.floor((freshMs - ageMs) / 1_000)}`;
+  const ttl = outcome === 'bypass' ? '' : `; ttl=${Math.floor(Math.min(freshMs - ageMs, ttlMs) / 1_000)}`;
   return `fulcrum; ${why}${STATUS_OF[outcome]}${ttl}`;
 }
