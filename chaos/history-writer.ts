@@ -3,15 +3,25 @@ import { createHash } from 'node:crypto';
 import { MsgpackValueCodec } from '../src/adapters/wire/value-codec.js';
 import type { GetResult, MutateResult } from '../src/client/results.js';
 import { FulcrumError } from '../src/core/errors.js';
-import type { Receipt } from '../src/core/receipt.js';
 import type { HistoryEvent, HistoryKind, HistoryReceipt } from './history.js';
 
 /** What is known when an operation begins. */
-export type Asked = Pick<HistoryEvent, 'value' | 'expect' | 'op' | 'named' | 'ttlMs' | 'final'>;
+export interface Asked extends Pick<HistoryEvent, 'value' | 'expect' | 'op' | 'named' | 'ttlMs' | 'final'> {
+  /** The write inherits the expiry of the value that it replaces. */
+  readonly keepExpiry?: boolean;
+}
+
+interface ReadResult extends Pick<GetResult, 'found' | 'value' | 'version'> {
+  readonly unchanged?: boolean;
+  readonly receipt: HistoryReceipt;
+}
+
+/** For each history, the last TTL that was written to each key. */
+const ttlsOf = new WeakMap<HistoryEvent[], Map<string, number>>();
 
 /** An operation that has begun; one of its ends is called once. */
 export interface Begun {
-  readonly succeeded: (result: GetResult | MutateResult) => void;
+  readonly succeeded: (result: ReadResult | MutateResult) => void;
   readonly failed: (error: unknown) => void;
 }
 
@@ -37,19 +47,23 @@ export class HistoryWriter {
   ) {}
 
   begin(key: string, kind: HistoryKind, asked: Asked = {}): Begun {
-    const process = this.take();
-    const begun = this.beginAs(process, historyTimeMs(), key, kind, asked);
+    const process = this.#free.pop() ?? this.#newSlot();
+    const begun = this.#beginAs(process, historyTimeMs(), key, kind, this.#withTtl(key, asked));
     const freed =
       <V>(end: (value: V) => void) =>
       (value: V): void => {
         end(value);
-        this.give(process);
+        this.#free.push(process);
       };
     return { succeeded: freed(begun.succeeded), failed: freed(begun.failed) };
   }
 
-  /** Begins an operation of a process that was taken. `sinceMs`: the earliest moment at which it may have begun. */
-  beginAs(process: string, sinceMs: number, key: string, kind: HistoryKind, asked: Asked = {}): Begun {
+  /** Records a read that began at `sinceMs`. It needs a new process, because a free one may have been busy since then. */
+  completedRead(key: string, result: ReadResult, sinceMs: number): void {
+    this.#beginAs(this.#newSlot(), sinceMs, key, 'get').succeeded(result);
+  }
+
+  #beginAs(process: string, sinceMs: number, key: string, kind: HistoryKind, asked: Asked = {}): Begun {
     const call = { process, key, kind };
     const session = this.session === undefined ? {} : { session: this.session };
     this.events.push({ type: 'invoke', time: sinceMs, ...call, ...session, ...asked });
@@ -62,13 +76,13 @@ export class HistoryWriter {
     };
   }
 
-  /** A process for one operation at a time, until it is given back. */
-  take(): string {
-    return this.#free.pop() ?? this.#newSlot();
-  }
-
-  give(process: string): void {
-    this.#free.push(process);
+  /** Checkers let a value disappear only if its own write has a TTL, so an inherited TTL is recorded again. */
+  #withTtl(key: string, { keepExpiry = false, ...asked }: Asked): Asked {
+    const ttls = ttlsOf.get(this.events);
+    const ttlMs = keepExpiry ? ttls?.get(key) : asked.ttlMs;
+    if (ttlMs === undefined) return asked;
+    ttlsOf.set(this.events, (ttls ?? new Map<string, number>()).set(key, ttlMs));
+    return { ...asked, ttlMs };
   }
 
   #newSlot(): string {
@@ -77,7 +91,8 @@ export class HistoryWriter {
   }
 }
 
-function read({ found, value, version, receipt }: GetResult): Partial<HistoryEvent> {
+function read({ found, value, version, unchanged = false, receipt }: ReadResult): Partial<HistoryEvent> {
+  if (found && unchanged && value === undefined) return { ...named(version), receipt: recorded(receipt) };
   if (found) return { value: labelOf(value), ...named(version), receipt: recorded(receipt) };
   // Judged by one node's clock, what has expired is absent under the version of its value.
   if (receipt.guarantee !== 'linearizable') return { value: null, receipt: withoutVersion(receipt) };
@@ -112,12 +127,12 @@ function named(version: string | undefined): { version?: string } {
   return version === undefined ? {} : { version };
 }
 
-function recorded(receipt: Receipt): HistoryReceipt {
+function recorded(receipt: HistoryReceipt): HistoryReceipt {
   const { version, ...rest } = receipt;
   return version === undefined ? rest : { ...rest, version };
 }
 
-function withoutVersion({ version: _, ...rest }: Receipt): HistoryReceipt {
+function withoutVersion({ version: _, ...rest }: HistoryReceipt): HistoryReceipt {
   return rest;
 }
 

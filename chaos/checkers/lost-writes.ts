@@ -74,6 +74,8 @@ function mayShow(mutation: Operation, read: Operation): boolean {
   if (read.value === null) return mutation.kind === 'delete' || mutation.ttlMs > 0;
   if (mutation.version !== undefined && read.version !== undefined) return mutation.version === read.version;
   const written = writtenValue(mutation);
+  // A read with `knownVersion` may report that there is a value without returning it.
+  if (read.value === undefined) return written !== null;
   return written === undefined || written === read.value;
 }
 

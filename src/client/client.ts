@@ -4,6 +4,7 @@ import type { ValueReply } from '../core/request.js';
 import type { CursorSeal } from '../ports/cursor-seal.js';
 import type { ChangeTransport } from '../ports/changes.js';
 import type { ValueCodec } from '../ports/value-codec.js';
+import type { CallTap } from './calls/dispatch.js';
 import type { Settings } from './calls/settings.js';
 import { SESSION, type SessionOptions } from './calls/options.js';
 import { KeyCalls } from './key-calls.js';
@@ -51,6 +52,7 @@ export class Client extends KeyCalls {
   readonly #parts: ClientParts;
   readonly #scanner: Scanner;
   readonly #watches: Watches;
+  readonly #tapped: Client[] = [];
 
   /**
    * Reads through a cache in this process, where `connect` was given `nearCache`: `client.nearCache?.get(key)`. Kept up
@@ -191,6 +193,18 @@ export class Client extends KeyCalls {
     return new Collection(this, prefix, schema);
   }
 
+  /**
+   * Internal, for `recordHistory`: `update` and `lock` on this client's connections, with every read and write that they
+   * send reported to `tap`. They are closed with this client.
+   */
+  tapped(tap: CallTap): Pick<Client, 'update' | 'lock'> {
+    const client = new Client({ ...this.#settings, nearCache: undefined }, this.#engine, this.#parts);
+    client.dispatch.cache = this.nearCache;
+    client.dispatch.tap = tap;
+    this.#tapped.push(client);
+    return client;
+  }
+
   /** Internal: the node in whose process this client lives. */
   get own(): string | undefined {
     return this.#settings.own;
@@ -222,7 +236,7 @@ export class Client extends KeyCalls {
 
   /** Waits for the calls under way, then closes the connections. Later calls fail with UNAVAILABLE. */
   close(): Promise<void> {
-    this.#watches.close();
+    for (const client of [this, ...this.#tapped]) client.#watches.close();
     return this.#engine.close();
   }
 

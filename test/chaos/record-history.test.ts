@@ -72,7 +72,8 @@ test.serial('calls at the same time, and several clients, make one history', asy
 
   const result = check(history, { replicas: 3 });
   t.is(result.verdict, 'valid');
-  t.true(result.operations >= 160);
+  t.is(pairOperations(history).filter(({ key }) => key === 'k').length, 80);
+  t.true(history.some(({ key, kind, type }) => key === 'u' && kind === 'cas' && type === 'ok'));
   const processes = new Set(history.map((event) => event.process.split('/')[0]));
   t.deepEqual([...processes].sort(), ['c1', 'c2']);
 });

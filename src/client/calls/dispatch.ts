@@ -13,7 +13,7 @@ import { GetCall, MutateCall, type Waiter } from './calls.js';
 import type { Engine } from './engine.js';
 import { ResolveCall, type ResolveParts, type Sought } from './resolve.js';
 import type { GetResult, MutateResult } from '../results.js';
-import { checkVersion, ttlOf, writeOf, type Terms } from './writes.js';
+import { checkVersion, ttlOf, writeOf, type Terms, type Write } from './writes.js';
 
 /** What a session asks of a read beside what its caller does. */
 interface Aim {
@@ -30,7 +30,14 @@ interface WriteWatcher {
   watch(key: string, mutation: Mutation, waiter: Waiter<MutateResult>, hasOpId: boolean): Waiter<MutateResult>;
 }
 
+/** Observes reads and writes as they are sent. Each method returns a waiter that forwards the outcome to `waiter`. */
+export interface CallTap {
+  read(key: string, waiter: Waiter<GetResult>): Waiter<GetResult>;
+  write(key: string, write: Write, waiter: Waiter<MutateResult>): Waiter<MutateResult>;
+}
+
 export class Dispatch {
+  tap: CallTap | undefined;
   /** The near cache, which is kept up with what this client writes. */
   cache: WriteWatcher | undefined;
 
@@ -51,7 +58,11 @@ export class Dispatch {
     const { allowStale = false, knownVersion } = options;
     const known = knownVersion === undefined ? undefined : checkVersion('knownVersion', knownVersion);
     const read = { level: this.level(options), allowStale, known, after, target };
-    this.#start(new GetCall(key, deadlineMs, read, this.codec, waiter), waiter, signalOf(options));
+    this.#start(
+      new GetCall(key, deadlineMs, read, this.codec, this.tap?.read(key, waiter) ?? waiter),
+      waiter,
+      signalOf(options),
+    );
   }
 
   put(
@@ -80,7 +91,7 @@ export class Dispatch {
     const defaults = { policy: this.engine.nodes.policy, level: this.level(options) };
     const [write, signal] = [writeOf(mutation, above, options, defaults), signalOf(options)];
     const told = this.cache?.watch(key, mutation, waiter, write.name !== null) ?? waiter;
-    this.#start(new MutateCall(key, deadlineMs, write, told), waiter, signal);
+    this.#start(new MutateCall(key, deadlineMs, write, this.tap?.write(key, write, told) ?? told), waiter, signal);
   }
 
   /** Looks once what became of an operation. */

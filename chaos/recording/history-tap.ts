@@ -1,0 +1,40 @@
+/** Records each read and write that a client sends, whichever feature sends it. */
+import { MsgpackValueCodec } from '../../src/adapters/wire/value-codec.js';
+import type { Waiter } from '../../src/client/calls/calls.js';
+import type { CallTap } from '../../src/client/calls/dispatch.js';
+import type { GetResult, MutateResult } from '../../src/client/results.js';
+import { KEEP_EXPIRY } from '../../src/core/register/operation.js';
+import { formatVersion } from '../../src/core/register/version.js';
+import type { Begun, HistoryWriter } from '../history-writer.js';
+import { askedOf } from './key-calls.js';
+
+const codec = new MsgpackValueCodec();
+
+export function historyTap(writer: HistoryWriter): CallTap {
+  return {
+    read: (key, waiter) => recording(writer.begin(key, 'get'), waiter),
+    write(key, { mutation, name }, waiter) {
+      const condition = mutation.expect ?? undefined;
+      const expect = typeof condition === 'object' ? formatVersion(condition) : condition;
+      const options = { expect, opId: name ?? undefined };
+      if (mutation.kind !== 'put') return recording(writer.begin(key, 'delete', askedOf(options)), waiter);
+      const { value, encoding, ttlMs } = mutation;
+      const expiry = { ttlMs: ttlMs > 0 ? ttlMs : undefined, keepExpiry: ttlMs === KEEP_EXPIRY };
+      const asked = askedOf({ ...options, ...expiry }, codec.decode(value, encoding));
+      return recording(writer.begin(key, expect === undefined ? 'put' : 'cas', asked), waiter);
+    },
+  };
+}
+
+function recording<R extends GetResult | MutateResult>(begun: Begun, waiter: Waiter<R>): Waiter<R> {
+  return {
+    resolve(result, reply) {
+      begun.succeeded(result);
+      waiter.resolve(result, reply);
+    },
+    reject(error) {
+      begun.failed(error);
+      waiter.reject(error);
+    },
+  };
+}

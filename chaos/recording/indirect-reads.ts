@@ -1,0 +1,69 @@
+/** Records each value that a scan, a page, the near cache or a watch delivers as a read of its key. */
+import type { CachedGetOptions, CachedResult, NearCache } from '../../src/client/cache/near-cache.js';
+import type { Client } from '../../src/client/client.js';
+import type { PageOptions, ScanItem, ScanOptions } from '../../src/client/scan/scan-options.js';
+import type { Watcher } from '../../src/client/watch/watcher.js';
+import { historyTimeMs, type HistoryWriter } from '../history-writer.js';
+import { override } from './override.js';
+
+/** Replaces the receipt of a value that was read at an unknown time before it was delivered. */
+const READ_EARLIER = { guarantee: 'eventual' } as const;
+
+/** A scan reads ahead, so each read is recorded as lasting from the start of the scan until the item is delivered. */
+export function recordedScans(client: Client, writer: HistoryWriter): Pick<Client, 'scan' | 'page'> {
+  async function* record<T>(
+    sinceMs: number,
+    items: AsyncIterable<ScanItem<T>>,
+  ): AsyncGenerator<ScanItem<T>, void, undefined> {
+    for await (const item of items) {
+      writer.completedRead(item.key, { ...item, found: true }, sinceMs);
+      yield item;
+    }
+  }
+  return {
+    scan: <T>(options?: ScanOptions) => record(historyTimeMs(), client.scan<T>(options)),
+    async page<T>(options?: PageOptions) {
+      const sinceMs = historyTimeMs();
+      const page = await client.page<T>(options);
+      for (const item of page.items) writer.completedRead(item.key, { ...item, found: true }, sinceMs);
+      return page;
+    },
+  };
+}
+
+export function recordedCache(cache: NearCache, writer: HistoryWriter): NearCache {
+  return override(cache, {
+    async get(key: string, options?: CachedGetOptions): Promise<CachedResult> {
+      const begun = writer.begin(key, 'get');
+      try {
+        const result = await cache.get(key, options);
+        const askedCluster = result.source === 'cluster' || result.source === 'revalidated';
+        begun.succeeded(askedCluster ? result : { ...result, receipt: READ_EARLIER });
+        return result;
+      } catch (error) {
+        begun.failed(error);
+        throw error;
+      }
+    },
+    fresh(key: string): CachedResult | undefined {
+      const result = cache.fresh(key);
+      if (result !== undefined) writer.begin(key, 'get').succeeded({ ...result, receipt: READ_EARLIER });
+      return result;
+    },
+  });
+}
+
+/** `writer` has a session of its own, so that the monotonic-reads checker verifies the order of each key's changes. */
+export function recordedWatch(watcher: Watcher, writer: HistoryWriter): Watcher {
+  const recorded: Watcher = override(watcher, {
+    async next(): ReturnType<Watcher['next']> {
+      const next = await watcher.next();
+      if (next.done === true) return next;
+      const { key, value, version, deleted } = next.value;
+      writer.begin(key, 'get').succeeded({ found: !deleted, value, version, receipt: READ_EARLIER });
+      return next;
+    },
+    [Symbol.asyncIterator]: () => recorded,
+  });
+  return recorded;
+}

@@ -1,0 +1,88 @@
+/** Records single-key calls and batches: one operation for each key. */
+import { isList, type Entry, type PutEntry } from '../../src/client/calls/batch.js';
+import type { GetOptions, PutManyOptions } from '../../src/client/calls/options.js';
+import type { Client } from '../../src/client/client.js';
+import type { GetResult, MutateResult } from '../../src/client/results.js';
+import type { Session } from '../../src/client/session/session.js';
+import { labelOf, type Asked, type Begun, type HistoryWriter } from '../history-writer.js';
+
+/** The single-key methods of clients and sessions, with their kind in a history. */
+const KINDS = { get: 'get', put: 'put', compareAndSet: 'cas', create: 'create', delete: 'delete' } as const;
+
+type KeyCall = (key: string, ...args: readonly unknown[]) => Promise<GetResult | MutateResult>;
+
+export function recordedKeyCalls(target: Client | Session, writer: HistoryWriter): Record<string, KeyCall> {
+  const calls = Object.entries(KINDS).map(([name, kind]): [string, KeyCall] => [
+    name,
+    async (key, ...args) => {
+      const hasValue = kind !== 'get' && kind !== 'delete';
+      const options = (args[hasValue ? 1 : 0] ?? {}) as WriteOptions;
+      // One options object may be shared by several calls, and each call ignores the options of the others.
+      const used = kind === 'cas' ? options : { ...options, expect: undefined, keepExpiry: false };
+      const asked = hasValue ? askedOf(used, args[0]) : askedOf({ expect: options.expect, opId: options.opId });
+      const begun = writer.begin(key, kind, kind === 'get' ? {} : asked);
+      try {
+        const result = await (target[name as keyof typeof KINDS] as KeyCall).call(target, key, ...args);
+        begun.succeeded(result);
+        return result;
+      } catch (error) {
+        begun.failed(error);
+        throw error;
+      }
+    },
+  ]);
+  return Object.fromEntries(calls);
+}
+
+/** Malformed arguments are passed on, so that the client reports them. */
+export function recordedBatches(client: Client, writer: HistoryWriter): Pick<Client, 'getMany' | 'putMany'> {
+  return {
+    getMany<T>(keys: readonly string[], options?: GetOptions) {
+      const begun = isList(keys) ? keys.map((key) => writer.begin(key, 'get')) : [];
+      return recordEntries(begun, client.getMany<T>(keys, options));
+    },
+    putMany(entries: readonly PutEntry[], options?: PutManyOptions) {
+      const begin = (entry: PutEntry | null): Begun =>
+        writer.begin(entry?.key ?? '', 'put', askedOf({ ttlMs: options?.ttlMs }, entry?.value));
+      return recordEntries(isList(entries) ? entries.map(begin) : [], client.putMany(entries, options));
+    },
+  };
+}
+
+async function recordEntries<R extends GetResult | MutateResult>(
+  begun: readonly Begun[],
+  call: Promise<Entry<R>[]>,
+): Promise<Entry<R>[]> {
+  try {
+    const entries = await call;
+    entries.forEach((entry, index) => {
+      if (entry.ok) begun[index]!.succeeded(entry.result);
+      else begun[index]!.failed(entry.error);
+    });
+    return entries;
+  } catch (error) {
+    for (const one of begun) one.failed(error);
+    throw error;
+  }
+}
+
+interface WriteOptions {
+  readonly expect?: string | undefined;
+  readonly ttlMs?: number | undefined;
+  readonly keepExpiry?: boolean | undefined;
+  readonly opId?: string | undefined;
+}
+
+/** Returns the fields of a write's invoke event. A delete passes no `value`. */
+export function askedOf(
+  { expect, ttlMs = Infinity, keepExpiry, opId }: WriteOptions,
+  ...value: readonly unknown[]
+): Asked {
+  return {
+    ...(value.length === 0 ? {} : { value: labelOf(value[0]) }),
+    ...(expect === undefined ? {} : { expect }),
+    ...(ttlMs === Infinity ? {} : { ttlMs }),
+    ...(keepExpiry === true ? { keepExpiry } : {}),
+    ...(opId === undefined ? {} : { op: opId, named: true }),
+  };
+}

@@ -1,0 +1,153 @@
+/** Fails if the SDK gains a method that is neither shown to be recorded nor listed as transferring no values. */
+import test from 'ava';
+import { pairOperations } from '../../chaos/checkers/operation.js';
+import {
+  check,
+  parseHistory,
+  recordHistory,
+  renderVerdicts,
+  serializeHistory,
+  type HistoryEvent,
+} from '../../chaos/index.js';
+import { startCluster, type LocalCluster } from '../../cluster/index.js';
+import { waitUntil } from '../../cluster/processes/wait.js';
+import type { Collection } from '../../src/client/collections/collection.js';
+import type { Session } from '../../src/client/session/session.js';
+import type { Client } from '../../src/index.js';
+
+/** By method: the kinds of operation that it must record, and a call of it. `key` holds a value with this `version`. */
+type Uses<T> = Record<string, readonly [kinds: string, use: (target: T, key: string, version: string) => unknown]>;
+
+const KEY_CALLS: Uses<Client | Session | Collection> = {
+  get: ['get', (db, key) => db.get(key)],
+  put: ['put', (db, key) => db.put(key, 'new')],
+  compareAndSet: ['cas', (db, key, expect) => db.compareAndSet(key, 'new', { expect })],
+  create: ['create', (db, key) => db.create(`${key}/new`, 'new')],
+  delete: ['delete', (db, key) => db.delete(key)],
+};
+
+const STORE_CALLS: Uses<Client | Collection> = {
+  ...KEY_CALLS,
+  update: ['get cas', (db, key) => db.update(key, () => 'new')],
+  getMany: ['get', (db, key) => db.getMany([key])],
+  putMany: ['put', (db, key) => db.putMany([{ key, value: 'new' }])],
+  scan: ['get', (db, prefix) => first(db.scan({ prefix }))],
+  page: ['get', (db, prefix) => db.page({ prefix })],
+};
+
+let cluster: LocalCluster;
+let client: Client;
+
+test.before(async () => {
+  cluster = await startCluster({ nodes: 1 });
+  client = await cluster.connect({ nearCache: { maxAgeMs: 600_000 } });
+});
+test.after.always(() => cluster.stop());
+
+async function first<T>(items: AsyncIterable<T>): Promise<T | undefined> {
+  for await (const item of items) return item;
+  return undefined;
+}
+
+function membersOf(target: object): string[] {
+  if (target === Object.prototype) return [];
+  const own = Object.getOwnPropertyNames(target).filter((name) => name !== 'constructor');
+  return [...own, ...membersOf(Object.getPrototypeOf(target) as object)];
+}
+
+function covers<T extends object>(
+  name: string,
+  open: (db: Client) => T,
+  uses: Uses<NoInfer<T>>,
+  exempt: readonly string[],
+): void {
+  test.serial(`every member of a ${name} is recorded or exempt`, (t) => {
+    const uncovered = membersOf(open(client)).filter((member) => !(member in uses) && !exempt.includes(member));
+    t.deepEqual(uncovered, [], 'record these in chaos/record-history.ts, or list them here if they transfer no values');
+  });
+  for (const [method, [kinds, use]] of Object.entries(uses)) {
+    test.serial(`${name}.${method} is recorded`, async (t) => {
+      const db = recordHistory(client);
+      const key = `${name}/${method}/key`;
+      const { version } = await db.put(name === 'collection' ? `items/${key}` : key, 'old');
+      await use(open(db), key, version);
+      const recorded = pairOperations(db.history)
+        .slice(1)
+        .filter(({ outcome }) => outcome === 'ok');
+      t.is([...new Set(recorded.map(({ kind }) => kind))].join(' '), kinds);
+      const result = check(parseHistory(serializeHistory(db.history)), { replicas: 1 });
+      t.is(result.verdict, 'valid', renderVerdicts(result));
+      if (kinds !== 'get') return;
+      const corrupted = db.history.map((event) => (event.kind === 'get' ? { ...event, value: 'wrong' } : event));
+      t.is(check(corrupted).verdict, 'invalid');
+    });
+  }
+}
+
+covers(
+  'client',
+  (db) => db,
+  {
+    ...STORE_CALLS,
+    lock: ['get cas', async (db, key) => (await db.lock(`${key}/lock`)).release()],
+    watch: ['get', (db, prefix) => first(db.watch({ prefix, snapshot: true }))],
+  },
+  [
+    // Covered below.
+    ...['session', 'collection', 'nearCache'],
+    // Transfer no values.
+    ...['cluster', 'breakers', 'metrics', 'onEvent', 'close', 'resolve'],
+    // Internal.
+    ...['dispatch', 'own', 'atHand', 'followKeys', 'listKeys', 'tapped'],
+  ],
+);
+covers<Session>('session', (db) => db.session(), KEY_CALLS, ['token', 'keys', 'forget']);
+covers<Collection>('collection', (db) => db.collection('items/'), STORE_CALLS, ['prefix']);
+covers(
+  'nearCache',
+  (db) => db.nearCache!,
+  {
+    get: ['get', (cache, key) => Promise.all([cache.get(key), cache.get(key, { maxAgeMs: 0 })])],
+    fresh: ['get', (cache, key) => cache.fresh(key)],
+  },
+  ['held', 'remainingTtlMs', 'invalidate', 'stats', 'report', 'watch'],
+);
+
+test.serial('contended locks and updates of two recorders on one client make one valid history', async (t) => {
+  const into: HistoryEvent[] = [];
+  const work = async (db: Client): Promise<void> => {
+    const increment = (): Promise<unknown> => db.update<number>('count', (n = 0) => n + 1, { timeoutMs: 30_000 });
+    await Promise.all(Array.from({ length: 20 }, increment));
+    const lease = await db.lock('mutex');
+    await increment();
+    await lease.release();
+    await db.getMany(['count', 'mutex']);
+  };
+  await Promise.all([recordHistory(client, { into }), recordHistory(client, { into })].map(work));
+  t.is(check(into).verdict, 'valid', renderVerdicts(check(into)));
+  t.is((await client.nearCache!.get('count')).value, 42);
+});
+
+test.serial('a watch that delivers versions out of order is invalid', async (t) => {
+  const db = recordHistory(client);
+  await using watch = db.watch({ prefix: 'watched' });
+  await watch.begun;
+  for (const value of ['a', 'b']) {
+    await db.put('watched', value);
+    await waitUntil(async () => (await watch.next()).value?.value === value, 60_000);
+  }
+  t.is(check(db.history).verdict, 'valid');
+  const { time } = db.history.at(-1)!;
+  const repeated = db.history.filter(({ kind }) => kind === 'get').slice(0, 2);
+  t.is(check([...db.history, ...repeated.map((event) => ({ ...event, time }))]).verdict, 'invalid');
+});
+
+test.serial('an unchanged read and an expiry that an update kept are not violations', async (t) => {
+  const db = recordHistory(client);
+  const { version } = await db.put('expiring', 'a');
+  t.true((await db.get('expiring', { knownVersion: version })).unchanged);
+  await db.put('expiring', 'b', { ttlMs: 1_000 });
+  await db.update<string>('expiring', (value) => (value === undefined ? undefined : 'c'));
+  t.true(await waitUntil(async () => !(await db.get('expiring')).found, 60_000));
+  t.is(check(db.history).verdict, 'valid', renderVerdicts(check(db.history)));
+});
