@@ -3,12 +3,13 @@
  *
  *     {"$bytes": base64}   {"$date": ISO, or null}   {"$bigint": digits}   {"$number": "NaN"}   {"$undefined": true}
  *     {"$map": [[key, value], …]}   {"$set": [value, …]}   {"$buffer": ["Float64Array", base64]}
- *     {"$regexp": [source, flags]}   {"$error": [name, message, cause]}
+ *     {"$regexp": [source, flags]}   {"$error": [name, message, cause, fields (optional)]}
  *
  * A plain object that looks like one of these is wrapped as {"$object": …}.
  */
 /* oxlint-disable no-restricted-globals -- Dates are data here; this file never reads the clock. */
 import { type FulcrumError, invalidArgument } from './errors.js';
+import { errorFields, withErrorFields } from './error-fields.js';
 import { BIGINT_BITS_MAX, NESTING_MAX } from './defaults.js';
 
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
@@ -42,11 +43,13 @@ const JSON_LENGTH_MAX = 32 * 1024 * 1024;
 
 /** How much JSON there may be: one for whatever goes into one document. */
 export class JsonRoom {
-  #left = JSON_LENGTH_MAX;
+  #used = 0;
+
+  constructor(private readonly lengthMax = JSON_LENGTH_MAX) {}
 
   take(length: number): void {
-    this.#left -= length;
-    if (this.#left < 0) throw refusal(`is longer than ${JSON_LENGTH_MAX / 1024 / 1024} MiB`);
+    this.#used += length;
+    if (this.#used > this.lengthMax) throw refusal(`is longer than ${this.lengthMax / 1024 / 1024} MiB`);
   }
 }
 
@@ -97,8 +100,10 @@ function builtInToJson(value: object, convert: (item: unknown) => Json): Json | 
   if (ArrayBuffer.isView(value)) return { $buffer: [value.constructor.name, base64(value)] };
   if (value instanceof ArrayBuffer) return { $buffer: ['ArrayBuffer', base64(new Uint8Array(value))] };
   if (value instanceof RegExp) return { $regexp: [value.source, value.flags] };
-  if (value instanceof Error) return { $error: [value.name, value.message, convert(value.cause)] };
-  return undefined;
+  if (!(value instanceof Error)) return undefined;
+  const fields = errorFields(value);
+  const parts = [value.name, value.message, value.cause, ...(Object.keys(fields).length > 0 ? [fields] : [])];
+  return { $error: parts.map(convert) };
 }
 
 function base64({ buffer, byteOffset, byteLength }: ArrayBufferView): string {
@@ -216,10 +221,12 @@ function regexpOf([source, flags]: readonly Json[]): RegExp {
   );
 }
 
-function errorOf([name, message, cause = null]: readonly Json[], convert: Convert): Error {
+function errorOf([name, message, cause = null, fields = {}]: readonly Json[], convert: Convert): Error {
   const error = new Error(textOf('$error', message), { cause: convert(cause) });
   error.name = textOf('$error', name);
-  return error;
+  const extra = convert(fields);
+  if (Object.prototype.toString.call(extra) !== '[object Object]') throw malformed('$error', 'its fields as an object');
+  return withErrorFields(error, extra as Fields);
 }
 
 function wellFormed<T>(mark: Mark, what: string, make: () => T): T {

@@ -17,18 +17,18 @@ export class UnaryClient {
   }
 
   get(key: string): Promise<{ readonly value: Buffer; readonly receipt: UnaryReceipt }> {
-    return this.#call('Get', { key });
+    return this.call('Get', { key });
   }
 
   put(key: string, value: string): Promise<{ readonly receipt: UnaryReceipt }> {
-    return this.#call('Put', { key, value: Buffer.from(value) });
+    return this.call('Put', { key, value: Buffer.from(value) });
   }
 
   close(): void {
     this.#client.close();
   }
 
-  #call<T>(method: string, message: object): Promise<T> {
+  call<T>(method: string, message: object): Promise<T> {
     const { path, requestSerialize, responseDeserialize } = KV_SERVICE[method]!;
     const options = { deadline: Date.now() + 5_000 };
     return new Promise((resolve, reject) => {

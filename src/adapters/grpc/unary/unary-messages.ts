@@ -15,6 +15,7 @@ import type { Guarantee, ReceiptShape } from '../../../core/receipt.js';
 import { isFound, type ListReply, type MutateReply, type Request, type ValueReply } from '../../../core/request.js';
 import { formatVersion, parseVersion, type Version } from '../../../core/register/version.js';
 import { CodecError } from '../../wire/codec-error.js';
+import { jsonFromStored, storedFromJson } from './unary-json.js';
 
 export interface UnaryGet {
   readonly key: string;
@@ -22,6 +23,7 @@ export interface UnaryGet {
   readonly allowStale: boolean;
   /** '': none. */
   readonly knownVersion?: string;
+  readonly acceptEncoding?: string | number;
   readonly timeoutMs: number;
 }
 
@@ -78,15 +80,20 @@ export function getRequest(message: UnaryGet): Request {
   };
 }
 
+export function acceptsJson({ acceptEncoding = 'BYTES' }: UnaryGet): boolean {
+  return encodingOf(acceptEncoding) === 'json';
+}
+
 export function putRequest(message: UnaryPut, minter: Minter): Request {
   const { value, keepExpiry } = message;
   if (keepExpiry && message.ttlMs !== 0) throw new CodecError('ttl_ms and keep_expiry contradict each other');
   const ttlMs = keepExpiry ? KEEP_EXPIRY : message.ttlMs;
   if (!Number.isSafeInteger(ttlMs) || ttlMs > TTL_MS_MAX) throw new CodecError(`ttl_ms is at most ${TTL_MS_MAX}`);
-  const encoding = encodingOf(message.encoding);
+  const given = encodingOf(message.encoding);
+  const { bytes, encoding } = given === 'json' ? storedFromJson(value) : { bytes: value, encoding: given };
   return mutateRequest(
     message,
-    { kind: 'put', value: new Uint8Array(value), encoding, ttlMs, expect: expectationOf(message) },
+    { kind: 'put', value: new Uint8Array(bytes), encoding, ttlMs, expect: expectationOf(message) },
     minter,
   );
 }
@@ -119,6 +126,11 @@ export function getReplyMessage(reply: ValueReply): object {
     expiresAtMs: Math.ceil(expiresAt / 1_000),
     receipt: receiptMessage(reply),
   };
+}
+
+/** Throws INVALID_ARGUMENT if the value cannot be converted. */
+export function jsonReplyMessage(reply: ValueReply, stored: Uint8Array): { value: Uint8Array; encoding: string } {
+  return { ...getReplyMessage(reply), value: jsonFromStored(stored), encoding: 'JSON' };
 }
 
 export function mutateReplyMessage(reply: MutateReply, operationId: string): object {
@@ -167,9 +179,10 @@ function levelOf(level: string | number): Level | null {
   return level;
 }
 
-function encodingOf(encoding: string | number): 'bytes' | 'msgpack' {
+function encodingOf(encoding: string | number): 'bytes' | 'msgpack' | 'json' {
+  if (encoding === 'JSON') return 'json';
   if (encoding === 'BYTES') return 'bytes';
-  if (encoding !== 'MSGPACK') throw new CodecError(`${encoding} is not an encoding: BYTES or MSGPACK`);
+  if (encoding !== 'MSGPACK') throw new CodecError(`${encoding} is not an encoding: BYTES, MSGPACK or JSON`);
   return 'msgpack';
 }
 

@@ -7,9 +7,9 @@ import type {
   UntypedHandleCall,
 } from '@grpc/grpc-js';
 import type { Ballot } from '../../../core/register/ballot.js';
-import { invalidArgument } from '../../../core/errors.js';
+import { invalidArgument, messageOf } from '../../../core/errors.js';
 import { defaultLevel, formOf, type Policy } from '../../../core/policy.js';
-import { requestProblem, type Reply, type Request } from '../../../core/request.js';
+import { requestProblem, type Reply, type Request, type ValueReply } from '../../../core/request.js';
 import type { Caller, Kv } from '../../../ports/kv.js';
 import { CLIENT_HEADER, callerOf } from '../client-identity.js';
 import { CodecError } from '../../wire/codec-error.js';
@@ -21,9 +21,11 @@ import { textFieldsOf } from '../grpc-services.js';
 import type { Turns } from '../turns.js';
 import { LET_GO, type UnreadReplies } from '../reply-queue.js';
 import {
+  acceptsJson,
   deleteRequest,
   getReplyMessage,
   getRequest,
+  jsonReplyMessage,
   listReplyMessage,
   listRequest,
   mutateReplyMessage,
@@ -77,7 +79,7 @@ export class UnaryServer {
 
   get handlers(): Record<string, UntypedHandleCall> {
     return {
-      Get: this.#handler(getRequest),
+      Get: this.#get(),
       Put: this.#handler((message) => putRequest(message, this.#minter)),
       Delete: this.#handler((message) => deleteRequest(message, this.#minter)),
       List: this.#handler(listRequest),
@@ -88,6 +90,13 @@ export class UnaryServer {
   #handler(toRequest: (message: AnyMessage) => Request): UntypedHandleCall {
     const execute: CarryOut<Request> = (request, caller, answer) => this.#execute(request, caller, answer);
     return this.#handle((message, deadline) => withDeadline(toRequest(message), deadline), execute);
+  }
+
+  #get(): UntypedHandleCall {
+    return this.#handle(
+      (message, deadline) => ({ request: withDeadline(getRequest(message), deadline), asJson: acceptsJson(message) }),
+      ({ request, asJson }, caller, answer) => this.#execute(request, caller, answer, asJson),
+    );
   }
 
   #resolve(): UntypedHandleCall {
@@ -131,12 +140,14 @@ export class UnaryServer {
     };
   }
 
-  #execute(request: Request, caller: Caller, answer: Answer): void {
+  #execute(request: Request, caller: Caller, answer: Answer, asJson = false): void {
     const problem = requestProblem(request);
     if (problem !== undefined) throw new CodecError(problem);
     const operationId = operationIdOf(request);
     const done = (reply: Reply): void => {
       if (reply.kind === 'error') answer(statusOf(reply, operationId));
+      else if (asJson && reply.kind === 'value' && reply.encoding === 'msgpack' && reply.value !== null)
+        answerAsJson(reply, reply.value, answer);
       else answer(null, replyMessage(reply, operationId), reply.kind === 'mutated' ? 0 : replyBytes(reply));
     };
     this.#kv.execute(request, done, caller);
@@ -175,6 +186,16 @@ function strictly(name: string, { requestDeserialize }: Method): (bytes: Buffer)
       return { malformed: `the message cannot be parsed: ${String(error)}` };
     }
   };
+}
+
+function answerAsJson(reply: ValueReply, stored: Uint8Array, answer: Answer): void {
+  let message: { readonly value: Uint8Array };
+  try {
+    message = jsonReplyMessage(reply, stored);
+  } catch (error) {
+    return answer(statusOf({ kind: 'error', error: invalidArgument(messageOf(error)).toJSON() }, ''));
+  }
+  answer(null, message, message.value.length);
 }
 
 function unaryRefusal(error: unknown): CallStatus {

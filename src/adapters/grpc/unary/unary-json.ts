@@ -1,0 +1,41 @@
+/** Converts the JSON encoding of the unary API to and from the stored encoding, which every SDK version reads. */
+import { isUtf8 } from 'node:buffer';
+import { invalidArgument, messageOf, withoutStop } from '../../../core/errors.js';
+import { fromJson, JsonRoom, parseJson, toJson } from '../../../core/json-value.js';
+import type { EncodedValue } from '../../../ports/value-codec.js';
+import { CodecError } from '../../wire/codec-error.js';
+import { MsgpackValueCodec } from '../../wire/value-codec.js';
+
+/** Keeps a reply below the 4 MiB that gRPC clients accept by default. */
+const JSON_BYTES_MAX = 4_000_000;
+/** JsonRoom only estimates the length. It stops the conversion of a value that is far too large. */
+const ESTIMATE_MAX = 8 * 1024 * 1024;
+
+const codec = new MsgpackValueCodec();
+
+/** Throws a CodecError if the document is malformed or would not be read back unchanged. */
+export function storedFromJson(json: Uint8Array): EncodedValue {
+  if (!isUtf8(json)) throw new CodecError('the JSON value cannot be stored: it is not UTF-8');
+  try {
+    return codec.encode(fromJson(parseJson(new TextDecoder().decode(json))));
+  } catch (cause) {
+    throw new CodecError(`the JSON value cannot be stored: ${withoutStop(messageOf(cause))}`, { cause });
+  }
+}
+
+/** Throws INVALID_ARGUMENT if the stored bytes are not valid MessagePack, or are too large as JSON. */
+export function jsonFromStored(stored: Uint8Array): Uint8Array {
+  let value: unknown;
+  try {
+    value = codec.decode(stored.subarray(), 'msgpack');
+  } catch (cause) {
+    throw unconvertible(`is not valid MessagePack (${messageOf(cause)})`);
+  }
+  const json = Buffer.from(JSON.stringify(toJson(value, new JsonRoom(ESTIMATE_MAX))));
+  if (json.length > JSON_BYTES_MAX) throw unconvertible(`is ${json.length} bytes as JSON (maximum: ${JSON_BYTES_MAX})`);
+  return json;
+}
+
+function unconvertible(problem: string): Error {
+  return invalidArgument(`The stored value ${problem}. It is unchanged. Read it without accept_encoding.`);
+}

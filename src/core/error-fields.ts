@@ -1,0 +1,24 @@
+/** The fields of a stored Error other than its name, message and cause. */
+export type Fields = Readonly<Record<string, unknown>>;
+
+const STANDARD = new Set(['name', 'message', 'cause', 'stack']);
+/** Kept although they may not be enumerable, as in DOMException and AggregateError. */
+const WELL_KNOWN = ['code', 'errors'];
+
+export function errorFields(error: Error): Fields {
+  const names = [...Object.keys(error), ...WELL_KNOWN.filter((name) => name in error)];
+  return Object.fromEntries(
+    names.filter((name) => !STANDARD.has(name)).map((name) => [name, Reflect.get(error, name)]),
+  );
+}
+
+/** Defines the fields on the error and returns it. An AggregateError gets its class back. */
+export function withErrorFields(error: Error, fields: Fields): Error {
+  const isAggregate = (fields['name'] ?? error.name) === 'AggregateError';
+  if (isAggregate) Object.setPrototypeOf(error, AggregateError.prototype);
+  for (const [name, value] of Object.entries(fields)) {
+    const enumerable = !STANDARD.has(name) && !(isAggregate && name === 'errors');
+    Object.defineProperty(error, name, { value, enumerable, writable: true, configurable: true });
+  }
+  return error;
+}
