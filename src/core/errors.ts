@@ -140,7 +140,9 @@ export class FulcrumError extends Error implements ErrorDetails {
 
 /** What was thrown, in words; it need not be an Error. */
 export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  // Under Jest, Node's own errors belong to another realm.
+  const isError = error instanceof Error || Object.prototype.toString.call(error) === '[object Error]';
+  return isError ? (error as Error).message : String(error);
 }
 
 /** A message that others are built around: what ends it is up to them. */

@@ -4,6 +4,7 @@
  */
 import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
+import { types } from 'node:util';
 import type { FulcrumError } from '../../core/errors.js';
 import { invalidArgument } from '../../core/errors.js';
 import { ROOT } from '../../core/rights.js';
@@ -68,7 +69,7 @@ function refuseUnusable({ ca, cert, key }: Tls, names: TlsNames): void {
 
 function bytesOf(pem: unknown, name: string): Uint8Array {
   if (typeof pem === 'string') return Buffer.from(pem);
-  if (pem instanceof Uint8Array) return pem;
+  if (types.isUint8Array(pem)) return pem;
   throw refusal(`${name} is missing: TLS takes ca, cert and key together, each in PEM form, as text or bytes`);
 }
 

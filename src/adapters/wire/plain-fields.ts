@@ -1,4 +1,5 @@
 /** Fields of messages that travel one by one: packed with msgpackr, and believed only after each was looked at. */
+import { types } from 'node:util';
 import { Packr } from 'msgpackr';
 import {
   BALLOT_SUB_MAX,
@@ -103,7 +104,7 @@ export const keyField: Field<string> = {
 
 export const bytesField: Field<Uint8Array> = {
   pack: same,
-  unpack: (raw) => (raw instanceof Uint8Array ? raw : fail('bytes')),
+  unpack: (raw) => (types.isUint8Array(raw) ? raw : fail('bytes')),
 };
 
 /** One of these words. */

@@ -6,8 +6,8 @@ export function isSameValue(one: unknown, other: unknown): boolean {
   if (Object.is(one, other)) return true;
   if (typeof one !== 'object' || typeof other !== 'object' || one === null || other === null) return false;
   if (timeOf(one) !== undefined) return Object.is(timeOf(one), timeOf(other));
-  if (one instanceof Map && other instanceof Map) return isSameValue([...one], [...other]);
-  if (one instanceof Set && other instanceof Set) return isSameValue([...one], [...other]);
+  if (isMapOrSet(one) && isMapOrSet(other))
+    return one[Symbol.toStringTag] === other[Symbol.toStringTag] && isSameValue([...one], [...other]);
   if (Array.isArray(one) !== Array.isArray(other) || !hasFieldsAlone(one) || !hasFieldsAlone(other)) return false;
   const names = Object.keys(one);
   if (names.length !== Object.keys(other).length) return false;
@@ -20,8 +20,14 @@ function timeOf(value: object): number | undefined {
   return 'getTime' in value && typeof value.getTime === 'function' ? Number(value.valueOf()) : undefined;
 }
 
-/** A list or a plain object. */
+/** Uses the tag, because `instanceof` fails for objects of another realm. */
+function isMapOrSet(value: object): value is Map<unknown, unknown> | Set<unknown> {
+  const tag: unknown = Reflect.get(value, Symbol.toStringTag);
+  return tag === 'Map' || tag === 'Set';
+}
+
+/** An array or a plain object, of any realm. */
 function hasFieldsAlone(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value);
-  return Array.isArray(value) || prototype === Object.prototype || prototype === null;
+  return Array.isArray(value) || prototype === null || Object.getPrototypeOf(prototype) === null;
 }

@@ -59,7 +59,8 @@ function checked<Output>(schema: StandardSchema<unknown, Output>, value: unknown
     refuse(`the schema itself failed while it checked a value: ${messageOf(cause)}`, cause);
   try {
     const result = schema['~standard'].validate(value);
-    return result instanceof Promise ? result.catch(failed) : result;
+    // The promise may belong to another realm. Callers rely on getting a local one.
+    return 'then' in result ? Promise.resolve(result).catch(failed) : result;
   } catch (cause) {
     return failed(cause);
   }

@@ -1,0 +1,199 @@
+/**
+ * Prepares a value for msgpackr, which recognizes only this realm's built-in classes and silently changes the rest.
+ * Subclasses and objects of other realms (Jest, node:vm) become local built-ins. Plain data is not copied.
+ */
+import { types } from 'node:util';
+import { BIGINT_BITS_MAX, NESTING_MAX, VALUE_BYTES_MAX } from '../../core/defaults.js';
+import { errorFields, type Fields } from '../../core/error-fields.js';
+
+const TYPED_ARRAY = /^(?:(?:Int|Uint)(?:8|16|32)|Uint8Clamped|Float(?:32|64)|Big(?:Int|Uint)64)Array$/;
+
+/** Normalizes one value. Throws a TypeError for content that would not be read back. */
+export class ValueNormalizer {
+  /** The extra fields of the errors in the result; undefined if there are none. */
+  errors: Map<Error, Fields> | undefined;
+  #items = 0;
+
+  normalize(value: unknown, depth = 1): unknown {
+    switch (typeof value) {
+      case 'string':
+        return checkText(value);
+      case 'bigint':
+        if (BigInt.asIntN(BIGINT_BITS_MAX, value) === value) return value;
+        throw new TypeError(`a bigint has at most ${BIGINT_BITS_MAX} bits. Store this one as bytes`);
+      case 'function':
+      case 'symbol':
+        throw new TypeError(`a ${typeof value} cannot be stored`);
+      case 'object':
+        return value === null ? null : this.#object(value, depth);
+      default:
+        return value;
+    }
+  }
+
+  #object(value: object, depth: number): unknown {
+    if (Array.isArray(value)) return this.#array(value, depth);
+    if (Object.getPrototypeOf(value) === Object.prototype) {
+      checkNoSymbolKeys(value);
+      return this.#fields(value as Fields, depth);
+    }
+    const json = hasCustomToJson(value) ? value.toJSON() : value;
+    if (json !== value) {
+      this.#enter(0, depth);
+      return this.normalize(json, depth + 1);
+    }
+    if (ArrayBuffer.isView(value)) return localView(value);
+    if (value instanceof Error || types.isNativeError(value) || tagOf(value) === 'DOMException') {
+      return this.#error(value as Error, depth);
+    }
+    const builtIn = localLeaf(value) ?? this.#collection(value, depth);
+    if (builtIn === undefined) return this.#fields(instanceFields(value), depth);
+    checkNoExtraField(value, Object.keys(value)[0]);
+    return builtIn;
+  }
+
+  /** Each item takes at least one byte, so counting stops sparse arrays and repeated references early. */
+  #enter(items: number, depth: number): void {
+    if (depth > NESTING_MAX) throw new TypeError(`it contains itself, or is nested more than ${NESTING_MAX} deep`);
+    this.#items += items;
+    if (this.#items <= VALUE_BYTES_MAX) return;
+    throw new TypeError(
+      `a value is at most ${VALUE_BYTES_MAX} bytes; this one has more items than that, or contains itself`,
+    );
+  }
+
+  #array(array: readonly unknown[], depth: number): readonly unknown[] {
+    this.#enter(array.length, depth);
+    let copy: unknown[] | undefined;
+    let holes = 0;
+    for (let index = 0; index < array.length; index += 1) {
+      const item = array[index];
+      if (item === undefined && !(index in array)) holes += 1;
+      const normal = this.normalize(item, depth + 1);
+      if (!Object.is(normal, item)) (copy ??= Array.from(array))[index] = normal;
+    }
+    // Object.values is much cheaper than Object.keys, which creates a string for each index.
+    if (Object.values(array).length + holes > array.length) checkNoExtraField(array, Object.keys(array).at(-1));
+    return copy ?? array;
+  }
+
+  #fields(fields: Fields, depth: number): Fields {
+    const names = Object.keys(fields);
+    this.#enter(names.length, depth);
+    let copy: Record<string, unknown> | undefined;
+    for (const name of names) {
+      // msgpackr renames __proto__. It uses __keys__ in its table of shapes, so that field would corrupt later values.
+      if (checkText(name) === '__proto__' || name === '__keys__') {
+        throw new TypeError(`a field cannot be called "${name}". Use a Map, which takes any key`);
+      }
+      const item = fields[name];
+      const normal = this.normalize(item, depth + 1);
+      if (!Object.is(normal, item)) (copy ??= { ...fields })[name] = normal;
+    }
+    return copy ?? fields;
+  }
+
+  /** `instanceof` also accepts proxies, such as reactive collections. */
+  #collection(value: object, depth: number): object | undefined {
+    const isMap = value instanceof Map || types.isMap(value);
+    if (!isMap && !(value instanceof Set) && !types.isSet(value)) return undefined;
+    const items = Array.from(value as Iterable<unknown>);
+    this.#enter(items.length, depth);
+    const convert = (item: unknown): unknown => this.normalize(item, depth + 1);
+    const copy = isMap
+      ? new Map((items as [unknown, unknown][]).map(([key, item]) => [convert(key), convert(item)]))
+      : new Set(items.map(convert));
+    if (copy.size === items.length) return copy;
+    throw new TypeError(`two keys of a ${classOf(value)} have the same toJSON result. Store an array of entries`);
+  }
+
+  #error(error: Error, depth: number): Error {
+    this.#enter(1, depth);
+    const { name, message, cause } = error as unknown as Fields;
+    const extra = { ...errorFields(error) };
+    const copy = new Error('', { cause: this.normalize(cause, depth + 1) });
+    // msgpackr looks the name up in a plain object of constructors, and calls AggregateError with the wrong arguments.
+    if (typeof name === 'string' && name !== 'AggregateError' && !(name in Object.prototype))
+      copy.name = checkText(name);
+    else extra['name'] = name;
+    if (typeof message === 'string') copy.message = checkText(message);
+    else extra['message'] = message;
+    if (Object.keys(extra).length > 0) {
+      const fields = this.#fields(extra, depth);
+      (this.errors ??= new Map()).set(copy, fields);
+    }
+    return copy;
+  }
+}
+
+function localLeaf(value: object): object | undefined {
+  if (types.isDate(value)) return new Date(value.getTime());
+  if (types.isRegExp(value)) return new RegExp(checkText(value.source), value.flags);
+  if (!types.isArrayBuffer(value)) return undefined;
+  const copy = new ArrayBuffer(value.byteLength);
+  new Uint8Array(copy).set(new Uint8Array(value));
+  return copy;
+}
+
+/**
+ * msgpackr takes a typed array's bytes and the name of its constructor, and requires the realm of the global Uint8Array.
+ * In a sandbox, Buffer and the other array classes can belong to another realm, so each is passed as a labelled Uint8Array.
+ */
+function localView(view: ArrayBufferView): ArrayBufferView {
+  if (view instanceof Uint8Array && (view.constructor === Buffer || view.constructor === Uint8Array)) return view;
+  const { buffer, byteOffset, byteLength } = view;
+  if (types.isDataView(view)) return new DataView(buffer, byteOffset, byteLength);
+  const name = tagOf(view);
+  if (!TYPED_ARRAY.test(name)) throw new TypeError(`a ${name} is not supported. Store its bytes`);
+  const constructor = Buffer.isBuffer(view) ? Buffer : { name };
+  return Object.defineProperty(new Uint8Array(buffer, byteOffset, byteLength), 'constructor', { value: constructor });
+}
+
+/** Returns the public fields of a class instance, or of a plain object that has no prototype or a foreign one. */
+function instanceFields(value: object): Fields {
+  const prototype = Object.getPrototypeOf(value) as object | null;
+  if (prototype === null || Object.getPrototypeOf(prototype) === null) {
+    checkNoSymbolKeys(value);
+    return { ...value };
+  }
+  const isPromise = typeof (value as Fields)['then'] === 'function';
+  const isOpaque = types.isBoxedPrimitive(value) || types.isWeakMap(value) || types.isWeakSet(value);
+  if (!isPromise && !isOpaque && Object.keys(value).length > 0) return { ...value };
+  const advice = isPromise ? 'await it' : 'convert it to plain data';
+  throw new TypeError(`a ${classOf(value)} has no fields that could be stored: ${advice}`);
+}
+
+/** The built-in toJSON methods of Date and Buffer do not count, in any realm. */
+function hasCustomToJson(value: object): value is { toJSON(): unknown } {
+  if (typeof (value as Fields)['toJSON'] !== 'function' || Buffer.isBuffer(value)) return false;
+  if (!types.isDate(value)) return true;
+  let owner: object = value;
+  while (!Object.hasOwn(owner, 'toJSON')) owner = Object.getPrototypeOf(owner) as object;
+  return !Object.hasOwn(owner, 'getTime');
+}
+
+function checkText(text: string): string {
+  if (text.isWellFormed()) return text;
+  throw new TypeError('a text must be valid Unicode: this one holds half of a surrogate pair. Store it as bytes');
+}
+
+function checkNoSymbolKeys(value: object): void {
+  for (const symbol of Object.getOwnPropertySymbols(value)) {
+    if (!Object.prototype.propertyIsEnumerable.call(value, symbol)) continue;
+    throw new TypeError(`the field ${symbol.toString()} would be lost. Use a string instead of a symbol as its name`);
+  }
+}
+
+function checkNoExtraField(value: object, name: string | undefined): void {
+  if (name === undefined) return;
+  const field = `the field ${JSON.stringify(name)} of this ${classOf(value)}`;
+  throw new TypeError(`${field} would be lost. Store a copy without it, or put both in a plain object`);
+}
+
+function classOf(value: object): string {
+  return (value.constructor as { readonly name?: string } | undefined)?.name || tagOf(value);
+}
+
+function tagOf(value: object): string {
+  return Object.prototype.toString.call(value).slice('[object '.length, -1);
+}
