@@ -67,7 +67,7 @@ export class StepPlayer {
       fault = makeFault(this.cluster, action)!;
     } catch (error) {
       // The step names a node that is not a member at this time.
-      return this.#noted(title, () => Promise.reject(error as Error));
+      return this.#noted(title, () => Promise.reject(error));
     }
     const span = this.#begin(fault.description);
     const healAtMs = forMs === undefined ? endMs : span.fromMs + forMs;

@@ -134,7 +134,7 @@ test.serial('a watch that delivers versions out of order is invalid', async (t) 
   await watch.begun;
   for (const value of ['a', 'b']) {
     await db.put('watched', value);
-    await waitUntil(async () => (await watch.next()).value?.value === value, 60_000);
+    t.true(await waitUntil(async () => (await watch.next()).value?.value === value, 60_000));
   }
   t.is(check(db.history).verdict, 'valid');
   const { time } = db.history.at(-1)!;

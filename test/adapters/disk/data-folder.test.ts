@@ -37,10 +37,11 @@ async function usedFolder(t: ExecutionContext) {
   const opened = await openDataFolder(options);
   const file = join(options.folder, 'identity.json');
   const probe = `${options.folder}-clock`;
-  await waitUntil(async () => {
+  const hasTicked = await waitUntil(async () => {
     await writeFile(probe, 'now');
     return (await stat(probe)).mtimeMs > (await stat(file)).mtimeMs;
   }, 60_000);
+  t.true(hasTicked, 'the clock of the file system has advanced');
   return { options, opened, file, text: await readFile(file, 'utf8') };
 }
 

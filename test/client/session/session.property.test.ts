@@ -95,7 +95,8 @@ test('sessions at ONE see their writes and never less than they saw, or fail and
     for (const error of failures) t.like(error, { code: 'UNAVAILABLE', definite: true, required: 1, received: 0 });
     const operations = pairOperations(events);
     for (const check of [checkReadYourWrites, checkMonotonicReads]) {
-      const { verdict, violations } = check(operations);
+      const { verdict, violations, checkedOperations } = check(operations);
+      t.true(checkedOperations > 0, `seed ${seed}: no read was checked`);
       t.is(verdict, 'valid', `seed ${seed}: ${violations.map(({ explanation }) => explanation).join('\n')}`);
     }
     calls += operations.length;

@@ -52,12 +52,13 @@ test('a client that does not read holds its node up; nothing piles up, and nothi
 
   let seen = -1;
   let stillFor = 0;
-  await waitUntil(() => {
+  const hasStalled = await waitUntil(() => {
     const { down } = balancer.stats().bytes;
     stillFor = down > 0 && down === seen ? stillFor + 1 : 0;
     seen = down;
     return stillFor >= 20;
   }, DEADLINE_MS);
+  t.true(hasStalled, 'data flowed and then stopped');
   t.true(seen < (chunks * chunk.length) / 2, `${seen} bytes were taken for a client that reads none`);
 
   const hash = createHash('sha256');

@@ -36,7 +36,9 @@ test.serial('a copy that is written over its folder brings no old value back', (
     async prepare(folder) {
       await copy(folder);
       const copied = await readFile(identityIn(`${folder}.old`));
-      await waitUntil(async () => !copied.equals(await readFile(identityIn(folder))), 6 * FOLDER_STAMP_PERIOD_MS);
+      t.true(
+        await waitUntil(async () => !copied.equals(await readFile(identityIn(folder))), 6 * FOLDER_STAMP_PERIOD_MS),
+      );
     },
     inflict: copyBack,
   }),
