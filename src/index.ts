@@ -73,7 +73,7 @@ export type { Fate, Resolution } from './client/calls/resolve.js';
 export type { CacheStats } from './client/cache/cache-counters.js';
 export type { CachedGetOptions, CachedResult, CacheSource, NearCache } from './client/cache/near-cache.js';
 export type { Session } from './client/session/session.js';
-export type { Change, UpdateResult } from './client/calls/update.js';
+export type { Change, UpdateResult } from './client/update/types.js';
 export type { Collection, CollectionChange, CollectionEntry } from './client/collections/collection.js';
 export type { SchemaIssue, SchemaResult, StandardSchema } from './client/collections/standard-schema.js';
 export type {

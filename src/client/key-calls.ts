@@ -1,8 +1,6 @@
 /** What can be asked of single keys, and of several at once. */
 import { checkOptions } from '../core/option-names.js';
-import type { Clock } from '../ports/clock.js';
-import type { Random } from '../ports/random.js';
-import type { ValueCodec } from '../ports/value-codec.js';
+import type { CursorSeal } from '../ports/cursor-seal.js';
 import { getMany, putMany, type Entry, type PutEntry } from './calls/batch.js';
 import type { Waiter } from './calls/calls.js';
 import { Dispatch } from './calls/dispatch.js';
@@ -22,31 +20,28 @@ import {
   type PutOptions,
   type UpdateOptions,
 } from './calls/options.js';
-import { resolve, soughtBy, type Resolution, type ResolveParts } from './calls/resolve.js';
+import { resolve, soughtBy, type Resolution, type Sought } from './calls/resolve.js';
 import { checkKey, type Settings } from './calls/settings.js';
-import type { Change, UpdateResult } from './calls/update.js';
-import { Updates } from './calls/updates.js';
 import { ANYTHING, expectationOf } from './calls/writes.js';
 import type { GetResult, MutateResult } from './results.js';
-
-interface KeyCallsParts {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly codec: ValueCodec;
-}
+import { resolveOpId } from './update/idempotent-update.js';
+import type { UpdateContext } from './update/key-requests.js';
+import type { Change, UpdateResult } from './update/types.js';
+import { Updater } from './update/updater.js';
 
 const NO_OPTIONS: GetOptions = Object.freeze({});
 
 export abstract class KeyCalls {
   protected readonly dispatch: Dispatch;
   readonly #engine: Engine;
-  readonly #updates: Updates;
+  readonly #updater: Updater;
+  readonly #seal: CursorSeal;
 
-  protected constructor(settings: Settings, engine: Engine, parts: KeyCallsParts) {
+  protected constructor(settings: Settings, engine: Engine, parts: Omit<UpdateContext, 'dispatch'>) {
     this.#engine = engine;
     this.dispatch = new Dispatch(settings, engine, parts.codec);
-    const calls = { get: this.get.bind(this), compareAndSet: this.compareAndSet.bind(this) };
-    this.#updates = new Updates(settings, this.dispatch, { ...parts, ...calls });
+    this.#updater = new Updater(settings, { ...parts, dispatch: this.dispatch });
+    this.#seal = parts.seal;
   }
 
   /** The value of a key; `found` is false where it has none. Bytes come back as a Buffer of the caller's own. */
@@ -105,18 +100,18 @@ export abstract class KeyCalls {
   }
 
   /**
-   * Changes a value by a function of it: reads at QUORUM, applies the function, and stores the result if nobody came
-   * in between, else again. Updates of one key by one client take turns. The timeout is for all of it.
+   * Atomic read-modify-write: reads the key, applies the function, and stores the result with a compare-and-set, retrying
+   * after a conflict. Concurrent updates of one key by one client run in call order and are committed together.
    *
-   * Rejects with CONDITION_FAILED when others came in between each time, and with TIMEOUT when the time was up;
-   * nothing was written then. OUTCOME_UNKNOWN ends it at once. What the function throws is passed on as it is.
+   * Rejects with whatever the function throws, with CONDITION_FAILED after `attempts` conflicts, or with TIMEOUT; the
+   * call wrote nothing in these cases. Pass an `opId` to make it safe to repeat the call after OUTCOME_UNKNOWN.
    */
   async update<T = unknown>(
     key: string,
     change: Change<T>,
     options: UpdateOptions = NO_OPTIONS,
   ): Promise<UpdateResult<T>> {
-    return this.#updates.run(key, change, options);
+    return this.#updater.run(key, change, options);
   }
 
   /**
@@ -150,8 +145,13 @@ export abstract class KeyCalls {
     checkKey(key);
     const sought = soughtBy(key, operation);
     const deadlineMs = this.dispatch.deadline(options);
-    const replicas = this.#engine.nodes.ring.homeReplicas(key).length;
-    const look: ResolveParts['look'] = (what, level) => this.dispatch.look(key, what, level, options, deadlineMs);
-    return resolve(key, sought, { look, replicas });
+    const { signal } = options;
+    const resolveOne = (target: string, write: Sought): Promise<Resolution> =>
+      resolve(target, write, {
+        look: (what, level) => this.dispatch.look(target, what, level, { signal }, deadlineMs),
+        replicas: this.#engine.nodes.ring.homeReplicas(target).length,
+      });
+    if (!('name' in sought)) return resolveOne(key, sought);
+    return resolveOpId(this.#seal, key, sought.name, (target, name) => resolveOne(target, { name }));
   }
 }

@@ -2,24 +2,24 @@
 import type { Clock } from '../../ports/clock.js';
 import type { Call } from '../call.js';
 
-interface Watched {
-  readonly calls: Set<Call>;
+interface Watched<T> {
+  readonly calls: Set<T>;
   readonly stop: () => void;
 }
 
-export class Aborts {
-  readonly #bySignal = new Map<AbortSignal, Watched>();
+export class Aborts<T extends Pick<Call, 'signal'> = Call> {
+  readonly #bySignal = new Map<AbortSignal, Watched<T>>();
 
-  constructor(private readonly aborted: (call: Call, reason: unknown) => void) {}
+  constructor(private readonly aborted: (call: T, reason: unknown) => void) {}
 
   /** Gives the call up once the signal is aborted, until `unwatch`, which must follow. */
-  watch(call: Call, signal: AbortSignal): void {
+  watch(call: T, signal: AbortSignal): void {
     const watched = this.#bySignal.get(signal) ?? this.#listen(signal);
     call.signal = signal;
     watched.calls.add(call);
   }
 
-  unwatch(call: Call): void {
+  unwatch(call: T): void {
     const { signal } = call;
     if (signal === null) return;
     call.signal = null;
@@ -30,8 +30,8 @@ export class Aborts {
     this.#bySignal.delete(signal);
   }
 
-  #listen(signal: AbortSignal): Watched {
-    const calls = new Set<Call>();
+  #listen(signal: AbortSignal): Watched<T> {
+    const calls = new Set<T>();
     const abort = (): void => {
       for (const call of [...calls]) this.aborted(call, signal.reason);
     };

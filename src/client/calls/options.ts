@@ -174,6 +174,11 @@ export interface SessionOptions {
 }
 
 export interface UpdateOptions extends CallOptions {
+  /**
+   * An idempotency key of 1 to 255 characters. For 24 hours, at most one update with this `opId` takes effect, whichever
+   * process sends it. Later calls succeed with `receipt.replayed` set.
+   */
+  readonly opId?: string | undefined;
   /** How often the function may be called before the update gives up with CONDITION_FAILED; 25 by default. */
   readonly attempts?: number | undefined;
   /**
@@ -190,7 +195,7 @@ export const PUT: OptionNames<PutOptions> = { ...MUTATE, ttlMs: true };
 export const PUT_MANY: OptionNames<PutManyOptions> = { ...CALL, ttlMs: true };
 export const COMPARE_AND_SET: OptionNames<CompareAndSetOptions> = { ...PUT, expect: true, keepExpiry: true };
 export const DELETE: OptionNames<DeleteOptions> = { ...MUTATE, expect: true };
-export const UPDATE: OptionNames<UpdateOptions> = { ...CALL, attempts: true, ttlMs: true };
+export const UPDATE: OptionNames<UpdateOptions> = { ...MUTATE, attempts: true, ttlMs: true };
 export const SESSION: OptionNames<SessionOptions> = { token: true, keysMax: true };
 
 export const NEAR_CACHE: OptionNames<NearCacheOptions> = {

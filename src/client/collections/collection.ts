@@ -11,8 +11,8 @@ import type {
   UpdateOptions,
 } from '../calls/options.js';
 import { refuse } from '../calls/settings.js';
-import type { Change, UpdateResult } from '../calls/update.js';
-import { checkChange } from '../calls/updates.js';
+import type { Change, UpdateResult } from '../update/types.js';
+import { checkChange } from '../update/updater.js';
 import type { GetResult, MutateResult } from '../results.js';
 import type { Page, PageOptions, RangeOptions, ScanItem, ScanOptions } from '../scan/scan-options.js';
 import { SchemaCheck, type CheckedValue } from './schema-check.js';
@@ -77,17 +77,20 @@ export class Collection<Input = unknown, Output = Input> {
 
   /** As `client.put`. */
   put(key: string, value: Input, options?: PutOptions): Promise<MutateResult> {
-    return this.#write(key, value, (stored, checked) => this.#store.put(stored, checked, options));
+    const captured = copyOf(options);
+    return this.#write(key, value, (stored, checked) => this.#store.put(stored, checked, captured));
   }
 
   /** As `client.compareAndSet`. */
   compareAndSet(key: string, value: Input, options: CompareAndSetOptions): Promise<MutateResult> {
-    return this.#write(key, value, (stored, checked) => this.#store.compareAndSet(stored, checked, options));
+    const captured = copyOf(options);
+    return this.#write(key, value, (stored, checked) => this.#store.compareAndSet(stored, checked, captured));
   }
 
   /** As `client.create`. */
   create(key: string, value: Input, options?: CreateOptions): Promise<MutateResult> {
-    return this.#write(key, value, (stored, checked) => this.#store.create(stored, checked, options));
+    const captured = copyOf(options);
+    return this.#write(key, value, (stored, checked) => this.#store.create(stored, checked, captured));
   }
 
   /** As `client.delete`. What is there need not fit the schema. */
@@ -103,27 +106,35 @@ export class Collection<Input = unknown, Output = Input> {
   ): Promise<UpdateResult<Output>> {
     checkChange(change);
     const stored = this.#stored(key);
-    let held: Output | undefined;
+    let written: CheckedValue<Output> | undefined;
     const changeStored: Change<unknown> = async (_, found) => {
       const read = await this.#read(key, found);
       const next = await change(read.value, read);
-      held = read.value;
       if (next === undefined) return undefined;
-      const checked = await this.#check.written(stored, next);
-      held = checked.value;
-      return checked.stored;
+      written = await this.#check.written(stored, next);
+      return written.stored;
     };
     const result = await this.#store.update(stored, changeStored, options);
-    return { ...result, key, value: held };
+    if (result.value === undefined) return { ...result, key, value: undefined };
+    if (result.value === written?.stored) return { ...result, key, value: written.value };
+    // The value was left unchanged, or was written by an earlier call with the same opId.
+    try {
+      return { ...result, key, value: await this.#check.read(stored, result.value, result.version) };
+    } catch (error) {
+      // A schema error is definite, so it would report an applied update as not applied.
+      if (result.changed) return { ...result, key, value: undefined };
+      throw error;
+    }
   }
 
   /** As `client.getMany`. A value that does not fit is the error of its own entry. */
   async getMany(keys: readonly string[], options?: GetOptions): Promise<Entry<GetResult<Output>>[]> {
-    const stored = isList(keys) ? keys.map((key) => this.#stored(key)) : keys;
+    const asked = isList(keys) ? [...keys] : keys;
+    const stored = isList(asked) ? asked.map((key) => this.#stored(key)) : asked;
     const entries = await this.#store.getMany(stored, options);
     return Promise.all(
       entries.map(async (entry, index) => {
-        const key = keys[index]!;
+        const key = asked[index]!;
         if (!entry.ok) return { ...entry, key };
         return entryOf(key, () => this.#read(key, entry.result));
       }),
@@ -133,12 +144,14 @@ export class Collection<Input = unknown, Output = Input> {
   /** As `client.putMany`. A value that does not fit is the error of its own entry, and the others are written. */
   async putMany(entries: readonly CollectionEntry<Input>[], options?: PutManyOptions): Promise<Entry<MutateResult>[]> {
     if (!isList(entries)) return this.#store.putMany(entries, options);
-    const soon = whenAllThere(entries.map((entry) => this.#entryToPut(entry)));
+    const keys = Array.from(entries, (entry) => (isObject(entry) ? entry.key : ''));
+    const captured = copyOf(options);
+    const soon = whenAllThere(Array.from(entries, (entry) => this.#entryToPut(entry)));
     const checked = soon instanceof Promise ? await soon : soon;
     const fit = checked.filter((entry): entry is PutEntry => !(entry instanceof FulcrumError));
-    const written = (await this.#store.putMany(fit, options)).values();
+    const written = (await this.#store.putMany(fit, captured)).values();
     return checked.map((entry, index) => {
-      const key = entries[index]?.key ?? '';
+      const key = keys[index] ?? '';
       if (entry instanceof FulcrumError) return { key, ok: false, result: undefined, error: entry };
       const done = written.next().value!;
       return done.ok ? { ...done, key, result: { ...done.result, key } } : { ...done, key };
@@ -214,6 +227,11 @@ async function entryOf<R>(key: string, read: () => Promise<R>): Promise<Entry<R>
   } catch (error) {
     return { key, ok: false, result: undefined, error: fulcrumError(error) };
   }
+}
+
+/** An async schema delays the write, and the caller may reuse its options meanwhile. The client refuses non-objects. */
+function copyOf<Options>(options: Options): Options {
+  return isObject(options) && !Array.isArray(options) ? { ...options } : options;
 }
 
 function isObject(value: unknown): boolean {

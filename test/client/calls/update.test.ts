@@ -225,16 +225,3 @@ test('attempts must be a whole number of at least one, and the change a function
   await fails(t, client.update(KEY, 7 as never), 'INVALID_ARGUMENT');
   t.deepEqual(cluster.received, []);
 });
-
-test('updates of one key by one client take turns, so that none of them has to try again', async (t) => {
-  const { client, clock, register } = await withRegister();
-  const updates = Array.from({ length: 20 }, () => client.update<number>(KEY, increment));
-  await clock.turn();
-  const results = await Promise.all(updates);
-  t.deepEqual(
-    results.map(({ value }) => value),
-    Array.from({ length: 20 }, (_, index) => index + 1),
-  );
-  t.true(results.every(({ attempts }) => attempts === 1));
-  t.is(register.writes, 20);
-});

@@ -1,0 +1,166 @@
+/** One call of `update`, from the moment it is made until its promise settles. */
+import type { FulcrumError } from '../../core/errors.js';
+import type { Level } from '../../core/level.js';
+import type { Timer } from '../../ports/clock.js';
+import type { EncodedValue } from '../../ports/value-codec.js';
+import { encodeValue } from '../calls/writes.js';
+import { TICK_MS } from '../deadlines.js';
+import type { IdempotentUpdate } from './idempotent-update.js';
+import type { Snapshot, UpdateContext } from './key-requests.js';
+import type { Change, UpdateResult } from './types.js';
+import { timedOut } from './update-errors.js';
+
+/** A request with the same deadline gets this long to fail first, because its error names the cause. */
+const DEADLINE_GRACE_MS = 3 * TICK_MS;
+
+/** The arguments of a call, validated and copied when the call is made. */
+export interface UpdatePlan {
+  readonly key: string;
+  readonly change: Change<unknown>;
+  readonly level: Level;
+  readonly timeoutMs: number;
+  readonly attemptsMax: number;
+  /** Undefined keeps the current expiry; 0 removes it. */
+  readonly ttlMs: number | undefined;
+  readonly idempotent: IdempotentUpdate | undefined;
+}
+
+export type ChangeOutcome =
+  | { readonly kind: 'changed'; readonly value: unknown; readonly encoded: EncodedValue }
+  | { readonly kind: 'unchanged' }
+  | { readonly kind: 'threw'; readonly error: unknown };
+
+/** One invocation of the function. Its outcome stays usable for as long as the key has `inputVersion`. */
+export interface Invocation {
+  inputVersion: string;
+  readonly startedMs: number;
+  outcome: ChangeOutcome | undefined;
+  /** Resolves when the function returns or the update settles. */
+  readonly ended: Promise<void>;
+}
+
+/** Returns the `expect` of a compare-and-set that replaces this state. */
+export function expectedVersion({ found, version }: Snapshot): string {
+  return found && version !== undefined ? version : 'absent';
+}
+
+export class PendingUpdate {
+  readonly result: Promise<UpdateResult>;
+  readonly deadlineMs: number;
+  /** Belongs to `Aborts`. */
+  signal: AbortSignal | null = null;
+  attempts = 0;
+  isSettled = false;
+  invocation: Invocation | undefined;
+  /** The timeout or abort that ends this update. */
+  interruption: FulcrumError | undefined;
+  /** Set while a request is in flight. The handler becomes responsible for settling an interrupted update. */
+  onInterrupt: (() => void) | undefined;
+  readonly #timer: Timer;
+  #resolve!: (result: UpdateResult) => void;
+  #reject!: (error: unknown) => void;
+  #submitTask!: (task: () => void) => void;
+  #endInvocation: (() => void) | undefined;
+
+  constructor(
+    private readonly context: UpdateContext,
+    readonly plan: UpdatePlan,
+    private readonly onSettled: (update: PendingUpdate) => void,
+  ) {
+    this.result = new Promise((resolve, reject) => {
+      this.#resolve = resolve;
+      this.#reject = reject;
+    });
+    this.deadlineMs = context.clock.monotonicMs() + plan.timeoutMs;
+    this.#timer = context.clock.setTimer(plan.timeoutMs + DEADLINE_GRACE_MS, () => this.interrupt(timedOut(plan.key)));
+    this.#awaitTask();
+  }
+
+  /**
+   * Runs `task` in the async context of the caller, so that AsyncLocalStorage does not show one caller's request to
+   * another. Submit the next task only after this one has started.
+   */
+  inCallerContext(task: () => void): void {
+    this.#submitTask(task);
+  }
+
+  /** Starts the function on a private copy of `input`. */
+  invoke(input: Snapshot): Invocation {
+    let end: () => void;
+    const invocation: Invocation = {
+      inputVersion: expectedVersion(input),
+      startedMs: this.context.clock.monotonicMs(),
+      outcome: undefined,
+      ended: new Promise((resolve) => (end = this.#endInvocation = resolve)),
+    };
+    this.attempts += 1;
+    this.invocation = invocation;
+    this.inCallerContext(() => {
+      void this.#evaluate(input).then((outcome) => {
+        invocation.outcome = outcome;
+        end();
+      });
+    });
+    return invocation;
+  }
+
+  interrupt(error: FulcrumError): void {
+    if (this.interruption !== undefined) return;
+    this.interruption = error;
+    if (this.onInterrupt === undefined) this.fail(error);
+    else this.onInterrupt();
+  }
+
+  /** Reports the function's outcome. `state` is the state of the key right after this update. */
+  complete(outcome: ChangeOutcome, state: Snapshot): void {
+    if (outcome.kind === 'threw') this.fail(outcome.error);
+    else if (outcome.kind === 'changed') this.succeed(true, outcome.value, state);
+    else this.succeed(false, this.decode(state.encoded), state);
+  }
+
+  succeed(changed: boolean, value: unknown, { version, receipt }: Pick<Snapshot, 'version' | 'receipt'>): void {
+    this.#resolve({ key: this.plan.key, changed, value, version, attempts: this.attempts, receipt });
+    this.#settle();
+  }
+
+  fail(error: unknown): void {
+    this.#reject(error);
+    this.#settle();
+  }
+
+  decode(encoded: EncodedValue | undefined): unknown {
+    return encoded && this.context.codec.decode(encoded.bytes, encoded.encoding);
+  }
+
+  async #evaluate({ encoded, ...read }: Snapshot): Promise<ChangeOutcome> {
+    const { change } = this.plan;
+    try {
+      const current = this.decode(encoded);
+      const value = await change(current, { ...read, value: current });
+      if (value === undefined) return { kind: 'unchanged' };
+      return { kind: 'changed', value, encoded: encodeValue(this.context.codec, value) };
+    } catch (error) {
+      return { kind: 'threw', error };
+    }
+  }
+
+  /** A promise callback runs in the async context in which it was registered. */
+  #awaitTask(): void {
+    void new Promise<() => void>((resolve) => (this.#submitTask = resolve)).then((task) => {
+      this.#awaitTask();
+      task();
+    });
+  }
+
+  #settle(): void {
+    if (this.isSettled) return;
+    this.isSettled = true;
+    this.#timer.cancel();
+    this.#endInvocation?.();
+    this.onSettled(this);
+  }
+}
+
+export function latestDeadline(updates: readonly PendingUpdate[]): number {
+  return updates.reduce((latest, { deadlineMs }) => Math.max(latest, deadlineMs), -Infinity);
+}

@@ -1,0 +1,26 @@
+/** The public types of `update`. */
+import type { Receipt } from '../../core/receipt.js';
+import type { GetResult } from '../results.js';
+
+/**
+ * Computes the next value from the current one, which is undefined if the key has no value. Return undefined to leave
+ * the key unchanged. The function may run more than once, so it must not have side effects.
+ */
+export type Change<T> = (value: T | undefined, read: GetResult<T>) => T | undefined | Promise<T | undefined>;
+
+export interface UpdateResult<T = unknown> {
+  readonly key: string;
+  /** False if the function returned undefined, so that this update wrote nothing. */
+  readonly changed: boolean;
+  /**
+   * The key's value right after this update. Undefined if an earlier call with the same `opId` applied the update and
+   * its value is no longer available.
+   */
+  readonly value: T | undefined;
+  /** The opaque version of `value`. A compare-and-set that expects it succeeds only until `value` is replaced. */
+  readonly version: string | undefined;
+  /** How many times the function ran. */
+  readonly attempts: number;
+  /** The receipt of the write, which several updates may share, or of the read if there was no write. */
+  readonly receipt: Receipt;
+}

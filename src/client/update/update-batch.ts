@@ -1,0 +1,171 @@
+/** The outcomes of consecutive update functions, committed with one compare-and-set. */
+import { FulcrumError } from '../../core/errors.js';
+import { KEEP_EXPIRY, type Mutation } from '../../core/register/operation.js';
+import { formatVersion, type Version } from '../../core/register/version.js';
+import { soughtBy } from '../calls/resolve.js';
+import { expectationOf } from '../calls/writes.js';
+import type { MutateResult } from '../results.js';
+import type { IdempotentUpdate } from './idempotent-update.js';
+import { KeyRequests, unusedVersion, type Snapshot, type UpdateContext } from './key-requests.js';
+import { expectedVersion, latestDeadline, type ChangeOutcome, type PendingUpdate } from './pending-update.js';
+import { hasCode, interruptedInFlight, sharedOutcomeUnknown, tooManyAttempts } from './update-errors.js';
+
+interface Step {
+  readonly update: PendingUpdate;
+  readonly outcome: ChangeOutcome;
+  /** The state of the key after this step. */
+  readonly state: Snapshot;
+}
+
+/** Updates that a batch does not settle stay in their queue for the next batch. */
+export class UpdateBatch {
+  /** The next update in the queue, if its function is still working on the last value of this batch. */
+  successor: PendingUpdate | undefined;
+  readonly #steps: Step[] = [];
+  /** Intermediate values are never stored, so they get versions that no compare-and-set can match. */
+  readonly #intermediate: Version;
+
+  constructor(
+    private readonly context: UpdateContext,
+    private readonly stored: Snapshot,
+  ) {
+    this.#intermediate = unusedVersion(context);
+  }
+
+  /** The input of the next function. */
+  get state(): Snapshot {
+    return this.#steps.at(-1)?.state ?? this.stored;
+  }
+
+  get isEmpty(): boolean {
+    return this.#steps.length === 0;
+  }
+
+  add(update: PendingUpdate, outcome: ChangeOutcome): void {
+    const { ttlMs, idempotent } = update.plan;
+    let { state } = this;
+    if (outcome.kind === 'changed') {
+      const version = formatVersion({ ...this.#intermediate, index: this.#steps.length });
+      state = { ...state, found: true, encoded: outcome.encoded, version, expiresAtMs: this.#expiry(ttlMs) };
+    } else if (this.isEmpty && idempotent === undefined) {
+      // The function saw the stored value, so its outcome depends on no write.
+      return update.complete(outcome, state);
+    }
+    this.#steps.push({ update, outcome, state });
+  }
+
+  /** Drops the first update that fails `mayWrite`, and all later steps, which were computed from its value. */
+  keepWhile(mayWrite: (update: PendingUpdate) => boolean): void {
+    const index = this.#steps.findIndex(({ update }) => !mayWrite(update));
+    if (index >= 0) this.#steps.length = index;
+  }
+
+  /** Writes a batch that is not empty. Returns `conflict` if another writer changed the key first. */
+  async commit(): Promise<'done' | 'conflict'> {
+    const first = this.#steps[0]!;
+    const { idempotent } = first.update.plan;
+    const writers = this.#steps
+      .filter((step) => step === first || step.outcome.kind === 'changed')
+      .map(({ update }) => update);
+    try {
+      if (idempotent === undefined) this.#complete(await this.#write(writers));
+      else await this.#commitOnce(first, idempotent);
+    } catch (error) {
+      if (!(error instanceof FulcrumError)) throw error;
+      this.#failInterrupted(writers, error);
+      if (hasCode(error, 'CONDITION_FAILED', 'TOO_OLD')) return this.#conflict(error);
+      // ABORTED is the error of the interrupted updates only.
+      if (error.code !== 'ABORTED') for (const update of writers) update.fail(error);
+    } finally {
+      for (const update of writers) update.onInterrupt = undefined;
+    }
+    return 'done';
+  }
+
+  /**
+   * A timeout or abort of one writer cancels the request, whose error says whether the write was sent. If it was, the
+   * other writers look up its outcome.
+   */
+  async #write(writers: readonly PendingUpdate[]): Promise<MutateResult> {
+    try {
+      return await this.#requests(writers).write(this.#mutation(writers));
+    } catch (error) {
+      if (!(error instanceof FulcrumError) || error.code !== 'ABORTED' || error.operation === undefined) throw error;
+      return this.#recover(writers, error, error.operation);
+    }
+  }
+
+  async #recover(writers: readonly PendingUpdate[], cancelled: FulcrumError, operation: string): Promise<MutateResult> {
+    const { key } = this.stored;
+    this.#failInterrupted(writers, cancelled);
+    const waiting = writers.filter(({ isSettled }) => !isSettled);
+    if (waiting.length === 0) throw cancelled;
+    const requests = this.#requests(waiting);
+    for (const update of waiting) update.onInterrupt = () => this.#failInterrupted([update], cancelled);
+    const found = await requests.lookUp(soughtBy(key, operation)).catch((error: unknown) => error as FulcrumError);
+    if (!(found instanceof Error)) return { ...found, receipt: { ...found.receipt, operation: 'put' } };
+    throw hasCode(found, 'CONDITION_FAILED', 'LEVEL_NOT_MET') ? found : sharedOutcomeUnknown(key, operation, found);
+  }
+
+  /** A function that throws or returns undefined may be reacting to its own earlier effect, so that is checked too. */
+  async #commitOnce({ update, outcome }: Step, idempotent: IdempotentUpdate): Promise<void> {
+    const requests = this.#requests([update]);
+    const applied = await (outcome.kind === 'changed'
+      ? idempotent.write(requests, this.#mutation([update]))
+      : idempotent.findApplied(requests));
+    if (applied === undefined) return update.complete(outcome, this.stored);
+    const { result, isOwnValue } = applied;
+    if (isOwnValue) return this.#complete(result);
+    // The update is known to be applied: a failed read must not turn that into an error.
+    const current = this.stored.version === result.version ? this.stored : await requests.read().catch(() => undefined);
+    update.succeed(true, current?.version === result.version ? update.decode(current.encoded) : undefined, result);
+  }
+
+  #requests(writers: readonly PendingUpdate[]): KeyRequests {
+    const { key, level } = writers[0]!.plan;
+    const requests = new KeyRequests(this.context.dispatch, key, level, latestDeadline(writers));
+    for (const update of writers) update.onInterrupt = () => requests.cancel();
+    return requests;
+  }
+
+  /** The last `ttlMs` wins, as it would if each update were written separately. */
+  #mutation(writers: readonly PendingUpdate[]): Mutation {
+    const { bytes, encoding } = this.state.encoded!;
+    const expect = expectationOf(expectedVersion(this.stored));
+    const ttlMs = writers.findLast(({ plan }) => plan.ttlMs !== undefined)?.plan.ttlMs;
+    return { kind: 'put', value: bytes, encoding, expect, ttlMs: ttlMs ?? (expect === 'absent' ? 0 : KEEP_EXPIRY) };
+  }
+
+  #expiry(ttlMs: number | undefined): number | undefined {
+    if (ttlMs === undefined) return this.state.expiresAtMs;
+    return ttlMs === 0 ? undefined : Math.ceil(this.context.clock.physicalMicros() / 1_000) + ttlMs;
+  }
+
+  #complete({ version, receipt }: MutateResult): void {
+    const last = this.state;
+    for (const { update, outcome, state } of this.#steps) {
+      update.complete(outcome, { ...state, receipt, version: state === last ? version : state.version });
+    }
+    const invocation = this.successor?.invocation;
+    if (invocation?.inputVersion === expectedVersion(last)) invocation.inputVersion = version;
+  }
+
+  #conflict(error: FulcrumError): 'conflict' {
+    for (const { update } of this.#steps) {
+      const { attempts, plan } = update;
+      update.invocation = undefined;
+      if (attempts >= plan.attemptsMax) update.fail(tooManyAttempts(plan.key, attempts, error));
+    }
+    return 'conflict';
+  }
+
+  #failInterrupted(writers: readonly PendingUpdate[], { definite, operation }: FulcrumError): void {
+    for (const update of writers) {
+      const { interruption, plan } = update;
+      if (interruption === undefined || update.isSettled) continue;
+      update.fail(
+        definite ? interruption : interruptedInFlight(plan.key, interruption, operation, plan.idempotent !== undefined),
+      );
+    }
+  }
+}

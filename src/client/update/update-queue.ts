@@ -1,0 +1,187 @@
+/** The pending updates of one key. Each round reads the key, runs the functions in order, and commits them together. */
+import { pause } from '../calls/aborts.js';
+import { KeyRequests, type Snapshot, type UpdateContext } from './key-requests.js';
+import { expectedVersion, latestDeadline, type Invocation, type PendingUpdate } from './pending-update.js';
+import { UpdateBatch } from './update-batch.js';
+import { timedOut, tooManyAttempts } from './update-errors.js';
+
+/** Must not exceed VERSION_INDEX_MAX, because intermediate versions are numbered by step. */
+const BATCH_UPDATES_MAX = 10_000;
+/** How long a round runs functions before it commits. Conflicts shorten the slice, or faster writers would always win. */
+const SLICE_MIN_MS = 2;
+const SLICE_MAX_MS = 100;
+/** Bounds of the exponential backoff, with full jitter, after a conflict. */
+const BACKOFF_MIN_MS = 2;
+const BACKOFF_MAX_MS = 1_000;
+/** A write is sent only with this much time left, plus twice the duration of the previous write. */
+const WRITE_RESERVE_MS = 50;
+/** The largest share of an update's timeout that is reserved for its write. */
+const WRITE_RESERVE_SHARE = 0.25;
+
+export class UpdateQueue {
+  /** In call order. */
+  readonly #updates = new Set<PendingUpdate>();
+  /** Updates whose function is so slow that later updates may overtake them until it returns. */
+  readonly #stalled = new Set<PendingUpdate>();
+  readonly #emptied = new AbortController();
+  #isRunning = false;
+  #sliceMs = SLICE_MAX_MS;
+  #lastWriteMs = 0;
+
+  constructor(
+    private readonly context: UpdateContext,
+    private readonly key: string,
+  ) {}
+
+  /** A queue that has become empty must not be used again. */
+  get isEmpty(): boolean {
+    return this.#updates.size === 0;
+  }
+
+  add(update: PendingUpdate): void {
+    this.#updates.add(update);
+    this.#schedule();
+  }
+
+  remove(update: PendingUpdate): void {
+    this.#updates.delete(update);
+    if (this.isEmpty) this.#emptied.abort(null);
+  }
+
+  get #nowMs(): number {
+    return this.context.clock.monotonicMs();
+  }
+
+  *#runnable(): Generator<PendingUpdate, void> {
+    for (const update of this.#updates) if (!this.#stalled.has(update)) yield update;
+  }
+
+  #schedule(): void {
+    if (this.#isRunning) return;
+    const [first] = this.#runnable();
+    this.#isRunning = first !== undefined;
+    first?.inCallerContext(() => void this.#runRound());
+  }
+
+  async #runRound(): Promise<void> {
+    // Members are chosen before the read, so that no function sees a value older than its call.
+    const members = this.#nextMembers();
+    try {
+      if (members.length === 0) return;
+      const batch = new UpdateBatch(this.context, await this.#read(members));
+      await this.#fill(batch, members);
+      batch.keepWhile((update) => this.#checkDeadline(update));
+      if (batch.isEmpty) return;
+      const sentMs = this.#nowMs;
+      const outcome = await batch.commit();
+      this.#lastWriteMs = this.#nowMs - sentMs;
+      if (outcome === 'conflict') await this.#backOff();
+      else this.#sliceMs = Math.min(SLICE_MAX_MS, this.#sliceMs * 2);
+    } catch (error) {
+      for (const update of members) update.fail(error);
+    } finally {
+      this.#isRunning = false;
+      this.#schedule();
+    }
+  }
+
+  #nextMembers(): PendingUpdate[] {
+    const members: PendingUpdate[] = [];
+    for (const update of this.#runnable()) {
+      if (!this.#checkDeadline(update)) continue;
+      if (members.length === BATCH_UPDATES_MAX || (members[0] !== undefined && !canCombine(members[0], update))) break;
+      members.push(update);
+    }
+    return members;
+  }
+
+  /** Reads the key. The read is cancelled once every member has timed out or been aborted. */
+  async #read(members: readonly PendingUpdate[]): Promise<Snapshot> {
+    const requests = new KeyRequests(this.context.dispatch, this.key, members[0]!.plan.level, latestDeadline(members));
+    let waiting = members.length;
+    for (const update of members) {
+      update.onInterrupt = () => {
+        update.fail(update.interruption);
+        waiting -= 1;
+        if (waiting === 0) requests.cancel();
+      };
+    }
+    try {
+      return await requests.read();
+    } finally {
+      for (const update of members) update.onInterrupt = undefined;
+    }
+  }
+
+  /** Runs the members' functions in order, until all have returned or the batch is due. */
+  async #fill(batch: UpdateBatch, members: readonly PendingUpdate[]): Promise<void> {
+    let dueMs = this.#nowMs + this.#sliceMs;
+    for (const update of members) {
+      const invocation = this.#invoke(update, batch.state);
+      if (invocation === undefined) continue;
+      if (batch.isEmpty) await this.#awaitOrStall(update, invocation);
+      else await pause(this.context.clock, Math.max(0, dueMs - this.#nowMs), undefined, invocation.ended);
+      if (update.isSettled) continue;
+      if (invocation.outcome === undefined) {
+        batch.successor = update;
+        return;
+      }
+      batch.add(update, invocation.outcome);
+      dueMs = Math.min(dueMs, (this.#nowMs + this.#sendByMs(update)) / 2);
+      if (this.#nowMs >= dueMs) return;
+    }
+  }
+
+  /** Reuses an invocation from an earlier round if its input is still current. Returns undefined if the update ended. */
+  #invoke(update: PendingUpdate, input: Snapshot): Invocation | undefined {
+    if (!this.#checkDeadline(update)) return undefined;
+    if (update.invocation?.inputVersion === expectedVersion(input)) return update.invocation;
+    if (update.attempts < update.plan.attemptsMax) return update.invoke(input);
+    update.fail(tooManyAttempts(this.key, update.attempts));
+    return undefined;
+  }
+
+  /** Waits for a function, but only until it has used half of the time that another update had left. */
+  async #awaitOrStall(update: PendingUpdate, invocation: Invocation): Promise<void> {
+    do {
+      await pause(this.context.clock, SLICE_MAX_MS, undefined, invocation.ended);
+      if (update.isSettled || invocation.outcome !== undefined) return;
+    } while (!this.#isBlocking(update, invocation));
+    this.#stalled.add(update);
+    void invocation.ended.then(() => {
+      this.#stalled.delete(update);
+      this.#schedule();
+    });
+  }
+
+  #isBlocking(update: PendingUpdate, { startedMs }: Invocation): boolean {
+    const nowMs = this.#nowMs;
+    return [...this.#runnable()].some((other) => {
+      const waitedMs = nowMs - Math.max(startedMs, other.deadlineMs - other.plan.timeoutMs);
+      return other !== update && waitedMs >= other.deadlineMs - nowMs;
+    });
+  }
+
+  #backOff(): Promise<void> {
+    const { clock, random } = this.context;
+    const [first] = this.#runnable();
+    const boundMs = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** ((first?.attempts ?? 0) - 1));
+    this.#sliceMs = Math.max(SLICE_MIN_MS, this.#sliceMs / 2);
+    return pause(clock, random.unit() * boundMs, this.#emptied.signal);
+  }
+
+  /** Fails an update whose write would probably end with an unknown outcome. Returns whether it is still pending. */
+  #checkDeadline(update: PendingUpdate): boolean {
+    if (!update.isSettled && this.#nowMs >= this.#sendByMs(update)) update.fail(timedOut(this.key));
+    return !update.isSettled;
+  }
+
+  #sendByMs({ deadlineMs, plan }: PendingUpdate): number {
+    return deadlineMs - Math.min(plan.timeoutMs * WRITE_RESERVE_SHARE, WRITE_RESERVE_MS + 2 * this.#lastWriteMs);
+  }
+}
+
+/** A write has one level and at most one name. */
+function canCombine({ plan: a }: PendingUpdate, { plan: b }: PendingUpdate): boolean {
+  return a.level === b.level && a.idempotent === undefined && b.idempotent === undefined;
+}

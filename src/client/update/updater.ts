@@ -1,0 +1,68 @@
+/** The entry point of `client.update`: validates a call and adds it to the queue of its key. */
+import { checkOptions } from '../../core/option-names.js';
+import { Aborts } from '../calls/aborts.js';
+import { UPDATE, type UpdateOptions } from '../calls/options.js';
+import { checkKey, checkTimeout, refuse, signalOf, type Settings } from '../calls/settings.js';
+import { checkName, checkTtl, majorityLevel } from '../calls/writes.js';
+import { IdempotentUpdate } from './idempotent-update.js';
+import type { UpdateContext } from './key-requests.js';
+import { PendingUpdate, type UpdatePlan } from './pending-update.js';
+import type { Change, UpdateResult } from './types.js';
+import { aborted, queueFull } from './update-errors.js';
+import { UpdateQueue } from './update-queue.js';
+
+const DEFAULT_ATTEMPTS = 25;
+
+export class Updater {
+  readonly #queues = new Map<string, UpdateQueue>();
+  readonly #aborts = new Aborts<PendingUpdate>((update, reason) => update.interrupt(aborted(update.plan.key, reason)));
+  #pending = 0;
+
+  constructor(
+    private readonly settings: Pick<Settings, 'timeoutMs' | 'maxInFlight' | 'maxWaiting'>,
+    private readonly context: UpdateContext,
+  ) {}
+
+  /** Throws if the call is refused before it is queued. */
+  run<T>(key: string, change: Change<T>, options: UpdateOptions): Promise<UpdateResult<T>> {
+    const plan = this.#plan(key, change as Change<unknown>, options);
+    const signal = signalOf(options);
+    if (signal?.aborted === true) throw aborted(key, signal.reason);
+    if (this.#pending >= this.settings.maxInFlight + this.settings.maxWaiting) throw queueFull(key, this.#pending);
+    const queue = this.#queues.get(key) ?? new UpdateQueue(this.context, key);
+    const update = new PendingUpdate(this.context, plan, (settled) => {
+      this.#pending -= 1;
+      this.#aborts.unwatch(settled);
+      queue.remove(settled);
+      if (queue.isEmpty) this.#queues.delete(key);
+    });
+    this.#pending += 1;
+    if (signal !== undefined) this.#aborts.watch(update, signal);
+    this.#queues.set(key, queue);
+    queue.add(update);
+    return update.result as Promise<UpdateResult<T>>;
+  }
+
+  #plan(key: string, change: Change<unknown>, options: UpdateOptions): UpdatePlan {
+    checkChange(change);
+    checkOptions('update', options, UPDATE);
+    checkKey(key);
+    const { opId, ttlMs, attempts = DEFAULT_ATTEMPTS, timeoutMs = this.settings.timeoutMs } = options;
+    if (!Number.isSafeInteger(attempts) || attempts < 1) {
+      refuse(`attempts must be a whole number of at least 1, not ${String(attempts)}`);
+    }
+    return {
+      key,
+      change,
+      level: majorityLevel(options.level, this.context.dispatch.level(options)),
+      timeoutMs: checkTimeout('timeoutMs', timeoutMs),
+      attemptsMax: attempts,
+      ttlMs: ttlMs === undefined ? undefined : checkTtl(ttlMs),
+      idempotent: opId === undefined ? undefined : new IdempotentUpdate(this.context, key, checkName(opId)),
+    };
+  }
+}
+
+export function checkChange(change: unknown): void {
+  if (typeof change !== 'function') refuse('update takes a function that computes the new value from the current one');
+}
