@@ -20,7 +20,8 @@ import { NearCache } from './cache/near-cache.js';
 import { ReadAtHand } from './results.js';
 import { Session } from './session/session.js';
 import type { Lease } from './lock/lease.js';
-import { lock, type LockOptions } from './lock/lock.js';
+import type { LockOptions } from './lock/lock.js';
+import { Locks } from './lock/locks.js';
 import { Scanner } from './scan/scan.js';
 import { PAGE, SCAN, type Page, type PageOptions, type ScanItem, type ScanOptions } from './scan/scan-options.js';
 import type { Watcher } from './watch/watcher.js';
@@ -52,6 +53,7 @@ export class Client extends KeyCalls {
   readonly #parts: ClientParts;
   readonly #scanner: Scanner;
   readonly #watches: Watches;
+  readonly #locks: Locks;
   readonly #tapped: Client[] = [];
 
   /**
@@ -73,6 +75,7 @@ export class Client extends KeyCalls {
         if (kind === 'unauthenticated') this.nearCache?.invalidate();
       });
     }
+    this.#locks = new Locks({ ...parts, calls: this, clusterClock: engine.nodes.clusterClock });
     this.#scanner = new Scanner(settings, { ...parts, engine });
     const { cursorSecret } = settings;
     this.#watches = new Watches({ ...parts, transport: parts.changes, engine, dispatch: this.dispatch, cursorSecret });
@@ -172,7 +175,7 @@ export class Client extends KeyCalls {
    * lost, and `lease.token` rises with every holder, so that others can refuse one that does not know yet.
    */
   lock(key: string, options: LockOptions = {}): Promise<Lease> {
-    return lock({ ...this.#parts, calls: this }, key, options);
+    return this.#locks.acquire(key, options);
   }
 
   /**
@@ -234,10 +237,11 @@ export class Client extends KeyCalls {
     );
   }
 
-  /** Waits for the calls under way, then closes the connections. Later calls fail with UNAVAILABLE. */
+  /** Frees locks, waits for calls in flight, then closes the connections. Later calls fail with UNAVAILABLE. */
   close(): Promise<void> {
     for (const client of [this, ...this.#tapped]) client.#watches.close();
-    return this.#engine.close();
+    const cleanup = [this, ...this.#tapped].flatMap((client) => client.#locks.close());
+    return cleanup.length === 0 ? this.#engine.close() : Promise.allSettled(cleanup).then(() => this.#engine.close());
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,72 +1,70 @@
-/** A lock that is held: renewed in time, or lost. */
-import { FulcrumError } from '../../core/errors.js';
-import type { Clock, Timer } from '../../ports/clock.js';
-import { refuse } from '../calls/settings.js';
-import type { KeyCalls } from '../key-calls.js';
-import type { GetResult } from '../results.js';
+/** A held lock, which renews itself until it is released or lost. */
+import type { Timer } from '../../ports/clock.js';
+import { freed, replaceOwn, type LockRecord } from './lock-record.js';
+import type { LockContext } from './lock.js';
 
-/** What the key of a lock holds; it stays when nobody holds the lock, so that tokens go on rising. */
-export interface LockRecord {
-  /** null: nobody. */
-  readonly holder: string | null;
-  readonly token: number;
-  readonly ttlMs: number;
-}
-
-/** Share of the time that a holder may be silent, after which it gives the next sign. */
+/** The share of the TTL after which a lease is renewed. */
 const RENEWED_AFTER = 1 / 3;
-const PAUSE_MS = 100;
+const RETRY_MS = 100;
+const WRITE_TIMEOUT_MS = 5_000;
 
-interface LeaseParts {
-  readonly calls: Pick<KeyCalls, 'get' | 'compareAndSet'>;
-  readonly clock: Clock;
-}
-
-interface Held {
+/** A successful write of the lock record. */
+export interface Grant {
+  readonly record: LockRecord;
   readonly version: string;
-  /** When the call began that wrote the entry: others may take the lock `ttlMs` after that. */
+  /** When the write began, on the monotonic clock. The lease ends `ttlMs` later. */
   readonly sinceMs: number;
 }
 
+/** The leases of a client that have not ended, each with the function that ends it when the client closes. */
+export type OpenLeases = Map<Lease, () => Promise<void>>;
+
 export class Lease implements AsyncDisposable {
-  /** Rises with every holder of this lock: who is written to may refuse a token below one that it has seen. */
+  /** The fencing token, which rises with every holder. A resource should refuse tokens below the highest it has seen. */
   readonly token: number;
-  readonly #parts: LeaseParts;
-  readonly #record: LockRecord;
+  readonly #context: LockContext;
+  readonly #open: OpenLeases;
   readonly #lost = new AbortController();
-  #held: Held;
-  #timer: Timer | undefined;
+  #grant: Grant;
+  #renewalTimer: Timer | undefined;
+  #expiryTimer: Timer | undefined;
   #renewing: Promise<void> = Promise.resolve();
-  #isReleased = false;
+  #renewalError: unknown;
+  #released: Promise<void> | undefined;
+  #releaseError: Error | undefined;
+  #isHeld = true;
 
   /** Made by `client.lock`. */
   constructor(
-    parts: LeaseParts,
+    context: LockContext,
     readonly key: string,
-    record: LockRecord,
-    held: Held,
+    grant: Grant,
+    open: OpenLeases,
   ) {
-    this.#parts = parts;
-    this.#record = record;
-    this.token = record.token;
-    this.#held = held;
-    this.#renewLater(record.ttlMs * RENEWED_AFTER);
+    this.#context = context;
+    this.#grant = grant;
+    this.#open = open;
+    this.token = grant.record.token;
+    open.set(this, () => this.#close());
+    this.#schedule();
   }
 
-  /** Aborted when the lock is lost: somebody else may hold it from then on. Not when it is released. */
+  /** Aborted when the lock is lost or the client is closed, but not by `release`. */
   get signal(): AbortSignal {
+    // Timers are late in a process that was blocked or suspended.
+    if (this.#leftMs <= 0) this.#expire();
     return this.#lost.signal;
   }
 
-  /** Lets somebody else have it. Where the cluster cannot be told, they have it once the time is up. */
-  async release(): Promise<void> {
-    if (this.#isReleased) return;
-    this.#isReleased = true;
-    this.#timer?.cancel();
-    await this.#renewing;
-    if (this.signal.aborted) return;
-    const free: LockRecord = { ...this.#record, holder: null };
-    await this.#parts.calls.compareAndSet(this.key, free, { expect: this.#held.version }).catch(() => undefined);
+  /** The reason why `release` could not free the lock, which then expires after `ttlMs`. Otherwise undefined. */
+  get releaseError(): Error | undefined {
+    return this.#releaseError;
+  }
+
+  /** Frees the lock. Never rejects, so that it cannot hide the result of the protected work: see `releaseError`. */
+  release(): Promise<void> {
+    this.#released ??= this.signal.aborted ? Promise.resolve() : this.#free();
+    return this.#released;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -74,62 +72,80 @@ export class Lease implements AsyncDisposable {
   }
 
   get #leftMs(): number {
-    return this.#held.sinceMs + this.#record.ttlMs - this.#parts.clock.monotonicMs();
+    return this.#grant.sinceMs + this.#grant.record.ttlMs - this.#context.clock.monotonicMs();
   }
 
-  /** Looked at again at the latest when the lock is lost. */
-  #renewLater(afterMs: number): void {
-    if (this.#isReleased) return;
-    this.#timer = this.#parts.clock.setTimer(Math.max(0, Math.min(afterMs, this.#leftMs)), () => {
+  #schedule(): void {
+    this.#expiryTimer?.cancel();
+    this.#expiryTimer = this.#context.clock.setTimer(Math.max(0, this.#leftMs), () => this.#expire());
+    this.#renewAfter(this.#leftMs - this.#grant.record.ttlMs * (1 - RENEWED_AFTER));
+  }
+
+  #renewAfter(delayMs: number): void {
+    this.#renewalTimer = this.#context.clock.setTimer(Math.max(0, delayMs), () => {
       this.#renewing = this.#renew();
     });
   }
 
   async #renew(): Promise<void> {
-    const leftMs = this.#leftMs;
-    if (leftMs <= 0) return this.#lose('it could not be renewed in time');
-    const sinceMs = this.#parts.clock.monotonicMs();
-    // Somebody else may have it as soon as the time is up, whatever this call is told later.
-    const deadline = this.#parts.clock.setTimer(leftMs, () => this.#lose('it could not be renewed in time'));
+    if (this.signal.aborted) return;
+    const { clock, clusterClock } = this.#context;
+    const sinceMs = clock.monotonicMs();
+    const record = { ...this.#grant.record, expiresAtMs: clusterClock.latestMs(sinceMs) + this.#grant.record.ttlMs };
     try {
-      const { version } = await this.#write(leftMs);
-      this.#held = { version, sinceMs };
-      this.#renewLater(this.#record.ttlMs * RENEWED_AFTER);
+      const version = await this.#write(record, Math.min(Math.max(1, this.#leftMs), WRITE_TIMEOUT_MS));
+      if (version === undefined) return this.#lose('somebody else has taken it, or its key was changed');
+      this.#grant = { record, version, sinceMs };
+      this.#renewalError = undefined;
+      if (this.#isHeld) this.#schedule();
     } catch (error) {
-      if (error instanceof FulcrumError && error.code === 'CONDITION_FAILED') this.#lose('somebody else has taken it');
-      else this.#renewLater(PAUSE_MS);
-    } finally {
-      deadline.cancel();
+      this.#renewalError = error;
+      if (this.#isHeld) this.#renewAfter(RETRY_MS);
     }
   }
 
-  /** A write whose answer was lost has changed the version that the next one has to expect. */
-  async #write(leftMs: number): Promise<{ readonly version: string }> {
-    const { calls } = this.#parts;
-    const timeoutMs = Math.min(Math.max(1, leftMs), 5_000);
+  async #free(): Promise<void> {
+    this.#stop();
+    await this.#renewing;
     try {
-      return await calls.compareAndSet(this.key, this.#record, { expect: this.#held.version, timeoutMs });
+      await this.#write(freed(this.#grant.record), WRITE_TIMEOUT_MS);
     } catch (error) {
-      if (!(error instanceof FulcrumError) || error.code !== 'CONDITION_FAILED') throw error;
-      const read = await calls.get(this.key, { level: 'QUORUM', timeoutMs });
-      if (recordIn(read)?.holder !== this.#record.holder) throw error;
-      return calls.compareAndSet(this.key, this.#record, { expect: read.version!, timeoutMs });
+      this.#releaseError = error as Error;
     }
+    this.#open.delete(this);
   }
 
-  #lose(why: string): void {
-    if (this.#isReleased || this.signal.aborted) return;
-    this.#timer?.cancel();
-    this.#lost.abort(new Error(`the lock ${JSON.stringify(this.key)} is lost: ${why}`));
+  #write(next: LockRecord, timeoutMs: number): Promise<string | undefined> {
+    const { record: own, version } = this.#grant;
+    return replaceOwn(this.#context, { key: this.key, own, version, next, timeoutMs });
   }
-}
 
-/** undefined: nobody ever held it. Throws INVALID_ARGUMENT. */
-export function recordIn({ key, found, value }: GetResult): LockRecord | undefined {
-  if (!found) return undefined;
-  const { holder, token, ttlMs } = (value ?? {}) as Partial<LockRecord>;
-  const isRecord = (holder === null || typeof holder === 'string') && Number.isSafeInteger(token) && ttlMs! > 0;
-  return isRecord
-    ? (value as LockRecord)
-    : refuse(`${JSON.stringify(key)} holds a value that is no lock: use another key`);
+  #close(): Promise<void> {
+    const wasHeld = this.#isHeld;
+    // The release is sent asynchronously, so abort listeners run first.
+    const released = this.release();
+    if (wasHeld) this.#abort('its client was closed');
+    return released;
+  }
+
+  #expire(): void {
+    this.#lose('it could not be renewed in time', this.#renewalError);
+  }
+
+  #lose(reason: string, cause?: unknown): void {
+    if (!this.#isHeld) return;
+    this.#stop();
+    this.#open.delete(this);
+    this.#abort(reason, cause);
+  }
+
+  #abort(reason: string, cause?: unknown): void {
+    this.#lost.abort(new Error(`the lock ${JSON.stringify(this.key)} is lost: ${reason}`, { cause }));
+  }
+
+  #stop(): void {
+    this.#isHeld = false;
+    this.#renewalTimer?.cancel();
+    this.#expiryTimer?.cancel();
+  }
 }

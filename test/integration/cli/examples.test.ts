@@ -28,7 +28,7 @@ const SHOWN: Readonly<Record<string, readonly RegExp[]>> = {
   'express-shop': [/20 of 20 users still had their basket/, /asked 20 times more: 1\d were refused/],
   'nightly-job': [
     /it could hear: .* is lost/,
-    /token 1 is refused: 2 has been here/,
+    /token \d+ is refused: \d+ has been here/,
     /began anew, second worker: done/,
   ],
   'partition-test': [/n1 refuses/, /n2 and n3 go on, linearizable/, /linearizab\w+ +valid/, /nothing was made up/],

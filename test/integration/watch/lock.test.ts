@@ -73,5 +73,5 @@ test.serial('a client that can watch nothing waits for a lock as well, and looks
   t.true(alone.metrics().attempts - before < 20);
   await lease.release();
   await using next = await waiting;
-  t.is(next.token, lease.token + 1);
+  t.true(next.token > lease.token);
 });

@@ -1,0 +1,50 @@
+/** Sleeps until a key changes. The watch only shortens the sleep: without one, the caller polls. */
+import { keyAfter } from '../../core/scan/key-range.js';
+import { pause } from '../calls/aborts.js';
+import type { Watcher } from '../watch/watcher.js';
+import type { LockContext } from './lock.js';
+
+export const POLL_MS = 250;
+
+export class ChangeWaiter {
+  #watch: Watcher | undefined;
+  #following: Promise<void> | undefined;
+  #isWatching = false;
+  #hasChanged = false;
+  #wake: (() => void) | undefined;
+
+  constructor(
+    private readonly context: LockContext,
+    private readonly key: string,
+  ) {}
+
+  /** Returns at once if the key has changed since the previous call. */
+  async wait(maxMs: number, signal: AbortSignal | undefined): Promise<void> {
+    this.#following ??= this.#follow();
+    if (!this.#hasChanged) {
+      const changed = new Promise<void>((resolve) => (this.#wake = resolve));
+      await pause(this.context.clock, this.#isWatching ? maxMs : Math.min(maxMs, POLL_MS), signal, changed);
+    }
+    this.#hasChanged = false;
+  }
+
+  close(): void {
+    void this.#watch?.return();
+  }
+
+  async #follow(): Promise<void> {
+    try {
+      this.#watch = this.context.calls.watch({ from: this.key, to: keyAfter(this.key) });
+      await this.#watch.begun;
+      this.#isWatching = true;
+      // The first pass covers a change made before the watch began.
+      do {
+        this.#hasChanged = true;
+        this.#wake?.();
+      } while ((await this.#watch.next()).done !== true);
+    } catch {
+      // Polling takes over, and its reads report any lasting error.
+    }
+    this.#isWatching = false;
+  }
+}

@@ -1,0 +1,142 @@
+/**
+ * One contender's view of the clients that wait for a lock. The queue has its own key, so waiters never conflict with
+ * the holder's renewals. That key extends the lock's key, so the same prefix rights cover both.
+ */
+import { keyProblem } from '../../core/limits.js';
+import { pause } from '../calls/aborts.js';
+import { refuse } from '../calls/settings.js';
+import { CLEANUP_TIMEOUT_MS, isConflict, SKEW_MARGIN_MS, type LockContext } from './lock.js';
+
+const QUEUE_SUFFIX = '#lock-queue';
+/** An entry lasts longer in a long queue, which bounds the total rate of refreshes. */
+const ENTRY_TTL_MS = 4_000;
+const ENTRY_TTL_PER_WAITER_MS = 100;
+const ENTRY_TTL_MAX_MS = 60_000;
+const CONFLICT_BACKOFF_MS = 20;
+
+interface Waiter {
+  readonly id: string;
+  /** The position. A waiter whose entry expired in an outage rejoins with the same ticket. */
+  readonly ticket: number;
+  readonly expiresAtMs: number;
+}
+
+/** The expiry of a lock record that has no `expiresAtMs`, counted from when a contender first saw that version. */
+export interface InferredExpiry {
+  readonly version: string;
+  readonly expiresAtMs: number;
+}
+
+interface QueueRecord {
+  readonly waiters: readonly Waiter[];
+  readonly inferred: InferredExpiry | null;
+}
+
+const EMPTY: QueueRecord = { waiters: [], inferred: null };
+
+export class WaitQueue {
+  readonly #key: string;
+  /** False if the lock's key leaves no room for the suffix. Such a lock works without a queue. */
+  readonly #isEnabled: boolean;
+  #record = EMPTY;
+  #version = 'absent';
+  #ticket: number | undefined;
+  #refreshAtMs = 0;
+
+  constructor(
+    private readonly context: LockContext,
+    lockKey: string,
+    private readonly id: string,
+  ) {
+    this.#key = lockKey + QUEUE_SUFFIX;
+    this.#isEnabled = keyProblem(this.#key) === undefined;
+  }
+
+  /** Whether no live waiter is ahead of this contender. */
+  get isNext(): boolean {
+    return this.#others().every(({ ticket }) => ticket >= (this.#ticket ?? Infinity));
+  }
+
+  get inferred(): InferredExpiry | null {
+    return this.#record.inferred;
+  }
+
+  async read(options: { readonly signal?: AbortSignal | undefined; readonly timeoutMs?: number }): Promise<void> {
+    if (!this.#isEnabled) return;
+    const { found, value, version } = await this.context.calls.get(this.#key, { level: 'QUORUM', ...options });
+    if (found && !isQueue(value))
+      refuse(`${JSON.stringify(this.#key)} holds a value that is not a lock queue: use another key for the lock`);
+    this.#record = found ? (value as QueueRecord) : EMPTY;
+    this.#version = found ? version! : 'absent';
+  }
+
+  /** Adds this contender, or refreshes its entry if that is due. */
+  async join(): Promise<void> {
+    const nowMs = this.context.clock.monotonicMs();
+    if (this.#isListed && nowMs < this.#refreshAtMs) return;
+    const others = this.#others();
+    const clusterMs = this.context.clusterClock.estimateMs(nowMs);
+    const ttlMs = Math.min(ENTRY_TTL_MS + others.length * ENTRY_TTL_PER_WAITER_MS, ENTRY_TTL_MAX_MS);
+    this.#ticket ??= Math.max(clusterMs, ...others.map(({ ticket }) => ticket + 1));
+    const own: Waiter = { id: this.id, ticket: this.#ticket, expiresAtMs: clusterMs + ttlMs };
+    await this.#write({ waiters: [...others, own], inferred: this.inferred });
+    this.#refreshAtMs = nowMs + ttlMs / 4;
+  }
+
+  /** Stores an expiry for later contenders, unless that version already has one. */
+  async infer(inferred: InferredExpiry): Promise<void> {
+    if (this.inferred?.version !== inferred.version) await this.#write({ ...this.#record, inferred });
+  }
+
+  /** Removes this contender. Never rejects: an entry that cannot be removed expires. */
+  async leave(hasLock: boolean): Promise<void> {
+    const { clock, random } = this.context;
+    const hasObsoleteExpiry = (): boolean => hasLock && this.inferred !== null;
+    if (this.#ticket === undefined && !hasObsoleteExpiry()) return;
+    const deadlineMs = clock.monotonicMs() + CLEANUP_TIMEOUT_MS;
+    while (clock.monotonicMs() < deadlineMs) {
+      try {
+        await this.read({ timeoutMs: CLEANUP_TIMEOUT_MS });
+        if (!this.#isListed && !hasObsoleteExpiry()) return;
+        return await this.#write({ waiters: this.#others(), inferred: hasLock ? null : this.inferred });
+      } catch (error) {
+        if (!isConflict(error)) return;
+        await pause(clock, random.unit() * CONFLICT_BACKOFF_MS, undefined);
+      }
+    }
+  }
+
+  get #isListed(): boolean {
+    return this.#record.waiters.some(({ id }) => id === this.id);
+  }
+
+  /** Returns the other live waiters. An expiry too far ahead dates from before the clocks were set back. */
+  #others(): Waiter[] {
+    const nowMs = this.context.clusterClock.estimateMs(this.context.clock.monotonicMs());
+    const limitMs = nowMs + ENTRY_TTL_MAX_MS + SKEW_MARGIN_MS;
+    return this.#record.waiters.filter(
+      ({ id, expiresAtMs }) => id !== this.id && expiresAtMs > nowMs && expiresAtMs <= limitMs,
+    );
+  }
+
+  async #write(record: QueueRecord): Promise<void> {
+    if (!this.#isEnabled) return;
+    const { calls } = this.context;
+    const expect = this.#version;
+    if (record.waiters.length === 0 && record.inferred === null) {
+      await calls.delete(this.#key, { expect, timeoutMs: CLEANUP_TIMEOUT_MS });
+      this.#version = 'absent';
+    } else {
+      // An inferred expiry must last until the next contender, which may be a monthly job.
+      const ttlMs = record.inferred === null ? ENTRY_TTL_MAX_MS : Infinity;
+      this.#version = (await calls.compareAndSet(this.#key, record, { expect, ttlMs })).version;
+    }
+    this.#record = record;
+  }
+}
+
+function isQueue(value: unknown): boolean {
+  const { waiters, inferred } = (value ?? {}) as Partial<QueueRecord>;
+  const isWaiter = (waiter: Partial<Waiter> | null): boolean => typeof waiter?.ticket === 'number';
+  return typeof inferred === 'object' && Array.isArray(waiters) && waiters.every(isWaiter);
+}

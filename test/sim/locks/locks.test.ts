@@ -1,0 +1,209 @@
+/** Locks in simulated time. Node clocks are 400 ms apart in every test. */
+import test, { type ExecutionContext } from 'ava';
+import type { Client } from '../../../src/client/client.js';
+import type { Lease } from '../../../src/client/lock/lease.js';
+import { FulcrumError } from '../../../src/core/errors.js';
+import { ClientHost, LockWorld, NODES } from './lock-world.js';
+
+const QUEUE = 'job#lock-queue';
+const HELD = { code: 'TIMEOUT', message: /still held by somebody else/ };
+const SEEDS = Number(process.env['LOCK_SEEDS'] ?? 2);
+
+function simulate(
+  title: string,
+  script: (t: ExecutionContext, world: LockWorld, db: Client) => Promise<void>,
+  seed = 1,
+): void {
+  test.serial(title, (t) => {
+    const world = new LockWorld(seed);
+    return world.run(async () => script(t, world, await world.connect()));
+  });
+}
+
+async function takeTurn(db: Client, waitMs?: number): Promise<number> {
+  await using lease = await db.lock('job', { waitMs });
+  return lease.token;
+}
+
+for (const waitMs of [0, 500])
+  simulate(`waitMs ${waitMs} acquires the lock of a dead holder, but never of a live one`, async (t, world) => {
+    const host = new ClientHost();
+    const lease = await (await world.connect(host, 'n3')).lock('job', { ttlMs: 1_000 });
+    const ahead = await world.connect(undefined, 'n1');
+    for (let attempt = 0; attempt < 10; attempt += 1) {
+      await t.throwsAsync(takeTurn(ahead, waitMs), HELD);
+      await world.sleep(450);
+    }
+    host.dead = true;
+    await world.sleep(2_500);
+    t.true((await takeTurn(await world.connect(), waitMs)) > lease.token);
+  });
+
+simulate('a record of an older SDK expires one TTL after any client first saw it', async (t, world, db) => {
+  for (let renewal = 0; renewal < 2; renewal += 1) {
+    await db.put('job', { holder: 'old', token: 7, ttlMs: 2_000 });
+    await t.throwsAsync(takeTurn(db, 0), HELD);
+    await world.sleep(70_000);
+  }
+  t.true((await takeTurn(await world.connect(), 0)) > 7);
+  t.false((await db.get(QUEUE)).found);
+});
+
+simulate('a caller that can wait out the TTL is not misled by a clock jump', async (t, world, db) => {
+  const lease = await db.lock('job');
+  for (const { clock } of world.cluster.machines) clock.set(60_000_000);
+  await t.throwsAsync(takeTurn(await world.connect(), 15_000), HELD);
+  t.false(lease.signal.aborted);
+});
+
+simulate('tokens rise after the key is deleted or restored, even through a slower clock', async (t, world, db) => {
+  const [ahead, behind] = [await world.connect(undefined, 'n1'), await world.connect(undefined, 'n3')];
+  const first = await takeTurn(ahead);
+  const backup = await db.get('job');
+  await db.delete('job');
+  t.true((await takeTurn(behind, 0)) > first);
+  const last = await takeTurn(ahead);
+  await db.put('job', backup.value);
+  await world.sleep(1_000);
+  t.true((await takeTurn(behind)) > last);
+});
+
+simulate('waiters acquire in arrival order, past dead waiters and ahead of a looping holder', async (t, world, db) => {
+  const lease = await db.lock('job');
+  const order: number[] = [];
+  const hosts = Array.from({ length: 6 }, () => new ClientHost());
+  for (const [index, host] of hosts.entries()) {
+    void takeTurn(await world.connect(host, NODES[index % 3])).then(() => order.push(index));
+    await world.sleep(100);
+  }
+  await world.sleep(10_000);
+  for (const index of [0, 1, 4]) hosts[index]!.dead = true;
+  await lease.release();
+  await takeTurn(db, 7_000);
+  t.deepEqual(order, [2, 3, 5]);
+  t.false((await db.get(QUEUE)).found);
+});
+
+simulate('500 concurrent calls of one client acquire in call order', async (t, _world, db) => {
+  const tokens = await Promise.all(Array.from({ length: 500 }, () => takeTurn(db)));
+  t.true(tokens.every((token, index) => token > (tokens[index - 1] ?? 0)));
+});
+
+simulate('close rejects waiting calls, aborts held leases and frees their locks', async (t, world, db) => {
+  const [holder, waiter] = [await world.connect(), await world.connect()];
+  const lease = await holder.lock('job', { ttlMs: 600_000 });
+  const closed = { code: 'UNAVAILABLE', message: /client is closed/ };
+  const waiting = [t.throwsAsync(waiter.lock('job'), closed), t.throwsAsync(waiter.lock('job'), closed)];
+  await world.sleep(500);
+  await Promise.all([waiter.close(), holder.close(), ...waiting]);
+  t.regex(String(lease.signal.reason), /client was closed/);
+  await t.throwsAsync(holder.lock('job'), closed);
+  t.true((await takeTurn(db, 0)) > lease.token);
+});
+
+simulate('close at any point of an acquisition leaves the lock free', async (t, world, db) => {
+  for (let delayMs = 0; delayMs < 12; delayMs += 0.5) {
+    const client = await world.connect();
+    await Promise.allSettled([client.lock('job'), world.sleep(delayMs).then(() => client.close())]);
+    await t.notThrowsAsync(takeTurn(db, 0));
+  }
+});
+
+simulate('an outage is reported by release, and is not mistaken for another holder', async (t, world, db) => {
+  const lease = await db.lock('job');
+  for (const node of world.cluster.machines) node.crash();
+  await lease.release();
+  t.true(lease.releaseError instanceof FulcrumError);
+  const error = await t.throwsAsync(takeTurn(db, 0), { code: 'TIMEOUT', message: /last request failed/ });
+  t.true(error.cause instanceof FulcrumError);
+});
+
+simulate('the longest key can be locked, and a value under the queue key is left alone', async (t, _world, db) => {
+  await db.lock('k'.repeat(1_024));
+  await t.throwsAsync(db.lock('k'.repeat(1_024), { waitMs: 500 }), HELD);
+  await db.put(QUEUE, 'mine');
+  await t.throwsAsync(db.lock('job'), { code: 'INVALID_ARGUMENT' });
+  t.is((await db.get(QUEUE)).value, 'mine');
+});
+
+/** Returns faults that each last for minutes and then heal. */
+function outages(world: LockWorld, holder: () => ClientHost): (() => Promise<void>)[] {
+  const { cluster, random } = world;
+  const minutes = (): number => random.between(120_000, 180_000);
+  return [
+    async () => {
+      const down = random.shuffle(cluster.machines).slice(random.below(2));
+      for (const node of down) node.crash();
+      await world.sleep(minutes());
+      for (const node of down) node.start();
+    },
+    async () => {
+      for (const from of NODES) for (const to of NODES) cluster.network.cut(`${from}>${to}`, random.chance(0.5));
+      await world.sleep(minutes());
+      cluster.network.mendAll();
+    },
+    async () => {
+      const host = holder();
+      const { loss } = host;
+      host.loss = 1;
+      await world.sleep(minutes());
+      host.loss = loss;
+    },
+    () => world.suspend(holder(), minutes()),
+  ];
+}
+
+async function contendThroughOutages(t: ExecutionContext, world: LockWorld): Promise<void> {
+  const { random } = world;
+  const hosts = Array.from({ length: 4 }, () => new ClientHost());
+  const served = new Set<ClientHost>();
+  const held = new Set<Lease>();
+  let latest = { token: 0, host: hosts[0]! };
+  let lost = 0;
+  let isRunning = true;
+  const work = async (host: ClientHost, index: number): Promise<void> => {
+    const db = await world.connect(host, NODES[index]);
+    Object.assign(host, { loss: 0.01 });
+    for (;;) {
+      await world.sleep(random.between(0, 4_000), host);
+      if (!isRunning) return db.close();
+      const lease = await db
+        .lock('job', { ttlMs: 3_000, waitMs: random.pick([0, 0, 500, undefined]) })
+        .catch((error: FulcrumError) => void t.is(error.code, 'TIMEOUT'));
+      if (lease === undefined) continue;
+      t.true(
+        [...held].every(({ signal }) => signal.aborted),
+        `two holders at ${world.nowMs} ms`,
+      );
+      t.true(lease.token > latest.token, `the token did not rise at ${world.nowMs} ms`);
+      latest = { token: lease.token, host };
+      held.add(lease);
+      served.add(host);
+      await world.sleep(random.between(0, 6_000), host);
+      if (lease.signal.aborted) lost += 1;
+      held.delete(lease);
+      await lease.release();
+    }
+  };
+  const disturb = async (): Promise<void> => {
+    for (const outage of random.shuffle(outages(world, () => latest.host))) {
+      await world.sleep(10_000);
+      while (held.size === 0) await world.sleep(100);
+      for (const { clock } of world.cluster.machines) clock.set(random.between(-240_000, 240_000));
+      await outage();
+      // Every client must acquire the lock again.
+      served.clear();
+      while (served.size < hosts.length) await world.sleep(1_000);
+    }
+    isRunning = false;
+  };
+  await Promise.all([disturb(), ...hosts.map(work)]);
+  t.true(lost > 0);
+}
+
+for (let seed = 1; seed <= SEEDS; seed += 1)
+  simulate(
+    `holders never overlap and tokens rise through outages of minutes (seed ${seed})`,
+    contendThroughOutages,
+    seed,
+  );
