@@ -151,3 +151,13 @@ test.serial('an unchanged read and an expiry that an update kept are not violati
   t.true(await waitUntil(async () => !(await db.get('expiring')).found, 60_000));
   t.is(check(db.history).verdict, 'valid', renderVerdicts(check(db.history)));
 });
+
+test.serial('an update that is repeated under one opId makes a valid history', async (t) => {
+  const db = recordHistory(client);
+  const increment = (): Promise<unknown> => db.update<number>('once', (n = 0) => n + 1, { opId: 'once' });
+  await Promise.all([increment(), increment()]);
+  await increment();
+  await db.update('once', () => undefined, { opId: 'no-change' });
+  t.is((await db.get('once')).value, 1);
+  t.is(check(db.history).verdict, 'valid', renderVerdicts(check(db.history)));
+});

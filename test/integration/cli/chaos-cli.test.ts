@@ -129,3 +129,17 @@ test.serial('client faults apply at the well-known gRPC port, which stays the sa
   await up();
   t.is((await fulcrum('get', 'key')).out, 'kept');
 });
+
+test.serial('faults reach a node that was removed and added again under the same name', async (t) => {
+  const fulcrum = cliIn(await workFolder(t));
+  for (const command of [
+    ['up', '--chaos', '--detach', '--nodes', '4', ...(await ownPorts())],
+    ['remove', 'n4'],
+    ['add'],
+    ['chaos', 'partition', 'isolate n4'],
+    ['chaos', 'heal'],
+  ]) {
+    const { code, err } = await fulcrum(...command);
+    t.is(code, 0, `${command.join(' ')}: ${err}`);
+  }
+});

@@ -4,6 +4,7 @@ import { Network } from '../../../../chaos/network.js';
 import { isLocal, LOOPBACK, nextId, withNewNode } from '../../../../cluster/planned-topology.js';
 import { portsBeside } from '../../../../cluster/processes/ports.js';
 import { runningNode } from '../../../../cluster/processes/run-file.js';
+import { stopProcess } from '../../../../cluster/processes/signals.js';
 import { withNodesBehindProxies, withWellKnownPorts } from '../../../../cluster/proxy-ports.js';
 import { folderOf, writeClusterFile, type ClusterFile } from '../../../adapters/cluster-file/cluster-file.js';
 import { memberAddress, nodeNamed, type NodeTopology } from '../../../core/cluster-file/topology.js';
@@ -61,6 +62,9 @@ async function planned(
   const known = topology.nodes.find((node) => node.id === id);
   if (known !== undefined) return { cluster: { file, topology }, node: known };
   const grown = withNewNode(topology, await portsBeside(withWellKnownPorts(topology).nodes, LOOPBACK), id);
+  // A removed node of the same name may still be running, on ports that the new entry does not have.
+  const removed = runningNode(folderOf({ file, topology }, grown.node));
+  if (removed !== undefined) await stopProcess(removed);
   const proxies = readChaosFile({ file, topology });
   const placed = proxies === undefined ? grown.topology : await withNodesBehindProxies(grown.topology);
   const network = proxies && (await Network.extend(proxies.url, placed));
