@@ -2,6 +2,7 @@ import { types } from 'node:util';
 import { Packr } from 'msgpackr';
 import type { ValueEncoding } from '../../core/register/state.js';
 import type { EncodedValue, ValueCodec } from '../../ports/value-codec.js';
+import { keepingByteOrderMarks, mayLoseByteOrderMark } from './byte-order-mark.js';
 import { hasErrorTrailer, packWithErrorTrailer, unpackWithErrorTrailer } from './error-trailer.js';
 import { ValueNormalizer } from './value-normalizer.js';
 
@@ -30,6 +31,10 @@ export class MsgpackValueCodec implements ValueCodec {
 
   decode(bytes: Uint8Array, encoding: ValueEncoding): unknown {
     if (encoding === 'bytes') return copyOf(bytes);
+    return mayLoseByteOrderMark(bytes) ? keepingByteOrderMarks(() => this.#unpack(bytes)) : this.#unpack(bytes);
+  }
+
+  #unpack(bytes: Uint8Array): unknown {
     return hasErrorTrailer(bytes) ? unpackWithErrorTrailer(this.#packr, bytes) : this.#packr.unpack(bytes);
   }
 }
