@@ -11,6 +11,7 @@ import { systemRandom } from './adapters/system/system-random.js';
 import { hmacCursorSeal } from './adapters/system/cursor-seal.js';
 import { MsgpackValueCodec } from './adapters/wire/value-codec.js';
 import { Admin } from './client/admin.js';
+import { snapshot } from './client/calls/capture.js';
 import { Client, type ClientParts } from './client/client.js';
 import { CLIENT, type ClientOptions } from './client/calls/options.js';
 import { refuse, settingsOf } from './client/calls/settings.js';
@@ -152,7 +153,7 @@ const TOOLS = { clock: systemClock, random: systemRandom };
 export async function connect(options: ConnectOptions | string = {}): Promise<Client> {
   const asked: ConnectOptions = typeof options === 'string' ? inText(options) : options;
   checkOptions('connect', asked, CONNECT);
-  const { waitForReadyMs = 0, ...rest } = asked;
+  const { waitForReadyMs = 0, ...rest } = snapshot(asked);
   await waitForReady(() => openClient({ ...rest, onCall: undefined }), waitForReadyMs, systemClock);
   return openClient(rest);
 }
@@ -196,7 +197,7 @@ async function toKeyspace(url: string, { discover, nearCache, ...asked }: Connec
  */
 export async function connectAdmin(options: AdminConnectOptions = {}): Promise<Admin> {
   checkOptions('connectAdmin', options, WHEREABOUTS);
-  const { nodes, credentials } = await whereabouts(options);
+  const { nodes, credentials } = await whereabouts(snapshot(options));
   // Loaded only here: its protos take longer to load than a client takes to connect without them.
   const { AdminClient } = await import('./adapters/grpc/admin/admin-client.js');
   const codec = new MsgpackValueCodec();
@@ -214,7 +215,7 @@ export async function connectAdmin(options: AdminConnectOptions = {}): Promise<A
  */
 export async function watchCluster(options: AdminConnectOptions = {}): Promise<ClusterWatch> {
   checkOptions('watchCluster', options, WHEREABOUTS);
-  const { nodes, credentials } = await whereabouts(options);
+  const { nodes, credentials } = await whereabouts(snapshot(options));
   const { ClusterWatch } = await import('./adapters/grpc/admin/cluster-watch.js');
   return new ClusterWatch({ nodes, clock: systemClock, credentials });
 }

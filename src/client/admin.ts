@@ -1,4 +1,5 @@
 /** Operators' view of a whole cluster: what its nodes say of themselves, its policy, and its conflict ledger. */
+import { snapshot } from './calls/capture.js';
 import { compareKeys } from '../core/scan/key-range.js';
 import { FulcrumError, refusedForNow } from '../core/errors.js';
 import { checkOptions, type OptionNames } from '../core/option-names.js';
@@ -121,9 +122,10 @@ export class Admin {
    * `accept-loss`: what these nodes remembered is gone for good. Keys that have no majority without them go on with what is left,
    * so that acknowledged writes may be missing. Resolves once that holds; the nodes learn from the others when they run.
    */
-  async changeMembers(change: MemberChange, options: ChangeMembersOptions = {}): Promise<Members> {
+  async changeMembers(requested: MemberChange, options: ChangeMembersOptions = {}): Promise<Members> {
     checkOptions('changeMembers', options, CHANGE_MEMBERS);
     const { onProgress, timeoutMs = CHANGE_TIMEOUT_MS } = options;
+    const change = snapshot(requested);
     if (change.kind === 'accept-loss') return this.#acceptLoss(change);
     const cluster: ChangingCluster = {
       clock: this.#clock,

@@ -65,6 +65,8 @@ export abstract class Call extends Waiting {
   last: Attempt | null = null;
   /** Whether it is a later entry of a batch: to its caller it was under way before it began. */
   isSequel = false;
+  /** Calls in flight when this one was admitted, including itself. */
+  concurrency = 0;
   /** Second nodes that were asked, or were not because the budget was spent. */
   hedges = 0;
   /** Places in the retry budget that this call holds. */
@@ -188,6 +190,8 @@ export function oldestOut(call: Call): number {
 export interface AttemptSink {
   /** The attempt is handed to the pipe now, at `attempt.sentMs`, as one of so many. */
   sent(attempt: Attempt, calls: number): void;
+  /** The call's deadline passed before this attempt could be sent, so it was dropped. */
+  expired(attempt: Attempt): void;
   replied(attempt: Attempt, reply: Reply): void;
   /** The attempt will not be answered. `sent` false: the node has certainly not seen it. */
   lost(attempt: Attempt, sent: boolean, reason: Error): void;

@@ -7,6 +7,7 @@ import {
   withoutStop,
   type ErrorCode,
 } from '../core/errors.js';
+import { causeOnly, withoutNestedClaim } from '../core/nested-failure.js';
 import { RETRY_BACKOFF_MAX_MS, RETRY_BACKOFF_MIN_MS } from '../core/defaults.js';
 
 /** What the rules need to know of a call. */
@@ -46,10 +47,9 @@ export function isAnswer(code: ErrorCode): boolean {
  */
 export function outcomeOf(call: Tried, failure: FulcrumError): FulcrumError {
   if (isAnswer(failure.code)) return failure;
-  if (failure.code === 'OUTCOME_UNKNOWN') return retryableOnlyByName(call, failure);
+  if (failure.code === 'OUTCOME_UNKNOWN') return reportedUnknown(call, failure);
   if (!call.mutates || call.unresolved === 0) return asDefinite(failure);
-  // A refusal says that nothing was done, which holds of its own attempt alone.
-  const last = withoutStop(failure.message);
+  const last = causeOnly(failure.message);
   const why = failure.definite ? `an attempt was left unanswered, and the last one failed (${last})` : last;
   const message =
     `the outcome of the ${call.title} is unknown: ${why}. It may have been applied, or may still be; ` +
@@ -72,9 +72,10 @@ function asDefinite(failure: FulcrumError): FulcrumError {
  * The client, which keeps the operation, may try again after every unknown outcome; its caller only after that of a
  * named one.
  */
-function retryableOnlyByName({ isNamed }: Tried, failure: FulcrumError): FulcrumError {
-  if (failure.retryable === isNamed) return failure;
-  return new FulcrumError({ ...failure.toJSON(), retryable: isNamed }, { cause: failure.cause });
+function reportedUnknown({ isNamed }: Tried, failure: FulcrumError): FulcrumError {
+  const message = withoutNestedClaim(failure.message);
+  if (failure.retryable === isNamed && message === failure.message) return failure;
+  return new FulcrumError({ ...failure.toJSON(), message, retryable: isNamed }, { cause: failure.cause });
 }
 
 /**
@@ -119,9 +120,20 @@ export function wrongAnswer(call: Tried, node: string, kind: string): FulcrumErr
   return new FulcrumError({ code: 'UNAVAILABLE', message, definite: !call.mutates, retryable: true });
 }
 
-export function stillInLine(call: Tried): FulcrumError {
-  const message = `the ${call.title} waited for earlier calls of this client until its time was up; nothing was sent`;
-  return refusedForNow('TIMEOUT', message);
+/**
+ * The call ran out of time inside the client. A burst can fail 100,000 calls at once, so the error has no stack trace:
+ * it would show only the client's timer, and capturing it would delay the replies to the calls in flight.
+ */
+export function outOfTime(call: Tried): FulcrumError {
+  const message =
+    `the ${call.title} ran out of time while it was queued in this client; nothing was sent. ` +
+    'Send it again, with fewer calls at once or a longer timeoutMs';
+  const { stackTraceLimit } = Error;
+  // Unlike an assignment, Reflect.set does not throw if Error is frozen.
+  Reflect.set(Error, 'stackTraceLimit', 0);
+  const error = refusedForNow('TIMEOUT', message);
+  Reflect.set(Error, 'stackTraceLimit', stackTraceLimit);
+  return error;
 }
 
 export function lineIsFull(call: Tried, waiting: number): FulcrumError {

@@ -1,5 +1,6 @@
 /** An operator's change of the members, from asking for it until the keys have moved. */
-import { FulcrumError, withoutStop, type ErrorCode } from '../core/errors.js';
+import { causeOnly } from '../core/nested-failure.js';
+import { FulcrumError, type ErrorCode } from '../core/errors.js';
 import type { LayoutChange } from '../core/members/layout.js';
 import type { MemberReport } from '../ports/admin.js';
 import type { Clock } from '../ports/clock.js';
@@ -99,7 +100,7 @@ function takenBack({ nodes, replicas }: MemberReport): FulcrumError {
 
 function refusedSince(refusal: FulcrumError): FulcrumError {
   const message =
-    `This change may have been taken on: a node did not confirm it. Asked for again, it was refused: ${withoutStop(refusal.message)}. ` +
+    `This change may have been taken on: a node did not confirm it. Asked for again, it was refused: ${causeOnly(refusal.message)}. ` +
     'The members of the cluster tell what holds.';
   return new FulcrumError({ code: 'OUTCOME_UNKNOWN', message, definite: false, retryable: false }, { cause: refusal });
 }

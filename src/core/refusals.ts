@@ -1,4 +1,5 @@
 /** The errors a node answers with: what happened, what it means for the data, what to do. */
+import { causeOnly } from './nested-failure.js';
 import type { Ballot } from './register/ballot.js';
 import { CLOCK_BOUND_MS } from './defaults.js';
 import type { ErrorCode, ErrorDetails } from './errors.js';
@@ -88,7 +89,7 @@ export function levelNotMet(
 export function outcomeUnknown(why: string, shortfall?: Shortfall): ErrorReply {
   return refuse({
     code: 'OUTCOME_UNKNOWN',
-    message: `${why}: the write may have been applied, now or later. Retry with the same operation id, or read the key`,
+    message: `${causeOnly(why)}: the write may have been applied, now or later. Retry with the same operation id, or read the key`,
     definite: false,
     retryable: true,
     ...counts(shortfall),
@@ -108,7 +109,7 @@ export function afterMove(reply: Reply): Reply {
   const isKnown = reply.kind !== 'error' || !reply.error.definite || reply.error.code === 'OP_MISMATCH';
   return isKnown
     ? reply
-    : outcomeUnknown(`the key has moved to other nodes meanwhile, and then: ${reply.error.message}`);
+    : outcomeUnknown(`the key has moved to other nodes meanwhile, and then: ${causeOnly(reply.error.message)}`);
 }
 
 /** A write that got no majority by its deadline; `mayHaveApplied`: some replica may have it. */

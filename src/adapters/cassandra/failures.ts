@@ -1,4 +1,5 @@
 /** What the servers and their driver say, as the errors of the SDK. The only place that reads their codes. */
+import { causeOnly } from '../../core/nested-failure.js';
 import { FulcrumError, messageOf, withoutStop, type ErrorCode, type ErrorDetails } from '../../core/errors.js';
 
 /** Of the native protocol, section 9. */
@@ -114,6 +115,6 @@ function never(code: ErrorCode, message: string): ErrorDetails {
 }
 
 function unsure(why: string): ErrorDetails {
-  const message = `${withoutStop(why)}: the write may have been applied, now or later. The same operation may be sent again`;
+  const message = `${causeOnly(why)}: the write may have been applied, now or later. The same operation may be sent again`;
   return { code: 'OUTCOME_UNKNOWN', message, definite: false, retryable: true };
 }

@@ -1,11 +1,14 @@
 /** Many calls as one: their outcomes side by side, so that one failure does not hide the others. */
+import type { EncodedValue } from '../../ports/value-codec.js';
+import { BacklogEstimator } from './backlog-estimator.js';
+import { captureOptions } from './capture.js';
 import { checkOptions } from '../../core/option-names.js';
 import { GET, PUT_MANY, type CallOptions, type GetOptions, type PutManyOptions } from './options.js';
 import { refuse } from './settings.js';
 import type { Waiter } from './calls.js';
 import type { Dispatch } from './dispatch.js';
 import type { GetResult, MutateResult } from '../results.js';
-import { ANYTHING, checkTtl } from './writes.js';
+import { checkTtl } from './writes.js';
 import { FulcrumError } from '../../core/errors.js';
 
 /** One entry of a getMany or putMany: what it would have resolved to on its own, or why it failed. */
@@ -19,23 +22,42 @@ const ENTRIES_IN_FLIGHT = 256;
 /** Starts call number `index`; may throw instead, where the entry is wrong. */
 type StartEntry<R> = (index: number, waiter: Waiter<R>) => void;
 
+/** The deadline that all entries of a batch share, and the monotonic clock it refers to. */
+interface BatchDeadline {
+  readonly deadlineMs: number;
+  readonly now: () => number;
+}
+
+const NO_DEADLINE: BatchDeadline = { deadlineMs: Infinity, now: () => 0 };
+
 /**
- * Resolves when each of `keys` has ended, in their order; never rejects. To its caller a batch is one call: where breakers
- * open in its course, the entries that begin later wait for them as the earlier ones do.
+ * Resolves with one entry per key, in order, once all have ended; never rejects. Entries that would not finish before
+ * the deadline are held back until it has passed, and the engine then fails them without sending them.
  */
-export function runBatch<R>(keys: readonly string[], start: StartEntry<R>): Promise<Entry<R>[]> {
+export function runBatch<R>(
+  keys: readonly string[],
+  start: StartEntry<R>,
+  { deadlineMs, now }: BatchDeadline = NO_DEADLINE,
+): Promise<Entry<R>[]> {
   const entries = new Array<Entry<R>>(keys.length);
+  const estimator = new BacklogEstimator();
   let [started, ended, isFilling, isSequel] = [0, 0, false, false];
   return new Promise((resolve) => {
-    const end = (index: number, entry: Entry<R>): void => {
-      entries[index] = entry;
-      ended += 1;
-      fill();
-    };
     const startNext = (index: number): void => {
       const key = keys[index]!;
-      const reject = (error: FulcrumError): void => end(index, { key, ok: false, result: undefined, error });
-      const answer = (result: R): void => end(index, { key, ok: true, result, error: undefined });
+      const startedMs = now();
+      const concurrency = started - ended;
+      // Once an entry is in flight, the others wait for a half-open breaker instead of failing at once.
+      isSequel ||= concurrency > 1;
+      const end = (entry: Entry<R>): void => {
+        // An entry that is refused while it is being started says nothing about the cluster's speed.
+        if (!isFilling) estimator.record(now() - startedMs, Math.max(concurrency, started - ended));
+        entries[index] = entry;
+        ended += 1;
+        fill();
+      };
+      const reject = (error: FulcrumError): void => end({ key, ok: false, result: undefined, error });
+      const answer = (result: R): void => end({ key, ok: true, result, error: undefined });
       try {
         start(index, { resolve: answer, reject, isSequel });
       } catch (error) {
@@ -43,11 +65,13 @@ export function runBatch<R>(keys: readonly string[], start: StartEntry<R>): Prom
         reject(error);
       }
     };
+    const mayStart = (inFlight: number, queued: number): boolean =>
+      queued > 0 && inFlight < ENTRIES_IN_FLIGHT && estimator.maySend(deadlineMs - now(), inFlight, queued);
     /** A loop and not a recursion: entries may end while they are started. */
     const fill = (): void => {
       if (isFilling) return;
       isFilling = true;
-      while (started < keys.length && started - ended < ENTRIES_IN_FLIGHT) startNext(started++);
+      while (mayStart(started - ended, keys.length - started)) startNext(started++);
       isFilling = false;
       if (ended === keys.length) resolve(entries);
     };
@@ -59,10 +83,14 @@ export function runBatch<R>(keys: readonly string[], start: StartEntry<R>): Prom
 export function getMany(dispatch: Dispatch, keys: readonly string[], options: GetOptions): Promise<Entry<GetResult>[]> {
   if (!isList(keys)) refuse('getMany takes an array of keys');
   checkOptions('getMany', options, GET);
-  const deadlineMs = checked(dispatch, options);
-  return runBatch(keys, (index, waiter: Waiter<GetResult>) => {
-    dispatch.get(keys[index]!, options, deadlineMs, waiter);
-  });
+  const captured = captureOptions(options, GET);
+  const deadline = checked(dispatch, captured);
+  const ownKeys = [...keys];
+  return runBatch(
+    ownKeys,
+    (index, waiter) => dispatch.get(ownKeys[index]!, captured, deadline.deadlineMs, waiter),
+    deadline,
+  );
 }
 
 export interface PutEntry {
@@ -78,15 +106,31 @@ export function putMany(
   if (!isList(entries)) refuse('putMany takes an array of { key, value }');
   if ('opId' in options) refuse('an opId names one write: putMany takes none, give each put its own');
   checkOptions('putMany', options, PUT_MANY);
-  checkTtl(options.ttlMs);
-  const deadlineMs = checked(dispatch, options);
-  const keys = (entries as readonly (PutEntry | null)[]).map((entry) => entry?.key ?? '');
-  return runBatch(keys, (index, waiter: Waiter<MutateResult>) => {
-    const entry: unknown = entries[index];
+  const captured = captureOptions(options, PUT_MANY);
+  const ttlMs = checkTtl(captured.ttlMs);
+  const deadline = checked(dispatch, captured);
+  const keys = Array.from(entries, (entry: PutEntry | undefined) => entry?.key ?? '');
+  const values: (EncodedValue | FulcrumError | undefined)[] = Array.from(entries, (entry) => encoded(dispatch, entry));
+  const start: StartEntry<MutateResult> = (index, waiter) => {
+    const value = values[index]!;
+    // Lets the bytes be collected as soon as this entry has ended.
+    values[index] = undefined;
+    if (value instanceof FulcrumError) throw value;
+    const mutation = { kind: 'put', value: value.bytes, encoding: value.encoding, ttlMs, expect: null } as const;
+    dispatch.mutate(keys[index]!, mutation, captured, deadline.deadlineMs, waiter);
+  };
+  return runBatch(keys, start, deadline);
+}
+
+/** Returns the value of an entry as bytes that the caller cannot change, or the error of that entry. */
+function encoded(dispatch: Dispatch, entry: unknown): EncodedValue | FulcrumError {
+  try {
     if (typeof entry !== 'object' || entry === null) refuse('an entry of putMany is { key, value }');
-    const { key, value } = entries[index]!;
-    dispatch.put(key, value, ANYTHING, options, deadlineMs, waiter);
-  });
+    return dispatch.encode((entry as PutEntry).value);
+  } catch (error) {
+    if (error instanceof FulcrumError) return error;
+    throw error;
+  }
 }
 
 /** Array.isArray would make `any` of what it looks at. */
@@ -95,7 +139,7 @@ export function isList(value: unknown): boolean {
 }
 
 /** Options that are wrong for every entry are the whole batch's error. */
-function checked(dispatch: Dispatch, options: CallOptions): number {
+function checked(dispatch: Dispatch, options: CallOptions): BatchDeadline {
   dispatch.level(options);
-  return dispatch.deadline(options);
+  return { deadlineMs: dispatch.deadline(options), now: () => dispatch.now() };
 }

@@ -73,7 +73,7 @@ export class Dispatch {
     deadlineMs: number,
     waiter: Waiter<MutateResult>,
   ): void {
-    const { bytes, encoding } = this.#encode(value);
+    const { bytes, encoding } = this.encode(value);
     const ttlMs = ttlOf(options, terms);
     const { expect, above } = terms;
     this.mutate(key, { kind: 'put', value: bytes, encoding, ttlMs, expect }, options, deadlineMs, waiter, above);
@@ -116,7 +116,12 @@ export class Dispatch {
   /** When a call that begins now must have ended, on the monotonic clock. */
   deadline({ timeoutMs }: CallOptions): number {
     const allowedMs = timeoutMs === undefined ? this.settings.timeoutMs : checkTimeout('timeoutMs', timeoutMs);
-    return this.engine.now() + allowedMs;
+    return this.engine.exactNow() + allowedMs;
+  }
+
+  /** The clock that deadlines refer to. */
+  now(): number {
+    return this.engine.now();
   }
 
   #start(call: Call, { isSequel = false }: Waiter<never>, signal: AbortSignal | undefined): void {
@@ -124,7 +129,8 @@ export class Dispatch {
     this.engine.start(call, signal);
   }
 
-  #encode(value: unknown): EncodedValue {
+  /** Returns a copy of the value as it is stored. Throws INVALID_ARGUMENT. */
+  encode(value: unknown): EncodedValue {
     let encoded: EncodedValue;
     try {
       encoded = this.codec.encode(value);

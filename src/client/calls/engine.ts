@@ -71,18 +71,25 @@ export class Engine implements AttemptSink, GateKeeper {
     return this.#clock.now();
   }
 
+  /** For a new deadline: the application may have blocked the event loop since the last reading. */
+  exactNow(): number {
+    return this.#clock.exactNow();
+  }
+
   /** Later operations come after this, where that is a time that the replicas follow. */
   follow(time: Micros): void {
     this.#time.follow(time, this.now());
   }
 
   start(call: Call, signal?: AbortSignal): void {
-    this.#observers.started(call, this.now());
+    const now = this.now();
+    this.#observers.started(call, now);
     if (signal !== undefined) {
       if (signal.aborted) return this.turnAway(call, failures.aborted(call, signal.reason));
       this.#aborts.watch(call, signal);
     }
-    this.#gate.enter(call);
+    if (now >= call.deadlineMs) this.turnAway(call, failures.outOfTime(call));
+    else this.#gate.enter(call);
   }
 
   /** What was done so far. */
@@ -113,11 +120,13 @@ export class Engine implements AttemptSink, GateKeeper {
   }
 
   turnAway(call: Call, error: FulcrumError): void {
+    const wasQueued = call.phase === 'inLine';
     call.phase = 'ended';
     if (call.signal !== null) this.#aborts.unwatch(call);
     this.#deadlines.takeOff(call);
     call.fail(error);
     this.#observers.ended(call, error, this.now());
+    if (wasQueued) this.#gate.admit();
     this.#checkDrained();
   }
 
@@ -146,6 +155,10 @@ export class Engine implements AttemptSink, GateKeeper {
     if (!this.#report(attempt, sent ? 'lost' : 'nothing') || call.phase === 'ended') return;
     if (!sent) call.tries -= 1;
     this.#missed(call, failures.connectionLost(call, carrier.name, sent, reason), sent ? 'elsewhere' : 'unsent');
+  }
+
+  expired({ call }: Attempt): void {
+    if (call.phase !== 'ended') this.#reject(call, failures.outcomeOf(call, failures.outOfTime(call)));
   }
 
   #attempt(call: Call): void {
@@ -221,7 +234,7 @@ export class Engine implements AttemptSink, GateKeeper {
       this.#stragglers.drop(entry);
       this.#report(entry.attempt, 'failed');
       entry.attempt.carrier.forget(entry.attempt);
-    } else if (entry.phase === 'inLine') this.turnAway(entry, failures.stillInLine(entry));
+    } else if (entry.phase === 'inLine') this.turnAway(entry, failures.outOfTime(entry));
     else if (entry.phase === 'asked') this.#overdue(entry);
     else if (entry.phase !== 'pausing') return;
     else if (this.#retries.isDue(entry, this.now())) this.#attempt(entry);

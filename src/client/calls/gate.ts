@@ -2,6 +2,7 @@
 import { LARGE_UNDER_WAY_BYTES, LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import type { FulcrumError } from '../../core/errors.js';
 import { Pace } from '../../core/limits/pace.js';
+import { BacklogEstimator } from './backlog-estimator.js';
 import type { Call } from '../call.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Events } from '../events.js';
@@ -12,6 +13,8 @@ import { Throttle, type ThrottleOptions } from '../resilience/throttle.js';
 const REFUSAL_PAUSE_MS = 100;
 /** Places that were left are given back to memory once there are this many and they are the greater part. */
 const EMPTY_PLACES_MAX = 1024;
+/** An overloaded queue drops its oldest call if its newest call has this many times as much time left. */
+const NEWER_WORK_FACTOR = 2;
 
 export interface ThrottleSettings extends ThrottleOptions {
   /** Tokens for each byte of a value that is sent, beside the one for each call. */
@@ -45,6 +48,8 @@ export class Gate {
   #inFlightBytes = 0;
   /** Calls whose callers are about to be told that there is no room. */
   #refused = 0;
+  /** Exists only while calls are queued. */
+  #backlog: BacklogEstimator | undefined;
   #admitting = false;
   #isClosed = false;
 
@@ -78,17 +83,20 @@ export class Gate {
   }
 
   enter(call: Call): void {
-    if (this.#isClosed) this.keeper.turnAway(call, failures.clientIsClosed(call));
+    // A batch that was started before `close` may finish.
+    const continuesBatch = call.isSequel && this.inFlight > 0;
+    if (this.#isClosed && !continuesBatch) this.keeper.turnAway(call, failures.clientIsClosed(call));
     else if (this.#throttle === undefined) this.#pass(call);
     else this.#throttled(this.#throttle, call);
   }
 
   /** A call that began is over. */
   left(call: Call): void {
+    if (!this.#line.isEmpty) this.#measure(call);
     this.inFlight -= 1;
     this.#inFlightBytes -= call.bytes;
     if (isLarge(call)) this.#large.pace.ended(call.bytes, this.clock.monotonicMs());
-    if (!this.#admitting) this.#admit();
+    this.admit();
   }
 
   /** Calls that wait in line still get their turn; those that wait for the limit, and later ones, do not. */
@@ -143,24 +151,51 @@ export class Gate {
 
   #begin(call: Call): void {
     this.inFlight += 1;
+    call.concurrency = this.inFlight;
     this.#inFlightBytes += call.bytes;
     if (isLarge(call)) this.#large.pace.began(call.bytes, this.clock.monotonicMs());
     this.keeper.begin(call);
   }
 
-  /** A loop and not a recursion: calls that fail at once make room for the next ones. */
-  #admit(): void {
+  #measure({ last, concurrency }: Call): void {
+    if (last === null || last.sentMs === 0) return;
+    this.#backlog ??= new BacklogEstimator();
+    this.#backlog.record(this.clock.monotonicMs() - last.sentMs, Math.max(concurrency, this.inFlight));
+  }
+
+  /** Starts the queued calls that have room and time. Not reentrant: calls that fail at once make room for the next. */
+  admit(): void {
+    if (this.#admitting) return;
     this.#admitting = true;
-    for (const line of [this.#line, this.#large.line]) {
-      for (let call = line.first; call !== undefined && this.#hasRoomFor(call); call = line.first) {
-        line.leave();
-        this.keeper.waited(call);
-        const refusal = isLarge(call) ? this.#large.refusal(call, true, this.clock.monotonicMs()) : undefined;
-        if (refusal === undefined) this.#begin(call);
-        else this.keeper.turnAway(call, refusal);
-      }
-    }
+    this.#admitFrom(this.#line);
+    this.#admitFrom(this.#large.line);
+    if (this.#line.isEmpty) this.#backlog = undefined;
     this.#admitting = false;
+  }
+
+  #admitFrom(line: WaitingLine): void {
+    for (let call = line.first; call !== undefined && this.#hasRoomFor(call); call = line.first) {
+      const decision = this.#decide(call, this.clock.monotonicMs());
+      if (decision === 'hold') return;
+      line.leave();
+      this.keeper.waited(call);
+      if (decision === 'send') this.#begin(call);
+      else this.keeper.turnAway(call, decision);
+    }
+  }
+
+  /** Decides on the first call of a queue. */
+  #decide(call: Call, nowMs: number): 'send' | 'hold' | FulcrumError {
+    if (nowMs >= call.deadlineMs) return failures.outOfTime(call);
+    if (isLarge(call)) return this.#large.refusal(call, true, nowMs) ?? 'send';
+    const backlog = this.#backlog;
+    const { size, lastDeadlineMs } = this.#line;
+    if (backlog === undefined || backlog.maySend(call.deadlineMs - nowMs, this.inFlight, size)) return 'send';
+    // Under sustained overload the oldest call is always short of time, and holding it would leave the cluster idle.
+    const lastLeftMs = lastDeadlineMs - nowMs;
+    const isOverloaded = !backlog.canFinish(this.inFlight + size, lastLeftMs);
+    const hasNewerWork = lastLeftMs > NEWER_WORK_FACTOR * (call.deadlineMs - nowMs);
+    return isOverloaded && hasNewerWork ? failures.outOfTime(call) : 'hold';
   }
 
   /** One call is always carried out, however large. */
@@ -178,6 +213,8 @@ class WaitingLine {
   #head = 0;
   /** What the calls hold. */
   bytes = 0;
+  /** The deadline of the call that joined last. */
+  lastDeadlineMs = 0;
 
   constructor(private readonly limit: number) {}
 
@@ -200,6 +237,7 @@ class WaitingLine {
     if (this.size >= this.limit) return false;
     call.phase = 'inLine';
     this.#calls.push(call);
+    this.lastDeadlineMs = call.deadlineMs;
     this.bytes += call.bytes;
     return true;
   }

@@ -1,6 +1,7 @@
 /** What became of a write whose answer was lost (PROTOCOL.md rules 20 and 21). */
 import { operationNameProblem } from '../../core/claim.js';
 import { FulcrumError, type ErrorCode } from '../../core/errors.js';
+import { withoutNestedClaim } from '../../core/nested-failure.js';
 import { requiredReplicas, type Level } from '../../core/level.js';
 import { LOOK_UP, makeOperation } from '../../core/register/operation.js';
 import { isHandle, parseHandle, type OperationIdentity } from '../../core/register/operation-id.js';
@@ -117,7 +118,7 @@ export async function resolve(key: string, sought: Sought, parts: ResolveParts):
   if (!(first instanceof FulcrumError)) {
     return { key, outcome: 'applied', version: first.version, receipt: first.receipt, reason: undefined };
   }
-  if (first.code !== 'CONDITION_FAILED') return unknown(key, first.message);
+  if (first.code !== 'CONDITION_FAILED') return unknown(key, withoutNestedClaim(first.message));
   const isLatency = 'operation' in sought && sought.operation.form !== 'consensus';
   if (!isLatency) return { key, outcome: 'notApplied', version: undefined, receipt: first.receipt, reason: undefined };
   return everywhere(key, sought, parts);
@@ -131,7 +132,10 @@ async function everywhere(key: string, sought: Sought, parts: ResolveParts): Pro
   const reason =
     'a majority does not have it, and a home replica that did not answer may have taken it or may still do; it loses ' +
     'to what the others hold when that one is back. Resolve again then';
-  const last = await parts.look(sought, 'ALL').catch(() => undefined);
+  const last = await parts.look(sought, 'ALL').catch((error: unknown) => {
+    if (error instanceof FulcrumError && error.code !== 'ABORTED') return undefined;
+    throw error;
+  });
   const receipt = last instanceof FulcrumError && last.code === 'CONDITION_FAILED' ? last.receipt : undefined;
   if (receipt === undefined || receipt.acks < parts.replicas) return unknown(key, reason);
   return { key, outcome: 'notApplied', version: undefined, receipt, reason: undefined };

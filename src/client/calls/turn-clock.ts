@@ -22,6 +22,12 @@ export class TurnClock {
     return this.#nowMs;
   }
 
+  /** Reads the clock even if the last reading has uses left. */
+  exactNow(): number {
+    this.#usesLeft = 0;
+    return this.now();
+  }
+
   readonly #endTurn = (): void => {
     this.#nowMs = 0;
     this.#usesLeft = 0;

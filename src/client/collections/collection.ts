@@ -1,6 +1,7 @@
 import { boundProblem } from '../../core/scan/key-range.js';
 import { FulcrumError } from '../../core/errors.js';
 import { isList, type Entry, type PutEntry } from '../calls/batch.js';
+import { snapshot } from '../calls/capture.js';
 import type {
   CompareAndSetOptions,
   CreateOptions,
@@ -146,7 +147,9 @@ export class Collection<Input = unknown, Output = Input> {
     if (!isList(entries)) return this.#store.putMany(entries, options);
     const keys = Array.from(entries, (entry) => (isObject(entry) ? entry.key : ''));
     const captured = copyOf(options);
-    const soon = whenAllThere(Array.from(entries, (entry) => this.#entryToPut(entry)));
+    const checks = Array.from(entries, (entry) => this.#entryToPut(entry));
+    // Entries that are already checked wait for the others, and the caller may change their values meanwhile.
+    const soon = whenAllThere(checks.some((check) => check instanceof Promise) ? checks.map(snapshot) : checks);
     const checked = soon instanceof Promise ? await soon : soon;
     const fit = checked.filter((entry): entry is PutEntry => !(entry instanceof FulcrumError));
     const written = (await this.#store.putMany(fit, captured)).values();

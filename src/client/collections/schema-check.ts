@@ -1,5 +1,6 @@
 /** A schema between a collection and its store. */
 import { FulcrumError, messageOf, type ValueIssue } from '../../core/errors.js';
+import { snapshot } from '../calls/capture.js';
 import { refuse } from '../calls/settings.js';
 import { isSameValue } from './same-value.js';
 import { whenThere, type Soon } from './soon.js';
@@ -17,6 +18,8 @@ const ISSUES_TOLD = 3;
 
 export class SchemaCheck<Output> {
   readonly #schema: StandardSchema<unknown, Output> | undefined;
+  /** Whether the schema has returned a promise. Standard Schema has no way to ask in advance. */
+  #isAsync = false;
 
   /** Everything fits where there is no schema. Throws INVALID_ARGUMENT for what is none. */
   constructor(schema: StandardSchema<unknown, Output> | undefined) {
@@ -40,6 +43,17 @@ export class SchemaCheck<Output> {
    * made into the other anew by each read. Either way a reader gets what the schema made of it now.
    */
   written(key: string, given: unknown): Soon<CheckedValue<Output>> {
+    if (!this.#isAsync) {
+      const result = this.#written(key, given);
+      if (!(result instanceof Promise)) return result;
+      // The caller may change the value before this check ends, so a copy is checked instead.
+      result.catch(() => undefined);
+      this.#isAsync = true;
+    }
+    return this.#written(key, snapshot(given));
+  }
+
+  #written(key: string, given: unknown): Soon<CheckedValue<Output>> {
     const schema = this.#schema;
     if (schema === undefined) return { stored: given, value: given as Output };
     return whenThere(checked(schema, given), (result) => {

@@ -160,22 +160,29 @@ export class PipeConnection implements PipeEvents {
 
   readonly #flush = (): void => {
     if (this.#phase !== 'open' || this.#pipe === undefined) return;
-    // A late answer to an earlier attempt may have ended the call meanwhile.
-    const batch = this.#queue.filter(isWanted);
+    const queue = this.#queue;
     this.#queue = [];
-    const sentMs = this.parts.clock.monotonicMs();
+    const nowMs = this.parts.clock.monotonicMs();
+    // A late answer to an earlier attempt may have ended the call meanwhile.
+    const batch = queue.filter((attempt) => isWanted(attempt) && nowMs < attempt.call.deadlineMs);
+    if (batch.length > 0) this.#transmit(this.#pipe, batch, nowMs);
+    if (batch.length === queue.length) return;
+    for (const attempt of queue) if (nowMs >= attempt.call.deadlineMs) this.parts.sink.expired(attempt);
+  };
+
+  #transmit(pipe: Pipe, batch: readonly Attempt[], sentMs: number): void {
     for (const attempt of batch) {
       attempt.sentMs = sentMs;
       this.#unanswered.add(attempt.id, attempt);
       this.parts.sink.sent(attempt, batch.length);
     }
     try {
-      this.#pipe.send(batch);
+      pipe.send(batch);
       this.#congested = this.#isCongested();
     } catch (error) {
       this.close(error as Error);
     }
-  };
+  }
 
   /** Learns the node's clock from the last reply, which waited least for the rest of its batch. */
   #tellTime(batch: readonly PipeReply[], clock: Micros): void {

@@ -43,7 +43,7 @@ export async function* listKeys(
   let listing = new KeyListing(parts, range, 'QUORUM', options);
   while (!listing.isDone) {
     try {
-      await listing.feed(pageSize, parts.engine.now() + timeoutMs);
+      await listing.feed(pageSize, parts.engine.exactNow() + timeoutMs);
     } catch (error) {
       if (listing.through === undefined) throw error;
       // A node that hung may have used up the time in which those lost earlier could have been asked again.

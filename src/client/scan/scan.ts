@@ -86,7 +86,7 @@ export class Scanner {
 
   #read(range: KeyRange, level: Level, size: Pick<PagePlan, 'items' | 'skip'>, bounds: Bounds): Promise<ReadPage> {
     const { timeoutMs, signal } = bounds;
-    const nowMs = this.parts.engine.now();
+    const nowMs = this.parts.engine.exactNow();
     const times = { deadlineMs: nowMs + timeoutMs, hurryMs: nowMs + timeoutMs * HURRY_SHARE };
     return readPage(this.parts, { range, level, ...size, ...times, signal });
   }

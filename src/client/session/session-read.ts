@@ -9,7 +9,8 @@ import type { KeyStanding } from '../../core/session/session-token.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
 import { signalOf } from '../calls/settings.js';
-import type { GetOptions } from '../calls/options.js';
+import { captureOptions } from '../calls/capture.js';
+import { GET, type GetOptions } from '../calls/options.js';
 import type { Carrier } from '../call.js';
 import type { Waiter } from '../calls/calls.js';
 import type { Dispatch } from '../calls/dispatch.js';
@@ -37,16 +38,19 @@ export class SessionRead {
   /** Ends the questions that are still out. */
   #end: AbortController | undefined;
   #isOver = false;
+  readonly #options: GetOptions;
 
   /** @param waiter - told of an answer that is not behind */
   constructor(
     private readonly parts: SessionReadParts,
     private readonly key: string,
-    private readonly options: GetOptions,
+    options: GetOptions,
     private readonly deadlineMs: number,
     private readonly standing: KeyStanding | undefined,
     private readonly waiter: Waiter<GetResult>,
-  ) {}
+  ) {
+    this.#options = captureOptions(options, GET);
+  }
 
   start(): void {
     const first: Waiter<GetResult> = {
@@ -56,7 +60,7 @@ export class SessionRead {
       },
       reject: (error) => this.waiter.reject(error),
     };
-    this.parts.dispatch.get(this.key, this.options, this.deadlineMs, first, { after: this.standing });
+    this.parts.dispatch.get(this.key, this.#options, this.deadlineMs, first, { after: this.standing });
   }
 
   #shows(reply: ValueReply): boolean {
@@ -65,7 +69,7 @@ export class SessionRead {
 
   #askAll(): void {
     const { clock } = this.parts;
-    const signal = signalOf(this.options);
+    const signal = signalOf(this.#options);
     this.#end = new AbortController();
     if (signal !== undefined) this.#endWith(signal, this.#end);
     this.#pauses.add(clock.setTimer(Math.max(0, this.deadlineMs - clock.monotonicMs()), () => this.#giveUp()));
@@ -89,7 +93,7 @@ export class SessionRead {
         else this.#again(target, times, error);
       },
     };
-    const options = { ...this.options, signal: this.#end!.signal };
+    const options = { ...this.#options, signal: this.#end!.signal };
     this.parts.dispatch.get(this.key, options, this.deadlineMs, waiter, { after: this.standing, target });
   }
 

@@ -1,4 +1,5 @@
 /** A request to a node that does not own the key, passed on: to the primary when it is alive. */
+import { withoutNestedClaim } from '../../core/nested-failure.js';
 import type { Reply } from '../../core/request.js';
 import type { PeerAnswer, ReplySink } from '../peers/awaited-answers.js';
 import type { Pending } from './pending.js';
@@ -25,7 +26,7 @@ export class ForwardCall implements ReplySink, Ticking {
   }
 
   onReply(_token: number, from: string, reply: PeerAnswer): void {
-    if (reply.kind === 'forwarded') this.#end(reply.reply);
+    if (reply.kind === 'forwarded') this.#end(corrected(reply.reply));
     else this.#fail(`the link to ${from}, to which the request was passed on, was lost`);
   }
 
@@ -42,4 +43,10 @@ export class ForwardCall implements ReplySink, Ticking {
     this.#pending.answer(reply);
     this.#tools.calls.ends(this);
   }
+}
+
+/** The owner of the key may run an earlier release. */
+function corrected(reply: Reply): Reply {
+  if (reply.kind !== 'error' || reply.error.code !== 'OUTCOME_UNKNOWN') return reply;
+  return { ...reply, error: { ...reply.error, message: withoutNestedClaim(reply.error.message) } };
 }

@@ -1,0 +1,38 @@
+/**
+ * Decides whether a queued call can still finish before its deadline. A write that is in flight at its deadline has an
+ * unknown outcome, while one that is still queued fails definitely. So fewer calls are kept in flight as the deadline
+ * approaches, which also lets each of them finish sooner.
+ */
+
+/** The calls in flight must be able to finish even if the cluster becomes this many times slower. */
+const SAFETY_FACTOR = 3;
+/** The average follows about this share of the calls in flight. */
+const AVERAGED_SHARE = 0.25;
+
+export class BacklogEstimator {
+  /** The inverse of the throughput, by Little's law. 0 until a call has finished. */
+  #msPerCall = 0;
+  #fastestMs = 0;
+  #samples = 0;
+
+  /** Records a call that took `latencyMs` as one of `concurrency` calls in flight. */
+  record(latencyMs: number, concurrency: number): void {
+    this.#samples += 1;
+    const averaged = Math.max(1, Math.min(this.#samples, concurrency * AVERAGED_SHARE));
+    this.#msPerCall += (latencyMs / concurrency - this.#msPerCall) / averaged;
+    if (this.#samples === 1 || latencyMs < this.#fastestMs) this.#fastestMs = latencyMs;
+  }
+
+  /**
+   * Whether to send the first of `queued` calls. One call is always allowed in flight, so that an estimate that was made
+   * during a stall is corrected. A backlog that is on course to finish needs no safety margin.
+   */
+  maySend(leftMs: number, inFlight: number, queued: number): boolean {
+    return inFlight === 0 || this.canFinish(Math.min((inFlight + 1) * SAFETY_FACTOR, inFlight + queued), leftMs);
+  }
+
+  /** Whether this many calls finish within `leftMs` at the measured throughput. */
+  canFinish(calls: number, leftMs: number): boolean {
+    return leftMs >= Math.max(this.#fastestMs, calls * this.#msPerCall);
+  }
+}

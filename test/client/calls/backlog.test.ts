@@ -1,0 +1,121 @@
+import test from 'ava';
+import type { PutEntry } from '../../../src/client/calls/batch.js';
+import type { FulcrumError } from '../../../src/core/errors.js';
+import { answersAfter, connected, fails, goodReply, settled, type World } from '../connected.js';
+
+/** The cluster answers `count` requests every 10 ms, in order of arrival. */
+function serveAtRate({ cluster, clock }: World, count: number): void {
+  let served = 0;
+  const serve = (): void => {
+    const next = cluster.received.slice(served, served + count);
+    served += next.length;
+    for (const { pipe, sent, node, request } of next) pipe.answer(sent, goodReply(node, request));
+    clock.setTimer(10, serve);
+  };
+  clock.setTimer(10, serve);
+}
+
+function rows(length: number): PutEntry[] {
+  return Array.from({ length }, (_, value) => ({ key: `row/${value}`, value }));
+}
+
+function errorOf(call: Promise<unknown>): Promise<FulcrumError | undefined> {
+  return call.then(
+    () => undefined,
+    (error: unknown) => error as FulcrumError,
+  );
+}
+
+function tally(errors: readonly (FulcrumError | undefined)[]): { ok: number; unknown: number } {
+  const ok = errors.filter((error) => error === undefined).length;
+  return { ok, unknown: errors.filter((error) => error?.definite === false).length };
+}
+
+test('putMany uses its time, and fails the remaining entries without sending them', async (t) => {
+  const here = await connected();
+  serveAtRate(here, 50);
+  const entries = await settled(here, here.client.putMany(rows(10_000), { timeoutMs: 505 }));
+  const { ok, unknown } = tally(entries.map(({ error }) => error));
+  t.true(ok > 2_300 && unknown <= 1, `${ok} ok, ${unknown} unknown`);
+  t.is(here.cluster.received.length, ok + unknown);
+  t.like(entries.at(-1)!.error, { code: 'TIMEOUT', definite: true, retryable: true });
+});
+
+test('getMany sends nothing after its deadline', async (t) => {
+  const here = await connected({ hedge: false });
+  const entries = await settled(
+    here,
+    here.client.getMany(
+      rows(2_000).map(({ key }) => key),
+      { timeoutMs: 100 },
+    ),
+  );
+  t.true(entries.every(({ error }) => error?.code === 'TIMEOUT'));
+  t.is(here.cluster.received.length, 256);
+});
+
+test('a burst of 100,000 puts that cannot finish leaves at most one outcome unknown', async (t) => {
+  const here = await connected();
+  serveAtRate(here, 100);
+  const calls = rows(100_000).map(({ key, value }) => errorOf(here.client.put(key, value)));
+  await here.clock.pass(5_100);
+  const { ok, unknown } = tally(await Promise.all(calls));
+  t.true(ok > 49_000 && unknown <= 1, `${ok} ok, ${unknown} unknown`);
+});
+
+test('a burst that only just fits into its timeout succeeds completely', async (t) => {
+  const here = await connected({ maxInFlight: 1_000, timeoutMs: 1_050 });
+  serveAtRate(here, 50);
+  const calls = rows(5_000).map(({ key, value }) => errorOf(here.client.put(key, value)));
+  t.is(tally(await settled(here, Promise.all(calls))).ok, 5_000);
+});
+
+test('a batch to a distant cluster succeeds if its round trips fit into the timeout', async (t) => {
+  const here = await connected();
+  answersAfter(here, { n1: 100, n2: 100, n3: 100 });
+  const entries = await settled(here, here.client.putMany(rows(1_024), { timeoutMs: 450 }));
+  t.is(entries.filter(({ ok }) => ok).length, 1_024);
+});
+
+test('a batch finishes after a stall that took most of its timeout', async (t) => {
+  const here = await connected({ attemptTimeoutMs: 5_000 });
+  const batch = here.client.putMany(rows(3_000));
+  await here.clock.pass(3_500);
+  serveAtRate(here, 100);
+  t.true((await settled(here, batch)).every(({ ok }) => ok));
+});
+
+test('sustained overload keeps the cluster busy and fails the excess definitely', async (t) => {
+  const here = await connected({ maxInFlight: 50, timeoutMs: 500 });
+  answersAfter(here, { n1: 50, n2: 50, n3: 50 });
+  const calls: ReturnType<typeof errorOf>[] = [];
+  for (let step = 0; step < 300; step += 1) {
+    for (const { key, value } of rows(30)) calls.push(errorOf(here.client.put(key, value)));
+    await here.clock.pass(10);
+  }
+  const { ok, unknown } = tally(await settled(here, Promise.all(calls)));
+  // While the queue drains, one call per round trip is sent regardless of the estimate.
+  t.true(ok >= 3_000 && unknown <= 500 / 50, `${ok} ok, ${unknown} unknown`);
+});
+
+test('a blocked event loop expires earlier calls unsent, and does not shorten later ones', async (t) => {
+  const here = await connected();
+  here.cluster.script = goodReply;
+  const before = fails(t, here.client.put('before', 1), 'TIMEOUT');
+  here.clock.nowMs += 6_000;
+  await settled(here, here.client.put('after', 1));
+  t.true((await before).definite);
+  t.is(here.cluster.received.length, 1);
+});
+
+test('close lets a running batch finish and refuses a new one', async (t) => {
+  const here = await connected();
+  here.cluster.script = goodReply;
+  const { client } = here;
+  const [running, , late] = await settled(
+    here,
+    Promise.all([client.putMany(rows(1_000)), client.close(), client.putMany(rows(300))]),
+  );
+  t.true(running.every(({ ok }) => ok));
+  t.true(late.every(({ error }) => error?.code === 'UNAVAILABLE' && error.definite));
+});
