@@ -240,7 +240,7 @@ export class Client extends KeyCalls {
   /** Frees locks, waits for calls in flight, then closes the connections. Later calls fail with UNAVAILABLE. */
   close(): Promise<void> {
     for (const client of [this, ...this.#tapped]) client.#watches.close();
-    const cleanup = [this, ...this.#tapped].flatMap((client) => client.#locks.close());
+    const cleanup = [this, ...this.#tapped].flatMap((client) => [...client.#locks.close(), ...client.updater.close()]);
     return cleanup.length === 0 ? this.#engine.close() : Promise.allSettled(cleanup).then(() => this.#engine.close());
   }
 

@@ -34,13 +34,13 @@ const NO_OPTIONS: GetOptions = Object.freeze({});
 export abstract class KeyCalls {
   protected readonly dispatch: Dispatch;
   readonly #engine: Engine;
-  readonly #updater: Updater;
+  protected readonly updater: Updater;
   readonly #seal: CursorSeal;
 
   protected constructor(settings: Settings, engine: Engine, parts: Omit<UpdateContext, 'dispatch'>) {
     this.#engine = engine;
     this.dispatch = new Dispatch(settings, engine, parts.codec);
-    this.#updater = new Updater(settings, { ...parts, dispatch: this.dispatch });
+    this.updater = new Updater(settings, { ...parts, dispatch: this.dispatch });
     this.#seal = parts.seal;
   }
 
@@ -111,7 +111,7 @@ export abstract class KeyCalls {
     change: Change<T>,
     options: UpdateOptions = NO_OPTIONS,
   ): Promise<UpdateResult<T>> {
-    return this.#updater.run(key, change, options);
+    return this.updater.run(key, change, options);
   }
 
   /**

@@ -98,7 +98,7 @@ covers(
     // Transfer no values.
     ...['cluster', 'breakers', 'metrics', 'onEvent', 'close', 'resolve'],
     // Internal.
-    ...['dispatch', 'own', 'atHand', 'followKeys', 'listKeys', 'tapped'],
+    ...['dispatch', 'updater', 'own', 'atHand', 'followKeys', 'listKeys', 'tapped'],
   ],
 );
 covers<Session>('session', (db) => db.session(), KEY_CALLS, ['token', 'keys', 'forget']);

@@ -2,12 +2,10 @@
 import type { Ballot } from '../../core/register/ballot.js';
 import { operationNameProblem } from '../../core/claim.js';
 import type { Level } from '../../core/level.js';
-import { messageOf } from '../../core/errors.js';
-import { isTtl, valueProblem } from '../../core/limits.js';
+import { isTtl } from '../../core/limits.js';
 import { KEEP_EXPIRY, type Expectation, type Form, type Mutation } from '../../core/register/operation.js';
 import { formOf, type Policy } from '../../core/policy.js';
 import { parseVersion, type Version } from '../../core/register/version.js';
-import type { EncodedValue, ValueCodec } from '../../ports/value-codec.js';
 import { refuse } from './settings.js';
 import type { MutateOptions, PutOptions } from './options.js';
 
@@ -91,18 +89,6 @@ export function checkTtl(ttlMs: unknown): number {
   if (ttlMs === undefined || ttlMs === Infinity) return 0;
   if (typeof ttlMs === 'number' && ttlMs > 0 && isTtl(ttlMs)) return ttlMs;
   return refuse('ttlMs must be a whole number of milliseconds above 0, at most 100 years, or Infinity');
-}
-
-/** Throws INVALID_ARGUMENT for a value that cannot be stored. */
-export function encodeValue(codec: ValueCodec, value: unknown): EncodedValue {
-  let encoded: EncodedValue;
-  try {
-    encoded = codec.encode(value);
-  } catch (cause) {
-    refuse(`this value cannot be stored: ${messageOf(cause)}`, cause);
-  }
-  const problem = valueProblem(encoded.bytes, encoded.encoding);
-  return problem === undefined ? encoded : refuse(problem);
 }
 
 /** What messages call a mutation. */

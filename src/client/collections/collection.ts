@@ -17,7 +17,7 @@ import { checkChange } from '../update/updater.js';
 import type { GetResult, MutateResult } from '../results.js';
 import type { Page, PageOptions, RangeOptions, ScanItem, ScanOptions } from '../scan/scan-options.js';
 import { SchemaCheck, type CheckedValue } from './schema-check.js';
-import { whenAllThere, whenThere, type Soon } from './soon.js';
+import { allOf, andThen, type MaybePromise } from './maybe-promise.js';
 import type { StandardSchema } from './standard-schema.js';
 
 /** What a collection asks of the client. */
@@ -149,8 +149,8 @@ export class Collection<Input = unknown, Output = Input> {
     const captured = copyOf(options);
     const checks = Array.from(entries, (entry) => this.#entryToPut(entry));
     // Entries that are already checked wait for the others, and the caller may change their values meanwhile.
-    const soon = whenAllThere(checks.some((check) => check instanceof Promise) ? checks.map(snapshot) : checks);
-    const checked = soon instanceof Promise ? await soon : soon;
+    const pending = allOf(checks.some((check) => check instanceof Promise) ? checks.map(snapshot) : checks);
+    const checked = pending instanceof Promise ? await pending : pending;
     const fit = checked.filter((entry): entry is PutEntry => !(entry instanceof FulcrumError));
     const written = (await this.#store.putMany(fit, captured)).values();
     return checked.map((entry, index) => {
@@ -189,12 +189,12 @@ export class Collection<Input = unknown, Output = Input> {
     send: (stored: string, checked: unknown) => Promise<MutateResult>,
   ): Promise<MutateResult> {
     const stored = this.#stored(key);
-    const sent = whenThere(this.#check.written(stored, value), (checked) => send(stored, checked.stored));
+    const sent = andThen(this.#check.written(stored, value), (checked) => send(stored, checked.stored));
     return { ...(await sent), key };
   }
 
   /** What is no entry goes on as it is, as with keys. */
-  #entryToPut(entry: CollectionEntry<Input>): Soon<PutEntry | FulcrumError> {
+  #entryToPut(entry: CollectionEntry<Input>): MaybePromise<PutEntry | FulcrumError> {
     if (!isObject(entry)) return entry;
     const key = this.#stored(entry.key);
     try {

@@ -3,7 +3,7 @@ import { FulcrumError, messageOf, type ValueIssue } from '../../core/errors.js';
 import { snapshot } from '../calls/capture.js';
 import { refuse } from '../calls/settings.js';
 import { isSameValue } from './same-value.js';
-import { whenThere, type Soon } from './soon.js';
+import { andThen, type MaybePromise } from './maybe-promise.js';
 import { isStandardSchema, type SchemaIssue, type SchemaResult, type StandardSchema } from './standard-schema.js';
 
 export interface CheckedValue<Output> {
@@ -30,9 +30,9 @@ export class SchemaCheck<Output> {
   }
 
   /** `key` as the store knows it. Throws, or rejects with, INVALID_ARGUMENT, which names the version. */
-  read(key: string, stored: unknown, version: string | undefined): Soon<Output> {
+  read(key: string, stored: unknown, version: string | undefined): MaybePromise<Output> {
     if (this.#schema === undefined) return stored as Output;
-    return whenThere(checked(this.#schema, stored), (result) =>
+    return andThen(checked(this.#schema, stored), (result) =>
       result.issues === undefined ? result.value : unfitForReading(key, result.issues, version),
     );
   }
@@ -42,7 +42,7 @@ export class SchemaCheck<Output> {
    * as it is. Where it does not, because it turns text into a Date or the like, the value is stored as it was given, and
    * made into the other anew by each read. Either way a reader gets what the schema made of it now.
    */
-  written(key: string, given: unknown): Soon<CheckedValue<Output>> {
+  written(key: string, given: unknown): MaybePromise<CheckedValue<Output>> {
     if (!this.#isAsync) {
       const result = this.#written(key, given);
       if (!(result instanceof Promise)) return result;
@@ -53,14 +53,14 @@ export class SchemaCheck<Output> {
     return this.#written(key, snapshot(given));
   }
 
-  #written(key: string, given: unknown): Soon<CheckedValue<Output>> {
+  #written(key: string, given: unknown): MaybePromise<CheckedValue<Output>> {
     const schema = this.#schema;
     if (schema === undefined) return { stored: given, value: given as Output };
-    return whenThere(checked(schema, given), (result) => {
+    return andThen(checked(schema, given), (result) => {
       if (result.issues !== undefined) return unfitForWriting(key, result.issues);
       const { value } = result;
       if (isSameValue(value, given)) return { stored: value, value };
-      return whenThere(checked(schema, value), (again) => {
+      return andThen(checked(schema, value), (again) => {
         const isSettled = again.issues === undefined && isSameValue(again.value, value);
         return { stored: isSettled ? value : given, value };
       });
@@ -68,7 +68,7 @@ export class SchemaCheck<Output> {
   }
 }
 
-function checked<Output>(schema: StandardSchema<unknown, Output>, value: unknown): Soon<SchemaResult<Output>> {
+function checked<Output>(schema: StandardSchema<unknown, Output>, value: unknown): MaybePromise<SchemaResult<Output>> {
   const failed = (cause: unknown): never =>
     refuse(`the schema itself failed while it checked a value: ${messageOf(cause)}`, cause);
   try {

@@ -34,24 +34,38 @@ export function unusedVersion({ clock, random }: UpdateContext): Version {
   };
 }
 
-/** Requests for one key that share a level and a deadline, and can be cancelled together. */
+interface Caller {
+  readonly plan: { readonly key: string; readonly level: Level };
+  readonly deadlineMs: number;
+  readonly signal: AbortSignal | null;
+}
+
+/** Requests on behalf of updates with the same key and level. They last until the latest deadline, or until cancelled. */
 export class KeyRequests {
-  readonly #controller = new AbortController();
+  readonly #key: string;
+  readonly #level: Level;
+  readonly #deadlineMs: number;
+  readonly #controller: AbortController | undefined;
 
   constructor(
     private readonly dispatch: Dispatch,
-    readonly key: string,
-    private readonly level: Level,
-    private readonly deadlineMs: number,
-  ) {}
+    callers: readonly Caller[],
+  ) {
+    const { plan, signal } = callers[0]!;
+    this.#key = plan.key;
+    this.#level = plan.level;
+    this.#deadlineMs = callers.reduce((latest, { deadlineMs }) => Math.max(latest, deadlineMs), -Infinity);
+    // Signals are expensive, and a single caller without one ends only at the deadline of the request.
+    if (callers.length > 1 || signal !== null) this.#controller = new AbortController();
+  }
 
   cancel(): void {
-    this.#controller.abort();
+    this.#controller?.abort();
   }
 
   read(): Promise<Snapshot> {
     return new Promise((resolve, reject) => {
-      this.dispatch.get(this.key, { level: this.level, signal: this.#controller.signal }, this.deadlineMs, {
+      this.dispatch.get(this.#key, { level: this.#level, signal: this.#controller?.signal }, this.#deadlineMs, {
         resolve: ({ value: _decoded, ...read }, reply) => {
           const { value, encoding } = reply as ValueReply;
           resolve({ ...read, encoded: value === null ? undefined : { bytes: new Uint8Array(value), encoding } });
@@ -62,14 +76,14 @@ export class KeyRequests {
   }
 
   write(mutation: Mutation, opId?: string): Promise<MutateResult> {
-    const options = { level: this.level, signal: this.#controller.signal, opId };
+    const options = { level: this.#level, signal: this.#controller?.signal, opId };
     return new Promise((resolve, reject) => {
-      this.dispatch.mutate(this.key, mutation, options, this.deadlineMs, { resolve, reject });
+      this.dispatch.mutate(this.#key, mutation, options, this.#deadlineMs, { resolve, reject });
     });
   }
 
   /** Returns the outcome of a write. A write that has not been applied is fenced, and reported as CONDITION_FAILED. */
-  lookUp(sought: Sought, key = this.key): ReturnType<Dispatch['look']> {
-    return this.dispatch.look(key, sought, this.level, { signal: this.#controller.signal }, this.deadlineMs);
+  lookUp(sought: Sought, key = this.#key): ReturnType<Dispatch['look']> {
+    return this.dispatch.look(key, sought, this.#level, { signal: this.#controller?.signal }, this.#deadlineMs);
   }
 }

@@ -3,7 +3,6 @@ import type { FulcrumError } from '../../core/errors.js';
 import type { Level } from '../../core/level.js';
 import type { Timer } from '../../ports/clock.js';
 import type { EncodedValue } from '../../ports/value-codec.js';
-import { encodeValue } from '../calls/writes.js';
 import { TICK_MS } from '../deadlines.js';
 import type { IdempotentUpdate } from './idempotent-update.js';
 import type { Snapshot, UpdateContext } from './key-requests.js';
@@ -138,7 +137,7 @@ export class PendingUpdate {
       const current = this.decode(encoded);
       const value = await change(current, { ...read, value: current });
       if (value === undefined) return { kind: 'unchanged' };
-      return { kind: 'changed', value, encoded: encodeValue(this.context.codec, value) };
+      return { kind: 'changed', value, encoded: this.context.dispatch.encode(value) };
     } catch (error) {
       return { kind: 'threw', error };
     }
@@ -159,8 +158,4 @@ export class PendingUpdate {
     this.#endInvocation?.();
     this.onSettled(this);
   }
-}
-
-export function latestDeadline(updates: readonly PendingUpdate[]): number {
-  return updates.reduce((latest, { deadlineMs }) => Math.max(latest, deadlineMs), -Infinity);
 }

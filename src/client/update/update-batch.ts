@@ -7,7 +7,7 @@ import { expectationOf } from '../calls/writes.js';
 import type { MutateResult } from '../results.js';
 import type { IdempotentUpdate } from './idempotent-update.js';
 import { KeyRequests, unusedVersion, type Snapshot, type UpdateContext } from './key-requests.js';
-import { expectedVersion, latestDeadline, type ChangeOutcome, type PendingUpdate } from './pending-update.js';
+import { expectedVersion, type ChangeOutcome, type PendingUpdate } from './pending-update.js';
 import { hasCode, interruptedInFlight, sharedOutcomeUnknown, tooManyAttempts } from './update-errors.js';
 
 interface Step {
@@ -101,7 +101,12 @@ export class UpdateBatch {
     const waiting = writers.filter(({ isSettled }) => !isSettled);
     if (waiting.length === 0) throw cancelled;
     const requests = this.#requests(waiting);
-    for (const update of waiting) update.onInterrupt = () => this.#failInterrupted([update], cancelled);
+    for (const update of waiting) {
+      update.onInterrupt = () => {
+        this.#failInterrupted([update], cancelled);
+        if (waiting.findLast(({ isSettled }) => !isSettled) === undefined) requests.cancel();
+      };
+    }
     const found = await requests.lookUp(soughtBy(key, operation)).catch((error: unknown) => error as FulcrumError);
     if (!(found instanceof Error)) return { ...found, receipt: { ...found.receipt, operation: 'put' } };
     throw hasCode(found, 'CONDITION_FAILED', 'LEVEL_NOT_MET') ? found : sharedOutcomeUnknown(key, operation, found);
@@ -122,8 +127,7 @@ export class UpdateBatch {
   }
 
   #requests(writers: readonly PendingUpdate[]): KeyRequests {
-    const { key, level } = writers[0]!.plan;
-    const requests = new KeyRequests(this.context.dispatch, key, level, latestDeadline(writers));
+    const requests = new KeyRequests(this.context.dispatch, writers);
     for (const update of writers) update.onInterrupt = () => requests.cancel();
     return requests;
   }

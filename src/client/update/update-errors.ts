@@ -18,6 +18,10 @@ export function aborted(key: string, reason: unknown): FulcrumError {
   return refusedForGood('ABORTED', `${title(key)} was aborted by its caller. Nothing was written by this call`, reason);
 }
 
+export function clientClosed(key: string): FulcrumError {
+  return refusedForGood('UNAVAILABLE', `${title(key)} was not sent: this client is closed`);
+}
+
 export function queueFull(key: string, limit: number): FulcrumError {
   const message = `${title(key)} was not sent: ${limit} updates are pending. Wait for some of them, or raise maxWaiting`;
   return refusedForNow('OVERLOADED', message);

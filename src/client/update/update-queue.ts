@@ -1,7 +1,7 @@
 /** The pending updates of one key. Each round reads the key, runs the functions in order, and commits them together. */
 import { pause } from '../calls/aborts.js';
 import { KeyRequests, type Snapshot, type UpdateContext } from './key-requests.js';
-import { expectedVersion, latestDeadline, type Invocation, type PendingUpdate } from './pending-update.js';
+import { expectedVersion, type Invocation, type PendingUpdate } from './pending-update.js';
 import { UpdateBatch } from './update-batch.js';
 import { timedOut, tooManyAttempts } from './update-errors.js';
 
@@ -23,7 +23,7 @@ export class UpdateQueue {
   readonly #updates = new Set<PendingUpdate>();
   /** Updates whose function is so slow that later updates may overtake them until it returns. */
   readonly #stalled = new Set<PendingUpdate>();
-  readonly #emptied = new AbortController();
+  #endBackoff: (() => void) | undefined;
   #isRunning = false;
   #sliceMs = SLICE_MAX_MS;
   #lastWriteMs = 0;
@@ -38,6 +38,10 @@ export class UpdateQueue {
     return this.#updates.size === 0;
   }
 
+  get results(): Promise<unknown>[] {
+    return [...this.#updates].map(({ result }) => result);
+  }
+
   add(update: PendingUpdate): void {
     this.#updates.add(update);
     this.#schedule();
@@ -45,7 +49,7 @@ export class UpdateQueue {
 
   remove(update: PendingUpdate): void {
     this.#updates.delete(update);
-    if (this.isEmpty) this.#emptied.abort(null);
+    if (this.isEmpty) this.#endBackoff?.();
   }
 
   get #nowMs(): number {
@@ -97,7 +101,7 @@ export class UpdateQueue {
 
   /** Reads the key. The read is cancelled once every member has timed out or been aborted. */
   async #read(members: readonly PendingUpdate[]): Promise<Snapshot> {
-    const requests = new KeyRequests(this.context.dispatch, this.key, members[0]!.plan.level, latestDeadline(members));
+    const requests = new KeyRequests(this.context.dispatch, members);
     let waiting = members.length;
     for (const update of members) {
       update.onInterrupt = () => {
@@ -162,12 +166,14 @@ export class UpdateQueue {
     });
   }
 
-  #backOff(): Promise<void> {
+  async #backOff(): Promise<void> {
     const { clock, random } = this.context;
     const [first] = this.#runnable();
-    const boundMs = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** ((first?.attempts ?? 0) - 1));
+    if (first === undefined) return;
+    const boundMs = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** (first.attempts - 1));
     this.#sliceMs = Math.max(SLICE_MIN_MS, this.#sliceMs / 2);
-    return pause(clock, random.unit() * boundMs, this.#emptied.signal);
+    const emptied = new Promise<void>((resolve) => (this.#endBackoff = resolve));
+    await pause(clock, random.unit() * boundMs, undefined, emptied);
   }
 
   /** Fails an update whose write would probably end with an unknown outcome. Returns whether it is still pending. */

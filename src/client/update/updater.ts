@@ -8,7 +8,7 @@ import { IdempotentUpdate } from './idempotent-update.js';
 import type { UpdateContext } from './key-requests.js';
 import { PendingUpdate, type UpdatePlan } from './pending-update.js';
 import type { Change, UpdateResult } from './types.js';
-import { aborted, queueFull } from './update-errors.js';
+import { aborted, clientClosed, queueFull } from './update-errors.js';
 import { UpdateQueue } from './update-queue.js';
 
 const DEFAULT_ATTEMPTS = 25;
@@ -17,6 +17,7 @@ export class Updater {
   readonly #queues = new Map<string, UpdateQueue>();
   readonly #aborts = new Aborts<PendingUpdate>((update, reason) => update.interrupt(aborted(update.plan.key, reason)));
   #pending = 0;
+  #isClosed = false;
 
   constructor(
     private readonly settings: Pick<Settings, 'timeoutMs' | 'maxInFlight' | 'maxWaiting'>,
@@ -28,6 +29,7 @@ export class Updater {
     const plan = this.#plan(key, change as Change<unknown>, options);
     const signal = signalOf(options);
     if (signal?.aborted === true) throw aborted(key, signal.reason);
+    if (this.#isClosed) throw clientClosed(key);
     if (this.#pending >= this.settings.maxInFlight + this.settings.maxWaiting) throw queueFull(key, this.#pending);
     const queue = this.#queues.get(key) ?? new UpdateQueue(this.context, key);
     const update = new PendingUpdate(this.context, plan, (settled) => {
@@ -41,6 +43,12 @@ export class Updater {
     this.#queues.set(key, queue);
     queue.add(update);
     return update.result as Promise<UpdateResult<T>>;
+  }
+
+  /** Refuses further updates, and returns the results of the pending ones. */
+  close(): Promise<unknown>[] {
+    this.#isClosed = true;
+    return [...this.#queues.values()].flatMap(({ results }) => results);
   }
 
   #plan(key: string, change: Change<unknown>, options: UpdateOptions): UpdatePlan {

@@ -26,7 +26,7 @@ test('a user limited to a prefix combines and deduplicates updates, and the hist
   const options = { nodes: cluster.addresses, token, timeoutMs: 30_000 };
   const a = recordHistory(await connect(options));
   const b = recordHistory(await connect(options), { into: a.history });
-  t.teardown(async () => void (await Promise.all([a.close(), b.close()])));
+  for (const db of [a, b]) t.teardown(() => db.close());
 
   const burst = await Promise.all(
     Array.from({ length: 1_000 }, (_, i) => (i % 2 === 0 ? a : b).update('shop/n', increment)),

@@ -84,6 +84,18 @@ export const keyCalls: Cases = {
     t.is((await clients[0]!.get('count', QUORUM)).value, 20);
   },
 
+  'an update with an opId applies once despite a conflict and a duplicate': async (t, connect) => {
+    const [here, there, options] = [await connect(t), await connect(t), { opId: 'credit-1', timeoutMs: 30_000 }];
+    const credit = async (n = 0): Promise<number> => {
+      if (n === 0) await there.create('credit', 10);
+      return n + 1;
+    };
+    const { version } = await here.update('credit', credit, options);
+    t.like(await there.update('credit', credit, options), { value: 11, version, receipt: { replayed: true } });
+    t.like(await there.resolve('credit', options.opId, { timeoutMs: 30_000 }), { outcome: 'applied', version });
+    t.is((await there.get('credit', QUORUM)).value, 11);
+  },
+
   'a named write takes effect once, whoever repeats it, and its outcome stays': async (t, connect) => {
     const [here, there] = [await connect(t), await connect(t)];
     const first = await here.put('order', 'paid', { opId: 'order-1' });

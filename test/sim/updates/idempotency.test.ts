@@ -174,7 +174,6 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
         [],
       );
       t.true(opIds.some((id) => applied.has(id)));
-      t.log(`opIds left unknown: ${opIds.filter((id) => !applied.has(id) && !notApplied.has(id)).length}`);
     }),
   );
 }

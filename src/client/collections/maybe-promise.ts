@@ -1,0 +1,13 @@
+/**
+ * A value or a promise of it. Synchronous steps stay synchronous, so that a value is encoded before the call returns
+ * and the caller can change it.
+ */
+export type MaybePromise<T> = T | Promise<T>;
+
+export function andThen<T, R>(value: MaybePromise<T>, next: (value: T) => MaybePromise<R>): MaybePromise<R> {
+  return value instanceof Promise ? value.then(next) : next(value);
+}
+
+export function allOf<T>(values: readonly MaybePromise<T>[]): MaybePromise<readonly T[]> {
+  return values.some((value) => value instanceof Promise) ? Promise.all(values) : (values as readonly T[]);
+}
