@@ -1,6 +1,6 @@
 /** What can go wrong on purpose. Each file of this folder makes one kind; they may be put together as one likes. */
 import type { Network } from '../network.js';
-import { refusedForNow } from '../../src/core/errors.js';
+import { FulcrumError, refusedForNow } from '../../src/core/errors.js';
 import type { Credentials, Tls } from '../../src/ports/tls.js';
 import { waitFor } from '../../cluster/processes/wait.js';
 
@@ -96,7 +96,10 @@ export async function confirmed(fault: Fault): Promise<void> {
     }, CONFIRM_TIMEOUT_MS);
     if (isThere === true) return;
   } catch (error) {
-    await fault.heal().catch(() => undefined);
+    await fault.heal().catch((healError: unknown) => {
+      const message = `The fault "${fault.description}" failed (${String(error)}) and could not be healed (${String(healError)}). It may still be active: heal or restart the cluster.`;
+      throw new FulcrumError({ code: 'OUTCOME_UNKNOWN', message, definite: false, retryable: false }, { cause: error });
+    });
     throw error;
   }
   await fault.heal();

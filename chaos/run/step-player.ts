@@ -67,7 +67,9 @@ export class StepPlayer {
       fault = makeFault(this.cluster, action)!;
     } catch (error) {
       // The step names a node that is not a member at this time.
-      return this.#noted(title, () => Promise.reject(error));
+      return this.#noted(title, () => {
+        throw error;
+      });
     }
     const span = this.#begin(fault.description);
     const healAtMs = forMs === undefined ? endMs : span.fromMs + forMs;
@@ -81,7 +83,7 @@ export class StepPlayer {
       await this.#heal(active);
     } catch (error) {
       span.problem = messageOf(error);
-      await this.#heal(active).catch(() => undefined);
+      await this.#heal(active);
     }
   }
 
@@ -126,7 +128,7 @@ export class StepPlayer {
 
   async #healAll(): Promise<void> {
     for (const active of [...this.#active].reverse()) {
-      await this.#heal(active).catch((error: unknown) => (active.span.problem ??= messageOf(error)));
+      await this.#heal(active);
     }
   }
 
@@ -135,6 +137,10 @@ export class StepPlayer {
     this.#active = this.#active.filter((one) => one !== active);
     try {
       await active.fault.heal();
+    } catch (error) {
+      const { span } = active;
+      const problem = `not healed: ${messageOf(error)}`;
+      span.problem = span.problem === undefined ? problem : `${span.problem}; ${problem}`;
     } finally {
       this.#end(active.span);
     }

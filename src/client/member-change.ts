@@ -43,7 +43,8 @@ export async function changedMembers(
   const before = await takenOn(cluster, beganMs + Math.min(timeoutMs, ASKING_MS));
   for (let [most, looks] = [0, 0]; ; looks += 1) {
     // Nodes may be away for a moment.
-    const seen = await cluster.look().catch(() => undefined);
+    let failure: unknown;
+    const seen = await cluster.look().catch((error: unknown) => void (failure = error));
     if (seen?.members.wanted === null) {
       if (isMade(change, seen.latest)) return seen.members;
       // Otherwise those who answer have not heard of it yet.
@@ -52,7 +53,8 @@ export async function changedMembers(
       most = Math.max(most, seen.members.left);
       onProgress?.(1 - seen.members.left / most);
     }
-    if (clock.monotonicMs() > beganMs + timeoutMs) throw stillMoving(timeoutMs);
+    if (clock.monotonicMs() > beganMs + timeoutMs)
+      throw seen === undefined ? progressUnknown(timeoutMs, failure) : stillMoving(timeoutMs);
     await pause(cluster, looks);
   }
 }
@@ -108,4 +110,10 @@ function refusedSince(refusal: FulcrumError): FulcrumError {
 function stillMoving(timeoutMs: number): FulcrumError {
   const message = `The keys are still moving after ${timeoutMs} ms, and go on moving. Ask for the same again to follow them.`;
   return new FulcrumError({ code: 'TIMEOUT', message, definite: false, retryable: true });
+}
+
+function progressUnknown(timeoutMs: number, cause: unknown): FulcrumError {
+  const reason = causeOnly(cause instanceof Error ? cause.message : String(cause));
+  const message = `The change was accepted, but its progress after ${timeoutMs} ms is unknown: ${reason}. Check the nodes, then repeat the request to follow it.`;
+  return new FulcrumError({ code: 'TIMEOUT', message, definite: false, retryable: true }, { cause });
 }

@@ -134,8 +134,11 @@ export class Console {
   async close(): Promise<void> {
     this.#listeners.clear();
     this.#stop();
-    const late = sleep(END_WITHIN_MS, undefined, { ref: false });
-    await Promise.race([this.#tour.end(), late]).catch(() => undefined);
+    const late = sleep(END_WITHIN_MS, `No answer within ${END_WITHIN_MS} ms.`, { ref: false });
+    const detail = await Promise.race([this.#tour.end(), late]).catch(String);
+    if (detail === undefined) return;
+    const message = "The tour's changes were not undone. Run `fulcrum chaos heal` and check `fulcrum policy`.";
+    process.emitWarning(message, { code: 'FULCRUM_TOUR_NOT_UNDONE', detail });
   }
 
   #inTurn(work: () => Promise<void>, before = this.#lastControl): Promise<void> {

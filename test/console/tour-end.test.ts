@@ -1,4 +1,5 @@
 /** Wherever the tour ends, the cluster is as it was: whole, and under the policy that it had. */
+import { once } from 'node:events';
 import test, { type ExecutionContext } from 'ava';
 import { waitUntil } from '../../cluster/processes/wait.js';
 import { Console } from '../../src/console/console.js';
@@ -117,4 +118,15 @@ test('a policy that somebody chose during the tour stays, and so do faults that 
   await console.control({ do: 'policy', policy: 'PC/EL' });
   await console.control({ do: 'tour-leave', page: 'mine' });
   t.like(cluster, { policyNow: 'PC/EL', linkFaults: { length: 2 } });
+});
+
+test('a console that closes without undoing its tour emits a warning', async (t) => {
+  const { console, cluster, take } = started(t);
+  await take(CUT_UNDER_PA);
+  const heal = cluster.heal.bind(cluster);
+  cluster.heal = () => Promise.reject(new Error('no proxies'));
+  const warned = once(process, 'warning');
+  await console.close();
+  t.like((await warned)[0], { code: 'FULCRUM_TOUR_NOT_UNDONE', detail: 'Error: no proxies' });
+  cluster.heal = heal;
 });

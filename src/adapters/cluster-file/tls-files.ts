@@ -163,8 +163,9 @@ class CurrentTls implements Tls {
     try {
       const files = { ca: readFileSync(ca), cert: readFileSync(cert), key: readFileSync(key), name: this.name };
       this.#tls = checkedTls(files, this.#paths);
-    } catch {
-      // Looked at again once one of them changes.
+    } catch (error) {
+      const message = `The changed TLS files were not loaded, so the previous certificate stays in use until ${cert}, its key or the CA file changes again.`;
+      process.emitWarning(message, { code: 'FULCRUM_TLS_RELOAD', detail: (error as Error).message });
     }
   }
 }

@@ -5,7 +5,7 @@
  */
 import { createHash } from 'node:crypto';
 import { existsSync, writeFileSync, type BigIntStats } from 'node:fs';
-import { mkdir, readFile, rename, stat } from 'node:fs/promises';
+import { mkdir, rename, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { FulcrumError, invalidArgument } from '../../core/errors.js';
@@ -93,7 +93,12 @@ export function markDamaged(folder: string, what: string): void {
 
 /** What an earlier process could not read; undefined: nothing. */
 export async function foundDamaged(folder: string): Promise<string | undefined> {
-  return readFile(join(folder, DAMAGE_FILE), 'utf8').catch(() => undefined);
+  const file = join(folder, DAMAGE_FILE);
+  const marker = await readIfThere(file).catch((cause: unknown) => {
+    const message = `${file} marks this node's data as damaged, but cannot be read: ${(cause as Error).message}. Nothing was changed. Make the file readable and start the node again.`;
+    throw invalidArgument(message, cause);
+  });
+  return marker?.toString();
 }
 
 /** Puts what cannot be read aside, in a folder of its own beside it, whose name is given back. */

@@ -62,7 +62,11 @@ export class RestoredNode {
 }
 
 async function refuseData(id: string, folder: string): Promise<void> {
-  const found = await readdir(folder).catch(() => []);
+  const found = await readdir(folder).catch((cause: unknown) => {
+    if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return [];
+    const message = `The data folder of node ${id} cannot be read: ${(cause as Error).message}. Nothing was changed. Fix the path or its permissions, or restore into another folder with --cluster.`;
+    throw invalidArgument(message, cause);
+  });
   if (found.length === 0) return;
   const message =
     `Node ${id} has data already, in ${folder}. Nothing was changed. Restore into a new cluster, with --cluster and the ` +

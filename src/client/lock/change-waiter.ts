@@ -8,7 +8,7 @@ export const POLL_MS = 250;
 
 export class ChangeWaiter {
   #watch: Watcher | undefined;
-  #following: Promise<void> | undefined;
+  #hasStarted = false;
   #isWatching = false;
   #hasChanged = false;
   #wake: (() => void) | undefined;
@@ -20,7 +20,8 @@ export class ChangeWaiter {
 
   /** Returns at once if the key has changed since the previous call. */
   async wait(maxMs: number, signal: AbortSignal | undefined): Promise<void> {
-    this.#following ??= this.#follow();
+    if (!this.#hasStarted) void this.#follow();
+    this.#hasStarted = true;
     if (!this.#hasChanged) {
       const changed = new Promise<void>((resolve) => (this.#wake = resolve));
       await pause(this.context.clock, this.#isWatching ? maxMs : Math.min(maxMs, POLL_MS), signal, changed);

@@ -9,7 +9,7 @@ const RETRY_MS = 100;
 const WRITE_TIMEOUT_MS = 5_000;
 
 /** A successful write of the lock record. */
-export interface Grant {
+interface Grant {
   readonly record: LockRecord;
   readonly version: string;
   /** When the write began, on the monotonic clock. The lease ends `ttlMs` later. */

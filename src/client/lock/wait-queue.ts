@@ -22,7 +22,7 @@ interface Waiter {
 }
 
 /** The expiry of a lock record that has no `expiresAtMs`, counted from when a contender first saw that version. */
-export interface InferredExpiry {
+interface InferredExpiry {
   readonly version: string;
   readonly expiresAtMs: number;
 }

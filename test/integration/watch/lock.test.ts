@@ -1,6 +1,7 @@
 /** Locks, as several processes would take them: here by clients of their own. */
 import { setTimeout } from 'node:timers/promises';
 import test from 'ava';
+import { startCluster } from '../../../cluster/index.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import { connect, type Client } from '../../../src/index.js';
 import { sharedChaosCluster, sharedCluster } from '../shared-cluster.js';
@@ -74,4 +75,17 @@ test.serial('a client that can watch nothing waits for a lock as well, and looks
   await lease.release();
   await using next = await waiting;
   t.true(next.token > lease.token);
+});
+
+test.serial('a user with rights on one prefix can hold and wait for its locks, and no others', async (t) => {
+  await using cluster = await startCluster({ nodes: 1 });
+  const token = await (await cluster.admin()).addUser('worker', { read: ['jobs/'], write: ['jobs/'] });
+  await using holder = await connect({ nodes: cluster.addresses, token });
+  await using waiter = await connect({ nodes: cluster.addresses, token });
+  const lease = await holder.lock('jobs/a', { ttlMs: 600_000 });
+  const waiting = waiter.lock('jobs/a');
+  t.true(await waitUntil(async () => (await holder.get('jobs/a#lock-queue')).found, 60_000));
+  await holder.close();
+  t.true((await waiting).token > lease.token);
+  await t.throwsAsync(waiter.lock('other'), { code: 'PERMISSION_DENIED' });
 });

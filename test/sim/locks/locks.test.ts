@@ -169,7 +169,7 @@ async function contendThroughOutages(t: ExecutionContext, world: LockWorld): Pro
       if (!isRunning) return db.close();
       const lease = await db
         .lock('job', { ttlMs: 3_000, waitMs: random.pick([0, 0, 500, undefined]) })
-        .catch((error: FulcrumError) => void t.is(error.code, 'TIMEOUT'));
+        .catch((error: unknown) => void t.like(error, { code: 'TIMEOUT' }));
       if (lease === undefined) continue;
       t.true(
         [...held].every(({ signal }) => signal.aborted),

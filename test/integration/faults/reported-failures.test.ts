@@ -1,0 +1,76 @@
+/** Failures in cleanup, polling and reloading reach the user. */
+import { once } from 'node:events';
+import { mkdir, mkdtemp, rm, utimes, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import test, { type ExecutionContext } from 'ava';
+import { confirmed } from '../../../chaos/faults/fault.js';
+import { StepPlayer } from '../../../chaos/run/step-player.js';
+import { readClusterFile } from '../../../src/adapters/cluster-file/cluster-file.js';
+import { readTls } from '../../../src/adapters/cluster-file/tls-files.js';
+import { foundDamaged } from '../../../src/adapters/disk/data-folder.js';
+import { systemClock } from '../../../src/adapters/system/system-clock.js';
+import { RestoredNode } from '../../../src/bin/node-process/restored-node.js';
+import { changedMembers, type ChangingCluster } from '../../../src/client/member-change.js';
+import { Authority } from '../edge/certificates.js';
+
+const failing = (message: string) => (): Promise<never> => Promise.reject(new Error(message));
+
+async function tempFolder(t: ExecutionContext): Promise<string> {
+  const folder = await mkdtemp(join(tmpdir(), 'fulcrum-failures-'));
+  t.teardown(() => rm(folder, { recursive: true, force: true }));
+  return folder;
+}
+
+test('an invalid replacement certificate causes a warning, and the previous one stays in use', async (t) => {
+  const folder = await tempFolder(t);
+  const issued = (await Authority.make('ours')).issue('client');
+  for (const name of ['ca', 'cert', 'key'] as const) await writeFile(join(folder, name), issued[name]);
+  const tls = await readTls({ ca: 'ca', cert: 'cert', key: 'key', name: undefined }, folder);
+  const { cert } = tls;
+  await writeFile(join(folder, 'cert'), 'truncated');
+  await utimes(join(folder, 'cert'), 1, 1);
+  const warned = once(process, 'warning');
+  tls.refresh!();
+  t.like((await warned)[0], { code: 'FULCRUM_TLS_RELOAD' });
+  t.is(tls.cert, cert);
+});
+
+test('an unreadable damage marker does not pass for healthy data', async (t) => {
+  const folder = await tempFolder(t);
+  await mkdir(join(folder, 'damaged.txt'));
+  await t.throwsAsync(foundDamaged(folder), { message: /damaged, but cannot be read/ });
+});
+
+test('restore refuses a data folder that it cannot inspect', async (t) => {
+  const file = join(await tempFolder(t), 'cluster.json');
+  const node = { id: 'n1', address: '127.0.0.1:7401', http: '127.0.0.1:7501', folder: 'cluster.json' };
+  await writeFile(file, JSON.stringify({ name: 'test', replicas: 1, nodes: [node] }));
+  const cluster = (await readClusterFile(file))!;
+  await t.throwsAsync(RestoredNode.begin(cluster, cluster.topology.nodes[0]!), { message: /n1 cannot be read/ });
+});
+
+test('a membership change that cannot be observed is not reported as still moving keys', async (t) => {
+  const cluster = {
+    clock: systemClock,
+    isClosed: () => false,
+    status: () => Promise.resolve([{ report: { members: { epoch: 1 } } }]),
+    ask: () => Promise.resolve(),
+    look: failing('no node answers'),
+  } as unknown as ChangingCluster;
+  const change = changedMembers(cluster, { kind: 'replicas', replicas: 3 }, 1);
+  await t.throwsAsync(change, { code: 'TIMEOUT', message: /unknown: no node answers/ });
+});
+
+test('a failed fault that cannot be healed reports both errors', async (t) => {
+  const fault = { description: 'cut', inject: failing('first'), probe: failing('unused'), heal: failing('second') };
+  await t.throwsAsync(confirmed(fault), { message: /first.*second.*may still be active/ });
+});
+
+test('a failed scenario step that cannot be healed reports both errors', async (t) => {
+  const states = ['running', 'paused'];
+  const processes = { state: () => states.shift(), pause: failing('first'), resume: failing('second') };
+  const player = new StepPlayer({ targets: [{ id: 'n1' }], processes } as never);
+  await player.play([{ line: 1, atMs: 0, forMs: undefined, action: { kind: 'pause', node: 'n1' } }], 0);
+  t.is(player.spans[0]!.problem, 'first; not healed: second');
+});
