@@ -65,6 +65,8 @@ export abstract class Call extends Waiting {
   last: Attempt | null = null;
   /** Whether it is a later entry of a batch: to its caller it was under way before it began. */
   isSequel = false;
+  /** Whether it waited in the client's queue. */
+  wasQueued = false;
   /** Calls in flight when this one was admitted, including itself. */
   concurrency = 0;
   /** Second nodes that were asked, or were not because the budget was spent. */

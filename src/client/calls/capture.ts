@@ -48,7 +48,7 @@ function shellOf(value: object): object | undefined {
   if (Object.prototype.toString.call(value) !== `[object ${name}]`) return undefined;
   if (name === 'Map') return new Map();
   if (name === 'Set') return new Set();
-  if (name === 'Date') return new Date((value as Date).getTime());
+  if (name === 'Date') return Reflect.construct(prototype.constructor, [value]) as object;
   return name === 'ArrayBuffer' ? (value as ArrayBuffer).slice(0) : undefined;
 }
 

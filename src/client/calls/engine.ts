@@ -168,9 +168,17 @@ export class Engine implements AttemptSink, GateKeeper {
     if (carrier !== undefined) return void this.#send(call, carrier, now);
     const refusal = this.nodes.refusal(call, now);
     // A call that was under way when the breakers opened waits for them in its time; a new one is told at once.
-    if (refusal.code === 'CIRCUIT_OPEN' && call.last === null && !call.isSequel) return this.#reject(call, refusal);
+    if (refusal.code === 'CIRCUIT_OPEN' && call.last === null && !call.isSequel) {
+      // A burst can open the breakers of healthy nodes. Its queued calls wait for them, unless the nodes are gone.
+      if (!call.wasQueued || !this.#areConnected(refusal.missing)) return this.#reject(call, refusal);
+      this.#gate.block(call);
+    }
     if (this.nodes.mayReturn(call, now)) call.tries -= 1;
     this.#failed(call, refusal, 'nobody');
+  }
+
+  #areConnected(ids: readonly string[] = []): boolean {
+    return this.nodes.members.every(({ id, pipe }) => !ids.includes(id) || pipe?.open === true);
   }
 
   #send(call: Call, carrier: Carrier, now: number): Attempt {

@@ -15,6 +15,8 @@ const REFUSAL_PAUSE_MS = 100;
 const EMPTY_PLACES_MAX = 1024;
 /** An overloaded queue drops its oldest call if its newest call has this many times as much time left. */
 const NEWER_WORK_FACTOR = 2;
+/** Calls that poll for a circuit breaker to close. The others stay queued, which costs no CPU time. */
+const BLOCKED_MAX = 256;
 
 export interface ThrottleSettings extends ThrottleOptions {
   /** Tokens for each byte of a value that is sent, beside the one for each call. */
@@ -50,6 +52,8 @@ export class Gate {
   #refused = 0;
   /** Exists only while calls are queued. */
   #backlog: BacklogEstimator | undefined;
+  /** Calls that left the queue and found the circuit breakers open. */
+  readonly #blocked = new Set<Call>();
   #admitting = false;
   #isClosed = false;
 
@@ -90,9 +94,15 @@ export class Gate {
     else this.#throttled(this.#throttle, call);
   }
 
+  /** Records that an admitted call has to wait for a circuit breaker. */
+  block(call: Call): void {
+    this.#blocked.add(call);
+  }
+
   /** A call that began is over. */
   left(call: Call): void {
     if (!this.#line.isEmpty) this.#measure(call);
+    if (this.#blocked.size > 0) this.#blocked.delete(call);
     this.inFlight -= 1;
     this.#inFlightBytes -= call.bytes;
     if (isLarge(call)) this.#large.pace.ended(call.bytes, this.clock.monotonicMs());
@@ -187,6 +197,7 @@ export class Gate {
   /** Decides on the first call of a queue. */
   #decide(call: Call, nowMs: number): 'send' | 'hold' | FulcrumError {
     if (nowMs >= call.deadlineMs) return failures.outOfTime(call);
+    if (this.#blocked.size >= BLOCKED_MAX) return 'hold';
     if (isLarge(call)) return this.#large.refusal(call, true, nowMs) ?? 'send';
     const backlog = this.#backlog;
     const { size, lastDeadlineMs } = this.#line;
@@ -236,6 +247,7 @@ class WaitingLine {
   join(call: Call): boolean {
     if (this.size >= this.limit) return false;
     call.phase = 'inLine';
+    call.wasQueued = true;
     this.#calls.push(call);
     this.lastDeadlineMs = call.deadlineMs;
     this.bytes += call.bytes;

@@ -119,3 +119,12 @@ test('close lets a running batch finish and refuses a new one', async (t) => {
   t.true(running.every(({ ok }) => ok));
   t.true(late.every(({ error }) => error?.code === 'UNAVAILABLE' && error.definite));
 });
+
+test('the queued calls of a burst wait for the breakers that its first calls opened', async (t) => {
+  const here = await connected({ maxInFlight: 200, timeoutMs: 30_000 });
+  const calls = rows(3_000).map(({ key, value }) => errorOf(here.client.put(key, value)));
+  await here.clock.pass(1_500);
+  t.true(here.client.breakers.every(({ state }) => state.kind === 'open'));
+  serveAtRate(here, 100);
+  t.is(tally(await settled(here, Promise.all(calls))).ok, 3_000);
+});
