@@ -1,11 +1,15 @@
 /** Options are known by name. Where no compiler looks, a mistyped one would be ignored in silence: `ttl` for `ttlMs`. */
 import type { FulcrumError } from './errors.js';
 import { invalidArgument } from './errors.js';
+import { isSharedOption, riskOfIgnoring } from './shared-options.js';
 
 /** The names of all options of one kind; the compiler sees to it that none is missing and none made up. */
 export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
 
-/** Throws INVALID_ARGUMENT for options that are no object, and for one that `what` does not have. */
+/**
+ * Throws INVALID_ARGUMENT if `options` is not an object or has an option that `what` does not support. Data calls also
+ * accept each other's options (shared-options.ts).
+ */
 export function checkOptions<Options extends object>(
   what: string,
   options: Options,
@@ -17,7 +21,12 @@ export function checkOptions<Options extends object>(
   }
   const known: { readonly [name: string]: unknown } = names;
   // `in` and not Object.keys: every call comes through here, and this makes no array.
-  for (const name in given) if (known[name] !== true) throw unknownOption(what, name, Object.keys(names));
+  for (const name in given) {
+    if (known[name] === true) continue;
+    if (!isSharedOption(what, name)) throw unknownOption(what, name, Object.keys(names));
+    const risk = riskOfIgnoring(what, name, given as Record<string, unknown>);
+    if (risk !== undefined) throw invalidArgument(`${what} has no option "${name}": ${risk}. Nothing was written.`);
+  }
 }
 
 function unknownOption(what: string, name: string, names: readonly string[]): FulcrumError {

@@ -11,9 +11,11 @@ const PAGE = read('docs/cluster-file.md');
 /** Of the page: the least that a file says, and the most. */
 const [LEAST, MOST] = [...PAGE.matchAll(/```json\n(.*?)```/gs)].map(([, text]) => text!) as [string, string];
 
+/** Returns the errors in a file, or else its warnings. */
 function problems(text: string): string[] {
+  const warnings: string[] = [];
   try {
-    topologyIn(text, 'cluster.json');
+    topologyIn(text, 'cluster.json', (warning) => warnings.push(warning));
   } catch (error) {
     if (!(error instanceof FulcrumError) || error.code !== 'INVALID_ARGUMENT') throw error;
     const [first, ...lines] = error.message.split('\n');
@@ -21,7 +23,7 @@ function problems(text: string): string[] {
       ? lines.slice(0, -1).map((line) => line.trim())
       : [first!];
   }
-  return [];
+  return warnings;
 }
 
 test('the least that a file may say is enough: the rest has defaults', (t) => {

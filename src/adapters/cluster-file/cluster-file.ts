@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { topologyIn, type NodeTopology, type Topology } from '../../core/cluster-file/topology.js';
+import { formatTopology, topologyIn, type NodeTopology, type Topology } from '../../core/cluster-file/topology.js';
 import { invalidArgument, messageOf } from '../../core/errors.js';
 import { readIfThere, writeFileAtomic } from '../disk/private-files.js';
 import { clusterSecret } from './cluster-secret.js';
@@ -21,7 +21,16 @@ export async function readClusterFile(path: string): Promise<ClusterFile | undef
   const text = await readIfThere(file).catch((error: unknown) => {
     throw invalidArgument(`The cluster file ${file} cannot be read: ${messageOf(error)}`, error);
   });
-  return text === undefined ? undefined : { file, topology: topologyIn(text.toString(), file) };
+  return text === undefined ? undefined : { file, topology: topologyIn(text.toString(), file, warnOnce) };
+}
+
+/** One process may read the same file many times. */
+const warned = new Set<string>();
+
+function warnOnce(warning: string): void {
+  if (warned.has(warning)) return;
+  warned.add(warning);
+  process.emitWarning(warning, { code: 'FULCRUM_UNKNOWN_FIELD' });
 }
 
 /** What the file says by now; where it cannot be read, what it said. */
@@ -33,11 +42,11 @@ export function presentTopology({ file, topology }: ClusterFile): Topology {
   }
 }
 
-/** Writes the file, and the secret of the cluster beside it. */
+/** Writes the file, keeping its unknown fields, and the secret of the cluster beside it. */
 export async function writeClusterFile(path: string, topology: Topology): Promise<ClusterFile> {
   const file = resolve(path);
   await mkdir(dirname(file), { recursive: true, mode: 0o700 });
-  await writeFileAtomic(file, `${JSON.stringify(topology, null, 2)}\n`);
+  await writeFileAtomic(file, formatTopology(topology, (await readIfThere(file))?.toString()));
   await clusterSecret(file);
   return { file, topology };
 }

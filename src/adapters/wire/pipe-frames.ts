@@ -192,7 +192,7 @@ export function readWireVersion(reader: FrameReader): number {
   const version = reader.uint(0xffff);
   if (version >= WIRE_VERSION_MIN && version <= WIRE_VERSION_MAX) return version;
   throw new CodecError(
-    `wire version ${version} where this side speaks ${WIRE_VERSION_MIN} to ${WIRE_VERSION_MAX}: upgrade by way of a release that speaks both`,
+    `wire version ${version} where this side speaks ${WIRE_VERSION_MIN} to ${WIRE_VERSION_MAX}: upgrade the older side (see docs/upgrade.md)`,
   );
 }
 

@@ -8,6 +8,7 @@ import { refuse } from '../calls/settings.js';
 
 export class Cursors {
   readonly #secret: string;
+  readonly #acceptedSecrets: readonly string[];
 
   /**
    * @param secret - what the caller keeps to itself; undefined: the cluster's name stands in for it, which tells a
@@ -19,6 +20,10 @@ export class Cursors {
     secret: string | undefined,
   ) {
     this.#secret = macKey('cursor', cluster, secret);
+    // Release ecadb32 sealed cursors without the cluster name. Accepting them is safe: they still prove knowledge of the
+    // secret, and a scan cursor holds only a key, which means the same in every cluster.
+    this.#acceptedSecrets =
+      secret === undefined ? [this.#secret] : [this.#secret, `fulcrum cursor by secret ${secret}`];
   }
 
   make(range: KeyRange, level: Level, position: string): string {
@@ -49,7 +54,7 @@ export class Cursors {
     if (typeof text !== 'string') refuse(`a cursor must be a text, not ${typeof text}`);
     const parts = openCursor(this.seal.fromText(text));
     if (typeof parts === 'string') refuse(`the cursor ${parts}`);
-    const cursor = sameMac(parts.mac, this.seal.mac(this.#secret, parts.encoded))
+    const cursor = this.#acceptedSecrets.some((secret) => sameMac(parts.mac, this.seal.mac(secret, parts.encoded)))
       ? decodeCursor(parts.encoded)
       : undefined;
     return (

@@ -30,6 +30,7 @@ export type Path = readonly (string | number)[];
 export interface Problem {
   readonly path: Path;
   readonly text: string;
+  readonly isUnknownField?: boolean;
 }
 
 /** Every problem, in the order of the document. A field that is undefined is taken to be absent. */
@@ -57,7 +58,7 @@ function* fieldProblems(value: Fields, schema: Schema, path: Path): Generator<Pr
     if (known) yield* problemsIn(item, known, [...path, name]);
     else {
       const text = `${nameOf([...path, name])} is not known; the fields here are ${Object.keys(properties).join(', ')}`;
-      yield { path: [...path, name], text };
+      yield { path: [...path, name], text, isUnknownField: true };
     }
   }
   for (const name of required) {

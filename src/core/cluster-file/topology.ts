@@ -8,6 +8,7 @@ import { parseAddress } from './address.js';
 import { JsonProblem, readJson, type JsonDocument } from './json-document.js';
 import { CLUSTER_SCHEMA } from './schema.js';
 import { nameOf, problemsIn, type Problem } from './schema-problems.js';
+import { withoutUnknownFields, withUnknownFields } from './unknown-fields.js';
 
 export interface NodeTopology {
   readonly id: string;
@@ -85,13 +86,29 @@ type Written = Omit<Topology, 'policy' | 'replicas' | 'nodes'> &
     readonly nodes: readonly (Omit<NodeTopology, 'folder'> & Partial<Pick<NodeTopology, 'folder'>>)[];
   };
 
-/** A topology from the text of a cluster file, which `source` names. Throws INVALID_ARGUMENT naming every line to mend. */
-export function topologyIn(text: string, source: string): Topology {
+/**
+ * Parses the text of the cluster file named `source`. Unknown fields are reported to `warn` and left out. Throws
+ * INVALID_ARGUMENT listing every line to fix.
+ */
+export function topologyIn(text: string, source: string, warn?: (warning: string) => void): Topology {
   const document = documentIn(text, source);
   const problems = topologyProblems(document.value);
-  if (problems.length === 0) return completed(document.value as Written);
   const lines = problems.map(({ path, text: problem }) => `line ${document.lineOf(path)}: ${problem}`);
-  throw refusal(source, lines);
+  if (problems.some(isFatal)) throw refusal(source, lines);
+  for (const line of lines) warn?.(`${source}, ${line}. The field is ignored.`);
+  return completed(withoutUnknownFields(document.value, CLUSTER_SCHEMA) as Written);
+}
+
+/** Returns the text of a cluster file, keeping the unknown fields of the text that it replaces. */
+export function formatTopology(topology: Topology, previousText = '{}'): string {
+  let previous: unknown;
+  try {
+    previous = readJson(previousText).value;
+  } catch (error) {
+    // A file that is not JSON has no fields to keep.
+    if (!(error instanceof JsonProblem)) throw error;
+  }
+  return `${JSON.stringify(withUnknownFields(topology, previous, CLUSTER_SCHEMA), null, 2)}\n`;
 }
 
 /** A topology from what a program says. Throws INVALID_ARGUMENT saying what is wrong. */
@@ -124,7 +141,11 @@ function refusal(source: string, lines: readonly string[], cause?: unknown): Ful
 
 function topologyProblems(document: unknown): readonly Problem[] {
   const problems = [...problemsIn(document, CLUSTER_SCHEMA)];
-  return problems.length > 0 ? problems : [...contradictionsIn(document as Written)];
+  return problems.some(isFatal) ? problems : [...problems, ...contradictionsIn(document as Written)];
+}
+
+function isFatal(problem: Problem): boolean {
+  return problem.isUnknownField !== true;
 }
 
 /** What no schema can say. */

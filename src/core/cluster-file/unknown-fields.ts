@@ -1,0 +1,31 @@
+/** Fields of a cluster file that the schema does not define, such as comments: ignored on read and kept on write. */
+import type { Schema } from './schema-problems.js';
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** Returns a copy of an otherwise valid document with only the fields of the schema. */
+export function withoutUnknownFields(value: unknown, { items, properties }: Schema): unknown {
+  if (items !== undefined && Array.isArray(value)) return value.map((item) => withoutUnknownFields(item, items));
+  if (properties === undefined || !isObject(value)) return value;
+  const known = Object.entries(value).filter(([name]) => Object.hasOwn(properties, name));
+  return Object.fromEntries(known.map(([name, field]) => [name, withoutUnknownFields(field, properties[name]!)]));
+}
+
+/** Returns `value` plus the unknown fields of `previous`. Array items (the nodes) are matched by `id`. */
+export function withUnknownFields(value: unknown, previous: unknown, { items, properties }: Schema): unknown {
+  if (items !== undefined && Array.isArray(value) && Array.isArray(previous)) {
+    const byId = new Map(previous.filter(isObject).map((item) => [item['id'], item]));
+    return value.map((item: Fields) => withUnknownFields(item, byId.get(item['id']), items));
+  }
+  if (properties === undefined || !isObject(value) || !isObject(previous)) return value;
+  const merged = Object.entries(value).map(([name, field]): [string, unknown] => [
+    name,
+    Object.hasOwn(properties, name) ? withUnknownFields(field, previous[name], properties[name]!) : field,
+  ]);
+  const unknown = Object.entries(previous).filter(([name]) => !Object.hasOwn(properties, name));
+  return Object.fromEntries([...merged, ...unknown]);
+}
+
+function isObject(value: unknown): value is Fields {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
