@@ -1,0 +1,89 @@
+/** A built release, used only through the entry points in its package.json, so that internal names do not matter. */
+import { execFile, spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
+import type * as Cluster from '../../cluster/index.js';
+import type * as Sdk from '../../src/index.js';
+
+type ExportTarget = string | { readonly [condition: string]: ExportTarget | undefined };
+
+interface Manifest {
+  readonly bin: { readonly fulcrum: string };
+  readonly exports: Readonly<Record<string, ExportTarget>>;
+}
+
+const run = promisify(execFile);
+/** FULCRUM_URL and similar variables would point commands at the developer's own cluster. */
+const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('FULCRUM_')));
+
+export class Release {
+  readonly folder: string;
+  /** The absolute ES module or JSON file of each export path, such as `./cluster`. */
+  readonly entries: ReadonlyMap<string, string>;
+  readonly #bin: string;
+
+  constructor(folder: string) {
+    this.folder = resolve(folder);
+    if (!existsSync(join(folder, 'dist')))
+      throw new Error(`${folder} is not a built release. Run "npm run build" there.`);
+    const { bin, exports } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Manifest;
+    this.entries = new Map(Object.entries(exports).map(([name, target]) => [name, resolve(folder, fileOf(target))]));
+    this.#bin = resolve(folder, bin.fulcrum);
+  }
+
+  load<Module = object>(entry: string): Promise<Module> {
+    return import(pathToFileURL(this.entries.get(entry)!).href) as Promise<Module>;
+  }
+
+  async connect(options: Sdk.ConnectOptions): Promise<Sdk.Client> {
+    return (await this.load<typeof Sdk>('.')).connect(options);
+  }
+
+  async startCluster(options: Cluster.StartClusterOptions): Promise<Cluster.LocalCluster> {
+    return (await this.load<typeof Cluster>('./cluster')).startCluster(options);
+  }
+
+  /** Runs the `fulcrum` command. Rejects unless it exits with 0. */
+  run(...args: string[]): Promise<{ readonly stdout: string; readonly stderr: string }> {
+    return run(process.execPath, [this.#bin, ...args], { env });
+  }
+
+  /** Starts a long-running `fulcrum` command, which ends when this process exits. */
+  spawn(...args: string[]): ChildProcessWithoutNullStreams {
+    const child = spawn(process.execPath, [this.#bin, ...args], { env });
+    const kill = (): void => void child.kill('SIGKILL');
+    process.once('exit', kill);
+    return child.once('exit', () => process.off('exit', kill));
+  }
+}
+
+export const CURRENT = new Release(fileURLToPath(new URL('../../../', import.meta.url)));
+/** Holds one folder of snapshots and stored data per release. */
+export const RECORDINGS = join(CURRENT.folder, 'test', 'fixtures', 'releases');
+
+/** Builds a commit of this repository in an empty folder, with the dependencies of its own lock file. */
+export async function buildRelease(commit: string, folder: string): Promise<Release> {
+  const archive = join(folder, 'source.tar');
+  await run('git', ['archive', '--output', archive, '--end-of-options', commit], { cwd: CURRENT.folder }).catch(
+    (cause: unknown) => {
+      throw new Error(
+        `${commit} is neither a folder nor a commit here. In a shallow clone, run "git fetch --unshallow".`,
+        { cause },
+      );
+    },
+  );
+  await run('tar', ['-xf', archive], { cwd: folder });
+  await run('npm', ['run', 'build'], { cwd: folder });
+  return new Release(folder);
+}
+
+export async function terminate(child: ChildProcessWithoutNullStreams): Promise<void> {
+  if (child.kill('SIGTERM')) await once(child, 'exit');
+}
+
+function fileOf(target: ExportTarget): string {
+  return typeof target === 'string' ? target : fileOf(target['import'] ?? target['default']!);
+}

@@ -1,0 +1,85 @@
+/** Writes the data folders and the backup that stored-data.test.ts opens. */
+import { readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Release } from './release.js';
+
+export const CURSOR_SECRET = 'fixture';
+
+/** In key order. Existing recordings contain exactly these values. */
+export const VALUES: Readonly<Record<string, unknown>> = {
+  'data/bigint': 2n ** 62n,
+  'data/bytes': Buffer.from([0, 1, 255]),
+  'data/expiring': 'in fifty years',
+  'data/map': new Map([[1, new Set(['a'])]]),
+  'data/null': null,
+  'data/object': { at: new Date(1_700_000_000_000), items: [{ price: 1.5 }, { price: -2 }] },
+  'data/overwritten': 'second',
+  'data/schlüssel': '鍵',
+  'data/written-at-one': true,
+};
+
+/** The answers that the release returned to its client. */
+export interface Expected {
+  readonly versions: Readonly<Record<string, string>>;
+  readonly expiresAtMs: unknown;
+  readonly lockToken: number;
+  readonly userToken: string;
+  readonly sessionToken: string;
+  /** Points after the first two keys. */
+  readonly cursor: string;
+}
+
+const FIFTY_YEARS_MS = 50 * 365 * 86_400_000;
+const BLOCK_BYTES = 4_096;
+
+export async function recordStoredData(release: Release, recording: string): Promise<void> {
+  const folder = join(recording, 'folders');
+  await writeCheckpointed(release, folder);
+  const expected = await writeAndCrash(release, folder, join(recording, 'backup'));
+  await writeFile(join(recording, 'expected.json'), `${JSON.stringify(expected, null, 2)}\n`);
+  await trimFolders(folder);
+}
+
+/** The clean stop flushes these writes to LevelDB. The membership change stores a membership configuration. */
+async function writeCheckpointed(release: Release, folder: string): Promise<void> {
+  await using cluster = await release.startCluster({ folder, nodes: 3, replicas: 2 });
+  await cluster.changeReplicas(3);
+  const client = await cluster.connect({ level: 'ALL', timeoutMs: 30_000 });
+  for (const [key, value] of Object.entries({ ...VALUES, 'data/overwritten': 'first', 'data/deleted': 1 })) {
+    await client.put(key, value, key === 'data/expiring' ? { ttlMs: FIFTY_YEARS_MS } : {});
+  }
+}
+
+/** The crash leaves the latest writes in the write-ahead log. */
+async function writeAndCrash(release: Release, folder: string, backup: string): Promise<Expected> {
+  await using cluster = await release.startCluster({ folder });
+  const client = await cluster.connect({ level: 'ALL', timeoutMs: 30_000, cursorSecret: CURSOR_SECRET });
+  const session = client.session();
+  await session.put('data/overwritten', 'second');
+  await client.put('data/written-at-one', true, { level: 'ONE' });
+  await client.delete('data/deleted');
+  const lease = await client.lock('lock');
+  await lease.release();
+  const versions: Record<string, string> = {};
+  for await (const { key, version } of client.scan({ prefix: 'data/' })) versions[key] = version;
+  const { expiresAtMs } = await client.get('data/expiring');
+  const cursor = (await client.page({ prefix: 'data/', limit: 2 })).pagination.nextCursor!;
+  const userToken = await (await cluster.admin()).addUser('reader', { read: ['data/'] });
+  await release.run('backup', backup, '--cluster', cluster.file, '--level', 'ALL');
+  await client.put('last-write', true);
+  await Promise.all(cluster.nodes.map(({ id }) => cluster.kill(id)));
+  return { versions, expiresAtMs, lockToken: lease.token, userToken, sessionToken: session.token, cursor };
+}
+
+/** Removes machine-specific files and most of the preallocated zeros at the end of each log segment. */
+export async function trimFolders(folder: string): Promise<void> {
+  for (const name of await readdir(folder, { recursive: true })) {
+    const path = join(folder, name);
+    if (/\/(node\.log|LOG|LOG\.old|LOCK|run\.json|cluster\.secret)$/.test(path)) await rm(path);
+    if (/\/log\/\d+\.log$/.test(path)) {
+      const used = (await readFile(path)).findLastIndex((byte) => byte !== 0) + 1;
+      // An entry may end in zeros, so one more block stays.
+      await truncate(path, (Math.ceil(used / BLOCK_BYTES) + 1) * BLOCK_BYTES);
+    }
+  }
+}
