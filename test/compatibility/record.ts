@@ -17,21 +17,21 @@ async function record(name: string, from: string, { json = false }: { readonly j
   await mkdir(folder, { recursive: true });
   const save = async (file: string, lines: readonly string[]): Promise<void> => {
     await writeFile(join(folder, file), `${[...new Set(lines)].sort().join('\n')}\n`);
-    console.error(`wrote ${file}`);
+    process.stderr.write(`wrote ${file}\n`);
   };
   try {
     await save(
       'types.jsonl',
       new TypeSurface(release.entries).record().map((shape) => JSON.stringify(shape)),
     );
-    console.error('writing data folders and a backup');
+    process.stderr.write('writing data folders and a backup\n');
     await recordStoredData(release, folder);
     for (const [kind, list] of Object.entries(SURFACES)) await save(`${kind}.txt`, await list(release));
   } catch (error) {
     await rm(folder, { recursive: true });
     throw error;
   }
-  console.log(json ? JSON.stringify({ name, folder }) : `recorded ${name} in ${folder}`);
+  process.stdout.write(`${json ? JSON.stringify({ name, folder }) : `recorded ${name} in ${folder}`}\n`);
 }
 
 const command = new Command('npm run record-release --')

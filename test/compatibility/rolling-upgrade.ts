@@ -53,7 +53,7 @@ class MixedCluster implements AsyncDisposable {
 }
 
 function progress(text: string): void {
-  console.error(`${process.uptime().toFixed(0).padStart(4)} s  ${text}`);
+  process.stderr.write(`${process.uptime().toFixed(0).padStart(4)} s  ${text}\n`);
 }
 
 async function upgradeAndRollBack(old: Release, folder: string, operations: number): Promise<Record<string, number>> {
@@ -107,10 +107,10 @@ try {
   const counts = await upgradeAndRollBack(old, join(scratch, 'data'), operations);
   const lines = Object.entries(counts).map(([name, count]) => `${String(count).padStart(8)} ${name}`);
   const summary = [`The upgrade from ${from} and the rollback passed.`, ...lines].join('\n');
-  console.log(json ? JSON.stringify({ ok: true, from, counts }) : summary);
+  process.stdout.write(`${json ? JSON.stringify({ ok: true, from, counts }) : summary}\n`);
 } catch (error) {
-  if (json) console.log(JSON.stringify({ ok: false, from, error: messageOf(error) }));
-  else console.error(`The upgrade test failed: ${messageOf(error)}`);
+  if (json) process.stdout.write(`${JSON.stringify({ ok: false, from, error: messageOf(error) })}\n`);
+  else process.stderr.write(`The upgrade test failed: ${messageOf(error)}\n`);
   process.exitCode = 1;
 } finally {
   removeScratch();
