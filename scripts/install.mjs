@@ -15,13 +15,16 @@ export function installIsStale() {
   );
 }
 
+/** Whether this process was started by the `npm ci` of {@link install}. */
+export const isNestedInstall = () => process.env['FULCRUM_INSTALLING'] === root;
+
 /** Installs exactly what package-lock.json names; throws when npm fails. */
 export function install() {
   const npm = process.platform === 'win32' ? 'npm.cmd' : 'npm';
   const options = ['--include=dev', '--no-audit', '--no-fund', '--loglevel=error'];
   const { status, error } = spawnSync(npm, ['ci', ...options], {
     cwd: root,
-    env: installEnv(),
+    env: { ...installEnv(), FULCRUM_INSTALLING: root },
     stdio: ['ignore', 2, 2],
   });
   if (error) throw new Error('npm could not be started', { cause: error });

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { build, buildIsStale } from './build.mjs';
 import { exclusively } from './exclusively.mjs';
-import { install, installIsStale } from './install.mjs';
+import { install, installIsStale, isNestedInstall } from './install.mjs';
 import { root } from './root.mjs';
 
 const lockFile = join(root, 'dist', '.lock');
@@ -36,4 +36,5 @@ export function prepare() {
 /** @param {string} text */
 const say = (text) => process.stderr.write(`fulcrum: ${text}\n`);
 
-if (process.argv[1] === import.meta.filename) prepare();
+// `npm ci` runs this script too. If install() started it, the outer process holds the lock and builds afterwards.
+if (process.argv[1] === import.meta.filename && !isNestedInstall()) prepare();
