@@ -45,6 +45,17 @@ export interface ChangeSource {
 
 /** A way to the logs of nodes. */
 export interface ChangeTransport {
-  /** `since`: from where on; undefined: from now on. Returns what ends it. */
-  follow(address: string, range: ChangedRange, since: LogPlace | undefined, listener: ChangeListener): () => void;
+  /**
+   * Opens a change stream and returns a function that closes it.
+   *
+   * @param since - where to resume; undefined: from now on
+   * @param node - the node that is wanted, if the address leads to several. Another one may still answer.
+   */
+  follow(
+    address: string,
+    range: ChangedRange,
+    since: LogPlace | undefined,
+    listener: ChangeListener,
+    node?: string,
+  ): () => void;
 }

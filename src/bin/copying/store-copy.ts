@@ -1,4 +1,5 @@
 /** Brings what there is, and then what changes, from one store to another, each key's states in their order. */
+import { refusedForGood } from '../../core/errors.js';
 import type { Client, WatchedChange } from '../../index.js';
 import type { CopyPlace } from './copy-place.js';
 
@@ -14,7 +15,7 @@ interface Written {
 interface StoreCopyParts {
   readonly from: Client;
   readonly to: Client;
-  readonly place: CopyPlace;
+  readonly place: Pick<CopyPlace, 'read' | 'write'>;
   readonly tell: (written: Written) => void;
 }
 
@@ -34,18 +35,29 @@ export class StoreCopy {
     const begin = cursor === undefined ? { snapshot: true } : { cursor };
     const watch = this.parts.from.watch({ ...begin, signal: this.#end.signal });
     const stop = (): void => this.#end.abort();
-    if (until === undefined) watch.caughtUp.then(stop, stop);
+    if (until === undefined) watch.caughtUp.then(stop, () => undefined);
     else if (until.aborted) stop();
     else until.addEventListener('abort', stop, { once: true });
-    for await (const change of watch) {
+    try {
+      await this.#consume(watch);
+    } finally {
+      await this.#writing;
+    }
+    if (this.#failure !== undefined) throw this.#failure;
+    if (!this.#end.signal.aborted)
+      throw refusedForGood('UNAVAILABLE', 'the connection to the source was closed before the copy finished');
+  }
+
+  async #consume(changes: AsyncIterable<WatchedChange>): Promise<void> {
+    for await (const change of changes) {
       if (this.#next.size >= KEYS_TOGETHER) await this.#writing;
+      // Another batch would save a cursor that lies past the keys that failed.
+      if (this.#failure !== undefined) return;
       // Behind those that came before it, so that the last one's cursor is behind them all.
       this.#next.delete(change.key);
       this.#next.set(change.key, change);
       this.#writing ??= this.#write();
     }
-    await this.#writing;
-    if (this.#failure !== undefined) throw this.#failure;
   }
 
   /** Never rejects. */

@@ -10,6 +10,7 @@ export function dropsChanged(cache: Pick<NearCache, 'held' | 'invalidate'>): Key
       for (const change of changes) if (!isHeld(cache, change)) cache.invalidate(change.key);
     },
     missed: () => cache.invalidate(),
+    failed: () => cache.invalidate(),
   };
 }
 

@@ -1,16 +1,16 @@
 /** Follows the log of every node of the cluster, and asks again where one ends or its node is new. */
 import type { KeyChange } from '../../core/watch/change-history.js';
-import { Coverage, isLogOf, type Places } from '../../core/watch/coverage.js';
-import type { ChangedRange, ChangePage, ChangeTransport } from '../../ports/changes.js';
+import { Coverage, isLogOf, meetsMajorities, type Places } from '../../core/watch/coverage.js';
+import type { ChangedRange, ChangeListener, ChangePage, ChangeTransport } from '../../ports/changes.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import { FulcrumError, refusedForGood } from '../../core/errors.js';
-import { isUnknownCaller } from '../failures.js';
 import type { Nodes } from '../nodes/nodes.js';
+import { IsolationProbe } from './isolation-probe.js';
+import type { SharedReads } from './shared-reads.js';
+import { StreamRoutes } from './stream-routes.js';
 
 /** How often it is looked whether there are other nodes, and those asked again that could not be followed. */
 const LOOK_MS = 500;
-/** After so many looks it is certain that nodes are left out on purpose. */
-const LOOKS_IN_VAIN_MAX = 10;
 
 interface Stream {
   end: () => void;
@@ -22,6 +22,7 @@ interface FollowedNodesParts {
   readonly transport: ChangeTransport;
   readonly clock: Clock;
   readonly nodes: Pick<Nodes, 'members' | 'ring'>;
+  readonly reads: Pick<SharedReads, 'read'>;
 }
 
 interface FollowedNodesEvents {
@@ -31,7 +32,7 @@ interface FollowedNodesEvents {
   begun(): void;
   /** Something may have been missed for good. */
   broken(): void;
-  /** The cluster takes this client for nobody, too few nodes may be asked, or none ever tells. */
+  /** Access is denied, or too few nodes of a working cluster are reachable. Repeats until that ends, or `stop()`. */
   refused(reason: Error): void;
 }
 
@@ -43,7 +44,12 @@ export class FollowedNodes {
   #coverage: Coverage;
   #isBegun = false;
   #timer: Timer | undefined;
-  #looksInVain = 0;
+  readonly #routes = new StreamRoutes();
+  #probe: IsolationProbe | undefined;
+  #lastError: Error | undefined;
+  /** Whether the open streams include a node of every majority. */
+  #isConnected = false;
+  #heardAtMs: number | undefined;
 
   /** @param known - the places of an earlier watch */
   constructor(parts: FollowedNodesParts, range: ChangedRange, known: Places | undefined, events: FollowedNodesEvents) {
@@ -58,6 +64,11 @@ export class FollowedNodes {
     return this.#coverage.places;
   }
 
+  /** Wall-clock time of the last message received while enough streams were open. */
+  get heardAtMs(): number | undefined {
+    return this.#heardAtMs;
+  }
+
   /** Whether everything has been told that had changed when the nodes were asked. */
   get hasToldAll(): boolean {
     return this.#isBegun && this.#coverage.isRead(this.#parts.nodes.ring.callersHomes);
@@ -69,10 +80,20 @@ export class FollowedNodes {
     this.#timer = this.#parts.clock.setTimer(LOOK_MS, () => this.start());
     const { members } = this.#parts.nodes;
     for (const node of [...this.#streams.keys()]) if (members.every(({ id }) => id !== node)) this.#leave(node);
-    for (const { id, pipe } of members)
-      if (pipe !== undefined && !this.#streams.has(id)) this.#follow(id, pipe.address);
+    const nowMs = this.#parts.clock.monotonicMs();
+    // A first attempt at a connected node counts as reachable, however long a busy process takes to open the stream.
+    const unreachable = members
+      .filter(({ id, pipe }) => !this.#isOpen(id) && (pipe?.open !== true || this.#routes.hasFailed(id)))
+      .map(({ id }) => id);
+    const hasTooFew = unreachable.length > 0 && !this.#meetsMajorities((node) => !unreachable.includes(node));
+    for (const member of members) {
+      if (this.#streams.has(member.id)) continue;
+      const address = this.#routes.addressOf(member, members, hasTooFew, nowMs);
+      if (address !== undefined) this.#follow(member.id, address);
+    }
     this.#judge();
-    this.#checkReach(members.filter(({ pipe }) => pipe === undefined).map(({ id }) => id));
+    if (hasTooFew) this.#checkIsolation(unreachable, nowMs);
+    else this.#probe = undefined;
   }
 
   stop(): void {
@@ -88,14 +109,28 @@ export class FollowedNodes {
     this.start();
   }
 
-  /** Nodes that this client does not use, as it was told to, can never be followed. */
-  #checkReach(unused: readonly string[]): void {
-    this.#looksInVain = unused.length === 0 || this.#isBegun ? 0 : this.#looksInVain + 1;
-    if (this.#looksInVain < LOOKS_IN_VAIN_MAX) return;
+  #isOpen(node: string): boolean {
+    return this.#streams.get(node)?.isOpen === true;
+  }
+
+  #meetsMajorities(has: (node: string) => boolean): boolean {
+    return meetsMajorities(this.#parts.nodes.ring.callersHomes, has);
+  }
+
+  #checkIsolation(unreachable: readonly string[], nowMs: number): void {
+    this.#probe ??= new IsolationProbe(this.#parts.reads, this.#range.from, nowMs);
+    void this.#probe.poll(unreachable, nowMs);
+    if (!this.#probe.isIsolated) return;
     const message =
-      `changes cannot be watched: this client does not use ${unused.join(', ')}, and a watch follows the nodes themselves. ` +
-      'Connect without `discover: false`, or watch through the gateway';
-    this.#events.refused(refusedForGood('UNAVAILABLE', message));
+      `changes cannot be watched: this client cannot stream from ${unreachable.join(', ')} and would miss writes. ` +
+      'Make those nodes reachable (connect without `discover: false`, or through `fulcrum balance`), or watch through ' +
+      'the gateway. Then resume from the last cursor';
+    this.#events.refused(refusedForGood('UNAVAILABLE', message, this.#lastError));
+  }
+
+  #noteHeard(): void {
+    this.#isConnected ||= this.#meetsMajorities((node) => this.#isOpen(node));
+    if (this.#isConnected) this.#heardAtMs = this.#parts.clock.physicalMicros() / 1_000;
   }
 
   #follow(node: string, address: string): void {
@@ -103,41 +138,53 @@ export class FollowedNodes {
     this.#streams.set(node, stream);
     this.#coverage.asks(node);
     const isCurrent = (): boolean => this.#streams.get(node) === stream;
-    stream.end = this.#parts.transport.follow(address, this.#range, this.#coverage.placeOf(node), {
+    const listener: ChangeListener = {
       page: (page) => {
         if (!isCurrent()) return;
         if (stream.isOpen) return this.#told(node, page);
+        // A load balancer chose another node. The next poll tries again.
+        if (!isLogOf(page, node)) return this.#failed(node);
         stream.isOpen = true;
+        this.#routes.opened(node, address);
         this.#opened(node, page);
       },
       ended: (reason) => {
         if (!isCurrent()) return;
-        this.#streams.delete(node);
-        if (isUnknownCaller(reason) || isSenseless(reason)) this.#events.refused(reason);
+        this.#lastError = reason;
+        if (stream.isOpen) this.#leave(node);
+        else this.#failed(node);
+        if (isPermanent(reason)) this.#events.refused(reason);
       },
-    });
+    };
+    stream.end = this.#parts.transport.follow(address, this.#range, this.#coverage.placeOf(node), listener, node);
+  }
+
+  #failed(node: string): void {
+    this.#routes.failed(node, this.#parts.clock.monotonicMs());
+    this.#leave(node);
   }
 
   #leave(node: string): void {
+    this.#isConnected = false;
     const stream = this.#streams.get(node);
     this.#streams.delete(node);
     stream?.end();
   }
 
   #opened(node: string, { log, position, end }: ChangePage): void {
-    // A balancer has handed the stream to another node: it is asked again later, and may then lead here.
-    if (!isLogOf({ log, position }, node)) return this.#leave(node);
     // After a break the others are asked how far they are, since what this node took in meanwhile is known from them.
     if (this.#coverage.opened(node, { log, position }, end)) {
       for (const other of [...this.#streams.keys()]) if (other !== node) this.#leave(other);
       this.start();
     } else this.#judge();
+    this.#noteHeard();
     // With nothing new in its log, this is all that the node says until its next beat.
     this.#events.changed([]);
   }
 
   #told(node: string, { changes, position }: ChangePage): void {
     this.#coverage.reached(node, position);
+    this.#noteHeard();
     this.#events.changed(changes);
     if (!this.#coverage.isComplete) this.#judge();
   }
@@ -152,7 +199,9 @@ export class FollowedNodes {
   }
 }
 
-/** Whoever is asked never tells what changes. */
-function isSenseless(reason: Error): boolean {
-  return reason instanceof FulcrumError && reason.code === 'INVALID_ARGUMENT';
+/** Whether reopening the stream would fail in the same way. */
+function isPermanent(reason: Error): boolean {
+  return (
+    reason instanceof FulcrumError && ['INVALID_ARGUMENT', 'UNAUTHENTICATED', 'PERMISSION_DENIED'].includes(reason.code)
+  );
 }

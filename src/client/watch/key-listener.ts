@@ -5,4 +5,6 @@ export interface KeyListener {
   changed(changes: readonly KeyChange[]): void;
   /** Any key may have changed without a word: at the beginning, and after a gap. */
   missed(): void;
+  /** Changes are not being reported. Called repeatedly for as long as that lasts. */
+  failed?(reason: Error): void;
 }

@@ -20,9 +20,13 @@ export class SharedReads {
     private readonly codec: ValueCodec,
   ) {}
 
-  /** Reads at QUORUM. Rejects with a FulcrumError. */
-  async read(key: string): Promise<SharedRead> {
-    let answer = this.#underWay.get(key);
+  /**
+   * Reads at QUORUM. Rejects with a FulcrumError.
+   *
+   * @param isFresh - do not join a read in flight, which may predate the caller's watch
+   */
+  async read(key: string, isFresh = false): Promise<SharedRead> {
+    let answer = isFresh ? this.#ask(key) : this.#underWay.get(key);
     if (answer === undefined) {
       answer = this.#ask(key).finally(() => this.#underWay.delete(key));
       this.#underWay.set(key, answer);

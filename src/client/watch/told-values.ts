@@ -1,5 +1,5 @@
 /** Reads what has changed, and tells what is news: each key's states in their order, and none twice in a row. */
-import { compareBallots, NO_BALLOT, type Ballot } from '../../core/register/ballot.js';
+import { compareBallots, isNone, NO_BALLOT, type Ballot } from '../../core/register/ballot.js';
 import type { KeyChange } from '../../core/watch/change-history.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { GetResult } from '../results.js';
@@ -14,13 +14,16 @@ interface Told {
 }
 
 /**
- * `news`: to be told. `known`: nothing new. `early`: the change has not been accepted by a majority yet, or the cluster
- * cannot answer: look again.
+ * `news`: to be delivered. `known`: already delivered. `early`: a majority answered, and has not accepted the change.
+ * `failed`: no majority answered, which says nothing about the change.
  */
-export type Look = { readonly kind: 'news'; readonly result: GetResult } | { readonly kind: 'known' | 'early' };
+export type Look =
+  | { readonly kind: 'news'; readonly result: GetResult }
+  | { readonly kind: 'known' | 'early' | 'failed' };
 
 const KNOWN: Look = { kind: 'known' };
 const EARLY: Look = { kind: 'early' };
+const FAILED: Look = { kind: 'failed' };
 
 export class ToldValues {
   #recent = new Map<string, Told>();
@@ -34,17 +37,26 @@ export class ToldValues {
     return told !== undefined && compareBallots(told.accepted, accepted) >= 0;
   }
 
-  /** @param change - what the answer is to show. Rejects where asking again is of no use. */
-  async look(key: string, change: Ballot): Promise<Look> {
+  /**
+   * Reads a key. Rejects if a retry cannot help.
+   *
+   * @param change - the ballot that the read must reflect; none for a snapshot
+   * @param isLast - accept an older state. A write that never reached a majority can hide an acknowledged one in a
+   * node's log, and a purged deletion has no ballot.
+   */
+  async look(key: string, change: Ballot, isLast = false): Promise<Look> {
     try {
-      const { result, accepted } = await this.reads.read(key);
-      if (compareBallots(accepted, change) < 0) return EARLY;
+      const { result, accepted } = await this.reads.read(key, isNone(change));
+      const isBehind = compareBallots(accepted, change) < 0;
+      if (result.receipt.degraded && (isBehind || isNone(change))) return FAILED;
+      if (isBehind && !isLast) return EARLY;
+      if (isBehind && !result.found) return { kind: 'news', result };
       return this.#isNews(key, accepted, result.version) ? { kind: 'news', result } : KNOWN;
     } catch (error) {
       if (!(error instanceof FulcrumError)) throw error;
       // The user's rights have changed since the node told of the key.
       if (error.code === 'PERMISSION_DENIED') return KNOWN;
-      if (error.retryable) return EARLY;
+      if (error.retryable) return FAILED;
       throw error;
     }
   }

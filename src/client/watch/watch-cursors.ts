@@ -10,12 +10,17 @@ import { refuse } from '../calls/settings.js';
  * How long a cursor is good: shorter than G of rule 17 by more than clocks differ, since a deletion that is older may
  * be forgotten.
  */
-const LIFETIME_MS = 3 * 3_600_000;
+export const CURSOR_LIFETIME_MS = 3 * 3_600_000;
 
-export interface WatchCursor {
+interface WatchCursor {
   readonly places: Places;
   /** The key up to which what there is was read already; '': nothing yet, undefined: it need not be. */
   readonly through: string | undefined;
+}
+
+export interface DatedCursor extends WatchCursor {
+  /** Wall-clock time at which the watch was last connected. */
+  readonly atMs: number;
 }
 
 /** A cursor as it is written down. */
@@ -47,7 +52,7 @@ export class WatchCursors {
   }
 
   /** Throws INVALID_ARGUMENT for a cursor that is none, is too old, or was made for another range. */
-  read(text: unknown, nowMs: number): WatchCursor {
+  read(text: unknown, nowMs: number): DatedCursor {
     if (typeof text !== 'string') refuse(`a cursor must be a text, not ${typeof text}`);
     const bytes = this.seal.fromText(text);
     const parts = bytes && splitMac(bytes);
@@ -55,8 +60,9 @@ export class WatchCursors {
     const [fingerprint, atMs, places, through] = JSON.parse(new TextDecoder().decode(parts.encoded)) as Written;
     if (fingerprint !== rangeFingerprint(this.range))
       refuse('the cursor was made with another range: pass the same prefix, from and to, or begin without a cursor');
-    if (nowMs - atMs > LIFETIME_MS) refuse(TOO_OLD);
+    if (nowMs - atMs > CURSOR_LIFETIME_MS) refuse(TOO_OLD);
     return {
+      atMs,
       places: new Map(places.map(([node, log, position]) => [node, { log, position }])),
       through: through ?? undefined,
     };

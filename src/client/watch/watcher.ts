@@ -1,12 +1,12 @@
 /** One watch: what the nodes say has changed, read and told one after the other. */
 import { LISTED_AT_ONCE_MAX } from '../../core/defaults.js';
-import { FulcrumError } from '../../core/errors.js';
-import { maxBallot, NO_BALLOT, type Ballot } from '../../core/register/ballot.js';
+import { FulcrumError, refusedForGood } from '../../core/errors.js';
+import { compareBallots, NO_BALLOT, type Ballot } from '../../core/register/ballot.js';
 import { restAfter, type KeyRange } from '../../core/scan/key-range.js';
 import type { KeyChange } from '../../core/watch/change-history.js';
 import type { Places } from '../../core/watch/coverage.js';
 import type { ChangeTransport } from '../../ports/changes.js';
-import type { Clock } from '../../ports/clock.js';
+import type { Clock, Timer } from '../../ports/clock.js';
 import { pause } from '../calls/aborts.js';
 import type { Engine } from '../calls/engine.js';
 import { KeyListing } from '../scan/key-listing.js';
@@ -14,7 +14,7 @@ import type { GetResult } from '../results.js';
 import { FollowedNodes } from './followed-nodes.js';
 import type { SharedReads } from './shared-reads.js';
 import { ToldValues, type Look } from './told-values.js';
-import type { WatchCursor, WatchCursors } from './watch-cursors.js';
+import { CURSOR_LIFETIME_MS, type DatedCursor, type WatchCursors } from './watch-cursors.js';
 import type { WatchedChange } from './watch-options.js';
 
 /** Changed keys that wait to be told; with more, the nodes are asked to go on only once these are. */
@@ -24,9 +24,16 @@ const READ_AT_ONCE = 100;
 /** Pause before a change is looked for again that a majority does not show yet: doubled each time. */
 const LOOK_AGAIN_MS = 10;
 const LOOK_AGAIN_MAX_MS = 1_000;
-/** After so many looks the change was lost to another write, or its node will tell of it again. */
+/**
+ * After this many successful QUORUM reads without the change, only a minority has accepted it, and the majority's
+ * state is delivered. If the change spreads later, the nodes that receive it report it again.
+ * Failed reads do not count: they are retried without limit.
+ */
 const LOOKS_MAX = 12;
 const LISTING_TIMEOUT_MS = 10_000;
+const DISCONNECTED_TOO_LONG =
+  'the watch was disconnected or not read for more than three hours, and deletions since then may have been purged. ' +
+  'Discard the state built from it, and start a new watch with `snapshot: true`';
 
 export interface WatcherParts {
   readonly transport: ChangeTransport;
@@ -43,7 +50,9 @@ interface PromiseEnds {
 
 interface Waiting {
   readonly accepted: Ballot;
+  /** Successful reads that did not reflect the change. */
   readonly looks: number;
+  readonly failures: number;
 }
 
 /** What there is, while it is read. */
@@ -78,9 +87,10 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   readonly #changes: AsyncGenerator<WatchedChange<T>, undefined, undefined>;
   readonly #end = new AbortController();
   readonly #onEnd: () => void;
+  readonly #startedAtMs: number;
   #waiting = new Map<string, Waiting>();
-  /** Keys whose change a majority did not show yet. */
-  readonly #early = new Set<string>();
+  /** Keys that must be read again, with their retry timers. They hold the cursor back. */
+  readonly #early = new Map<string, { readonly change: Waiting; readonly timer: Timer }>();
   #snapshot: Snapshot | undefined;
   /** Everything up to here has been told. */
   #places: Places | undefined;
@@ -91,7 +101,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   #settleCaughtUp!: PromiseEnds;
 
   /** Made by `client.watch`. */
-  constructor(parts: WatcherParts, range: KeyRange, from: WatchCursor | 'now' | 'snapshot', onEnd: () => void) {
+  constructor(parts: WatcherParts, range: KeyRange, from: DatedCursor | 'now' | 'snapshot', onEnd: () => void) {
     this.#parts = parts;
     this.#range = range;
     this.#onEnd = onEnd;
@@ -101,6 +111,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     for (const promise of [this.begun, this.caughtUp]) promise.catch(() => undefined);
     const known = typeof from === 'string' ? undefined : from;
     this.#places = known?.places;
+    this.#startedAtMs = known?.atMs ?? parts.clock.physicalMicros() / 1_000;
     if (from === 'snapshot') this.#snapshot = { tellsDeleted: false, listing: undefined, through: '' };
     if (known?.through !== undefined)
       this.#snapshot = { tellsDeleted: true, listing: undefined, through: known.through };
@@ -112,6 +123,19 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     });
     this.#changes = this.#run();
     this.#nodes.start();
+  }
+
+  /**
+   * A cursor that resumes after every change returned so far, even if there was none. Await `begun` first: an earlier
+   * cursor resumes with a snapshot.
+   */
+  get cursor(): string {
+    const known = { places: this.#places ?? new Map(), through: this.#snapshot?.through };
+    return this.#parts.cursors.make(known, this.#connectedAtMs);
+  }
+
+  get #connectedAtMs(): number {
+    return this.#nodes.heardAtMs ?? this.#startedAtMs;
   }
 
   next(): Promise<IteratorResult<WatchedChange<T>, undefined>> {
@@ -135,15 +159,20 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   #changed(changes: readonly KeyChange[]): void {
     for (const change of changes) {
       if (this.#told.shows(change)) continue;
-      const { key } = change;
-      const accepted = maxBallot(change.accepted, this.#waiting.get(key)?.accepted ?? NO_BALLOT);
-      this.#waiting.set(key, { accepted, looks: 0 });
+      const { key, accepted } = change;
+      this.#enqueue(key, { accepted, looks: 0, failures: 0 });
     }
     if (this.#waiting.size > WAITING_MAX) {
       this.#isPaused = true;
       this.#nodes.stop();
     }
     this.#wake();
+  }
+
+  /** Keeps the newest change of each key. */
+  #enqueue(key: string, change: Waiting): void {
+    const queued = this.#waiting.get(key);
+    if (queued === undefined || compareBallots(change.accepted, queued.accepted) > 0) this.#waiting.set(key, change);
   }
 
   #begun(): void {
@@ -154,6 +183,8 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
 
   /** What has changed since is not known one by one: what there is now tells it, deletions included. */
   #broken(): void {
+    if (this.#parts.clock.physicalMicros() / 1_000 - this.#connectedAtMs > CURSOR_LIFETIME_MS)
+      return this.#fail(refusedForGood('UNAVAILABLE', DISCONNECTED_TOO_LONG));
     this.#places = undefined;
     this.#snapshot = { tellsDeleted: true, listing: undefined, through: '' };
     this.#nodes.beginAnew();
@@ -167,6 +198,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   #stop(): void {
     if (this.#end.signal.aborted) return;
     this.#nodes.stop();
+    for (const { timer } of this.#early.values()) timer.cancel();
     const reason = this.#failure ?? new Error('the watch has ended');
     for (const promise of [this.#settle, this.#settleCaughtUp]) promise.reject(reason);
     this.#end.abort(new Error('the watch has ended'));
@@ -204,6 +236,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
       (this.#snapshot !== undefined && this.#places !== undefined) ||
       this.#end.signal.aborted;
     while (!hasWork()) {
+      this.#toldUntil(this.#nodes.places);
       this.#noteCaughtUp();
       await new Promise<void>((resolve) => (this.#wake = resolve));
     }
@@ -215,8 +248,11 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     this.#waiting = new Map();
     if (this.#isPaused) this.#goOn();
     for (let at = 0; at < waiting.length; at += READ_AT_ONCE) {
+      this.#end.signal.throwIfAborted();
       const part = waiting.slice(at, at + READ_AT_ONCE);
-      const looks = await Promise.all(part.map(([key, { accepted }]) => this.#told.look(key, accepted)));
+      const looks = await Promise.all(
+        part.map(([key, one]) => this.#told.look(key, one.accepted, one.looks >= LOOKS_MAX)),
+      );
       part.forEach(([key, one], index) => this.#lookedAt(key, one, looks[index]!));
       const news = looks.flatMap((look) => (look.kind === 'news' ? [look.result] : []));
       const isLast = at + READ_AT_ONCE >= waiting.length;
@@ -230,7 +266,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
 
   #goOn(): void {
     this.#isPaused = false;
-    this.#nodes.start();
+    if (!this.#end.signal.aborted) this.#nodes.start();
   }
 
   /** Nothing that is still looked for may be behind a cursor. */
@@ -238,15 +274,23 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     if (places !== undefined && this.#places !== undefined && this.#early.size === 0) this.#places = places;
   }
 
-  #lookedAt(key: string, { accepted, looks }: Waiting, look: Look): void {
+  /** Schedules another read unless this one settled the change. */
+  #lookedAt(key: string, change: Waiting, { kind }: Look): void {
+    const pending = this.#early.get(key);
+    // A lagging node reported an older change. The retry of the newer one covers both.
+    if (pending !== undefined && compareBallots(pending.change.accepted, change.accepted) > 0) return;
+    pending?.timer.cancel();
     this.#early.delete(key);
-    if (look.kind !== 'early' || looks >= LOOKS_MAX) return;
-    this.#early.add(key);
-    this.#parts.clock.setTimer(Math.min(LOOK_AGAIN_MS * 2 ** looks, LOOK_AGAIN_MAX_MS), () => {
-      const later = this.#waiting.get(key);
-      if (later === undefined) this.#waiting.set(key, { accepted, looks: looks + 1 });
-      this.#wake();
-    });
+    const { looks, failures } = change;
+    if (kind !== 'failed' && kind !== 'early') return;
+    const timer = this.#parts.clock.setTimer(
+      Math.min(LOOK_AGAIN_MS * 2 ** (looks + failures), LOOK_AGAIN_MAX_MS),
+      () => {
+        this.#enqueue(key, kind === 'failed' ? { ...change, failures: failures + 1 } : { ...change, looks: looks + 1 });
+        this.#wake();
+      },
+    );
+    this.#early.set(key, { change, timer });
   }
 
   /** The next keys of what there is. */
@@ -255,7 +299,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     for (let at = 0; at < keys.length; at += READ_AT_ONCE) {
       const part = keys.slice(at, at + READ_AT_ONCE);
       const looks = await Promise.all(part.map((key) => this.#told.look(key, NO_BALLOT)));
-      const unanswered = looks.findIndex(({ kind }) => kind === 'early');
+      const unanswered = looks.findIndex(({ kind }) => kind === 'failed');
       // What was read is told, whatever happened meanwhile: it is not told a second time.
       for (const [index, look] of looks.entries()) {
         if (unanswered < 0 || index < unanswered) snapshot.through = part[index]!;
@@ -289,10 +333,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   }
 
   #changeOf({ key, value, version, found, expiresAtMs, receipt }: GetResult, isSnapshot: boolean): WatchedChange<T> {
-    const { cursors, clock } = this.#parts;
-    const known = { places: this.#places ?? new Map(), through: this.#snapshot?.through };
-    const cursor = cursors.make(known, clock.physicalMicros() / 1_000);
     const state = { value: value as T | undefined, version, deleted: !found, expiresAtMs };
-    return { key, ...state, snapshot: isSnapshot, cursor, receipt };
+    return { key, ...state, snapshot: isSnapshot, cursor: this.cursor, receipt };
   }
 }

@@ -1,4 +1,5 @@
 /** The watches of one client: checks what is asked of each, and ends them with the client. */
+import { FulcrumError, refusedForGood } from '../../core/errors.js';
 import { checkOptions } from '../../core/option-names.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
 import type { CursorSeal } from '../../ports/cursor-seal.js';
@@ -22,21 +23,31 @@ interface WatchesParts extends Omit<WatcherParts, 'cursors' | 'reads'> {
 }
 
 const EVERY_KEY = { from: '', to: '' };
+/** Open watches per client. Each holds one stream to every node. */
+export const WATCHES_MAX = 16_000;
+const TOO_MANY =
+  `this client has reached its limit of ${WATCHES_MAX} open watches. The watch was not started. ` +
+  'End unused watches, or watch a common prefix';
+const CLOSED = 'the client is closed, so changes cannot be watched. Connect again';
 
 export class Watches {
   readonly #parts: WatchesParts;
   readonly #reads: SharedReads;
   readonly #open = new Set<Watcher>();
-  readonly #followed = new Set<FollowedNodes>();
+  readonly #followed = new Map<FollowedNodes, KeyListener>();
+  #isClosed = false;
 
   constructor(parts: WatchesParts) {
     this.#parts = parts;
     this.#reads = new SharedReads(parts.dispatch, parts.codec);
   }
 
-  /** Throws INVALID_ARGUMENT. */
+  /** Throws INVALID_ARGUMENT, OVERLOADED at the limit, or UNAVAILABLE after `close()`. */
   begin(options: WatchOptions): Watcher {
     checkOptions('watch', options, WATCH);
+    if (this.#isClosed) throw refusedForGood('UNAVAILABLE', CLOSED);
+    if (this.#open.size >= WATCHES_MAX)
+      throw new FulcrumError({ code: 'OVERLOADED', message: TOO_MANY, definite: true, retryable: true });
     const { cursor, snapshot = false } = options;
     const range = rangeOf({ prefix: options.prefix, from: options.from, to: options.to });
     const signal = signalOf(options);
@@ -58,16 +69,17 @@ export class Watches {
 
   /** Tells which keys change, without their values, until what it returns is called or the client is closed. */
   follow(listener: KeyListener): () => void {
-    const nodes = new FollowedNodes({ ...this.#parts, nodes: this.#parts.engine.nodes }, EVERY_KEY, undefined, {
+    if (this.#isClosed) throw refusedForGood('UNAVAILABLE', CLOSED);
+    const parts = { ...this.#parts, nodes: this.#parts.engine.nodes, reads: this.#reads };
+    const nodes = new FollowedNodes(parts, EVERY_KEY, undefined, {
       changed: (changes) => {
         if (changes.length > 0) listener.changed(changes);
       },
       begun: () => listener.missed(),
       broken: () => nodes.beginAnew(),
-      // The client hears it from its own connections as well.
-      refused: () => undefined,
+      refused: (reason) => listener.failed?.(reason),
     });
-    this.#followed.add(nodes);
+    this.#followed.set(nodes, listener);
     nodes.start();
     return () => {
       this.#followed.delete(nodes);
@@ -76,7 +88,12 @@ export class Watches {
   }
 
   close(): void {
-    for (const nodes of this.#followed) nodes.stop();
+    this.#isClosed = true;
+    for (const [nodes, listener] of this.#followed) {
+      nodes.stop();
+      listener.failed?.(refusedForGood('UNAVAILABLE', CLOSED));
+    }
+    this.#followed.clear();
     for (const watcher of [...this.#open]) void watcher.return();
   }
 

@@ -25,6 +25,10 @@ export function isLogOf({ log }: LogPlace, node: string): boolean {
   return log.startsWith(logOf(node, ''));
 }
 
+export function nodeOfLog({ log }: LogPlace): string {
+  return log.slice(0, log.lastIndexOf('/'));
+}
+
 export type Places = ReadonlyMap<string, LogPlace>;
 
 class FollowedLog {
@@ -147,6 +151,6 @@ export class Coverage {
 const UNKNOWN = new FollowedLog();
 
 /** Whether every majority of each set has one of these nodes among it. */
-function meetsMajorities(homeSets: readonly (readonly string[])[], has: (node: string) => boolean): boolean {
+export function meetsMajorities(homeSets: readonly (readonly string[])[], has: (node: string) => boolean): boolean {
   return homeSets.every((homes) => homes.filter((home) => !has(home)).length < majority(homes.length));
 }

@@ -136,6 +136,8 @@ class Site {
       this.#options.log.error({ error, path: request.url }, 'An answer could not be sent');
       response.destroy();
     }
+    // Ends the watch of a HEAD request, whose stream is never read.
+    if (pieces !== undefined) gone.abort();
   }
 
   #isPrivate(request: IncomingMessage): boolean {

@@ -1,6 +1,8 @@
 /** GET of a path that ends in a slash, with `?watch`: what changes under it, as server-sent events that any browser reads. */
 import type { Client } from '../../client/client.js';
 import type { WatchedChange } from '../../client/watch/watch-options.js';
+import type { Watcher } from '../../client/watch/watcher.js';
+import { FulcrumError } from '../../core/errors.js';
 import type { Answer, Exchange } from './exchange.js';
 import { toJson } from '../../core/json-value.js';
 import { checkNames, flagOf } from './kv-query.js';
@@ -8,8 +10,19 @@ import { checkNames, flagOf } from './kv-query.js';
 const NAMES = ['watch', 'from', 'to', 'cursor', 'snapshot'] as const;
 /** Time after which a browser whose stream has ended asks again, from the last event on. */
 const RETRY_MS = 1_000;
+/** Both are below the 60 s after which nginx, by default, closes a silent upstream connection. */
+const HEARTBEAT_MS = 10_000;
+const START_TIMEOUT_MS = 30_000;
+const NOT_STARTED = 'The watch did not start because too few nodes are reachable. Retry when the cluster is available.';
+const HEADERS = {
+  'content-type': 'text/event-stream; charset=utf-8',
+  'cache-control': 'no-store',
+  // Turns off response buffering in nginx.
+  'x-accel-buffering': 'no',
+};
 
-export function watchUnder(client: Pick<Client, 'watch'>, prefix: string, exchange: Exchange): Answer {
+/** Responds once the watch has begun, so that every write after the browser's `open` event is delivered. */
+export async function watchUnder(client: Pick<Client, 'watch'>, prefix: string, exchange: Exchange): Promise<Answer> {
   const { query, headers, signal } = exchange;
   checkNames(query, NAMES);
   const last = headers['last-event-id'];
@@ -23,13 +36,57 @@ export function watchUnder(client: Pick<Client, 'watch'>, prefix: string, exchan
     snapshot: cursor === undefined && flagOf(query, 'snapshot'),
     signal,
   });
-  const type = { 'content-type': 'text/event-stream; charset=utf-8', 'cache-control': 'no-store' };
-  return { status: 200, headers: type, body: `retry: ${RETRY_MS}\n\n`, pieces: eventsOf(watch) };
+  if ((await timedWait(watch.begun, START_TIMEOUT_MS)()) === 'timeout') {
+    await watch.return();
+    throw new FulcrumError({ code: 'UNAVAILABLE', message: NOT_STARTED, definite: true, retryable: true });
+  }
+  // An id without data sets the browser's Last-Event-ID and dispatches no event.
+  const body = `retry: ${RETRY_MS}\nid: ${watch.cursor}\n\n`;
+  return { status: 200, headers: HEADERS, body, pieces: eventsOf(watch) };
 }
 
-async function* eventsOf(watch: AsyncIterable<WatchedChange>): AsyncGenerator<string, void, undefined> {
-  for await (const { key, value, version, deleted, snapshot, cursor } of watch) {
-    const change = { key, value: deleted ? undefined : toJson(value), version, deleted, snapshot };
-    yield `id: ${cursor}\ndata: ${JSON.stringify(change)}\n\n`;
+async function* eventsOf(watch: Watcher): AsyncGenerator<string, void, undefined> {
+  try {
+    for (;;) {
+      const wait = timedWait(watch.next(), HEARTBEAT_MS);
+      let next = await wait();
+      while (next === 'timeout') {
+        // The fresh id keeps the cursor of an idle stream from expiring.
+        yield `: heartbeat\nid: ${watch.cursor}\n\n`;
+        next = await wait();
+      }
+      if (next.done === true) return;
+      yield eventOf(next.value);
+    }
+  } catch (error) {
+    if (!(error instanceof FulcrumError)) throw error;
+    yield `event: error\ndata: ${JSON.stringify({ code: error.code, message: error.message })}\n\n`;
+  } finally {
+    await watch.return();
   }
+}
+
+function eventOf({ key, value, version, deleted, snapshot, cursor }: WatchedChange): string {
+  const change = { key, value: deleted ? undefined : toJson(value), version, deleted, snapshot };
+  return `id: ${cursor}\ndata: ${JSON.stringify(change)}\n\n`;
+}
+
+/** Returns a function that waits up to `ms` for the promise. Unlike `Promise.race`, repeated waits retain no memory. */
+function timedWait<T>(promise: Promise<T>, ms: number): () => Promise<T | 'timeout'> {
+  let isSettled = false;
+  let wake = (): void => undefined;
+  const settle = (): void => {
+    isSettled = true;
+    wake();
+  };
+  promise.then(settle, settle);
+  return () =>
+    new Promise((resolve) => {
+      const timer = setTimeout(() => resolve('timeout'), ms);
+      wake = () => {
+        clearTimeout(timer);
+        resolve(promise);
+      };
+      if (isSettled) wake();
+    });
 }

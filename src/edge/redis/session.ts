@@ -5,7 +5,7 @@ import { NO_AUTH } from './failures.js';
 import type { KeyNews } from './news/key-news.js';
 import type { Subscriptions } from './news/subscriptions.js';
 import type { Tracking } from './news/tracking.js';
-import type { Protocol, RespReply } from './resp/reply.js';
+import { Failure, type Protocol, type RespReply } from './resp/reply.js';
 import type { KeyTurns, KeyStore } from './store/key-turns.js';
 import type { Transaction } from './transaction.js';
 
@@ -73,7 +73,11 @@ export class RedisSession {
   }
 
   subscribe(subscriptions: Subscriptions): void {
-    this.#unsubscribe = this.#entered.news.listen(subscriptions);
+    this.#unsubscribe = this.#entered.news.listen({
+      changed: (changes) => subscriptions.changed(changes),
+      missed: () => this.#disconnect('some changes were missed. Subscribe again and reread the keys'),
+      failed: ({ message }) => this.#disconnect(message),
+    });
     this.subscriptions = subscriptions;
   }
 
@@ -84,7 +88,11 @@ export class RedisSession {
 
   track(tracking: Tracking): void {
     this.untrack();
-    this.#untrack = this.#entered.news.listen(tracking);
+    this.#untrack = this.#entered.news.listen({
+      changed: (changes) => tracking.changed(changes),
+      missed: () => tracking.missed(),
+      failed: ({ message }) => this.#disconnect(message),
+    });
     this.tracking = tracking;
   }
 
@@ -109,6 +117,15 @@ export class RedisSession {
     this.level = undefined;
     this.replies = 'on';
     this.transaction = undefined;
+  }
+
+  /** Redis clients assume that they miss no notification while the connection is open, so a gap must close it. */
+  #disconnect(reason: string): void {
+    this.tracking?.missed();
+    this.unsubscribe();
+    this.untrack();
+    this.tell(new Failure(`ERR Notifications stopped: ${reason}`));
+    this.isEnding = true;
   }
 
   get #entered(): UserEntry {

@@ -10,7 +10,7 @@ import type { StoreBatch, StoreChange } from '../../ports/store.js';
 
 /** Followers of the same keys that have heard everything so far: what is new is read once for all of them. */
 interface Group {
-  readonly ranges: readonly ChangedRange[];
+  readonly isAsked: (key: string) => boolean;
   readonly followed: Set<Followed>;
   /** The position up to which the log was read for them. */
   position: number;
@@ -98,13 +98,14 @@ export class ChangeLog implements ChangeSource {
   #join(followed: Followed): void {
     const { name, follower, isOver } = followed;
     if (isOver) return;
+    // Bring the group up to date first. That removes the group if all of its followers apply backpressure.
+    const existing = this.#groups.get(name);
+    if (existing !== undefined) this.#tell(existing);
     let group = this.#groups.get(name);
     if (group === undefined) {
-      group = { ranges: follower.ranges, followed: new Set(), position: this.#history.end, isTold: false };
+      group = { isAsked: asked(follower.ranges), followed: new Set(), position: this.#history.end, isTold: false };
       this.#groups.set(name, group);
     }
-    // What came since the others were told is on its way to them: it must not come twice, nor be left out.
-    if (group.position < this.#history.end) this.#tell(group);
     group.followed.add(followed);
   }
 
@@ -119,7 +120,7 @@ export class ChangeLog implements ChangeSource {
   }
 
   #tell(group: Group): void {
-    const isAsked = asked(group.ranges);
+    const { isAsked } = group;
     while (group.position < this.#history.end) {
       const page = this.#history.after(group.position, CHANGES_AT_ONCE_MAX, isAsked);
       group.position = page.position;

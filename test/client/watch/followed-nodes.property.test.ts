@@ -113,9 +113,10 @@ class World implements ChangeTransport {
   }
 
   #watch(places: Places | undefined): FollowedNodes {
-    const members = NODES.map((id) => ({ id, pipe: { address: id } }));
+    const members = NODES.map((id) => ({ id, pipe: { address: id, open: true } }));
     const nodes = { members, ring: new Ring({ nodes: NODES, replicas: 3 }) };
-    const parts = { transport: this, clock: this.clock, nodes } as unknown as ConstructorParameters<
+    const reads = { read: () => new Promise(() => undefined) };
+    const parts = { transport: this, clock: this.clock, nodes, reads } as unknown as ConstructorParameters<
       typeof FollowedNodes
     >[0];
     const watcher = new FollowedNodes(parts, { from: '', to: '' }, places, {

@@ -5,6 +5,7 @@ import { keyAfter } from '../../../src/core/scan/key-range.js';
 import type { Reply, Request } from '../../../src/core/request.js';
 import type { ChangeListener, ChangeTransport } from '../../../src/ports/changes.js';
 import type { Watcher } from '../../../src/client/watch/watcher.js';
+import { WATCHES_MAX } from '../../../src/client/watch/watches.js';
 import { HALF, opening, settled, world, type Connected } from '../connected.js';
 import { errorReply, valueReply } from '../fake-cluster.js';
 
@@ -79,4 +80,46 @@ test('a watch from a cursor since which nothing has changed is caught up as soon
   await here.clock.turn();
   t.true(isCaughtUp);
   await settled(here, watch.return());
+});
+
+test('a write that never reaches a majority does not hide the acknowledged write before it', async (t) => {
+  const reply = valueReply(Uint8Array.of(1));
+  const here = await watching(() => reply);
+  const watch = here.client.watch();
+  const changes = [{ key: 'a', accepted: { ...reply.accepted, time: reply.accepted.time + 1 }, deleted: false }];
+  here.logs.listeners.get('n1')!.page({ log: 'n1/1', position: 2, end: 2, changes });
+  t.deepEqual(await keysOf(here, watch, 1), ['a']);
+});
+
+test('a gap that outlasts the cursor lifetime fails the watch and expires its cursor', async (t) => {
+  const here = await watching(() => valueReply(null));
+  const watch = here.client.watch();
+  here.logs.isSlow = true;
+  for (const listener of [...here.logs.listeners.values()]) listener.ended(new Error('reset'));
+  await here.clock.pass(1_000);
+  here.clock.nowMs += 5 * 3_600_000;
+  for (const node of ['n1', 'n2'])
+    here.logs.listeners.get(node)!.page({ log: `${node}/2`, position: 0, end: 0, changes: [] });
+  await t.throwsAsync(watch.next(), { code: 'UNAVAILABLE', message: /three hours/ });
+  t.throws(() => here.client.watch({ cursor: watch.cursor }), { code: 'INVALID_ARGUMENT' });
+});
+
+test('a watch past the limit is refused until another one ends', async (t) => {
+  const { client } = await watching(() => valueReply(null));
+  const watches = Array.from({ length: WATCHES_MAX }, () => client.watch());
+  t.throws(() => client.watch(), { code: 'OVERLOADED', message: /limit of 16000/ });
+  await watches[0]!.return();
+  await t.notThrowsAsync(client.watch().begun);
+});
+
+test('close() ends watches, notifies key listeners and refuses new watches', async (t) => {
+  const here = await watching(() => valueReply(null));
+  const next = here.client.watch().next();
+  const failure = new Promise<Error>((failed) => {
+    here.client.followKeys({ changed: () => undefined, missed: () => undefined, failed });
+  });
+  await settled(here, here.client.close());
+  t.like(await next, { done: true });
+  t.like(await failure, { code: 'UNAVAILABLE' });
+  t.throws(() => here.client.watch(), { code: 'UNAVAILABLE' });
 });

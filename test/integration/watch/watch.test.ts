@@ -130,20 +130,20 @@ test.serial('a signal, and closing the client, end a watch that waits', async (t
   t.true((await waiting[1]!).done);
 });
 
-test.serial(
-  'behind a balancer a watch finds the nodes; a client that may use one alone is told that it cannot',
-  async (t) => {
-    const cluster = await sharedCluster();
-    const balance = new RunningCli('.', ['balance', '--port', '0', '--cluster', cluster.file, '--json']);
-    t.teardown(() => void balance.child.kill('SIGKILL'));
-    await balance.says(/"listening"/);
-    const { address } = JSON.parse(balance.out.split('\n', 1)[0]!) as { address: string };
-    await using db = await connect({ nodes: [address] });
-    const watch = db.watch({ prefix: 'balanced/' });
-    await watch.begun;
-    await db.put('balanced/1', 1);
-    t.like(await watch.next(), { value: { key: 'balanced/1', value: 1 } });
-    await using alone = await connect({ nodes: [address], discover: false });
-    await t.throwsAsync(alone.watch().begun, { message: /a watch follows the nodes themselves/ });
-  },
-);
+test.serial('behind a balancer a watch finds the nodes, with or without discovery', async (t) => {
+  const cluster = await sharedCluster();
+  const balance = new RunningCli('.', ['balance', '--port', '0', '--cluster', cluster.file, '--json']);
+  t.teardown(() => void balance.child.kill('SIGKILL'));
+  await balance.says(/"listening"/);
+  const { address } = JSON.parse(balance.out.split('\n', 1)[0]!) as { address: string };
+  await using db = await connect({ nodes: [address] });
+  const watch = db.watch({ prefix: 'balanced/' });
+  await watch.begun;
+  await db.put('balanced/1', 1);
+  t.like(await watch.next(), { value: { key: 'balanced/1', value: 1 } });
+  await using alone = await connect({ nodes: [address], discover: false });
+  const balanced = alone.watch({ prefix: 'balanced/2' });
+  await balanced.begun;
+  await db.put('balanced/2', 2);
+  t.like(await balanced.next(), { value: { key: 'balanced/2', value: 2 } });
+});

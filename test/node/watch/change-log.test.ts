@@ -119,3 +119,16 @@ test('who has fallen behind what is remembered is sent away, and who hears nothi
   log.stop();
   t.regex(again.ended[0]!, /stopping/);
 });
+
+test('a follower that joins just as the others of its range apply backpressure receives later changes', async (t) => {
+  const clock = new FakeClock();
+  const log = new ChangeLog(PROCESS, clock);
+  let hasRoom = true;
+  reader(log, '', undefined, () => hasRoom);
+  hasRoom = false;
+  changed(log, ['before']);
+  const late = reader(log);
+  changed(log, ['after']);
+  await clock.pass(WATCH_BEAT_MS);
+  t.deepEqual(keysOf(late), ['after']);
+});

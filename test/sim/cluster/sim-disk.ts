@@ -123,11 +123,16 @@ export class SimDisk {
   /** As the process of a node does at its start. Throws a Violation where not everything comes back that was durable. */
   open(
     host: Host,
-    { clock, log, policy }: Pick<LogStoreOptions, 'clock' | 'log'> & { policy: NodeMemory['stand']['policy'] },
+    {
+      clock,
+      log,
+      policy,
+      took,
+    }: Pick<LogStoreOptions, 'clock' | 'log' | 'took'> & { policy: NodeMemory['stand']['policy'] },
     done: (store: LoggedStore, memory: NodeMemory) => void,
   ): void {
     const { random } = this;
-    const options = { clock, log, random, codec: recordCodec, segmentBytes: this.segmentBytes, frames: FRAMES };
+    const options = { clock, log, took, random, codec: recordCodec, segmentBytes: this.segmentBytes, frames: FRAMES };
     openLogStore({ ...options, store: this.#records.storeFor(host), disk: this.#logFor(host) }, (store) => {
       if (store instanceof Error) throw new Violation('a disk that lost nothing is whole', store.message);
       const keys = [...this.#keys];

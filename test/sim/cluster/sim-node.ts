@@ -10,6 +10,7 @@ import { recordCodec } from '../../../src/adapters/disk/record-codec.js';
 import { followCodec } from '../../../src/adapters/wire/follow-codec.js';
 import type { NodeMemory } from '../../../src/node/replica/node-memory.js';
 import { Node } from '../../../src/node/node.js';
+import { ChangeLog } from '../../../src/node/watch/change-log.js';
 import type { PolicyStep } from '../../../src/ports/admin.js';
 import type { Log } from '../../../src/ports/log.js';
 import type { PeerTransport } from '../../../src/ports/peers.js';
@@ -48,6 +49,7 @@ class Process implements Host {
   paused = false;
   kept: SimEvent[] = [];
   node: Node | undefined;
+  changes: ChangeLog | undefined;
   /** Changes of the members that it was asked for and has not answered. */
   openChanges = 0;
   hasVoted = false;
@@ -88,6 +90,11 @@ export class SimNode {
     return this.#process?.paused === true;
   }
 
+  /** The change log of the running process. */
+  get changes(): ChangeLog | undefined {
+    return this.#process?.changes;
+  }
+
   get host(): Host | undefined {
     return this.#process;
   }
@@ -99,7 +106,9 @@ export class SimNode {
     this.#lives += 1;
     const process = new Process();
     this.#process = process;
-    const opening = { clock: clockOf(this.clock, process), log: SILENT, policy: cluster.policy };
+    const clock = clockOf(this.clock, process);
+    process.changes = new ChangeLog({ node: this.name, incarnation: String(this.#lives) }, clock);
+    const opening = { clock, took: process.changes.took, log: SILENT, policy: cluster.policy };
     disk.open(process, opening, (store, memory) => this.#run(process, store, memory));
   }
 

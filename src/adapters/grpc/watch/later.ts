@@ -5,13 +5,17 @@ import type { Credentials } from '../../../ports/tls.js';
 export function changesLater(credentials?: Credentials): ChangeTransport {
   let loading: Promise<ChangeTransport> | undefined;
   return {
-    follow: (address, range, since, listener) => {
+    follow: (address, range, since, listener, node) => {
       loading ??= import('./watch-client.js').then(({ GrpcChangeTransport }) => new GrpcChangeTransport(credentials));
       let isOver = false;
       let end = (): void => undefined;
-      void loading.then((transport) => {
-        if (!isOver) end = transport.follow(address, range, since, listener);
-      });
+      void loading
+        .then((transport) => {
+          if (!isOver) end = transport.follow(address, range, since, listener, node);
+        })
+        .catch((error: unknown) => {
+          if (!isOver) listener.ended(error as Error);
+        });
       return () => {
         isOver = true;
         end();

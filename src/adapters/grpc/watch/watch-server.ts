@@ -1,7 +1,7 @@
 /** The Watch call of proto/kv.proto: what a node takes in, to whoever may read it. */
 import type { ServerWritableStream, UntypedHandleCall } from '@grpc/grpc-js';
 import { KEY_WATCHERS_MAX } from '../../../core/defaults.js';
-import { readableParts, type Grants } from '../../../core/rights.js';
+import { ALL_RIGHTS, readableParts, type Grants } from '../../../core/rights.js';
 import { rangeProblem } from '../../../core/scan/key-range.js';
 import type { ChangedRange, ChangePage, ChangeSource, Following } from '../../../ports/changes.js';
 import { refusal, type CallStatus } from '../grpc-errors.js';
@@ -16,6 +16,8 @@ interface KeyWatchMessage extends ChangedRange {
 type WatchCall = ServerWritableStream<KeyWatchMessage | { readonly malformed: string }, ChangePage>;
 
 const CROWDED = `${KEY_WATCHERS_MAX} watchers are served already. Ask another node, or again later`;
+const USERS_NOT_LOADED = 'This node has not loaded the list of users yet. Retry shortly';
+const FORBIDDEN = 'This user may not read any key in the watched range. Grant read access, or watch another range';
 
 /** `guard`: says who asks; rights that change end the stream, so that the watcher asks anew. */
 export function watchHandler(changes: ChangeSource, guard: Guard): UntypedHandleCall {
@@ -25,7 +27,9 @@ export function watchHandler(changes: ChangeSource, guard: Guard): UntypedHandle
     const why = 'details' in who ? who : problemOf(call.request, watchers);
     if (why !== undefined || 'details' in who) return void call.emit('error', why);
     const { grants } = who;
-    if (grants === undefined) return void call.emit('error', refusal('UNAUTHENTICATED', NO_LONGER_USER));
+    if (grants === undefined) return void call.emit('error', refusal('UNAVAILABLE', USERS_NOT_LOADED));
+    if (isForbidden(call.request as KeyWatchMessage, grants))
+      return void call.emit('error', refusal('PERMISSION_DENIED', FORBIDDEN));
     const following = follow(call, changes, grants);
     const end = (status: CallStatus): void => {
       following.stop();
@@ -50,6 +54,11 @@ function problemOf(request: WatchCall['request'], watchers: number): CallStatus 
   const problem = rangeProblem({ ...request, reverse: false });
   if (problem !== undefined) return refusal('INVALID_ARGUMENT', problem);
   return watchers >= KEY_WATCHERS_MAX ? refusal('OVERLOADED', CROWDED) : undefined;
+}
+
+function isForbidden({ from, to }: ChangedRange, grants: Grants): boolean {
+  const range = { from, to, reverse: false };
+  return readableParts(grants, range).length === 0 && readableParts(ALL_RIGHTS, range).length > 0;
 }
 
 function follow(call: WatchCall, changes: ChangeSource, grants: Grants): Following {

@@ -21,8 +21,8 @@ export class KeyNews {
 
   /** Returns what ends it. */
   listen(listener: KeyListener): () => void {
-    this.#listeners.add(listener);
     this.#following ??= this.#follow();
+    this.#listeners.add(listener);
     return () => {
       if (!this.#listeners.delete(listener) || this.#listeners.size > 0) return;
       this.#following?.stop();
@@ -32,7 +32,12 @@ export class KeyNews {
 
   #follow(): Following {
     let begin: (() => void) | undefined;
-    const begun = new Promise<void>((resolve) => (begin = resolve));
+    let fail: (reason: Error) => void;
+    const begun = new Promise<void>((resolve, reject) => {
+      begin = resolve;
+      fail = reject;
+    });
+    begun.catch(() => undefined);
     const stop = this.store.followKeys({
       changed: (changes) => {
         for (const one of this.#listeners) one.changed(changes);
@@ -41,6 +46,10 @@ export class KeyNews {
         if (begin === undefined) for (const one of this.#listeners) one.missed();
         begin?.();
         begin = undefined;
+      },
+      failed: (reason) => {
+        fail(reason);
+        for (const one of this.#listeners) one.failed?.(reason);
       },
     });
     return { begun, stop };

@@ -18,7 +18,7 @@ const RECENT_MAX = 10_000;
 /** `pattern`: by which the channel was found; undefined: it was named. Texts have a character for each byte. */
 type Message = (channel: string, payload: string, pattern: string | undefined) => void;
 
-export class Subscriptions implements KeyListener {
+export class Subscriptions implements Pick<KeyListener, 'changed'> {
   readonly channels = new Set<string>();
   readonly patterns = new Set<string>();
   readonly #recent = new Map<string, Ballot>();
@@ -42,9 +42,6 @@ export class Subscriptions implements KeyListener {
       this.#publish(KEYEVENT + event, key);
     }
   }
-
-  /** Redis promises no more: what happens while nobody listens is not told later. */
-  missed(): void {}
 
   #publish(channel: string, payload: string): void {
     if (this.channels.has(channel)) this.tell(channel, payload, undefined);

@@ -1,0 +1,61 @@
+/** The HTTP/2 connections that carry change streams. */
+import { Client } from '@grpc/grpc-js';
+import { CLIENT_OPTIONS } from '../grpc-options.js';
+import type { Dialling } from '../tls.js';
+
+/** Below the server's limit of concurrent streams, past which HTTP/2 queues a stream without any error. */
+const STREAMS_MAX = 500;
+/** How long a connection that reached an unexpected node stays open, so that the streams for that node can find it. */
+const LINGER_MS = 1_500;
+
+interface Connection {
+  readonly client: Client;
+  readonly address: string;
+  /** The node that last answered, or until then the node that is wanted. Behind a load balancer they may differ. */
+  node: string | undefined;
+  streams: number;
+}
+
+export class ConnectionPool {
+  readonly #connections = new Set<Connection>();
+
+  constructor(private readonly dialling: Dialling) {}
+
+  /** Reserves one stream on a connection to `node` at `address`. */
+  acquire(address: string, node: string | undefined): Connection {
+    for (const connection of this.#connections) {
+      if (connection.address !== address || connection.node !== node || connection.streams >= STREAMS_MAX) continue;
+      connection.streams += 1;
+      return connection;
+    }
+    const { credentials, options } = this.dialling(address);
+    const connection = {
+      client: new Client(address, credentials, { ...CLIENT_OPTIONS, ...options }),
+      address,
+      node,
+      streams: 1,
+    };
+    this.#connections.add(connection);
+    return connection;
+  }
+
+  /** Records which node answered on a connection. */
+  identify(connection: Connection, node: string): void {
+    if (connection.node === node) return;
+    connection.node = node;
+    connection.streams += 1;
+    setTimeout(() => this.release(connection), LINGER_MS).unref();
+  }
+
+  /** Keeps new streams off a connection that failed: they would wait for gRPC's reconnect backoff. */
+  retire(connection: Connection): void {
+    this.#connections.delete(connection);
+  }
+
+  release(connection: Connection): void {
+    connection.streams -= 1;
+    if (connection.streams > 0) return;
+    this.retire(connection);
+    connection.client.close();
+  }
+}

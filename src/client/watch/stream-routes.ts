@@ -1,0 +1,47 @@
+/** Chooses the address of each node's change stream: the node's own, or a seed address that may be a load balancer. */
+import { isUnknownCaller } from '../failures.js';
+import type { Nodes } from '../nodes/nodes.js';
+
+type Members = Nodes['members'];
+
+/** Consecutive failures after which attempts through the seed address back off. */
+const EAGER_ATTEMPTS = 10;
+const BACKOFF_MS = 5_000;
+
+export class StreamRoutes {
+  readonly #failures = new Map<string, { readonly count: number; readonly atMs: number }>();
+  /** The node that last answered at each address. */
+  readonly #answered = new Map<string, string>();
+  #hasBalancer = false;
+
+  /**
+   * Returns undefined if the node is not worth trying now. The client's connection detects when a node is back, so
+   * thousands of watches do not each dial a node that is down.
+   *
+   * @param isNeeded - whether too few streams are open
+   */
+  addressOf({ id, pipe }: Members[number], members: Members, isNeeded: boolean, nowMs: number): string | undefined {
+    // If the node rejects the token, the stream fails with that error and reports it to the application.
+    if (pipe !== undefined && (pipe.open || isUnknownCaller(pipe.problem))) return pipe.address;
+    if (!isNeeded && !this.#hasBalancer) return undefined;
+    const { count = 0, atMs = 0 } = this.#failures.get(id) ?? {};
+    if (count >= EAGER_ATTEMPTS && nowMs - atMs < BACKOFF_MS) return undefined;
+    const seeds = members.filter((member) => member.pipe?.fixed === true && member.pipe.open);
+    return pipe?.fixed === true ? undefined : seeds[count % seeds.length]?.pipe?.address;
+  }
+
+  /** Whether the last attempt to stream from this node failed. */
+  hasFailed(node: string): boolean {
+    return this.#failures.has(node);
+  }
+
+  opened(node: string, address: string): void {
+    this.#failures.delete(node);
+    if ((this.#answered.get(address) ?? node) !== node) this.#hasBalancer = true;
+    this.#answered.set(address, node);
+  }
+
+  failed(node: string, nowMs: number): void {
+    this.#failures.set(node, { count: (this.#failures.get(node)?.count ?? 0) + 1, atMs: nowMs });
+  }
+}

@@ -1,0 +1,26 @@
+import test from 'ava';
+import type { KeyListener } from '../../../src/client/watch/key-listener.js';
+import { worded } from './raw-redis.js';
+import { openDoor } from './redis-rig.js';
+
+const disconnects = test.macro(async (t, command: string, interrupt: (listener: KeyListener) => void) => {
+  const { redis, store } = await openDoor(t);
+  const following = new Promise<KeyListener>((resolve) => {
+    store.followKeys = (listener) => {
+      listener.missed();
+      resolve(listener);
+      return () => undefined;
+    };
+  });
+  await redis.say('HELLO 3');
+  await redis.say(command);
+  interrupt(await following);
+  t.regex(worded(await redis.next()), /^-ERR Notifications stopped/);
+  await redis.ended;
+});
+
+const fail = (listener: KeyListener): void => listener.failed?.(new Error('too few nodes'));
+
+test('a gap disconnects a subscriber', disconnects, 'PSUBSCRIBE *', (listener) => listener.missed());
+test('a watch failure disconnects a subscriber', disconnects, 'PSUBSCRIBE *', fail);
+test('a watch failure disconnects a tracking client', disconnects, 'CLIENT TRACKING ON', fail);

@@ -1,0 +1,45 @@
+/** Watches of unprivileged clients: in large numbers, through a load balancer, and while a node is replaced. */
+import test from 'ava';
+import { startCluster } from '../../../cluster/index.js';
+import { connect, type Watcher } from '../../../src/index.js';
+import { RunningCli } from '../cli/run-cli.js';
+
+async function receives(watch: Watcher, key: string): Promise<boolean> {
+  for (let next = await watch.next(); next.done !== true; next = await watch.next())
+    if (next.value.key === key) return true;
+  return false;
+}
+
+test.serial('each of 10,000 watches of one client receives its change', async (t) => {
+  t.timeout(200_000);
+  const cluster = await startCluster();
+  t.teardown(() => cluster.stop());
+  await using db = await connect({ nodes: cluster.addresses, timeoutMs: 30_000 });
+  const watches = Array.from({ length: 10_000 }, (_, i) => db.watch({ prefix: `${i % 100}/` }));
+  await Promise.all(watches.map(({ begun }) => begun));
+  await Promise.all(Array.from({ length: 100 }, (_, i) => db.put(`${i}/key`, i)));
+  const received = await Promise.all(watches.map((watch, i) => receives(watch, `${i % 100}/key`)));
+  t.is(received.filter(Boolean).length, 10_000);
+});
+
+test.serial('watches with a user token survive `replace`, directly and behind `fulcrum balance`', async (t) => {
+  t.timeout(200_000);
+  const cluster = await startCluster();
+  t.teardown(() => cluster.stop());
+  const root = await cluster.connect({ timeoutMs: 30_000 });
+  const token = await (await cluster.admin()).addUser('reader', { read: ['shop/'] });
+  const balancer = new RunningCli('.', ['balance', '--port', '0', '--cluster', cluster.file]);
+  t.teardown(() => void balancer.child.kill('SIGKILL'));
+  await balancer.says(/Ctrl-C/);
+  const address = /at (127\.0\.0\.1:\d+)/.exec(balancer.out)![1]!;
+  await using direct = await connect({ nodes: [cluster.addresses[0]!], token });
+  await using balanced = await connect({ nodes: [address], discover: false, token });
+  const watches = [direct, balanced].map((client) => client.watch({ prefix: 'shop/' }));
+  await Promise.all(watches.map(({ begun }) => begun));
+  await root.put('shop/before', 1);
+  for (const watch of watches) t.true(await receives(watch, 'shop/before'));
+  await cluster.replace('n2');
+  await root.put('shop/after', 1);
+  for (const watch of watches) t.true(await receives(watch, 'shop/after'));
+  await t.throwsAsync(direct.watch({ prefix: 'other/' }).next(), { code: 'PERMISSION_DENIED' });
+});

@@ -1,0 +1,159 @@
+/** Runs the real SDK, with change streams, against simulated nodes on simulated time. */
+import { setImmediate } from 'node:timers/promises';
+import { hmacCursorSeal } from '../../../src/adapters/system/cursor-seal.js';
+import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
+import type { ClientOptions } from '../../../src/client/calls/options.js';
+import { settingsOf } from '../../../src/client/calls/settings.js';
+import { Client } from '../../../src/client/client.js';
+import type { ChangeTransport } from '../../../src/ports/changes.js';
+import type { Hello, PipeTransport } from '../../../src/ports/pipe.js';
+import { clockOf, MachineClock } from '../cluster/sim-clock.js';
+import { SimCluster } from '../cluster/sim-cluster.js';
+import type { SimNode } from '../cluster/sim-node.js';
+import { Prng } from '../plan/prng.js';
+import { planOfScenario } from '../scenarios/scenario-plan.js';
+
+export const NODES = ['n1', 'n2', 'n3'];
+const STEP_MS = 20;
+const WAIT_MS = 60_000;
+const ignore = (): void => undefined;
+const OBSERVER = {
+  synced: ignore,
+  forgot: ignore,
+  requested: ignore,
+  replied: ignore,
+  answered: ignore,
+  stood: ignore,
+};
+
+interface Link {
+  readonly node: SimNode;
+  readonly isBroken: () => boolean;
+  /** Runs `arrive` after the network delay, unless the link is gone by then. */
+  readonly send: (arrive: () => void) => void;
+  readonly close: () => void;
+}
+
+export class WatchedCluster {
+  readonly sim: SimCluster;
+  readonly random: Prng;
+  readonly #links = new Set<Link>();
+
+  constructor(seed: number) {
+    this.random = new Prng(seed, 'watch');
+    this.sim = new SimCluster({ ...planOfScenario('PC/EC', NODES, 3), seed, graceMs: 4 * 3_600_000 }, OBSERVER);
+    this.heal();
+    this.sim.run(WAIT_MS, () => this.sim.allReachEachOther());
+  }
+
+  /** @param blocked - nodes that this client cannot reach; the caller may change the set later */
+  connect(blocked: ReadonlySet<string> = new Set(), options: ClientOptions = {}): Promise<Client> {
+    const clock = clockOf(new MachineClock(this.sim.scheduler, 0), { dead: false, paused: false, keep: ignore });
+    const transports = { transport: this.#pipes(blocked), changes: this.#changes(blocked) };
+    const parts = { ...transports, clock, random: this.random, codec: new MsgpackValueCodec(), seal: hmacCursorSeal };
+    return this.settle(Client.open(settingsOf(options, [{ address: 'n1:1' }]), parts));
+  }
+
+  partitionAll(): void {
+    for (const from of NODES) for (const to of NODES) if (from !== to) this.sim.network.cut(`${from}>${to}`, false);
+  }
+
+  heal(): void {
+    this.sim.network.mendAll();
+    for (const node of this.sim.nodes) node.start();
+  }
+
+  /** Advances simulated time by `ms`, or until `isDone`. */
+  async pass(ms: number, isDone = (): boolean => false): Promise<void> {
+    const { scheduler } = this.sim;
+    const untilMs = scheduler.nowMs + ms;
+    while (scheduler.nowMs < untilMs && !isDone()) {
+      for (const link of this.#links) if (link.isBroken()) link.close();
+      this.sim.run(scheduler.nowMs + STEP_MS);
+      await setImmediate();
+    }
+  }
+
+  async settle<T>(promise: Promise<T>): Promise<T> {
+    const state = { isSettled: false };
+    const end = (): void => void (state.isSettled = true);
+    promise.then(end, end);
+    await this.pass(WAIT_MS, () => state.isSettled);
+    if (!state.isSettled) throw new Error('the promise did not settle within a simulated minute');
+    return promise;
+  }
+
+  #link(address: string, blocked: ReadonlySet<string>, onClose: (reason: Error) => void): Link {
+    const node = this.sim.node(address.split(':')[0]!);
+    const host = node.running ? node.host : undefined;
+    const link: Link = {
+      node,
+      isBroken: () => host === undefined || host.dead || blocked.has(node.name),
+      send: (arrive) =>
+        void this.sim.scheduler.after(1, undefined, () => {
+          if (this.#links.has(link) && !link.isBroken()) arrive();
+        }),
+      close: () => {
+        if (this.#links.delete(link)) onClose(new Error('connection closed'));
+      },
+    };
+    this.#links.add(link);
+    return link;
+  }
+
+  #pipes(blocked: ReadonlySet<string>): PipeTransport {
+    return {
+      open: (address, _client, events) => {
+        const { node, send, close } = this.#link(address, blocked, (reason) => events.closed(reason));
+        send(() => events.opened(helloOf(node)));
+        return {
+          queuedBytes: 0,
+          send: (batch) => {
+            for (const { id, request } of batch)
+              send(() => node.execute(request, (reply) => send(() => events.replied([{ id, reply }], node.now()))));
+          },
+          echo: (batch) => send(() => events.echoed(batch.map(({ id }) => id))),
+          close,
+        };
+      },
+    };
+  }
+
+  #changes(blocked: ReadonlySet<string>): ChangeTransport {
+    return {
+      follow: (address, range, since, listener) => {
+        const link = this.#link(address, blocked, (reason) => {
+          following?.stop();
+          listener.ended(reason);
+        });
+        const following = link.node.changes?.follow({
+          ranges: [range],
+          since,
+          take: (page) => {
+            link.send(() => listener.page(page));
+            return true;
+          },
+          end: link.close,
+        });
+        return () => {
+          following?.stop();
+          this.#links.delete(link);
+        };
+      },
+    };
+  }
+}
+
+function helloOf(node: SimNode): Hello {
+  return {
+    cluster: 'sim',
+    process: { node: node.name, incarnation: '00000000000000bb' },
+    policy: 'PC/EC',
+    policyEpoch: 1,
+    replicas: 3,
+    nodes: NODES.map((id) => ({ id, address: `${id}:1` })),
+    move: null,
+    membersEpoch: 1,
+    clock: node.now(),
+  };
+}
