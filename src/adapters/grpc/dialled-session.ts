@@ -63,6 +63,11 @@ export class DialledSession {
     this.#session.once('close', () => clearInterval(keepalive));
   }
 
+  /** False once the connection has ended or the server has sent GOAWAY. */
+  get acceptsStreams(): boolean {
+    return !this.#session.closed && !this.#session.destroyed;
+  }
+
   open(path: string, wireVersion: number, events: DialledStreamEvents): DialledStream {
     const stream = this.#session.request({
       [constants.HTTP2_HEADER_METHOD]: constants.HTTP2_METHOD_POST,
@@ -127,6 +132,16 @@ class DialledStream {
   /** `taken` is called when the stream has sent this. */
   write(message: Buffer, taken: () => void): void {
     this.#stream.write(withLength(message), taken);
+  }
+
+  /** Sends the only request of a server-streaming call. */
+  writeLast(message: Buffer): void {
+    this.#stream.end(withLength(message));
+  }
+
+  /** Cancels this call and leaves the session open. Deferred for the same reason as {@link DialledSession.close}. */
+  cancel(): void {
+    setRealImmediate(() => this.#stream.close(constants.NGHTTP2_CANCEL));
   }
 
   #end(why: unknown): void {

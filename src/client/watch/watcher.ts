@@ -317,7 +317,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     const rest = snapshot.through === '' ? this.#range : restAfter(this.#range, snapshot.through);
     snapshot.listing ??= new KeyListing(this.#parts, rest, 'QUORUM', { deleted: snapshot.tellsDeleted });
     try {
-      await snapshot.listing.feed(LISTED_AT_ONCE_MAX, engine.now() + LISTING_TIMEOUT_MS, this.#end.signal);
+      await snapshot.listing.feed(LISTED_AT_ONCE_MAX, engine.exactNow() + LISTING_TIMEOUT_MS, this.#end.signal);
       return snapshot.listing.take(Infinity).map(({ key }) => key);
     } catch (error) {
       if (!(error instanceof FulcrumError) || !error.retryable || this.#end.signal.aborted) throw error;

@@ -20,7 +20,7 @@ for (const when of ['before-import', 'after-connect'])
   test.serial(`the client works with fake timers enabled ${when}, and after they are reset`, async (t) => {
     const { file } = await sharedCluster();
     const output = await runNode([FAKE_TIMERS_APP, file, when]);
-    t.deepEqual(JSON.parse(output), { scanned: 1, timedOut: true, updated: 2 });
+    t.deepEqual(JSON.parse(output), { watched: 1, scanned: 1, timedOut: true, updated: 2 });
   });
 
 test.serial('the cluster option and FULCRUM_CLUSTER accept the folder of the cluster file', async (t) => {

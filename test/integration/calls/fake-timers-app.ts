@@ -9,7 +9,10 @@ const { connect } = await import('../../../src/index.js');
 const db = await connect({ cluster, timeoutMs: 30_000 });
 if (when === 'after-connect') mock.timers.enable();
 
+const watch = db.watch({ prefix: key });
+await watch.begun;
 await db.put(key, 1);
+const watched = (await watch.next()).value?.value;
 const scanned = (await db.page({ prefix: key })).items[0]?.value;
 const lease = await db.lock(`lock/${key}`);
 const timedOut = await db.lock(`lock/${key}`, { waitMs: 50 }).then(
@@ -21,4 +24,4 @@ await lease.release();
 mock.timers.reset();
 const { value: updated } = await db.update<number>(key, (n = 0) => n + 1);
 await db.close();
-process.stdout.write(JSON.stringify({ scanned, timedOut, updated }));
+process.stdout.write(JSON.stringify({ watched, scanned, timedOut, updated }));

@@ -68,7 +68,7 @@ test.serial('a client that can watch nothing waits for a lock as well, and looks
   await using alone = await connect({ nodes: cluster.addresses.slice(0, 1), discover: false });
   const lease = await db.lock('lock/deaf', { ttlMs: 60_000 });
   const waiting = alone.lock('lock/deaf');
-  await t.throwsAsync(alone.watch().begun, { message: /a watch follows the nodes themselves/ });
+  await t.throwsAsync(alone.watch().begun, { message: /cannot stream from n2, n3/ });
   const before = alone.metrics().attempts;
   await setTimeout(1_000);
   t.true(alone.metrics().attempts - before < 20);

@@ -1,6 +1,5 @@
 /** The HTTP/2 connections that carry change streams. */
-import { Client } from '@grpc/grpc-js';
-import { CLIENT_OPTIONS } from '../grpc-options.js';
+import { DialledSession } from '../dialled-session.js';
 import type { Dialling } from '../tls.js';
 
 /** Below the server's limit of concurrent streams, past which HTTP/2 queues a stream without any error. */
@@ -9,7 +8,7 @@ const STREAMS_MAX = 500;
 const LINGER_MS = 1_500;
 
 interface Connection {
-  readonly client: Client;
+  readonly session: DialledSession;
   readonly address: string;
   /** The node that last answered, or until then the node that is wanted. Behind a load balancer they may differ. */
   node: string | undefined;
@@ -25,12 +24,12 @@ export class ConnectionPool {
   acquire(address: string, node: string | undefined): Connection {
     for (const connection of this.#connections) {
       if (connection.address !== address || connection.node !== node || connection.streams >= STREAMS_MAX) continue;
+      if (!connection.session.acceptsStreams) continue;
       connection.streams += 1;
       return connection;
     }
-    const { credentials, options } = this.dialling(address);
     const connection = {
-      client: new Client(address, credentials, { ...CLIENT_OPTIONS, ...options }),
+      session: new DialledSession(address, this.dialling(address)),
       address,
       node,
       streams: 1,
@@ -47,7 +46,7 @@ export class ConnectionPool {
     setTimeout(() => this.release(connection), LINGER_MS).unref();
   }
 
-  /** Keeps new streams off a connection that failed: they would wait for gRPC's reconnect backoff. */
+  /** Keeps new streams off a connection that failed. */
   retire(connection: Connection): void {
     this.#connections.delete(connection);
   }
@@ -56,6 +55,6 @@ export class ConnectionPool {
     connection.streams -= 1;
     if (connection.streams > 0) return;
     this.retire(connection);
-    connection.client.close();
+    connection.session.close();
   }
 }

@@ -1,8 +1,10 @@
 /** Follows the logs of nodes over the Watch call of proto/kv.proto. */
-import type { ServiceError } from '@grpc/grpc-js';
+import { messageOf } from '../../../core/errors.js';
 import { nodeOfLog, type LogPlace } from '../../../core/watch/coverage.js';
+import { WIRE_VERSION_MAX } from '../../../core/wire-version.js';
 import type { ChangedRange, ChangeListener, ChangePage, ChangeTransport } from '../../../ports/changes.js';
 import type { Credentials } from '../../../ports/tls.js';
+import { CodecError } from '../../wire/codec-error.js';
 import { fromGrpc } from '../grpc-errors.js';
 import { KV_SERVICE } from '../grpc-services.js';
 import { NO_LONGER_USER } from '../guard.js';
@@ -23,16 +25,9 @@ export class GrpcChangeTransport implements ChangeTransport {
     listener: ChangeListener,
     node?: string,
   ): () => void {
-    const { path, requestSerialize, responseDeserialize } = KV_SERVICE['Watch']!;
+    const { path, requestSerialize } = KV_SERVICE['Watch']!;
     const connection = this.#pool.acquire(address, node);
     const asked = { from: range.from, to: range.to, log: since?.log ?? '', position: since?.position ?? 0 };
-    const deserialize = responseDeserialize as (bytes: Buffer) => ChangePage;
-    const call = connection.client.makeServerStreamRequest<object, ChangePage>(
-      path,
-      requestSerialize,
-      deserialize,
-      asked,
-    );
     let isOpen = false;
     let isOver = false;
     const end = (reason?: Error): void => {
@@ -42,20 +37,31 @@ export class GrpcChangeTransport implements ChangeTransport {
       this.#pool.release(connection);
       if (reason !== undefined) listener.ended(reason);
     };
-    call.on('data', (page: ChangePage) => {
-      if (isOver) return;
-      if (!isOpen && node !== undefined) this.#pool.identify(connection, nodeOfLog(page));
-      isOpen = true;
-      listener.page(page);
+    const call = connection.session.open(path, WIRE_VERSION_MAX, {
+      received: (message) => {
+        if (isOver) return;
+        const page = decodePage(message);
+        if (!isOpen && node !== undefined) this.#pool.identify(connection, nodeOfLog(page));
+        isOpen = true;
+        listener.page(page);
+      },
+      ended: (error) => {
+        if (isOver) return;
+        if (!isOpen) this.#pool.retire(connection);
+        // Older nodes refuse a new stream with this text while they load the users. An invalid token gets another text.
+        const isStarting = !isOpen && messageOf(error).includes(NO_LONGER_USER);
+        end(isStarting ? new Error('the node is starting') : fromGrpc(error, address, true));
+      },
     });
-    call.on('error', (error: ServiceError) => {
-      if (isOver) return;
-      if (!isOpen) this.#pool.retire(connection);
-      // Older nodes refuse a new stream with this text while they load the users. An invalid token gets another text.
-      const isStarting = !isOpen && error.details.includes(NO_LONGER_USER);
-      end(isStarting ? new Error('the node is starting') : fromGrpc(error, address, true));
-    });
-    call.on('end', () => end(new Error('the node closed the stream')));
+    call.writeLast(requestSerialize(asked));
     return () => end();
+  }
+}
+
+function decodePage(message: Buffer): ChangePage {
+  try {
+    return KV_SERVICE['Watch']!.responseDeserialize(message) as ChangePage;
+  } catch (cause) {
+    throw new CodecError('the node sent a malformed page of changes', { cause });
   }
 }
