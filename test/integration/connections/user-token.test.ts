@@ -1,0 +1,24 @@
+/** The client has no cluster secret, no admin permission and no permission on the whole key space. */
+import { startCluster } from '../../../cluster/index.js';
+import { connect, type FulcrumError } from '../../../src/index.js';
+import { until } from '../calls/calls-through.js';
+import { testConnectionMode } from './suite.js';
+
+const PREFIXES = 'abcdefghijklmnopqrstuvwxyz'.split('');
+
+async function requiresToken(address: string): Promise<boolean> {
+  try {
+    await (await connect({ nodes: [address], discover: false })).close();
+    return false;
+  } catch (error) {
+    return (error as FulcrumError).code === 'UNAUTHENTICATED';
+  }
+}
+
+testConnectionMode(async (onEnd) => {
+  const cluster = await startCluster();
+  onEnd(() => cluster.stop());
+  const token = await (await cluster.admin()).addUser('app', { read: PREFIXES, write: PREFIXES });
+  for (const address of cluster.addresses) await until(() => requiresToken(address));
+  return { nodes: cluster.addresses, token };
+});
