@@ -31,14 +31,17 @@ export async function waitForReady(open: () => Promise<Client>, waitMs: number, 
 
 /** Returns the reason why the cluster is not ready, or undefined. Throws errors that waiting cannot fix. */
 async function probe(open: () => Promise<Client>): Promise<FulcrumError | undefined> {
+  let client: Client | undefined;
   try {
-    const client = await open();
-    await client.get(PROBE_KEY, { timeoutMs: PROBE_TIMEOUT_MS }).finally(() => client.close());
+    client = await open();
+    await client.get(PROBE_KEY, { timeoutMs: PROBE_TIMEOUT_MS });
     return undefined;
   } catch (error) {
     if (!(error instanceof FulcrumError)) throw error;
     if (error.code === 'PERMISSION_DENIED') return undefined;
     if (error.retryable || error.code === 'NOT_FOUND') return error;
     throw error;
+  } finally {
+    await client?.close();
   }
 }

@@ -37,9 +37,10 @@ test.serial('the cluster option and FULCRUM_CLUSTER accept the folder of the clu
 test.serial('waitForReadyMs waits for a cluster whose folder does not exist yet', async (t) => {
   const folder = join(await workFolder(t), 'data');
   await t.throwsAsync(connect({ cluster: folder }), { code: 'NOT_FOUND' });
-  const firstWrite = connect({ cluster: folder, waitForReadyMs: 120_000 }).then((db) =>
-    db.put('first', 1).finally(() => db.close()),
-  );
+  const firstWrite = connect({ cluster: folder, waitForReadyMs: 120_000 }).then((db) => {
+    t.teardown(() => db.close());
+    return db.put('first', 1);
+  });
   await using _cluster = await startCluster({ folder });
   t.is((await firstWrite).receipt.guarantee, 'linearizable');
 });
