@@ -9,14 +9,15 @@ const stamp = join(out, '.stamp');
 /** The console's page runs in browsers: other built-ins, hence a project of its own. */
 const projects = ['tsconfig.json', 'src/console/page/tsconfig.json'];
 const compilerStates = ['.tsbuildinfo', '.tsbuildinfo-page'].map((name) => join(out, name));
-const bundled = join(out, 'src', 'bin', 'quick.cjs');
+const bundled = [join(out, 'src', 'bin', 'quick.cjs'), join(out, 'portable', '.stamp')];
+const bundlers = ['bundle.mjs', 'build-portable.mjs'];
 const outputEndings = ['.js', '.js.map', '.d.ts'];
 
 /** Whether a source was added, changed or removed since the last good build, or an output is gone. */
 export function buildIsStale() {
   const sources = sourceFiles();
   const isStamped = existsSync(stamp) && readFileSync(stamp, 'utf8') === fingerprint(sources);
-  return !isStamped || !existsSync(bundled) || outputsMissing(sources);
+  return !isStamped || !bundled.every(existsSync) || outputsMissing(sources);
 }
 
 /** Compiles what changed and removes the outputs of deleted sources. False when the type check failed. */
@@ -27,15 +28,17 @@ export function build() {
   rmSync(stamp, { force: true });
   if (outputsMissing(sources)) for (const state of compilerStates) rmSync(state, { force: true });
   // In any case: the compiler may have left a node's program as it was, with what it is made of changed.
-  const passed = [...projects.map(tsc), bundles()].every(Boolean);
+  const passed = [...projects.map(tsc), ...bundlers.map(runBundler)].every(Boolean);
   removeOrphans(sources);
   if (passed) writeFileSync(stamp, built);
   return passed;
 }
 
-/** False when the bundler found errors. It is a process of its own: this module runs before anything is installed. */
-function bundles() {
-  const script = join(root, 'scripts', 'bundle.mjs');
+/** False when the bundler found errors. It is a process of its own: this module runs before anything is installed.
+ * @param {string} name
+ */
+function runBundler(name) {
+  const script = join(root, 'scripts', name);
   return spawnSync(process.execPath, [script], { cwd: root, stdio: ['ignore', 2, 2] }).status === 0;
 }
 
@@ -59,7 +62,8 @@ function sourceFiles() {
 /** @param {string[]} sources */
 function fingerprint(sources) {
   const hash = createHash('sha256');
-  for (const path of [...sources, ...projects, 'package.json', 'package-lock.json']) {
+  const otherInputs = ['proto', 'scripts'].flatMap((folder) => filesBelow(root, folder));
+  for (const path of [...sources, ...otherInputs, ...projects, 'package.json', 'package-lock.json']) {
     const { size, mtimeMs } = statSync(join(root, path));
     hash.update(`${path} ${size} ${mtimeMs}\n`);
   }

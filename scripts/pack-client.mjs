@@ -6,15 +6,12 @@
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join, relative, resolve } from 'node:path';
-import { build } from 'esbuild';
-import { writeLicenses } from './licenses.mjs';
+import { join, resolve } from 'node:path';
+import { SDK_ENTRIES, writePortable } from './portable.mjs';
 import { root } from './root.mjs';
 
 const NAME = 'fulcrum-client';
-const built = join(root, 'dist', 'src');
-/** As in the whole package. */
-const entries = { index: 'index', resilience: 'client/resilience/index' };
+const PAGE_LINK = /\[([^\]]+)\]\((?!https?:|#)([^)#]*)[^)]*\)/g;
 
 /** npm says where to, to `npm pack --pack-destination`, and runs this from there. */
 const folder = process.argv[2] ?? process.env['npm_config_pack_destination'] ?? '.';
@@ -24,10 +21,9 @@ await pack(resolve(process.env['INIT_CWD'] ?? '.', folder));
 async function pack(destination) {
   const stage = mkdtempSync(join(tmpdir(), `${NAME}-`));
   try {
-    await writePrograms(stage);
-    writeTypes(stage);
+    await writePortable(SDK_ENTRIES, join(stage, 'dist'), renamed);
     writeFileSync(join(stage, 'package.json'), JSON.stringify(manifest(), undefined, 2));
-    writeFileSync(join(stage, 'README.md'), readme());
+    writeDocs(stage);
     cpSync(join(root, 'LICENSE'), join(stage, 'LICENSE'));
     cpSync(join(root, 'proto'), join(stage, 'proto'), { recursive: true });
     mkdirSync(destination, { recursive: true });
@@ -39,71 +35,68 @@ async function pack(destination) {
   }
 }
 
-/** @param {string} stage */
-async function writePrograms(stage) {
-  const { metafile, outputFiles } = await build({
-    absWorkingDir: root,
-    entryPoints: Object.fromEntries(Object.entries(entries).map(([name, path]) => [name, join(built, `${path}.js`)])),
-    outdir: join(stage, 'dist'),
-    bundle: true,
-    // What only operators need is loaded when they ask for it.
-    splitting: true,
-    platform: 'node',
-    format: 'esm',
-    target: 'node20.19',
-    // Native decoding is optional, and nothing is to be compiled. The driver is installed by whoever needs it.
-    external: ['msgpackr-extract', 'cassandra-driver'],
-    define: { 'process.env.MSGPACKR_NATIVE_ACCELERATION_DISABLED': '"true"' },
-    // Packages of the older kind load Node's own modules by it.
-    banner: {
-      js: `import { createRequire as __requireOf } from 'node:module'; const require = __requireOf(import.meta.url);`,
-    },
-    logLevel: 'warning',
-    metafile: true,
-    write: false,
-  });
-  for (const { path, text } of outputFiles) writeText(path, renamed(text));
-  writeLicenses(metafile, join(stage, 'dist', 'licenses.txt'));
-}
-
-/** Those that the entries lead to, as the compiler wrote them.
- * @param {string} stage
- */
-function writeTypes(stage) {
-  const found = new Set(Object.values(entries).map((path) => join(built, `${path}.d.ts`)));
-  for (const path of found) {
-    const text = readFileSync(path, 'utf8');
-    for (const [, target = ''] of text.matchAll(/(?:from |import\()'(\.[^']+)\.js'/g)) {
-      found.add(join(dirname(path), `${target}.d.ts`));
-    }
-    writeText(join(stage, 'types', relative(built, path)), renamed(text));
-  }
-}
-
 function manifest() {
   /** @type {Readonly<Record<string, unknown>>} */
   const { version, license, type, engines, keywords, peerDependencies, peerDependenciesMeta } = JSON.parse(
     readFileSync(join(root, 'package.json'), 'utf8'),
   );
-  const exported = Object.entries(entries).map(([name, path]) => [
-    name === 'index' ? '.' : `./${name}`,
-    { types: `./types/${path}.d.ts`, default: `./dist/${name}.js` },
-  ]);
+  const exported = Object.keys(SDK_ENTRIES).map((name) => {
+    const [esm, commonJs] = [`./dist/${name}.mjs`, `./dist/${name}.cjs`];
+    // Bundlers (`module`) and Node (`module-sync`) load one copy for both import and require. Types are beside each file.
+    return [name === 'index' ? '.' : `./${name}`, { module: esm, 'module-sync': esm, require: commonJs, default: esm }];
+  });
+  // For resolvers that do not read `exports`.
+  const fallbacks = {
+    main: './dist/index.cjs',
+    types: './dist/index.d.cts',
+    typesVersions: { '*': { resilience: ['./dist/resilience.d.cts'] } },
+  };
   const description = 'The client of Fulcrum, a distributed key-value store with tunable consistency. No dependencies.';
   const exports = { ...Object.fromEntries(exported), './package.json': './package.json' };
   const peers = { peerDependencies, peerDependenciesMeta };
-  return { name: NAME, version, description, keywords, license, type, engines, exports, sideEffects: false, ...peers };
+  return {
+    name: NAME,
+    version,
+    description,
+    keywords,
+    license,
+    type,
+    engines,
+    ...fallbacks,
+    exports,
+    sideEffects: false,
+    ...peers,
+  };
 }
 
-/** The page about the SDK; links to other pages would lead nowhere. */
-function readme() {
+/** Writes docs/sdk.md as the README, and beside it the pages in its list of links. Links to other pages become text.
+ * @param {string} stage
+ */
+function writeDocs(stage) {
   const about = `# ${NAME}
 
-The client of Fulcrum alone: no dependencies, nothing to compile. The package \`fulcrum-kv\` has it as well, with the cluster, its command and its chaos harness.`;
-  const page = readFileSync(join(root, 'docs', 'sdk.md'), 'utf8');
-  return renamed(page)
-    .replace(/^# .*$/m, () => about)
-    .replaceAll(/\[([^\]]+)\]\((?!https?:|#)[^)]*\)/g, '$1');
+The SDK of Fulcrum, a distributed key-value store with tunable consistency. It has no dependencies or native code, and works with \`import\`, \`require\`, Jest and esbuild. The server, the \`fulcrum\` command and the chaos harness are in \`fulcrum-kv\`.`;
+  const sdk = readPage('sdk.md');
+  const pages = [...sdk.matchAll(/^[-|] \[[^\]]+\]\(([\w-]+\.md)\)/gm)].map(([, name = '']) => name);
+  /** @param {string} name @param {string} text */
+  const write = (name, text) => {
+    const linked = text.replaceAll(PAGE_LINK, (link, label, page) => {
+      if (page === 'sdk.md') return link.replace('(sdk.md', '(README.md');
+      return pages.includes(page) ? link : label;
+    });
+    writeFileSync(join(stage, name), linked);
+  };
+  write(
+    'README.md',
+    renamed(sdk).replace(/^# .*$/m, () => about),
+  );
+  // The installation page describes both packages by name.
+  for (const name of pages) write(name, name === 'installation.md' ? readPage(name) : renamed(readPage(name)));
+}
+
+/** @param {string} name */
+function readPage(name) {
+  return readFileSync(join(root, 'docs', name), 'utf8');
 }
 
 /** Names itself instead of the whole package, but for what only that one has.
@@ -111,10 +104,4 @@ The client of Fulcrum alone: no dependencies, nothing to compile. The package \`
  */
 function renamed(text) {
   return text.replaceAll(/fulcrum-kv(?!\/(?:cluster|chaos))/g, NAME);
-}
-
-/** @param {string} path @param {string} text */
-function writeText(path, text) {
-  mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, text);
 }

@@ -4,15 +4,10 @@
  * Made by protobufjs itself: the usual loader also describes every message for reflection, which takes every process that
  * talks to a cluster as long again as all the rest.
  */
-import { createRequire } from 'node:module';
-import { dirname, join } from 'node:path';
 import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
 import protobuf from 'protobufjs';
 import { asIs } from './frame-stream.js';
-
-/** Found from the package's root: this file also runs as a part of a node's bundled program. */
-export const PROTO_FOLDER = join(dirname(createRequire(import.meta.url).resolve('fulcrum-kv/package.json')), 'proto');
-export const PROTO_FILES = ['kv.proto', 'peer.proto', 'admin.proto', 'chaos.proto'];
+import { protoSources } from './proto-files.js';
 
 /** How messages look to the code. */
 export const PROTO_OPTIONS = { longs: Number, enums: String, defaults: true } as const;
@@ -33,8 +28,8 @@ export function textFieldsOf(method: string): ReadonlySet<number> {
 
 function loadProtos(): protobuf.Root {
   const root = new protobuf.Root();
-  root.resolvePath = (_origin, file) => join(PROTO_FOLDER, file);
-  root.loadSync(PROTO_FILES).resolveAll();
+  for (const source of protoSources()) protobuf.parse(source, root);
+  root.resolveAll();
   return root;
 }
 

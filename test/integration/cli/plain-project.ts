@@ -9,9 +9,9 @@ import type { ExecutionContext } from 'ava';
 
 export const run = promisify(execFile);
 export const CHECKOUT = fileURLToPath(new URL('../../../../', import.meta.url));
-const COMPILER = join(CHECKOUT, 'node_modules', 'typescript-native', 'bin', 'tsc');
+export const COMPILER = join(CHECKOUT, 'node_modules', 'typescript-native', 'bin', 'tsc');
 
-const COMPILER_OPTIONS = {
+export const COMPILER_OPTIONS = {
   target: 'ES2022',
   module: 'NodeNext',
   lib: ['ES2023', 'ESNext.Disposable', 'DOM'],
@@ -49,6 +49,6 @@ export async function outputOf(program: string, project: string, ...args: readon
 }
 
 /** What the compiler or the program said is the reason, not that its exit code was not 0. */
-function withOutput(error: Error & { readonly stdout?: string; readonly stderr?: string }): never {
+export function withOutput(error: Error & { readonly stdout?: string; readonly stderr?: string }): never {
   throw new Error(`${error.message}\n${error.stdout ?? ''}${error.stderr ?? ''}`, { cause: error });
 }

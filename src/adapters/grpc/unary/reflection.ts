@@ -6,7 +6,8 @@ import type { MethodDefinition, Server, ServerDuplexStream, ServiceDefinition, U
 import { asIs, type FrameCall } from '../frame-stream.js';
 import { CodecError } from '../../wire/codec-error.js';
 import { frameRefusal } from '../grpc-errors.js';
-import { PROTO_FILES, PROTO_FOLDER, PROTO_OPTIONS } from '../grpc-services.js';
+import { PROTO_OPTIONS } from '../grpc-services.js';
+import { PROTO_FILES, PROTO_FOLDER } from '../proto-files.js';
 
 const VERSIONS = ['v1', 'v1alpha'] as const;
 const METHOD = 'ServerReflectionInfo';
