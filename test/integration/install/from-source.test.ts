@@ -21,7 +21,9 @@ for (const [source, specifierOf] of Object.entries(SOURCES)) {
     // Checked first, because the command would build a linked clone that the installation left unbuilt.
     t.is(await project.node('--print', `typeof require('fulcrum-kv').connect`), 'function\n');
     await project.npx('fulcrum', 'up', '--detach', ...(await ownPorts()));
-    t.teardown(async () => void (await project.npx('fulcrum', 'down')));
+    t.teardown(async () => {
+      await project.npx('fulcrum', 'down');
+    });
     await checkQuickStart(t, project);
   });
 }
