@@ -9,7 +9,7 @@ import type { Random } from '../ports/random.js';
 import type { LoggedStore } from '../ports/store.js';
 import type { NodeMemory } from './replica/node-memory.js';
 
-/** What a node is made with. */
+/** Configuration and dependencies of a node. */
 export interface NodeOptions {
   readonly self: ProcessId;
   readonly cluster: {
@@ -17,7 +17,6 @@ export interface NodeOptions {
     readonly nodes: readonly string[];
     readonly replicas: number;
     readonly policy: Policy;
-    /** Addresses of each node. */
     readonly addresses: Layout['addresses'];
   };
   readonly clock: Clock;
@@ -30,22 +29,22 @@ export interface NodeOptions {
   readonly followCodec: FollowCodec;
   readonly recordCodec: RecordCodec;
   readonly tombstoneGraceMs?: number;
-  /** Share of the requests for which it is found out what every other choice would have given; 0, unless told. */
+  /** Fraction of requests sampled to measure what other consistency levels would have returned. Default: 0. */
   readonly counterfactualShare?: number | undefined;
-  /** The node works under another policy, or may claim more, from now on. */
+  /** Called when the policy changes, and when the guarantees of a stronger policy take effect. */
   readonly onStand?: (stand: PolicyStand) => void;
-  /** What the node remembers from before, out of its store. */
+  /** Persistent metadata, loaded from the store. */
   readonly memory: NodeMemory;
-  /** What is on the disk is all that this node wrote there, as far as the disk can tell. */
+  /** Whether the local startup checks found no sign of lost data. */
   readonly isWhole: boolean;
-  /** Others keep keys from now on, or will. */
+  /** Called when the current or planned placement of keys may have changed. */
   readonly onLayout?: () => void;
-  /** The cluster goes on without this node, and knows that. */
+  /** Called once this node is decommissioned and a majority of the remaining nodes knows it. */
   readonly onRemoved: () => void;
-  /** The node takes part from now on. */
+  /** Called when this node becomes a voter. */
   readonly onVote?: () => void;
-  /** A peer knows that this node has forgotten something: a new process has to take its place, and to learn. */
+  /** Called when a peer reports that this node has lost data. The process must restart and recover as a learner. */
   readonly onDoubt: (doubt: string) => void;
-  /** The disk failed: the process must end, since it may not answer for what it could not write. */
+  /** Called on disk failure. The process must exit, because it cannot make writes durable. */
   readonly onFatal: (error: Error) => void;
 }

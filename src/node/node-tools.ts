@@ -1,4 +1,4 @@
-/** What every room of a node works with. */
+/** Builds the context that all modules of a node share. */
 import { ATTEMPT_TIMEOUT_MS, CLOCK_BOUND_MS } from '../core/defaults.js';
 import { attemptTime } from '../core/limits/attempt-time.js';
 import { ReceiptShapes } from '../core/receipt.js';

@@ -1,4 +1,4 @@
-/** One node of the cluster: takes requests, carries out those it owns, passes on the others. */
+/** One cluster node. It coordinates requests for the keys that it replicates and forwards all others. */
 import type { Ballot, Micros } from '../core/register/ballot.js';
 import { TOMBSTONE_GRACE_MS } from '../core/defaults.js';
 import { majority, type Level } from '../core/level.js';
@@ -45,11 +45,11 @@ const NO_USERS_KEPT: UserNews = { isKnown: true, epoch: 0, heard: () => undefine
 type Done = (reply: Reply) => void;
 
 export class Node implements Kv, NodeClock, Taker {
-  /** What it tells of itself while it works. */
+  /** Live statistics. */
   readonly live: Live;
-  /** With leave to read and write the cluster's own keys. */
+  /** Executes internal requests, which may access reserved keys. */
   readonly own: Kv = { execute: (request, done) => this.#executeOwn(request, done) };
-  /** What it does besides requests. */
+  /** Repair and other background tasks. */
   readonly #background: Background;
   readonly #options: NodeOptions;
   readonly #ring: Ring;
@@ -64,7 +64,7 @@ export class Node implements Kv, NodeClock, Taker {
   #stopped: Promise<void> | undefined;
   #drained: (() => void) | undefined;
 
-  /** Each part is given those that it needs; whoever wants to hear of what happens in an earlier one subscribes. */
+  /** Creates the components in dependency order. Later components subscribe to the events of earlier ones. */
   constructor(options: NodeOptions) {
     this.#options = options;
     const { self, cluster, store, memory } = options;
@@ -110,7 +110,7 @@ export class Node implements Kv, NodeClock, Taker {
     this.#tools.replica.watchedBy(this.#background);
   }
 
-  /** `users`: what it tells other nodes of them, and hears. */
+  /** Starts the node. `users` exchanges the epoch of the user list with peers through heartbeats. */
   start(users: UserNews = NO_USERS_KEPT): void {
     this.#users = users;
     this.#background.trees.start();
@@ -127,19 +127,19 @@ export class Node implements Kv, NodeClock, Taker {
     this.live.start();
   }
 
-  /** The policy under which this node works. */
+  /** This node's current policy and policy epoch. */
   get stand(): PolicyStand {
     return this.#background.policy.stand;
   }
 
-  /** Changes the policy of the cluster, unless this node may have forgotten which holds; tells how it goes. */
+  /** Changes the cluster's policy and reports progress. A non-voter refuses, because its policy may be outdated. */
   changePolicy(...[policy, report]: Parameters<AdminService['changePolicy']>): void {
     const { votes, standing } = this.#part.members;
     if (votes) this.#background.policy.change(policy, report);
     else report(refusedChange(policy, this.stand.epoch, standing.reason));
   }
 
-  /** Carried by every request between nodes. */
+  /** The policy and membership epochs, which every request between nodes carries. */
   get epochs(): Epochs {
     return { policy: this.stand.epoch, config: this.#part.members.seats.epoch };
   }
@@ -152,20 +152,20 @@ export class Node implements Kv, NodeClock, Taker {
     return this.#part.members.votes && !this.#stopping ? this.#glance.answer(request, caller) : undefined;
   }
 
-  /** Asks for other members, whom the keys then move to; `done` is told why not, or nothing once the cluster has taken it on. */
+  /** Requests a membership change. The callback receives the rejection, or undefined once the change is committed. */
   changeMembers(...args: Parameters<AdminService['changeMembers']>): void {
     this.#part.changes.ask(...args);
   }
 
-  /** Who is in the cluster, and where keys are going. */
+  /** The cluster's nodes, and any rebalance in progress. */
   get layout(): Layout {
     return this.#part.changes.layout;
   }
 
-  /** Nodes whose loss was accepted. */
+  /** Returns the nodes whose data an operator has declared lost. */
   readonly lost = (): readonly string[] => lostIn(this.#part.members.seats);
 
-  /** Whether it takes part, and why not. */
+  /** Whether this node votes and, if not, why. */
   get standing(): Standing {
     return this.#part.members.standing;
   }
@@ -174,15 +174,15 @@ export class Node implements Kv, NodeClock, Taker {
     return this.#options.self.node;
   }
 
-  /** This node's clock, or that of most nodes where it is far ahead of them. */
+  /** Returns this node's time, or the majority's time if the local clock is far ahead of it. */
   readonly now = (): Micros => this.#tools.links.now();
 
-  /** An operation for a caller that brings none, from the same source as this node's ballots. */
+  /** Generates an operation ID for a request that has none, using this node's ballot generator. */
   mint(key: string): Ballot {
     return this.#tools.mint.mint(key, this.now());
   }
 
-  /** Whether a majority of the nodes, this one included, can be reached. */
+  /** Whether this node can serve requests: it votes, has loaded the user list and can reach a majority. */
   ready(): boolean {
     const nodes = this.#ring.homeReplicas(SEATS_KEY);
     const reachable = nodes.filter((id) => id === this.id || this.reaches(id)).length;
@@ -190,7 +190,7 @@ export class Node implements Kv, NodeClock, Taker {
     return isReady && reachable >= majority(nodes.length);
   }
 
-  /** Whether it takes this peer for one that answers. */
+  /** Whether the peer is a voter that the failure detector considers alive. */
   reaches(peer: string): boolean {
     return this.#tools.links.reachable(peer);
   }
@@ -218,22 +218,22 @@ export class Node implements Kv, NodeClock, Taker {
     };
   }
 
-  /** Forgets a deletion now, if all home replicas hold it and it is old enough. */
+  /** Purges the key's tombstone immediately if all replicas have it and its grace period has passed. */
   collect(key: string, done: (collected: boolean) => void): void {
     this.#background.collect(key, done);
   }
 
-  /** A page of this node's conflict ledger, after the name `after` ('': from the beginning). */
+  /** Lists a page of this node's conflict ledger after the cursor `after` ('' for the first page). */
   conflicts(...args: Parameters<AdminService['conflicts']>): void {
     conflictsHere(this.#admission, (...page) => this.#background.conflicts(...page), ...args);
   }
 
-  /** What the cluster holds under keys of which this node is a home replica. */
+  /** Reads full records for a backup. This node must be a replica of the keys. */
   records(...args: Parameters<AdminService['records']>): void {
     wholeRecords(this.#executeOwn, this.#ring, ...args);
   }
 
-  /** Refuses new requests, waits for those in progress, and for the disk. */
+  /** Rejects new requests, then waits for in-flight requests and disk writes to finish. */
   stop(): Promise<void> {
     this.#stopped ??= this.#drain();
     return this.#stopped;

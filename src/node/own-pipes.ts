@@ -1,6 +1,6 @@
 /**
- * Pipes of clients that live in this process: nothing is packed and nothing sent, and the answers of a turn of the event loop
- * come together, as on any other pipe.
+ * Transport for clients in the node's own process, without serialization or sockets. As on a network stream, replies
+ * are batched per event loop iteration.
  */
 import type { Micros } from '../core/register/ballot.js';
 import { FulcrumError } from '../core/errors.js';
@@ -27,7 +27,7 @@ export class OwnPipes {
     this.#parts = parts;
   }
 
-  /** `name`: of the client. Throws where nobody has this token. */
+  /** Opens a stream for the client called `name`. Throws if authentication fails. */
   open(name: string, token: string | undefined, events: PipeEvents): OwnPipe {
     const who = this.#parts.access.identify({ token, certificate: undefined });
     if ('code' in who) throw new FulcrumError(who);
@@ -38,12 +38,12 @@ export class OwnPipes {
     return pipe;
   }
 
-  /** What the node says of itself has changed. */
+  /** Sends the node's updated `Hello` to every client. */
   announce(): void {
     for (const pipe of this.#open) pipe.announce();
   }
 
-  /** Whoever is no user any more has no pipe. */
+  /** Closes the streams whose credentials are no longer valid. */
   usersChanged(): void {
     for (const pipe of [...this.#open]) pipe.look();
   }
@@ -54,7 +54,7 @@ export class OwnPipes {
 }
 
 export class OwnPipe implements Pipe {
-  /** Nothing waits to be sent. */
+  /** Always 0, because requests go directly to the node. */
   readonly queuedBytes = 0;
   readonly #parts: OwnPipesParts;
   readonly #caller: Caller & { readonly who: Identity };
@@ -76,13 +76,13 @@ export class OwnPipe implements Pipe {
     this.#later(() => events.opened(parts.hello()));
   }
 
-  /** The client has looked at keys and values, as whoever takes requests in does. */
+  /** Executes the requests. The client has already validated their keys and values. */
   send(batch: readonly PipeRequest[]): void {
     for (const { id, request } of batch)
       this.#parts.kv.execute(request, (reply) => this.#reply(id, reply), this.#caller);
   }
 
-  /** What a read at ONE gives at once; undefined: it has to be sent. */
+  /** Reads a key at ONE synchronously. Returns undefined if the read needs the normal request path. */
   atHand(key: string): ValueReply | undefined {
     if (this.#isClosed) return undefined;
     const request = { kind: 'get', key, level: 'ONE', allowStale: false, timeoutMs: 1 } as const;
@@ -102,7 +102,7 @@ export class OwnPipe implements Pipe {
     if (who.grants === undefined) this.end(new FulcrumError(this.#parts.access.refusal(who, 'read', '')!));
   }
 
-  /** The client is told why. */
+  /** Closes the stream and reports the reason to the client. */
   end(reason: Error): void {
     if (this.#isClosed) return;
     this.close();

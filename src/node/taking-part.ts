@@ -1,4 +1,4 @@
-/** Puts the rooms together that decide whether a node takes part, and hands on what other nodes ask in the background. */
+/** Wires up the membership and rebalance components, and routes background requests from peers to them. */
 import type { Kv } from '../ports/kv.js';
 import { Learner } from './members/learner.js';
 import { MemberAnswers } from './members/member-answers.js';
@@ -12,11 +12,11 @@ import type { Background } from './repair/background.js';
 
 interface TakingPartParts extends Omit<MembersParts, 'learner' | 'register' | 'onSeats' | 'onLayout'> {
   readonly background: Background;
-  /** The cluster as it was when it was made. */
+  /** The cluster's initial configuration. */
   readonly cluster: NodeOptions['cluster'];
-  /** Carries out a request of the node's own. */
+  /** Executes an internal request. */
   readonly execute: Kv['execute'];
-  /** This node goes by other seats from now on. */
+  /** Called when the membership configuration changes, and when this node becomes a voter. */
   readonly onSeats: () => void;
 }
 
@@ -24,7 +24,7 @@ export interface TakingPart {
   readonly members: Members;
   readonly mover: Mover;
   readonly changes: MemberChanges;
-  /** What the links to the other nodes ask for. */
+  /** Handlers for peer requests and link events. */
   readonly service: Pick<PeerService, 'members' | 'background'>;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Samples the requests that this node carries out, and finds out what every other choice would have given them. It
- * begins after the answer, looks on, and never changes or delays it.
+ * Samples the requests that this node coordinates and measures the latency and staleness that each other consistency
+ * level would have produced. Sampling never changes or delays the reply.
  */
 import { AcknowledgedWrites, type AcknowledgedWrite } from '../../core/live/acknowledged-writes.js';
 import { delayOf } from '../../core/live/bounded-staleness.js';
@@ -18,26 +18,26 @@ import type { Tools } from '../requests/tools.js';
 
 interface CounterfactualParts {
   readonly tools: Tools;
-  /** Of the requests, 0 to 1; 0 switches it off. */
+  /** Fraction of requests to sample, 0 to 1. 0 disables sampling. */
   readonly share: number;
-  /** A sampled read was answered at this level, and the answer was stale or not. */
+  /** Called for each sampled read with its level and whether it returned stale data. */
   readonly onChecked: (level: Level, isStale: boolean) => void;
 }
 
 type AnsweredRead = Pick<Pending, 'key' | 'homes' | 'level' | 'startedMs'>;
 
-/** What this node knows of its own writes. */
+/** Recent writes that this node acknowledged as coordinator. */
 export interface Acknowledged {
-  /** Of one key. */
+  /** Acknowledged writes of the requested key. */
   readonly writes: readonly AcknowledgedWrite[];
-  /** The last one of any key that was timed. */
+  /** Replica latencies of the most recent sampled write, of any key. */
   readonly timed: TimedWrite | null;
 }
 
 export class Counterfactuals {
   readonly log: CounterfactualLog;
   readonly #parts: CounterfactualParts;
-  /** Takes up to five megabytes, which a node that samples nothing does without. */
+  /** Uses up to 5 MB, so it is allocated only if sampling is enabled. */
   readonly #acknowledged: AcknowledgedWrites | undefined;
   readonly #reads: Sampler;
   readonly #writes: Sampler;
@@ -55,7 +55,7 @@ export class Counterfactuals {
     this.#writes = new Sampler(parts.share, perSecondMax, unit);
   }
 
-  /** A request of a client, here or sent on by a peer, has just been answered by this node. */
+  /** Called after this node replies to a client request, received directly or forwarded by a peer. */
   answered(pending: Pending, reply: Reply): void {
     if (this.#parts.share === 0) return;
     if (pending.request.kind === 'get') {
@@ -69,7 +69,7 @@ export class Counterfactuals {
     this.#sample({ key, homes, level: 'ONE', startedMs: this.#parts.tools.clock.monotonicMs() }, reply);
   }
 
-  /** A write is about to be sent to the home replicas: undefined unless it is one of the sampled. */
+  /** Starts timing a write that is about to be sent to the replicas. Returns undefined if it is not sampled. */
   timed(write: WriteToTime): SampledWrite | undefined {
     if (this.#parts.share === 0 || !this.#writes.takes()) return undefined;
     const sampled = new SampledWrite(write, this.#parts.tools.clock, this.#onWritten);
@@ -81,7 +81,7 @@ export class Counterfactuals {
     return { writes: this.#acknowledged?.of(key) ?? [], timed: this.#timed };
   }
 
-  /** Once a second: ends what has waited long enough. */
+  /** Called once a second to update the samplers and finish samples that have timed out. */
   second(): void {
     this.#reads.second();
     this.#writes.second();
@@ -131,7 +131,7 @@ export class Counterfactuals {
     this.log.addTimed(self.node, this.#timed);
   };
 
-  /** This node's own first; undefined where that did not answer. */
+  /** Returns each replica's delay, this node first, or undefined if the local replica did not reply. */
   #delays(homes: readonly string[], arrivals: ReadonlyMap<string, number>): NodeDelay[] | undefined {
     const { self, links } = this.#parts.tools;
     if (!arrivals.has(self.node)) return undefined;

@@ -1,4 +1,4 @@
-/** What this node tells of itself while it works: counters for metrics, and a sample each second for whoever watches. */
+/** Live statistics of a node: counters for metrics, and one sample per second for subscribers. */
 import { LIVE_PERIOD_MS } from '../../core/defaults.js';
 import type { Level } from '../../core/level.js';
 import type { LiveSample } from '../../core/live/live-sample.js';
@@ -17,10 +17,10 @@ import type { SampledWrite, WriteToTime } from '../requests/sampled-write.js';
 import type { Tools } from '../requests/tools.js';
 
 interface LiveParts {
-  /** Its name. */
+  /** Cluster name. */
   readonly cluster: string;
   readonly tools: Tools;
-  /** Of the requests that are sampled, 0 to 1. */
+  /** Fraction of requests to sample, 0 to 1. */
   readonly share: number;
   readonly state: () => NodeState;
 }
@@ -57,29 +57,29 @@ export class Live implements LiveSource {
     this.#watchers.end();
   }
 
-  /** How many requests of clients were answered so far. */
+  /** Number of client requests answered so far. */
   get calls(): number {
     return this.#requests.calls;
   }
 
-  /** A request has its answer. */
+  /** Records a completed request. */
   answered(pending: Pending, reply: Reply): void {
     const { operation, level, startedMs, homes } = pending;
     const { origin } = pending.source;
     if (isOwnLook(pending.request, origin)) return;
     const { clock, self } = this.#parts.tools;
     this.#requests.add(operation, level, reply, (clock.monotonicMs() - startedMs) / 1_000, origin === 'client');
-    // What was sent on is sampled where it was carried out.
+    // A forwarded request is sampled by the node that coordinated it.
     if (origin !== 'self' && homes.includes(self.node)) this.#counterfactuals.answered(pending, reply);
   }
 
-  /** A client's read at ONE has its answer. */
+  /** Records a read at ONE that the local fast path served. */
   glanced(key: string, homes: readonly string[], reply: ValueReply): void {
     this.#requests.add('get', 'ONE', reply, 0, true);
     this.#counterfactuals.glanced(key, homes, reply);
   }
 
-  /** A request was turned away before anything was done. */
+  /** Records a request that was rejected before it was executed. */
   refused(request: GetRequest | MutateRequest, level: Level, reply: Reply, origin: Origin): void {
     if (isOwnLook(request, origin)) return;
     this.#requests.add(operationKind(request), level, reply, 0, origin === 'client');
@@ -93,7 +93,7 @@ export class Live implements LiveSource {
     return this.#counterfactuals.acknowledgedOf(key);
   }
 
-  /** Tells each second what happened in it; returns what ends that, or undefined where too many watch already. */
+  /** Subscribes to the samples. Returns an unsubscribe function, or undefined if there are too many subscribers. */
   watch(watcher: LiveWatcher): (() => void) | undefined {
     return this.#watchers.watch(watcher);
   }
@@ -162,7 +162,7 @@ export class Live implements LiveSource {
   }
 }
 
-/** Nodes ask for the users by themselves: that is nobody's traffic. */
+/** Whether the request is a node's internal access to the user list, which is not counted as traffic. */
 function isOwnLook({ key }: GetRequest | MutateRequest, origin: Origin): boolean {
   return origin !== 'client' && key === USERS_KEY;
 }

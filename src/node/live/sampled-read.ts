@@ -1,6 +1,6 @@
 /**
- * Asks all home replicas what they hold of one key, after a read of it was answered: plain reads over the links, as a
- * quorum read sends them, and which writes of the key they have acknowledged.
+ * Checks a completed read for staleness. It requests every replica's version of the key, as a quorum read does, and the
+ * writes of that key which each replica has acknowledged.
  */
 import type { AcknowledgedWrite } from '../../core/live/acknowledged-writes.js';
 import type { BallotPlace, Micros } from '../../core/register/ballot.js';
@@ -19,7 +19,7 @@ interface ReadToSample {
   readonly actual: ActualAnswer | undefined;
   /** Writes of the key that this node has acknowledged. */
   readonly acknowledged: readonly AcknowledgedWrite[];
-  /** A peer has told how long a write of its took. */
+  /** Called when a peer reports the replica latencies of its last sampled write. */
   readonly onTimed: (writer: string, timed: TimedWrite) => void;
 }
 
@@ -45,7 +45,7 @@ export class SampledRead implements ReplySink {
     this.#onTimed = sample.onTimed;
     this.#onDone = onDone;
     this.#startedMs = clock.monotonicMs();
-    // Every other home replica owes two answers.
+    // Each other replica sends two replies: its version and its acknowledged writes.
     this.#owing = this.#others.length * 2;
     this.read = new CounterfactualRead({
       self: self.node,

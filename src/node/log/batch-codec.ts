@@ -1,4 +1,4 @@
-/** A batch as the payload of an entry: its frames, its records, its notes, in the order in which they are replayed. */
+/** Encodes a batch as the payload of a write-ahead log entry, in replay order: frames, records, metadata entries. */
 import { type PayloadReader, type PayloadWriter } from '../../core/log/payload.js';
 import type { RecordCodec } from '../../ports/codecs.js';
 import { NOTE_SPACES, type NoteChange, type StoreBatch, type StoreChange } from '../../ports/store.js';
@@ -35,7 +35,7 @@ export function readBatch(from: PayloadReader, codec: RecordCodec): LoggedBatch 
   const notes = listOf(from, () => {
     const space = NOTE_SPACES[from.count()]!;
     const name = from.text();
-    // The entry's memory is that of a whole segment.
+    // Copy the bytes, because a view would keep the whole segment in memory.
     return { space, name, bytes: from.blob()?.slice() ?? null };
   });
   return { frames, records, notes };

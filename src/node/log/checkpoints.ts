@@ -1,10 +1,13 @@
-/** Brings what the log has made durable into the store behind it, where listings look and where a start begins. */
+/**
+ * Flushes committed changes from the write-ahead log (WAL) to the backing store (LevelDB), which serves scans and is
+ * the starting point for recovery.
+ */
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { NoteChange, Store } from '../../ports/store.js';
 import type { PendingChanges, Slices } from './pending-changes.js';
 import type { Checkpoint, SegmentedLog } from './segmented-log.js';
 
-/** A log that is not long is brought over so long after its first change. */
+/** Delay from the first unflushed change to a checkpoint, unless the size of the WAL triggers one earlier. */
 const PERIOD_MS = 10_000;
 
 type Done = (error: Error | null) => void;
@@ -19,17 +22,17 @@ interface CheckpointsOptions {
   readonly log: SegmentedLog;
   readonly pending: PendingChanges;
   readonly clock: Clock;
-  /** Segments may have been released; or, with an error, never will be again. */
+  /** Called when a checkpoint ends, which may free segments. After an error, no segment is ever freed again. */
   readonly onEnd: Done;
 }
 
 export class Checkpoints {
   readonly #options: CheckpointsOptions;
-  /** Jobs that take turns, a slice each. */
+  /** Flush jobs, served round-robin, one slice at a time. */
   readonly #jobs: Job[] = [];
   #isBringing = false;
   #isRunning = false;
-  /** A slice was not written: from then on, nobody can be told that the store behind has everything. */
+  /** The first write error. All later flushes fail with it, because the backing store is missing changes. */
   #failure: Error | null = null;
   #timer: Timer | undefined;
 
@@ -37,7 +40,7 @@ export class Checkpoints {
     this.#options = options;
   }
 
-  /** The log may have grown. */
+  /** Starts or schedules a checkpoint if the WAL has unflushed entries. */
   changed(): void {
     if (this.#isRunning || !this.#options.log.isAhead) return;
     if (this.#options.log.isLong) this.begin();
@@ -71,13 +74,13 @@ export class Checkpoints {
     });
   }
 
-  /** Calls back once these changes are in the store behind; at once where there are none. */
+  /** Writes these changes to the backing store, then calls `done`, possibly synchronously. */
   bring(slices: Slices, done: Done): void {
     this.#jobs.push({ slices, done });
     if (!this.#isBringing) this.#bringNext();
   }
 
-  /** One slice at a time, made when its turn has come: the newest of what is pending is also what is written last. */
+  /** Writes the next slice. Each slice is built just before it is written, so old data never overwrites newer data. */
   #bringNext(): void {
     const job = this.#jobs.shift();
     this.#isBringing = job !== undefined;

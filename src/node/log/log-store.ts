@@ -1,6 +1,6 @@
 /**
- * A store whose writes are durable after one synced write to a log. The store behind it follows in checkpoints; what it
- * does not have yet is in memory.
+ * A store with a write-ahead log (WAL): a batch is durable after one synced append. Changes stay in memory until a
+ * checkpoint flushes them to the backing store (LevelDB).
  */
 import { closedFailure } from '../../core/errors.js';
 import { PayloadWriter } from '../../core/log/payload.js';
@@ -16,13 +16,13 @@ import type { PendingChanges, Slices } from './pending-changes.js';
 import type { SegmentedLog } from './segmented-log.js';
 
 export interface LogStoreParts {
-  /** The store behind the log. Carries out writes one at a time and in order. */
+  /** The backing store. It must apply writes one at a time, in order. */
   readonly store: Store;
   readonly log: SegmentedLog;
   readonly pending: PendingChanges;
   readonly codec: RecordCodec;
   readonly clock: Clock;
-  /** Is told of each batch once it is durable. */
+  /** Called with each batch once it is durable. */
   readonly took?: ((batch: StoreBatch) => void) | undefined;
 }
 
@@ -43,7 +43,7 @@ export class LogStore implements LoggedStore {
   #isWriting = false;
   #failure: Error | undefined;
   #closing: Promise<void> | undefined;
-  /** Told whenever a write or a checkpoint has ended, while the store is being closed. */
+  /** Set while the store is closing. Called after each write or checkpoint. */
   #onEnd: (() => void) | undefined;
 
   constructor(parts: LogStoreParts) {
@@ -52,7 +52,7 @@ export class LogStore implements LoggedStore {
     this.#checkpoints.changed();
   }
 
-  /** Whether the last process that wrote to it has lost nothing, as far as the log can tell. */
+  /** False if the WAL had a torn or truncated end at startup, so entries may have been lost. */
   get isWhole(): boolean {
     return !this.#parts.log.wasTorn;
   }
@@ -110,7 +110,7 @@ export class LogStore implements LoggedStore {
     this.#parts.store.forgetExpiries(expiries, done);
   }
 
-  /** Answers the writes that were handed over, and leaves nothing to be replayed. */
+  /** Finishes queued writes and takes a final checkpoint, so the next start has nothing to replay. */
   close(): Promise<void> {
     this.#closing ??= new Promise<void>((resolve) => {
       this.#onEnd = () => {
@@ -155,7 +155,7 @@ export class LogStore implements LoggedStore {
       return clock.defer(() => done(error instanceof Error ? error : new Error(String(error))));
     }
     log.append(this.#payload.end(), (error) => {
-      // What was written in part would stand before every later entry.
+      // Fail all later writes too, because they would follow a partially written entry.
       if (error !== null) this.#failure = error;
       done(error);
     });
@@ -167,7 +167,7 @@ export class LogStore implements LoggedStore {
     this.#onEnd?.();
   }
 
-  /** Calls `ask` once the store behind has these changes. */
+  /** Flushes these changes to the backing store, then calls `ask`. */
   #after<T>(slices: Slices, done: Done<T>, nothing: T, ask: () => void): void {
     this.#checkpoints.bring(slices, (error) => {
       if (error === null) ask();
@@ -175,7 +175,7 @@ export class LogStore implements LoggedStore {
     });
   }
 
-  /** Whoever reads may change what they are given, and what waits for the store behind must not change with it. */
+  /** Copies a pending record, so that a reader cannot mutate data that has yet to be flushed. */
   #copyOf(record: Record | null): Record | undefined {
     const { codec } = this.#parts;
     return record === null ? undefined : codec.decode(codec.encode(record));

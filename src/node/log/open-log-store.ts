@@ -1,4 +1,4 @@
-/** Opens the log of a node and the store behind it, and brings back what the store does not have yet. */
+/** Crash recovery: opens a node's write-ahead log (WAL) and replays the entries after the last checkpoint. */
 import { hashText } from '../../core/hash.js';
 import { PayloadReader } from '../../core/log/payload.js';
 import type { Record } from '../../core/register/register.js';
@@ -15,20 +15,20 @@ import { PendingChanges } from './pending-changes.js';
 import { SegmentedLog, type Checkpoint } from './segmented-log.js';
 
 export interface LogStoreOptions extends Pick<LogStoreParts, 'took'> {
-  /** The store behind the log. Carries out writes one at a time and in order. */
+  /** The backing store. It must apply writes one at a time, in order. */
   readonly store: Store;
   readonly disk: LogDisk;
   readonly codec: RecordCodec;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
-  /** Undefined: no frame was ever written. */
+  /** Replays logged replication frames. May be omitted if the WAL contains none. */
   readonly frames?: FrameReplay | undefined;
-  /** 32 MiB unless told. */
+  /** Size of a WAL segment. Default: 32 MiB. */
   readonly segmentBytes?: number | undefined;
 }
 
-/** Calls back with the error where the log or the store is damaged or cannot be read: nothing was changed then. */
+/** Opens the store. If the WAL or backing store is corrupt or unreadable, passes an error and changes nothing. */
 export function openLogStore(options: LogStoreOptions, done: (opened: LogStore | Error) => void): void {
   findCheckpoint(options, (checkpoint) => {
     if (checkpoint instanceof Error) return done(checkpoint);
@@ -48,7 +48,7 @@ export function openLogStore(options: LogStoreOptions, done: (opened: LogStore |
   });
 }
 
-/** A store without one had no log: it is new, or of a version that wrote straight to it. */
+/** Reads the checkpoint, or creates the first one if the store is new or was written by a version without a WAL. */
 function findCheckpoint(
   { store, disk, random, log }: LogStoreOptions,
   done: (found: Checkpoint | Error) => void,
@@ -68,7 +68,7 @@ function findCheckpoint(
   });
 }
 
-/** Everything after the checkpoint, in order, over whatever the store behind has by now: that is never older. */
+/** Replays the batches in order on top of the backing store, whose records are at least as new as the checkpoint. */
 function replay(
   batches: readonly LoggedBatch[],
   { id }: Checkpoint,

@@ -1,6 +1,6 @@
 /**
- * What is durable in the log and not yet in the store behind it: the newest record or note of each name. It leaves in
- * slices, each small enough to be written without holding up the event loop.
+ * The memtable: the latest records and metadata entries that are durable in the write-ahead log but not yet in the
+ * backing store. They are flushed in slices small enough not to block the event loop.
  */
 import type { Micros } from '../../core/register/ballot.js';
 import type { Record } from '../../core/register/register.js';
@@ -8,13 +8,13 @@ import type { RecordCodec } from '../../ports/codecs.js';
 import { NOTE_SPACES, type NoteChange, type NoteSpace, type StoreBatch, type StoreChange } from '../../ports/store.js';
 import { RecordTable } from '../records/record-table.js';
 
-/** About half a millisecond of encoding. */
+/** Maximum changes per slice. Encoding this many takes about half a millisecond. */
 const SLICE_CHANGES = 128;
 const SLICE_BYTES = 256 * 1024;
 
 export type Slices = Generator<StoreBatch, void>;
 
-/** The records that changed between the beginnings of two checkpoints. They are let go together. */
+/** The records that changed between the starts of two checkpoints. A generation is freed as a unit. */
 interface Generation {
   readonly records: RecordTable;
   readonly removed: Set<string>;
@@ -22,17 +22,17 @@ interface Generation {
 }
 
 export class PendingChanges {
-  /** The same as the newest, unless a checkpoint is under way. */
+  /** Equal to `#newest` unless a checkpoint is running. */
   #oldest: Generation;
   #newest: Generation;
   readonly #notes = new Map(NOTE_SPACES.map((space) => [space, new Map<string, Uint8Array | null>()]));
-  /** Keys of which a listing of the store behind would not say what it should. */
+  /** Keys that may have been created or deleted, so a listing of the backing store could be wrong about them. */
   readonly #unlisted = new Set<string>();
   readonly #expiring = new Map<string, Micros>();
-  /** No value among them expires before this. */
+  /** Lower bound on the expiry times in `#expiring`. */
   #earliestExpiry = Infinity;
 
-  /** @param seed - of the hashes of keys */
+  /** @param seed - Seed for hashing keys. */
   constructor(
     private readonly codec: RecordCodec,
     private readonly seed: number,
@@ -46,21 +46,21 @@ export class PendingChanges {
     for (const { space, name, bytes } of notes) this.#notes.get(space)!.set(name, bytes);
   }
 
-  /** null: it was removed. undefined: the store behind has it as it is. */
+  /** Returns the key's pending record, null if the record was removed, or undefined if no change is pending. */
   record(key: string): Record | null | undefined {
     return newestFrom(this.#oldest, key);
   }
 
   /**
-   * Somebody begins to read the store behind, whose answer may be older than what goes there meanwhile. What is returned
-   * tells the newest record of a key, as `record` does, also if that has gone there since.
+   * Returns a lookup like {@link record} that also finds changes flushed after this call. Call it before reading the
+   * backing store, because that read can miss a concurrent flush.
    */
   readBehind(): (key: string) => Record | null | undefined {
     const oldest = this.#oldest;
     return (key) => newestFrom(oldest, key);
   }
 
-  /** Everything that is here now, and of what changes meanwhile the newest. Each slice is written before the next is taken. */
+  /** Yields the latest version of every change pending at the start. Write each slice before taking the next. */
   *all(): Slices {
     const { records, removed } = this.#newest;
     this.#newest = this.#newest.next = this.#generation();
@@ -70,12 +70,12 @@ export class PendingChanges {
     for (const space of NOTE_SPACES) yield* this.notesOf(space);
   }
 
-  /** What a listing of keys would miss or show wrongly: not the values that merely changed. */
+  /** Yields the changes that affect key listings. Overwrites of existing values are left out. */
   unlisted(): Slices {
     return this.#recordsOf(this.#unlisted.keys(), this.#unlisted.size);
   }
 
-  /** Values that expire at `until` or before. */
+  /** Yields the pending records that expire at or before `until`. */
   expiringBy(until: Micros): Slices {
     const due: string[] = [];
     if (this.#earliestExpiry <= until) {
@@ -95,7 +95,7 @@ export class PendingChanges {
       yield { records: [], notes };
   }
 
-  /** A slice is in the store behind, synced. Notes that have changed since stay here. */
+  /** Drops the metadata entries of a flushed slice, unless they have changed again in the meantime. */
   written({ notes }: StoreBatch): void {
     for (const { space, name, bytes } of notes) {
       const pending = this.#notes.get(space)!;
@@ -139,7 +139,8 @@ function newestFrom({ records, removed, next }: Generation, key: string): Record
 }
 
 /**
- * Slices of the first `count` names, each change as it is when its slice is made: a Map or a Set gives new names last.
+ * Splits the changes for the first `count` names into slices, reading each change lazily. Maps and Sets iterate in
+ * insertion order, so `count` excludes names that are added during the iteration.
  */
 function* inSlices<T>(
   names: Iterable<string>,

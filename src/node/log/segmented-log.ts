@@ -1,29 +1,29 @@
-/** The files of a log, written one entry at a time and used again once the store behind has what is in them. */
+/** The segment files of the write-ahead log (WAL). A segment is reused once a checkpoint covers all its entries. */
 import { entriesIn, isTorn, sealEntry, unbroken } from '../../core/log/entry.js';
 import type { LogDisk, Segment } from '../../ports/log-disk.js';
 
-/** Length of a segment: after an entry that reaches beyond it, the next one begins another segment. */
+/** Segment size. An entry may extend past it; the next entry then starts another segment. */
 export const SEGMENT_BYTES = 32 * 1024 * 1024;
-/** So many full segments ask for a checkpoint, and as many may be filled while that lasts. */
+/** Number of full segments that triggers a checkpoint. The same number may be filled while the checkpoint runs. */
 const FULL_SEGMENTS = 2;
 const SEGMENTS_MAX = FULL_SEGMENTS * 2;
 
 interface FullSegment {
   readonly segment: Segment;
-  /** The position of its last entry; 0 where it has none. */
+  /** Position of the segment's last entry, or 0 if the segment is empty. */
   readonly last: number;
 }
 
-/** The place in the log up to which the store behind has what it says. */
+/** The WAL position up to which all changes are in the backing store. */
 export interface Checkpoint {
-  /** The random identity of the log. */
+  /** The WAL's random ID. */
   readonly id: string;
   readonly position: number;
 }
 
 export class SegmentedLog {
   readonly id: string;
-  /** The log ends in an entry that is not whole, or where its file was cut: it may have lost more than that. */
+  /** Whether the WAL ended in a partial entry or a truncated file at startup. Further entries may have been lost. */
   readonly wasTorn: boolean;
   readonly #disk: LogDisk;
   readonly #segmentBytes: number;
@@ -54,7 +54,8 @@ export class SegmentedLog {
   }
 
   /**
-   * The log, and what its entries after the checkpoint say. Throws where the disk has lost one that was acknowledged.
+   * Opens the WAL and returns it with the payloads of the entries after the checkpoint. Throws if an acknowledged entry
+   * is missing.
    */
   static open(disk: LogDisk, { id, position }: Checkpoint, segmentBytes = SEGMENT_BYTES): [SegmentedLog, Uint8Array[]] {
     const found = disk.segments.map((segment) => {
@@ -76,7 +77,7 @@ export class SegmentedLog {
     );
     const newest = found.at(-1);
     const { last = 0, end = 0 } = newest ?? {};
-    // After a full segment, the next entry begins any other one.
+    // If the newest segment is full, a torn entry could be at the start of any other segment.
     const wasTorn = found.some((one) =>
       one === newest
         ? isTorn(one.bytes, end, id, last + 1, disk.checksum)
@@ -93,7 +94,7 @@ export class SegmentedLog {
     return this.#durable;
   }
 
-  /** Whether a start would have something to replay. */
+  /** Whether the WAL has entries after the last checkpoint. */
   get isAhead(): boolean {
     return this.#durable > this.#released;
   }
@@ -102,12 +103,15 @@ export class SegmentedLog {
     return this.#full.length >= FULL_SEGMENTS;
   }
 
-  /** False: the next entry has to wait for {@link release}. */
+  /** False if all segments are full, so the next append must wait for {@link release}. */
   get hasRoom(): boolean {
     return this.#at < this.#segmentBytes || this.#free.length > 0 || this.#full.length + 1 < SEGMENTS_MAX;
   }
 
-  /** `entry`: with room for its head. One at a time; calls back once it is synced. */
+  /**
+   * Appends an entry and calls `done` once it is synced. `entry` must start with space for the header. Only one append
+   * may be in flight.
+   */
   append(entry: Uint8Array, done: (error: Error | null) => void): void {
     if (this.#at >= this.#segmentBytes) {
       this.#full.push({ segment: this.#current, last: this.#durable });
@@ -124,7 +128,7 @@ export class SegmentedLog {
     });
   }
 
-  /** The store behind has everything up to this position, synced. */
+  /** Frees the segments that end at or before `position`. Their changes must be synced in the backing store. */
   release(position: number): void {
     this.#released = position;
     while (this.#full.length > 0 && this.#full[0]!.last <= position) this.#free.push(this.#full.shift()!.segment);

@@ -1,4 +1,4 @@
-/** Who is asked next: one that does not answer, since its disk hangs, is not asked at once again, and holds up nobody. */
+/** Picks peers round-robin, so that one unresponsive peer (with a hung disk, for example) cannot block progress. */
 export class InTurn {
   #taken = 0;
 

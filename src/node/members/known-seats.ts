@@ -1,6 +1,6 @@
 /**
- * Who votes and who keeps keys, as this node knows it (PROTOCOL.md rule 18a): newer seats take the place of older ones,
- * durably.
+ * This node's durable copy of the membership configuration: which nodes vote and which store each key. A configuration
+ * with a higher epoch replaces the current one (docs/protocol.md rule 18a).
  */
 import { isMistaken, lostIn, type Seat, type Seats } from '../../core/members/seats.js';
 import { hasSeat, keeps, type Arc, type Ring } from '../../core/ring.js';
@@ -12,14 +12,14 @@ export interface KnownSeatsParts {
   readonly tools: Tools;
   readonly ring: Ring;
   readonly heard: HeardLogs;
-  /** Other nodes keep keys from now on, or will. */
+  /** Called when the current or planned placement of keys changes. */
   readonly onLayout: () => void;
 }
 
 export class KnownSeats {
   readonly #parts: KnownSeatsParts;
   #seats: Seats;
-  /** The newest that it has heard of: it goes by them as soon as they are written. */
+  /** The newest configuration received. It takes effect once it is durable. */
   #newest: Seats;
 
   constructor(parts: KnownSeatsParts, seats: Seats) {
@@ -32,26 +32,26 @@ export class KnownSeats {
     return this.#seats;
   }
 
-  /** This node is no member any more. */
+  /** Whether this node has been removed from the cluster. */
   get isRemoved(): boolean {
     const { layout } = this.#seats;
     return layout !== null && layout.addresses[this.#parts.tools.self.node] === undefined;
   }
 
-  /** An operator has given up what this node remembers. */
+  /** Whether an operator has declared this node's data lost. */
   get isLost(): boolean {
     return lostIn(this.#seats).includes(this.#parts.tools.self.node);
   }
 
-  /** Of a new node nobody has counted on anything yet. */
+  /** Whether this node is a replica of any range. A joining node is not, so no quorum has depended on it yet. */
   get hasKeys(): boolean {
     const { ring, tools } = this.#parts;
     return ring.homeSets.some((homes) => homes.includes(tools.self.node));
   }
 
   /**
-   * Whether it has to know these keys before it votes. Those that it only copies it learns afterwards, like any node that
-   * gets keys; once they are settled, an earlier process of it may have said that it has them.
+   * Whether this node must catch up on the range before it votes. A range that it is still copying can wait for the
+   * rebalancer. A range in the settling step cannot, because the node may have reported it complete before a restart.
    */
   isCountedOn(arc: Arc): boolean {
     const { node } = this.#parts.tools.self;
@@ -59,7 +59,7 @@ export class KnownSeats {
     return isCopied ? hasSeat(arc, node) : keeps(arc, node);
   }
 
-  /** Whether this node, which votes, is taken for an earlier process of its own that wanted to learn. */
+  /** Whether the configuration wrongly lists this voter as a learner, because of a request sent before a restart. */
   isMistakenFor(seat: Seat): boolean {
     return isMistaken(this.#seats, seat);
   }
@@ -69,8 +69,9 @@ export class KnownSeats {
   }
 
   /**
-   * `done` is told whether they are new, once this node goes by them or by newer ones: from then on it answers under older
-   * ones no more. `isWritten` false: nothing may be written into its log yet.
+   * Adopts a configuration if it is newer than the current one.
+   * @param isWritten - False skips persisting it, for use while the node may not yet write to its WAL.
+   * @param done - Called once this or a newer configuration is in effect, with whether this one was new.
    */
   adopt(seats: Seats, isWritten: boolean, done: (isNew: boolean) => void): void {
     const { tools, heard } = this.#parts;
@@ -88,7 +89,7 @@ export class KnownSeats {
     tools.replica.whenWritten(use);
   }
 
-  /** Notes the newest seats: older ones may not take the place of those that are being written. */
+  /** Persists the newest configuration received. Writing the current one could overwrite a newer one in flight. */
   write(): void {
     this.#parts.tools.replica.note(seatsNote(this.#newest));
   }
@@ -113,13 +114,13 @@ export class KnownSeats {
     if (isOther) onLayout();
   }
 
-  /** One that waits for its turn to join is in no ring yet, and can lose its disk like any other. */
+  /** Returns all other members, including those waiting to join: they are not on the ring, but can also lose a disk. */
   #peersIn({ layout }: Seats): string[] {
     const { tools, ring } = this.#parts;
     return (layout === null ? ring.members : Object.keys(layout.addresses)).filter((node) => node !== tools.self.node);
   }
 
-  /** Of the peers whose first log has been replaced, or is being. */
+  /** Returns the WAL ID of each peer whose original WAL has been or is being replaced. */
   #logsIn(seats: Seats): Map<string, string> {
     const logs = new Map<string, string>();
     for (const peer of this.#peersIn(seats)) {

@@ -1,6 +1,7 @@
 /**
- * Brings this node's records up to what a peer can tell, by comparing Merkle trees: only what differs is sent. Beside the
- * trees goes F, and the keys whose records say more than their states (PROTOCOL.md rules 2d and 18c, d, h).
+ * Synchronizes this node's records with a peer during startup catch-up, recovery and rebalancing. Merkle trees find the
+ * keys that differ. Two things that the trees do not cover are fetched separately: the ballot floor, and keys whose
+ * promise or `maxOpTime` is ahead of their accepted state (docs/protocol.md rules 2d, 18c, 18d and 18h).
  */
 import { ANTI_ENTROPY_KEYS, ANTI_ENTROPY_MENDS, LINK_QUEUE_BYTES_MAX } from '../../core/defaults.js';
 import { NO_BALLOT } from '../../core/register/ballot.js';
@@ -21,46 +22,48 @@ interface LearnerParts {
   readonly trees: TreeKeeper;
   readonly mender: KeyMender;
   readonly givingWay: GivingWay;
-  /** Epoch of the seats: who is asked has to go by the same ones. */
+  /** Returns the membership epoch. The peer must be in the same epoch. */
   readonly epoch: () => number;
 }
 
-/** As much as a message may ask for: nobody waits for a node that learns, but for it to be done. */
+/** The largest request sizes allowed, because throughput matters more than latency for a learner. */
 const PORTIONS = { nodesPerAsk: 1_024, leavesPerList: 64, keysPerList: 2_048, leavesPerListMax: 1_024 };
 
-/** What a node learns, from whom and by which rule. */
+/** One synchronization task: the peer, the key ranges and the mode. */
 export interface Lesson {
   readonly peer: string;
-  /** Which keys. */
+  /** Selects the key ranges to synchronize. */
   readonly isMeant: (arc: Arc) => boolean;
   /**
-   * `latest`: what the peer has, by a node that remembers its promises. `copied`: the same, again and again until little is
-   * written meanwhile. `settled`: what the voters have settled takes the place of what is here. `agreed`: nothing is taken;
-   * the voters, this node among them, are brought to agree. `given`: what only this node has is handed to the peer, and what
-   * had to give way there is listed in its conflict ledger.
+   * The synchronization mode:
+   * - `latest`: fetch the peer's newer records and keep the local promises.
+   * - `copied`: repeat `latest` until few keys change between passes.
+   * - `settled`: replace local records with those that a majority of voters agrees on.
+   * - `agreed`: fetch nothing, but make the voters, including this node, agree on each key.
+   * - `given`: send records that only this node has to the peer. Writes that lose go into its conflict ledger.
    */
   readonly until: 'latest' | 'copied' | 'settled' | 'agreed' | 'given';
 }
 
-/** What is left by then is soon settled. */
+/** A copy pass is repeated only if it fetched at least this many records. Fewer are quick to settle. */
 const COPIED_AGAIN_FROM = 1_000;
 
-/** Beyond so many, a key may be settled once for each peer. */
+/** Maximum number of settled keys to remember. Further keys may be settled again for each peer. */
 const SETTLED_KEPT_MAX = 500_000;
 
 export class Learner {
-  /** Records taken from others since the start. */
+  /** Number of records fetched from peers since startup. */
   learnt = 0;
   #bytes = 0;
   readonly #parts: LearnerParts;
   #comparison: TreeComparison | undefined;
-  /** What is compared now was compared before. */
+  /** Whether the current comparison repeats an earlier pass over the same ranges. */
   #isAgain = false;
-  /** In which epoch the keys of each group were copied: one peer is enough for that. */
+  /** The epoch in which each replica group was copied. Copying from one peer is enough. */
   readonly #copied = new Map<string, number>();
   /**
-   * Keys of which this node has what a majority had settled in this epoch, which is all that rule 18d asks for. Where they
-   * differ at the next peer, they were written since: to fetch them again would be to run after the callers.
+   * Keys whose majority-agreed record was fetched in this epoch, which satisfies docs/protocol.md rule 18d. They are
+   * skipped for later peers: any difference is a newer write, and a busy key would otherwise be fetched repeatedly.
    */
   #settled = { epoch: 0, keys: new Set<string>() };
 
@@ -68,42 +71,42 @@ export class Learner {
     this.#parts = parts;
   }
 
-  /** What they bring fits into half of what a link may have queued. */
+  /** Number of concurrent fetches, chosen so that records of average size fill at most half of a link's queue. */
   get #atOnce(): number {
     const fitting = (LINK_QUEUE_BYTES_MAX * this.learnt) / (2 * Math.max(this.#bytes, 1));
     return Math.min(ANTI_ENTROPY_KEYS, Math.max(ANTI_ENTROPY_MENDS, Math.floor(fitting)));
   }
 
-  /** Share of the lesson under way that is done, 0 to 1; what has changed meanwhile is not counted. */
+  /** Progress of the current task, 0 to 1. Only the first pass counts. */
   get progress(): number {
     return this.#isAgain ? 1 : (this.#comparison?.progress ?? 0);
   }
 
-  /** What was settled under earlier seats counts no more. */
+  /** Clears the set of settled keys if the membership epoch has changed. */
   forgetEarlier(): void {
     const epoch = this.#parts.epoch();
     if (epoch !== this.#settled.epoch) this.#settled = { epoch, keys: new Set() };
   }
 
-  /** `done` is told whether nothing was left out. */
+  /** Runs a synchronization task. `done` receives true if every key was synchronized. */
   learn(lesson: Lesson, done: (whole: boolean) => void): void {
     this.#isAgain = false;
     if (!this.#parts.trees.forest.isComplete) return done(false);
     if (lesson.until === 'given') return this.#compare(lesson, done);
     if (lesson.until === 'copied') return this.#copy(lesson, Infinity, done);
     if (lesson.until !== 'settled') return this.#learnOnce(lesson, done);
-    // Rule 18h: others wait for what is settled, not for copies.
+    // Copy in bulk first, because settling keys delays other requests (docs/protocol.md rule 18h).
     this.#copy(lesson, 0, (isWhole) => {
       if (isWhole) this.#learnOnce(lesson, done);
       else done(false);
     });
   }
 
-  /** `before`: records that the last time took; 0: once is enough. */
+  /** Runs one copy pass. `before` is the number of records that the previous pass fetched; 0 prevents a repeat. */
   #copy(lesson: Lesson, before: number, done: (whole: boolean) => void): void {
     const began = this.learnt;
     const epoch = this.#parts.epoch();
-    // Keys that move are copied in one epoch and settled in the next.
+    // A rebalance copies keys in one epoch and settles them in the next.
     const isMeant = (arc: Arc): boolean =>
       lesson.isMeant(arc) && (this.#copied.get(arc.group) ?? -Infinity) < epoch - 1;
     const arcs = this.#parts.ring.arcs.filter(isMeant);
@@ -137,7 +140,7 @@ export class Learner {
 
   #learnAhead(lesson: Lesson, after: string, done: (whole: boolean) => void): void {
     const { tools } = this.#parts;
-    // What the peer settles counts for this epoch once it has said that it goes by it.
+    // Keys that the peer settles count for this epoch only after the peer confirms that it is in this epoch.
     this.forgetEarlier();
     const settled = lesson.until === 'settled' ? this.#settled.keys : undefined;
     askPeer(tools, lesson.peer, { kind: 'ahead', after, epoch: this.#parts.epoch() }, 'ahead', (reply) => {
@@ -155,7 +158,7 @@ export class Learner {
     return keys.filter((key) => isMeant(this.#parts.ring.arcOf(key)));
   }
 
-  /** `settled`: keys that are left out, which those join that are taken. */
+  /** Synchronizes the keys that differ. Skips the keys in `settled`, and adds fetched keys to that set. */
   #compare(lesson: Lesson, done: (whole: boolean) => void, settled?: Set<string>): void {
     const { tools, trees } = this.#parts;
     const mendOf =
@@ -205,7 +208,7 @@ export class Learner {
 
   #take({ peer, until }: Lesson, key: string, done: (isTaken: boolean) => void): void {
     const { tools, mender, givingWay } = this.#parts;
-    // These ask no peer that would rest for its callers, and this node has callers of its own.
+    // The peer does not throttle these two modes, so throttle here to protect this node's clients.
     if (until === 'agreed') return givingWay.run(() => mender.settle(key, undefined, done));
     if (until === 'given') return givingWay.run(() => this.#give(peer, key, done));
     const settled = until === 'settled';

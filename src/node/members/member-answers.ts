@@ -1,4 +1,6 @@
-/** What a node tells those who find out what they have missed, and what it does for others before it votes itself. */
+/**
+ * Handles membership and catch-up requests from peers. Most other repair requests are declined until this node votes.
+ */
 import { SLOW_START_MS } from '../../core/defaults.js';
 import { inspect } from '../../core/repair/collection.js';
 import type { Learnt } from '../../core/register/learning.js';
@@ -14,26 +16,26 @@ interface MemberAnswersParts extends SettlingParts {
   readonly members: Members;
   readonly mover: Mover;
   readonly givingWay: GivingWay;
-  /** Answers everything else that is asked in the background. */
+  /** Handles all background requests that are not about membership. */
   readonly others: (request: Exclude<RepairRequest, MemberRequest>, done: Done) => void;
 }
 
 type Done = (reply: RepairReply) => void;
 
-/** Answered by nodes that are still learning, too: all of a cluster may start at once. */
+/** Merkle tree requests are served before this node votes, because all nodes may be starting at the same time. */
 const OF_TREES: readonly RepairRequest['kind'][] = ['roots', 'children', 'leaves'];
 
-/** For so long copies wait in one step at most: a node that dies again and again must not keep them from ever ending. */
+/** Maximum time that copying is postponed per rebalance step, so that a crash-looping node cannot block it forever. */
 const PUT_OFF_MS_MAX = 2 * SLOW_START_MS;
 
 export class MemberAnswers {
-  /** The end of this node's own slow start. */
+  /** Monotonic time at which this node's slow start ends. */
   #coldUntilMs = Infinity;
   #putOff: { readonly epoch: number; readonly untilMs: number } | undefined;
 
   constructor(private readonly parts: MemberAnswersParts) {}
 
-  /** This node votes from now on. */
+  /** Begins this node's slow start. Called when the node becomes a voter. */
   takesPart(): void {
     this.#coldUntilMs = this.parts.tools.clock.monotonicMs() + SLOW_START_MS;
   }
@@ -45,8 +47,8 @@ export class MemberAnswers {
   }
 
   /**
-   * Callers pay for one thing at a time: a busy node gives no copies during a slow start. No key lacks a voter meanwhile,
-   * and whoever copies asks again.
+   * Whether to postpone a bulk copy. A busy node declines copies while any node is in slow start, so that clients do
+   * not bear both costs together. Keys keep all their voters during a copy, and the learner retries.
    */
   #isPutOff(from: string, request: RepairRequest): boolean {
     const { ring, tools, givingWay, epoch } = this.parts;
@@ -58,7 +60,10 @@ export class MemberAnswers {
     return nowMs < this.#putOff.untilMs;
   }
 
-  /** This node, or one of those that stay: one that is removed because it dies all the time must not hold that up. */
+  /**
+   * Whether this node or a node of the target layout is in slow start. Leaving nodes are ignored, so that a
+   * crash-looping node cannot delay its own decommission.
+   */
   get #isAnyCold(): boolean {
     const { members, tools } = this.parts;
     const { links, clock } = tools;
@@ -71,8 +76,8 @@ export class MemberAnswers {
   }
 
   /**
-   * Keys that a node gets anew can. Those that it has and is behind with cannot, be it by repair or after a restart: they
-   * lack a voter meanwhile, and a copy that is behind costs callers more than its repair does.
+   * Whether the request may be throttled, which applies only to transfers to a learner. Repair and catch-up after a
+   * restart run at full speed, because a missing voter or stale replica costs clients more than the transfer does.
    */
   #canWait(from: string, request: RepairRequest): boolean {
     const { ring, members } = this.parts;

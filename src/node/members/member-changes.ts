@@ -1,4 +1,7 @@
-/** What operators ask of the members: which nodes there are to be, and how many keep each key (PROTOCOL.md rule 18). */
+/**
+ * Handles operator requests to add or decommission nodes, change the replication factor or accept data loss
+ * (docs/protocol.md rule 18).
+ */
 import type { ErrorDetails } from '../../core/errors.js';
 import type { Layout, MemberChange } from '../../core/members/layout.js';
 import { lossOf } from '../../core/members/loss.js';
@@ -9,14 +12,14 @@ import type { Members } from './members.js';
 import type { SeatRegister } from './seat-register.js';
 
 interface MemberChangesParts {
-  /** The cluster as it was when it was made. */
+  /** The cluster's initial layout. */
   readonly cluster: Omit<Layout, 'goal' | 'move'>;
   readonly members: Pick<Members, 'votes' | 'standing' | 'seats' | 'seat' | 'adopt'>;
   readonly register: SeatRegister;
   readonly tools: Tools;
 }
 
-/** By so much at most an accepted loss raises the epoch. */
+/** Upper bound of the random amount by which accepting data loss raises the membership epoch. */
 const JUMP_MAX = 2 ** 20;
 
 export class MemberChanges {
@@ -32,14 +35,15 @@ export class MemberChanges {
     return members.seats.layout ?? { nodes, replicas, addresses, goal: null, move: null };
   }
 
-  /** `done` is told why not, or nothing once the cluster has taken it on: the keys move from then on. */
+  /** Requests a change. `done` receives the rejection, or undefined once it is committed and rebalancing can start. */
   ask(change: MemberChange, done: (refused: RefusedChange | undefined) => void): void {
     const { members, register, tools } = this.#parts;
     if (change.kind === 'accept-loss') return this.#acceptLoss(change.lost, done);
     if (!members.votes) return done({ code: 'UNAVAILABLE', reason: members.standing.reason });
     let refused: RefusedChange | undefined;
     const isHere = (node: string): boolean => node === tools.self.node || tools.links.reachable(node);
-    // A node that goes first leaves keys with fewer copies for a while: a moment of silence is not enough for that.
+    // Removing an unreachable node first leaves keys with fewer copies for a while. To ignore brief outages, a node
+    // counts as reachable if it is reachable either here or when the change is applied.
     const wereHere = this.layout.nodes.filter(isHere);
     const answers = (node: string): boolean => wereHere.includes(node) || isHere(node);
     const step = (seats: Seats): Seats | undefined => {
@@ -55,8 +59,8 @@ export class MemberChanges {
   }
 
   /**
-   * Rule 18i. No majority can be asked, so this node alone decides; whoever hears of it goes by it, and the lost ones learn as
-   * after any loss.
+   * Declares the data of these nodes lost (docs/protocol.md rule 18i). No majority is available, so this node decides
+   * alone and its peers adopt the result. A lost node that returns rejoins as a learner.
    */
   #acceptLoss(lost: readonly string[], done: (refused: RefusedChange | undefined) => void): void {
     const { members, tools } = this.#parts;
@@ -66,7 +70,7 @@ export class MemberChanges {
     members.adopt(withoutLost(members.seats, lost, members.seat, jump), () => done(undefined));
   }
 
-  /** Why this loss must not be accepted; undefined: it may. */
+  /** Returns the reason to reject an accept-loss request, or undefined if it is valid. */
   #needlessOrWrong(lost: readonly string[]): string | undefined {
     const { members, tools } = this.#parts;
     const { self, links } = tools;
@@ -87,7 +91,7 @@ export class MemberChanges {
   }
 }
 
-/** `error`: of the write of the seats; undefined: they could not even be read. */
+/** Explains a failed change. `error` comes from writing the configuration, and is undefined if the read failed. */
 function notTakenOn(error: ErrorDetails | undefined): RefusedChange {
   if (error?.definite === false) return { code: 'OUTCOME_UNKNOWN', reason: 'no majority has confirmed it' };
   const isOvertaken = error?.code === 'CONDITION_FAILED';

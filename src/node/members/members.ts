@@ -1,7 +1,8 @@
 /**
- * Whether this node votes (PROTOCOL.md rules 2 and 18). A process that starts asks every other node what it has heard of
- * this one's log, and catches up with them before it takes part. Where its log cannot prove what it had promised, or is a
- * new one, the others exchange this node for itself: it learns what they have settled, and votes again.
+ * The state machine that decides when this node may vote (docs/protocol.md rules 2 and 18). At startup the node checks
+ * its write-ahead log (WAL) against the positions that its peers have recorded, and catches up with them. If the WAL
+ * was replaced or may have lost entries, the node rejoins as a learner and votes again only after it has fetched the
+ * records that a majority agrees on.
  */
 import { majority } from '../../core/level.js';
 import type { LogMark } from '../../core/members/log-mark.js';
@@ -20,34 +21,34 @@ import { Witnesses } from './witnesses.js';
 
 export interface MembersParts extends KnownSeatsParts {
   readonly memory: NodeMemory;
-  /** Where this node's log ended when its process started. */
+  /** This node's WAL position at startup. */
   readonly position: number;
-  /** What is on its disk is all that it wrote there, as far as the disk can tell. */
+  /** Whether the local startup checks found no sign of lost data. */
   readonly isWhole: boolean;
   readonly learner: Learner;
   readonly register: SeatRegister;
-  /** From now on this node takes part. */
+  /** Called when this node becomes a voter. */
   readonly onVote: () => void;
-  /** This node goes by other seats from now on, or has begun to vote. */
+  /** Called when the membership configuration changes, and when this node becomes a voter. */
   readonly onSeats: () => void;
-  /** This node is no member any more, and enough of those that are know it. */
+  /** Called once this node is decommissioned and a majority of the remaining nodes knows it. */
   readonly onRemoved: () => void;
-  /** Somebody who was silent at the start knows that this node has forgotten something: it has to start anew. */
+  /** Called if this node is found to have lost data after it became a voter. The node must restart. */
   readonly onDoubt: (doubt: string) => void;
 }
 
 type Asked<K> = Extract<RepairRequest, { readonly kind: K }>;
 type Answer = (reply: RepairReply) => void;
 
-/** How often others are asked again, and what is to be done next is looked at. */
+/** Interval for retrying peers and advancing the state machine. */
 const LOOK_MS = 100;
 
 export class Members {
   readonly #parts: MembersParts;
-  /** Rule 2e: where somebody is silent, this node may go by its own disk. */
+  /** Whether this node may trust its own disk if a peer does not respond (docs/protocol.md rule 2e). */
   readonly #isTrusted: boolean;
   readonly #witnesses: Witnesses;
-  /** Those from whom it has learnt in this phase. */
+  /** Peers that this node has finished synchronizing with in the current phase. */
   readonly #learnt = new Set<string>();
   readonly #known: KnownSeats;
   #log: string;
@@ -55,7 +56,7 @@ export class Members {
   #doubt = '';
   #isBusy = false;
   readonly #turns = new InTurn();
-  /** This process has learnt all, from enough of the others. */
+  /** Whether this process, as a learner, has finished synchronizing with enough voters. */
   #hasLearnt = false;
   #timer: Timer | undefined;
   #stopped = false;
@@ -69,11 +70,11 @@ export class Members {
     this.#log = memory.log ?? tools.random.hex64();
   }
 
-  /** `begin` is called once this node may be talked to. */
+  /** Starts the state machine. Calls `begin` once the node may open its peer links. */
   start(begin: () => void): void {
     const { tools, memory } = this.#parts;
     this.#witnesses.begin();
-    // A new log has to keep its identity from the first word on.
+    // Persist a new WAL ID before any peer sees it, so that it survives a crash.
     if (memory.log === undefined) tools.replica.note(logNote(this.#log));
     tools.replica.whenWritten(() => {
       if (this.#stopped) return;
@@ -105,38 +106,38 @@ export class Members {
     return this.#phase === 'voting';
   }
 
-  /** The log of this node, as its process found it. */
+  /** This node's WAL ID, and its WAL position at startup. */
   get log(): LogMark {
     return { log: this.#log, position: this.#parts.position };
   }
 
-  /** A link to this peer has come up. */
+  /** Restarts the status exchange with a peer that has just connected. */
   linkUp(peer: string): void {
     this.linkDown(peer);
     this.#look();
   }
 
-  /** It is gone: nothing that it said is known to hold still. */
+  /** Discards the report of a disconnected peer, because it may become outdated. */
   linkDown(peer: string): void {
     this.#witnesses.lost(peer);
   }
 
-  /** This peer may go by other seats by now. */
+  /** Repeats the status exchange with a peer whose membership configuration may have changed. */
   askAgain(peer: string): void {
     if (this.#witnesses.forgot(peer)) this.#look();
   }
 
-  /** What a peer says of itself and of the seats; the answer comes once this node goes by them, durably. */
+  /** Handles a peer's voting status and membership configuration. Replies after adopting the configuration. */
   hear(from: string, { seats, votes }: Asked<'seats'>, done: Answer): void {
     this.adopt(seats, () => {
       const { links } = this.#parts.tools;
-      // A process that has begun to vote goes on: whoever says that it does not said so earlier.
+      // A process never stops voting, so `votes: false` from a known voter is an outdated message.
       if (votes) links.votes(from, this.#known.mayVote(from));
       done({ kind: 'seats', seats: this.seats, votes: this.votes, doubt: links.doubt(from) ?? '' });
     });
   }
 
-  /** A peer wants to learn, or has learnt. */
+  /** Handles a peer's request to become a learner or, once it has caught up, a voter. */
   exchange({ seat, hasLearnt }: Asked<'exchange'>, done: Answer): void {
     if (!this.votes) return done({ kind: 'declined', reason: `this node does not vote: ${this.standing.reason}` });
     const step = (seats: Seats): Seats | undefined => (hasLearnt ? withVoter(seats, seat) : withLearner(seats, seat));
@@ -154,13 +155,15 @@ export class Members {
     return isSeated(this.seats, this.seat);
   }
 
-  /** Before the others know who they are without it, their majorities may need this node. */
+  /**
+   * Leaves once a majority of the remaining nodes has the new configuration. Until then, quorums may need this node.
+   */
   #leave(): void {
     const { ring, onRemoved } = this.#parts;
     if (ring.nodes.filter((node) => this.#witnesses.knows(node)).length >= majority(ring.nodes.length)) onRemoved();
   }
 
-  /** Goes on looking while something is left to be done or said. */
+  /** Advances the state machine, and polls until this node votes and all connected peers know its status. */
   #look(): void {
     if (this.#stopped) return;
     const { untold } = this.#witnesses;
@@ -176,7 +179,7 @@ export class Members {
     askPeer(tools, peer, { kind: 'seats', seats, votes }, 'seats', (reply) => {
       if (reply === undefined || this.#stopped) return;
       this.adopt(reply.seats, () => {
-        // What it said under older seats it says again.
+        // Ignore a reply from an older epoch. The next poll queries the peer again.
         if (reply.seats.epoch !== this.seats.epoch) return;
         this.#witnesses.spoke(peer, reply, seats === this.seats && votes === this.votes);
         if (reply.votes) tools.links.votes(peer, this.#known.mayVote(peer));
@@ -194,20 +197,21 @@ export class Members {
       case 'catching up':
         return this.#learn(false);
       case 'in doubt':
-        // Rule 18i: an operator has said that what it has is all there is.
+        // If an operator has accepted the loss, the node votes with the data it has (docs/protocol.md rule 18i).
         return this.#isSeated ? this.#vote() : this.#askForExchange(false);
       case 'learning':
         if (isLearning(this.seats, this.seat)) return this.#learn(true);
-        // Its disk may be a copy from when an earlier process was learning: what others know of the log counts again.
+        // The disk may be an old copy, taken while the node was a learner. Unless this process did the catch-up, check
+        // the WAL with the peers again.
         if (this.#isSeated) return this.#hasLearnt ? this.#vote() : this.#enter('asking');
-        // An earlier process of this node had asked for its own log, and was heard late.
+        // A delayed request from an earlier process of this node registered a different WAL as the learner.
         return this.#enter('in doubt', this.#doubt);
       case 'voting':
         return this.#askForExchange(true);
     }
   }
 
-  /** Rule 2c to e. */
+  /** Decides from the peers' reports whether this node's WAL can be trusted (docs/protocol.md rules 2c to 2e). */
   #judge(): void {
     const { tools, memory, ring } = this.#parts;
     const { silent, voters, isWaiting, spoken } = this.#witnesses;
@@ -227,7 +231,7 @@ export class Members {
     this.#enter('catching up');
   }
 
-  /** From everybody who has spoken; in an exchange voters alone know. */
+  /** Synchronizes with the next peer that has reported. A learner (`isExchange`) uses only voters. */
   #learn(isExchange: boolean): void {
     const { tools, learner, ring } = this.#parts;
     const { silent, voters, isWaiting, spoken } = this.#witnesses;
@@ -264,7 +268,7 @@ export class Members {
     });
   }
 
-  /** Rule 2c: nothing that this node promised from the old log counts any more. */
+  /** Switches to a new WAL ID, which invalidates promises made under the old one (docs/protocol.md rule 2c). */
   #takeNewLog(doubt: string): void {
     const { tools } = this.#parts;
     this.#log = tools.random.hex64();
@@ -303,14 +307,14 @@ export class Members {
     this.#parts.tools.log.info({ phase, epoch: this.seats.epoch }, `This node is ${phase}`);
   }
 
-  /** Before it knows what others have heard of its log, a node writes nothing into it. */
+  /** Whether the WAL must still be checked against the peers' reports. Nothing may be appended until then. */
   #hasToAsk(seats: Seats): boolean {
     if (this.#phase === 'asking') return true;
-    // An earlier process has learnt all and may have voted: this disk is a copy from before.
+    // An earlier process finished catching up and may have voted, so this disk is an outdated copy.
     return this.#phase === 'learning' && !this.#hasLearnt && isSeated(seats, this.seat);
   }
 
-  /** `done` is told once this node goes by them, or by newer ones. */
+  /** Adopts a membership configuration. Calls `done` once that or a newer one is in effect. */
   adopt(seats: Seats, done: () => void = () => undefined): void {
     this.#known.adopt(seats, !this.#hasToAsk(seats), (isNew) => {
       if (isNew) {

@@ -1,7 +1,7 @@
 /**
- * This node's part in what operators ask for: more nodes or fewer, more copies or fewer (PROTOCOL.md rule 18). It learns the
- * keys that it gets, and has those settled that lose a copy. Once everybody has done so, one of the nodes begins the next
- * step.
+ * Runs this node's share of a rebalance after a join, a decommission or a change of the replication factor
+ * (docs/protocol.md rule 18). The node fetches the ranges that it gains, and makes the voters agree on ranges that lose
+ * a replica. When all nodes have finished, the first reachable node commits the next step.
  */
 import { majority } from '../../core/level.js';
 import { lostIn, withNextStep, withSeatsBack, type Seats } from '../../core/members/seats.js';
@@ -28,16 +28,16 @@ interface MoverParts {
   };
 }
 
-/** How often what is to be done next is looked at. */
+/** Polling interval during a rebalance. */
 const LOOK_MS = 100;
-/** How often a node that comes or goes asks whether it is still a member. */
+/** How often a joining or leaving node checks whether it is still a member. */
 const ASK_MS = 500;
 
 export class Mover {
   readonly #parts: MoverParts;
-  /** Of the step that the rest is about. */
+  /** Membership epoch of the current rebalance step. */
   #epoch = 0;
-  /** Those from whom it has learnt in this step. */
+  /** Peers that this node has finished synchronizing with in the current step. */
   readonly #learnt = new Set<string>();
   readonly #turns = new InTurn();
   #askedMs = -Infinity;
@@ -56,7 +56,7 @@ export class Mover {
     this.#timer?.cancel();
   }
 
-  /** Goes on looking while keys are moving, or are about to. */
+  /** Advances the rebalance, and keeps polling while one is running or planned. */
   look(): void {
     const { members, tools } = this.#parts;
     this.#timer?.cancel();
@@ -71,19 +71,19 @@ export class Mover {
     this.#timer = tools.clock.setTimer(LOOK_MS, () => this.look());
   }
 
-  /** How far this node is with its part of a step. */
+  /** Reports this node's progress in the rebalance step with the given epoch. */
   answer(epoch: number): RepairReply {
     if (epoch === this.#parts.members.seats.epoch && epoch === this.#epoch)
       return { kind: 'moved', permille: this.#permille };
     return { kind: 'declined', reason: 'this node goes by other seats' };
   }
 
-  /** Of what this node has to learn or settle in this step, what is done, 0 to 1. */
+  /** This node's progress in the current rebalance step, 0 to 1. */
   get moved(): number {
     return this.#permille / 1_000;
   }
 
-  /** The others tell nothing to a node that is no member any more: it would never hear that it may end. */
+  /** Polls peers for the configuration. Peers do not notify a removed node, so it would otherwise never shut down. */
   #askForSeats(): void {
     const { members, ring, tools } = this.#parts;
     const nowMs = tools.clock.monotonicMs();
@@ -97,7 +97,7 @@ export class Mover {
     this.#learnt.clear();
   }
 
-  /** Arcs of which something is left to be learnt or settled here. */
+  /** Key ranges that this node still has to synchronize in the current step. */
   get #left(): Arc[] {
     const { ring, members, tools } = this.#parts;
     if (members.seats.layout?.move == null) return [];
@@ -108,7 +108,10 @@ export class Mover {
     });
   }
 
-  /** It gets these keys, gives them up, or votes for them while another copy is given up and nobody takes it over. */
+  /**
+   * Whether this node has work for the range: it gains the range, loses it, or votes on it while another replica is
+   * dropped without a replacement.
+   */
   #hasPart(arc: Arc): boolean {
     const { ring, members, tools } = this.#parts;
     const { homes, learners } = arc;
@@ -118,7 +121,7 @@ export class Mover {
     return isSettling && learners.length === 0 && homes.includes(node) && homes.some((home) => !ring.isMember(home));
   }
 
-  /** While keys are only copied, one of those that vote can tell; and one can take over what only this node had. */
+  /** Number of replicas to synchronize with: one to copy or hand off a range, a majority to settle it. */
   #needed(arc: Arc): number {
     const { members, tools } = this.#parts;
     if (members.seats.layout?.move?.isSettling !== true || isLeaving(arc, tools.self.node)) return 1;
@@ -178,8 +181,8 @@ export class Mover {
   }
 
   /**
-   * The first node that can be reached asks the others, and changes the seats once all are done. A key whose seat is given
-   * up needs all its other voters: as soon as one is missing, that seat is taken again.
+   * On the first reachable node, polls all participants and commits the next step once they are done. If one is
+   * unreachable, restores the outgoing replica's vote, because its ranges would otherwise lack a quorum.
    */
   #lead(): void {
     const { ring, tools } = this.#parts;
@@ -211,7 +214,7 @@ export class Mover {
     return node === self.node || links.reachable(node);
   }
 
-  /** Those that have a part in this step: nobody waits for a node that leaves and cannot be reached, or that is lost. */
+  /** The nodes that must finish this step. Excludes lost nodes, and leaving nodes that are unreachable. */
   get #involved(): string[] {
     const { ring, members } = this.#parts;
     const { move } = members.seats.layout!;
@@ -221,7 +224,7 @@ export class Mover {
     return [...staying, ...ring.nodes.filter((node) => !move.to.nodes.includes(node) && this.#isHere(node))];
   }
 
-  /** What a node said earlier does not count: it may have died since. */
+  /** Checks that all these nodes are done. Earlier replies are not reused, because a node may have crashed since. */
   #askAll(nodes: readonly string[], done: (areDone: boolean) => void): void {
     const { tools } = this.#parts;
     if (nodes.includes(tools.self.node) && this.#permille < 1_000) return done(false);

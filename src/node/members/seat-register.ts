@@ -1,4 +1,4 @@
-/** Changes who votes: one compare-and-set in the reserved key space a step (PROTOCOL.md rule 18). */
+/** Changes the membership configuration by compare-and-set on a reserved key (docs/protocol.md rule 18). */
 import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import type { ErrorDetails } from '../../core/errors.js';
 import { SEATS_KEY } from '../../core/ring.js';
@@ -11,7 +11,7 @@ import type { Tools } from '../requests/tools.js';
 
 type Changed = (seats: Seats | undefined, error?: ErrorDetails) => void;
 
-/** Requests have the fields of those from the wire, in their order: for others V8 drops the compiled way of all requests. */
+/** Has the same fields, in the same order, as a decoded request. Another shape would deoptimize the hot path in V8. */
 const READ: GetRequest = {
   kind: 'get',
   key: SEATS_KEY,
@@ -27,7 +27,7 @@ export class SeatRegister {
   readonly #execute: Kv['execute'];
   readonly #adopt: (seats: Seats) => void;
 
-  /** `execute`: carries out a request of the cluster's own. `adopt`: makes this node go by newer seats. */
+  /** `execute` runs an internal request. `adopt` switches this node to a newer configuration. */
   constructor(tools: Tools, execute: Kv['execute'], adopt: (seats: Seats) => void) {
     this.#tools = tools;
     this.#execute = execute;
@@ -35,9 +35,10 @@ export class SeatRegister {
   }
 
   /**
-   * `known`: the seats that this node goes by; `step`: makes the next ones of those that hold, or tells that there are none.
-   * `done` is told those that hold from now on; undefined: nothing is known to have changed, with the error of the
-   * write where that failed.
+   * Reads the latest configuration, applies `step` and writes the result.
+   * @param known - The configuration that this node is using.
+   * @param step - Returns the next configuration, or undefined to decline the change.
+   * @param done - Receives the resulting configuration, or undefined (and any write error) if none was confirmed.
    */
   change(known: Seats, step: (seats: Seats) => Seats | undefined, done: Changed): void {
     this.#execute(READ, (reply) => {
@@ -45,14 +46,15 @@ export class SeatRegister {
       const written = reply.value === null ? known : (JSON.parse(new TextDecoder().decode(reply.value)) as Seats);
       const seats = written.epoch > known.epoch ? written : known;
       const next = step(seats);
-      // Their writer may have died before it told anybody: the same step would be asked for, and declined, for ever.
+      // The writer of the stored configuration may have crashed before announcing it. Adopt it, or the same step would
+      // be requested and declined forever.
       if (next === undefined && seats !== known) this.#adopt(seats);
       if (next === undefined || next === seats) done(next);
       else this.#write(next, reply.value === null ? 'absent' : reply.version, done);
     });
   }
 
-  /** `above`: what the register has forgotten, where a clock that was fast wrote it. */
+  /** Writes the configuration. After TOO_OLD, which a fast clock can cause, retries once with a time over `above`. */
   #write(seats: Seats, expect: Expectation, done: Changed, above?: Micros): void {
     const { mint, clock } = this.#tools;
     const value = new TextEncoder().encode(JSON.stringify(seats));

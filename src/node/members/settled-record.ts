@@ -1,4 +1,4 @@
-/** What a key's voters have settled (PROTOCOL.md rule 18c). */
+/** Finds the record of a key that a majority of its voters agrees on (docs/protocol.md rule 18c). */
 import { majority } from '../../core/level.js';
 import { isNone, sameBallot } from '../../core/register/ballot.js';
 import type { Learnt } from '../../core/register/learning.js';
@@ -13,15 +13,15 @@ export interface SettlingParts {
   readonly tools: Tools;
   readonly ring: Ring;
   readonly mender: KeyMender;
-  /** Of the seats: what was looked at under others does not count. */
+  /** Returns the membership epoch. Replies from other epochs are ignored. */
   readonly epoch: () => number;
 }
 
 const ROUNDS_MAX = 3;
 
 /**
- * Tells the record of a key once a majority of its home replicas holds it, this one among them, and none of those has
- * promised more; an identity round brings that about where it is not so. Undefined: not now.
+ * Passes the key's record to `done` once a majority of replicas, including this one, has accepted it and has no higher
+ * promise. Runs an identity round if necessary. Passes undefined if agreement cannot be reached yet.
  */
 export function settledRecord(
   parts: SettlingParts,
@@ -34,7 +34,7 @@ export function settledRecord(
   tools.replica.durable(key, ({ promised, accepted, state, maxOpTime }) => {
     const others = homes.filter((home) => home !== tools.self.node && tools.links.canSend(home));
     const agreeing: Inspection[] = [];
-    // Of a key without a record nobody can say that it is settled: a tombstone can be.
+    // A missing record cannot count as settled. The identity round writes a tombstone, which can.
     const isSettledHere = !isNone(accepted) && sameBallot(promised, accepted);
     let isDone = false;
     const judge = (haveAllAnswered: boolean): void => {
@@ -46,7 +46,7 @@ export function settledRecord(
       if (rounds === 0) return done(undefined);
       const began = epoch();
       mender.settled(key, undefined, (record) => {
-        // Of a key that is written all the time the copies differ again by now: what was settled stays settled.
+        // Use the round's result without checking again: the replicas of a busy key may already differ.
         if (record !== undefined && epoch() === began) done(record);
         else settledRecord(parts, key, done, rounds - 1);
       });
@@ -55,7 +55,7 @@ export function settledRecord(
       askPeer(tools, peer, { kind: 'inspect', key }, 'inspected', (found) => {
         const isSame = found?.epoch === epoch() && sameBallot(found.accepted, accepted);
         if (isSame && sameBallot(found.promised, accepted)) agreeing.push(found);
-        // One whose disk hangs does not hold up the others.
+        // Check after every reply, so that a replica with a hung disk cannot delay the majority.
         judge(false);
         next();
       });

@@ -1,6 +1,6 @@
 /**
- * What the other members say of this node's log (PROTOCOL.md rule 2), who of them has not said anything yet, and who knows
- * how this node stands.
+ * Tracks each peer's report on this node's write-ahead log (WAL), and which peers know this node's current status
+ * (docs/protocol.md rule 2).
  */
 import type { Ring } from '../../core/ring.js';
 import type { Tools } from '../requests/tools.js';
@@ -10,30 +10,30 @@ interface WitnessesParts {
   readonly ring: Ring;
 }
 
-/** W of rule 2e: a node that has said nothing for so long is not waited for. */
+/** How long to wait for a peer's report (W in docs/protocol.md rule 2e). */
 const SILENCE_MS = 2_000;
 
 export class Witnesses {
   readonly #parts: WitnessesParts;
-  /** What each has against the log, by its last word under the present seats; empty: nothing. */
+  /** Each peer's latest report in this epoch: evidence that this node lost data, or '' if the peer has none. */
   readonly #words = new Map<string, string>();
-  /** Peers that know how this node stands now. */
+  /** Peers that know this node's current status. */
   readonly #told = new Set<string>();
-  /** The time since which silent peers may be so: nobody is given up who has just been there. */
+  /** Start of the wait for reports. A disconnect resets it, so a recently seen peer gets the full timeout. */
   #silentSinceMs = 0;
 
   constructor(parts: WitnessesParts) {
     this.#parts = parts;
   }
 
-  /** Begins again: everybody has to speak once more, and is told once more. */
+  /** Discards all reports, so that the status exchange is repeated with every peer. */
   begin(): void {
     this.#told.clear();
     this.#words.clear();
     this.#wait();
   }
 
-  /** The link is gone: nothing that this peer said is known to hold still. */
+  /** Discards the report of a disconnected peer. */
   lost(peer: string): void {
     this.#told.delete(peer);
     this.#words.delete(peer);
@@ -43,26 +43,26 @@ export class Witnesses {
   spoke(peer: string, { doubt, votes }: { readonly doubt: string; readonly votes: boolean }, isTold: boolean): void {
     const { ring, tools } = this.#parts;
     this.#words.set(peer, doubt);
-    // Whoever begins to vote says so to the ring: a node that waits for its turn to join has to ask again.
+    // A new voter notifies only nodes on the ring, so a node that is waiting to join must keep polling.
     if (isTold && (votes || ring.isMember(tools.self.node))) this.#told.add(peer);
   }
 
-  /** This node stands differently now: its peers have to be told. */
+  /** Marks all peers as needing an update, because this node's status changed. */
   standsAnew(): void {
     this.#told.clear();
   }
 
-  /** This peer seems not to know it any more; false: it was not known to. */
+  /** Marks one peer as needing an update. Returns false if it was already marked. */
   forgot(peer: string): boolean {
     return this.#told.delete(peer);
   }
 
-  /** Whether this peer goes by the same seats, and knows how this node stands. */
+  /** Whether the peer has the same membership configuration and knows this node's status. */
   knows(peer: string): boolean {
     return this.#told.has(peer);
   }
 
-  /** Peers that can be told, and do not know yet. */
+  /** Connected peers that do not know this node's current status yet. */
   get untold(): string[] {
     const { links } = this.#parts.tools;
     return this.#peers.filter((peer) => !this.#told.has(peer) && links.isUp(peer));
@@ -76,18 +76,18 @@ export class Witnesses {
     return this.#peers.filter((peer) => !this.#words.has(peer));
   }
 
-  /** Voters among those that have spoken. */
+  /** Voters that have sent a report. */
   get voters(): string[] {
     const { links } = this.#parts.tools;
     return this.#peers.filter((peer) => this.#words.has(peer) && links.isVoter(peer));
   }
 
-  /** What speaks against the log of this node; undefined: nothing yet. */
+  /** A peer's evidence that this node lost data, or undefined if none has been reported. */
   get doubt(): string | undefined {
     return [...this.#words.values()].find((word) => word !== '');
   }
 
-  /** Somebody is silent, and not for long enough. */
+  /** Whether a report is still missing and the timeout has not passed. */
   get isWaiting(): boolean {
     return this.silent.length > 0 && this.#nowMs - this.#silentSinceMs < SILENCE_MS;
   }

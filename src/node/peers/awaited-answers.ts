@@ -1,25 +1,25 @@
-/** Who waits for the answers of other nodes: to the messages of one frame that was sent, and of which peer. */
+/** Tracks the outstanding replies to one sent frame and routes each reply to its handler. */
 import type { ReplyOrSilence } from '../../core/register/peer-message.js';
 import type { RepairReply } from '../../core/repair/repair-message.js';
 import type { Reply } from '../../core/request.js';
 import type { ReplyFrame } from '../../ports/peers.js';
 
-/** What comes back for a message on a link. */
+/** A peer's reply to one message. */
 export type PeerAnswer = ReplyOrSilence | Forwarded | Repaired;
 
-/** The answer of the home replica that a request was passed on to. */
+/** The reply to a forwarded client request. */
 interface Forwarded {
   readonly kind: 'forwarded';
   readonly reply: Reply;
 }
 
-/** The answer to a request of the background. */
+/** The reply to a background (repair or membership) request. */
 interface Repaired {
   readonly kind: 'repaired';
   readonly reply: RepairReply;
 }
 
-/** Who waits for an answer about one key. `token` is given back as it was handed over. */
+/** Receives replies about one key. `token` is the value that the sender passed with the request. */
 export interface ReplySink {
   onReply(token: number, from: string, reply: PeerAnswer): void;
 }
@@ -32,12 +32,12 @@ export class AwaitedAnswers {
   isVote = false;
   readonly #sinks: ReplySink[] = [];
   readonly #tokens: number[] = [];
-  /** Peers that still owe answers: how many, and which messages they have answered (undefined: none). */
+  /** For each peer with outstanding replies: how many are left, and a flag per answered message (allocated lazily). */
   readonly #owing = new Map<string, { left: number; answered: Uint8Array | undefined }>();
 
   constructor(
     readonly targets: readonly string[],
-    /** Monotonic milliseconds, for dropping frames that nobody will answer. */
+    /** Monotonic send time, used to expire unanswered frames. */
     public sentMs: number,
   ) {}
 
@@ -46,7 +46,7 @@ export class AwaitedAnswers {
     this.#tokens.push(token);
   }
 
-  /** `isVote`: what is answered counts towards a majority. */
+  /** Marks the frame as sent. `isVote` is true if its replies count towards a quorum. */
   sent(nowMs: number, isVote = true): void {
     this.sentMs = nowMs;
     this.isVote = isVote;
@@ -57,7 +57,7 @@ export class AwaitedAnswers {
     return this.#owing.size === 0;
   }
 
-  /** The same answer for all messages that the peer has not answered yet. */
+  /** Delivers the same reply for every message that the peer has not answered yet. */
   answerAll(peer: string, reply: PeerAnswer): void {
     const owing = this.#owing.get(peer);
     if (owing === undefined) return;
@@ -67,12 +67,12 @@ export class AwaitedAnswers {
     }
   }
 
-  /** Nobody's answer counts any more. */
+  /** Fails all outstanding messages with `reply`. Later replies are ignored. */
   refuse(reply: PeerAnswer): void {
     for (const peer of [...this.#owing.keys()]) this.answerAll(peer, reply);
   }
 
-  /** Nothing more will come from this peer. */
+  /** Fails this peer's outstanding messages as unreachable. */
   lost(peer: string): void {
     this.answerAll(peer, UNREACHABLE);
   }
@@ -88,7 +88,7 @@ export class AwaitedAnswers {
     this.#sinks[index]!.onReply(this.#tokens[index]!, peer, reply);
   }
 
-  /** The answers of one frame. */
+  /** Delivers the replies in one reply frame. */
   deliver(peer: string, frame: AnswerFrame): void {
     switch (frame.kind) {
       case 'uniform':
@@ -105,7 +105,7 @@ export class AwaitedAnswers {
         break;
       }
       case 'agreed':
-      // Answers frames that are awaited as a whole.
+      // Batch acknowledgements are handled by `AwaitedFrame`.
     }
   }
 
@@ -114,15 +114,15 @@ export class AwaitedAnswers {
   }
 }
 
-/** Who waits for the answers to a frame as a whole. */
+/** Receives one acknowledgement per peer for an entire frame. */
 export interface FrameSink {
-  /** This peer holds what the frame names, but for these of its messages. */
+  /** Called when a peer acknowledges every message except those at the indexes in `exceptions`. */
   onAgreed(from: string, exceptions: readonly number[]): void;
-  /** No answer will come from this peer. */
+  /** Called when no acknowledgement can be expected from a peer. */
   onSilence(from: string): void;
 }
 
-/** Which peers still owe theirs. */
+/** Tracks which peers have yet to acknowledge a frame. */
 export class AwaitedFrame {
   readonly isVote = true;
   readonly #owing: Set<string>;
@@ -130,7 +130,7 @@ export class AwaitedFrame {
   constructor(
     targets: readonly string[],
     private readonly sink: FrameSink,
-    /** Monotonic milliseconds, for dropping frames that nobody will answer. */
+    /** Monotonic send time, used to expire unanswered frames. */
     readonly sentMs: number,
   ) {
     this.#owing = new Set(targets);
@@ -144,7 +144,7 @@ export class AwaitedFrame {
     if (frame.kind === 'agreed' && this.#owing.delete(peer)) this.sink.onAgreed(peer, frame.exceptions);
   }
 
-  /** Nobody's answer counts any more. */
+  /** Stops waiting for all peers. Later acknowledgements are ignored. */
   refuse(): void {
     for (const peer of this.#owing) this.lost(peer);
   }

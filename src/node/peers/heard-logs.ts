@@ -1,37 +1,41 @@
 /**
- * How far this node has heard each other one's log to reach, and from which process (PROTOCOL.md rule 2a). It is written
- * with the next commit: whatever that commit makes durable may rest on what was heard.
+ * Records the highest write-ahead log (WAL) position that each peer has reported, to detect a peer that restarts with
+ * lost data (docs/protocol.md rule 2a). The positions are persisted with the next commit, because that commit may
+ * depend on them.
  */
 import { doubtOf, type HeardLog } from '../../core/members/log-mark.js';
 import type { ProcessId } from '../../core/register/ballot.js';
 import type { LinkEnd } from '../../ports/peers.js';
 
-/** Of a frame that does not show under which seats it was sent. */
+/** Placeholder for a frame whose membership epoch is unknown. */
 export const NO_EPOCH = 0;
 
 export class HeardLogs {
   readonly #self: string;
   readonly #logs: Map<string, HeardLog>;
-  /** The process of each node that may be listened to. */
+  /** The current incarnation (process) of each peer. */
   readonly #present = new Map<string, string>();
-  /** Processes of which a later one has been met. */
+  /** Incarnations that a later process of the same node has replaced. */
   readonly #gone = new Set<string>();
   /**
-   * Nodes whose log was replaced while their process may be a dead one, heard late, whose positions are those of the old log;
-   * with the epoch of the seats that such a process cannot have known.
+   * The epoch in which each peer's WAL was replaced. Positions from earlier epochs are ignored, because they may come
+   * from a dead process's delayed messages and refer to the old WAL.
    */
   readonly #replacedIn = new Map<string, number>();
-  /** The logs that the newest seats name, which may still be on their way to the disk. */
+  /** The WAL IDs in the newest membership configuration, which may not be durable yet. */
   #expected: ReadonlyMap<string, string> = new Map();
   #isWritten = true;
 
-  /** `logs`: as they were written by an earlier process. */
+  /** `logs` holds the positions that were persisted before the restart. */
   constructor(self: string, logs: Readonly<{ [node: string]: HeardLog }>) {
     this.#self = self;
     this.#logs = new Map(Object.entries(logs));
   }
 
-  /** Rule 2b: from here on nothing counts that an earlier process of its node says. False: this is such a one. */
+  /**
+   * Registers a peer's process and fences off its earlier ones (docs/protocol.md rule 2b). Returns false if this
+   * process has itself been fenced off.
+   */
   met({ process: { node, incarnation }, log }: LinkEnd): boolean {
     if (this.#gone.has(incarnation)) return false;
     const before = this.#present.get(node);
@@ -51,7 +55,7 @@ export class HeardLogs {
     return this.#present.get(node) === incarnation;
   }
 
-  /** The log of a process that has been met reaches up to here. `epoch`: of seats that held before it said so. */
+  /** Records a peer's WAL position. `epoch` is a membership epoch that was in effect before the peer reported it. */
   heard({ node, incarnation }: ProcessId, position: number, epoch: number): void {
     if (epoch < (this.#replacedIn.get(node) ?? NO_EPOCH)) return;
     this.#replacedIn.delete(node);
@@ -60,13 +64,13 @@ export class HeardLogs {
       this.#note(node, { log: known.log, position, incarnation });
   }
 
-  /** What speaks against a process that has been met; undefined: nothing. */
+  /** Returns evidence that the peer has lost data, or undefined if there is none. */
   doubt({ process: { node, incarnation }, log }: LinkEnd): string | undefined {
     const known = this.#logs.get(node);
     return known === undefined || known.incarnation === incarnation ? undefined : doubtOf(log, this.#self, known);
   }
 
-  /** The cluster has taken this log in the place of the one before, in this epoch of the seats at the earliest. */
+  /** Records that the cluster replaced the peer's WAL with `log`, in `epoch` or later. */
   replaced(node: string, log: string, epoch: number): void {
     if (this.#logs.get(node)?.log === log) return;
     this.#replacedIn.set(node, epoch);
@@ -74,15 +78,15 @@ export class HeardLogs {
   }
 
   /**
-   * These logs are about to take the place of others. That is written with the seats that say so: a process that found the
-   * seats without it would hold the old log against a node that has learnt all.
+   * Persists new WAL IDs in the same commit as the configuration that introduces them. Otherwise, after a restart, this
+   * node would check a recovered peer against its old WAL and wrongly report data loss.
    */
   expect(logs: ReadonlyMap<string, string>): void {
     this.#expected = logs;
     this.#isWritten = false;
   }
 
-  /** What is to be written with whatever is written next; undefined: it was. */
+  /** Returns the positions to persist with the next commit, or undefined if they have not changed. */
   unwritten(): { readonly [node: string]: HeardLog } | undefined {
     if (this.#isWritten) return undefined;
     this.#isWritten = true;

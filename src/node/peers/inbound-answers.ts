@@ -1,4 +1,4 @@
-/** Collects the answers to one frame of a peer, and sends as few reply frames as it can. */
+/** Batches the replies to a peer's request frame into as few frames as possible. */
 import { LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import type { Clock } from '../../ports/clock.js';
 import type { ReplyFrame } from '../../ports/peers.js';
@@ -10,8 +10,8 @@ interface Answer {
 }
 
 /**
- * Answers to a frame: each is sent in the turn in which it is there, together with its neighbours, and at once with the
- * last one. The usual case, all accepted or all the same, is one small frame.
+ * Sends the collected replies at the end of each event loop iteration, or immediately when the last one is ready. If
+ * all replies are `accepted`, or all are `same`, one small frame covers them.
  */
 export class InboundAnswers implements ReplySink {
   #accepted: number[] = [];
@@ -64,7 +64,7 @@ export class InboundAnswers implements ReplySink {
     this.respond({ kind: 'uniform', to: this.to, bulk: false, indexes: all ? null : indexes, reply });
   }
 
-  /** All answers to one frame are of one family, as its messages are. */
+  /** Sends replies that have individual content. A request frame has one message kind, so one reply frame kind fits. */
   #various(bulk: boolean, answers: readonly Answer[]): void {
     const kind = answers[0]?.reply.kind;
     if (kind === undefined) return;

@@ -1,24 +1,24 @@
-/** Carries out a frame of a peer that is answered as a whole: one durable moment, one small answer. */
+/** Applies a peer's batch of reads or writes, waits until the result is durable and sends one acknowledgement. */
 import type { ReadMessage, WriteMessage } from '../../core/register/peer-message.js';
 import type { PackedFollows } from '../../ports/codecs.js';
 import type { AgreedFrame, WholeFrame } from '../../ports/peers.js';
 
 export interface WholeReplica {
-  /** Reads and writes of callers that it was asked for by other nodes so far. */
+  /** Number of client reads and writes that this replica has served for other coordinators. */
   served: number;
   readonly ownerPath: {
-    /** Makes again what the owners of these keys have made of them, but for those whose state this replica needs. */
+    /** Applies operations from the keys' owner. `done` receives the indexes for which the full state is needed. */
     follow(frame: PackedFollows, from: string, done: (exceptions: readonly number[]) => void): void;
   };
-  /** Whether this is the accepted ballot here, and whether that is durable. */
+  /** Reports whether the message's ballot is the locally accepted one, and whether the local record is durable. */
   compare(message: ReadMessage, done: (same: boolean, isDurable: boolean) => void): void;
-  /** Takes a latency write, which is not durable yet; false: something else is in the way. */
+  /** Applies a last-writer-wins write without waiting for the disk. `taken` is false if the replica rejects it. */
   write(message: WriteMessage, from: string, done: (taken: boolean, isDurable: boolean) => void): void;
-  /** Calls back once all that was changed so far is durable. */
+  /** Calls `run` once all changes made so far are durable. */
   whenWritten(run: () => void): void;
 }
 
-/** `current`: it was sent under the epochs of this node; else nothing of it is done. */
+/** Handles one batch. If `current` is false (other epochs, or this node does not vote), rejects every message. */
 export function answerWhole(
   replica: WholeReplica,
   frame: WholeFrame,

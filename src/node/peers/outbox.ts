@@ -1,4 +1,4 @@
-/** What is to be sent in this turn of the event loop: one frame for each kind of message and set of targets. */
+/** Batches the outgoing messages of one event loop iteration into one frame per message kind and set of targets. */
 import { FRAME_BYTES_MAX, FRAME_OPERATIONS_MAX, LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import type { PeerMessage } from '../../core/register/peer-message.js';
 import type { RepairRequest } from '../../core/repair/repair-message.js';

@@ -1,4 +1,4 @@
-/** What heartbeats tell of the other nodes' clocks, and of the way there. */
+/** Estimates each peer's clock offset and round-trip time from heartbeats. */
 import { CLOCK_BOUND_MS, CLOCK_WARN_MS } from '../../core/defaults.js';
 import { CommonClock } from '../../core/peers/common-clock.js';
 import type { Micros } from '../../core/register/ballot.js';
@@ -15,7 +15,7 @@ export class PeerClocks {
   readonly #log: Log;
   readonly #common = new CommonClock(CLOCK_BOUND_MS * 1_000);
   readonly #measured = new Map<string, Measured>();
-  /** Peers whose clocks were far off when they were last heard. */
+  /** Peers whose last clock offset exceeded the warning threshold. */
   readonly #off = new Set<string>();
 
   constructor(clock: Clock, log: Log) {
@@ -23,14 +23,14 @@ export class PeerClocks {
     this.#log = log;
   }
 
-  /** The answer to a heartbeat that left at `sentMs` of this node's monotonic clock. */
+  /** Records the reply to a heartbeat that was sent at `sentMs` on this node's monotonic clock. */
   heard(peer: string, sentMs: number, peerClock: Micros): void {
     const [physical, monotonicMs] = [this.#clock.physicalMicros(), this.#clock.monotonicMs()];
     const roundTripMs = monotonicMs - sentMs;
     const clockOffsetMs = (peerClock - physical) / 1_000 + roundTripMs / 2;
     this.#common.heard(peer, peerClock + roundTripMs * 500, physical, monotonicMs);
     this.#measured.set(peer, { roundTripMs, clockOffsetMs });
-    // A slow round trip says little: the offset is only known to within half of it.
+    // The offset is only accurate to within half the round-trip time.
     const isOff = Math.abs(clockOffsetMs) - roundTripMs / 2 > CLOCK_WARN_MS;
     if (!isOff) this.#off.delete(peer);
     else if (!this.#off.has(peer)) {
@@ -39,17 +39,17 @@ export class PeerClocks {
     }
   }
 
-  /** The time by which this node judges what has expired. */
+  /** Returns the time used for expiry decisions. */
   now(): Micros {
     return this.#common.at(this.#clock.physicalMicros(), this.#clock.monotonicMs());
   }
 
-  /** What the last heartbeat has measured; undefined: none was answered yet. */
+  /** Returns the latest measurement, or undefined if the peer has not answered a heartbeat yet. */
   measured(peer: string): Measured | undefined {
     return this.#measured.get(peer);
   }
 
-  /** The peer's clock minus ours, where they differ by more than the measurement may be wrong; else 0. */
+  /** Returns the peer's clock minus the local clock, or 0 if the difference is within the measurement error. */
   offsetMs(peer: string): number {
     const { clockOffsetMs = 0, roundTripMs = 0 } = this.#measured.get(peer) ?? {};
     return Math.abs(clockOffsetMs) > roundTripMs ? clockOffsetMs : 0;

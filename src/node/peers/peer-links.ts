@@ -1,4 +1,7 @@
-/** The links to the other nodes: batches what a turn wants to send, matches answers, and knows who can be reached. */
+/**
+ * Manages the links to other nodes: batches outgoing messages, matches replies to requests, detects failures, and
+ * applies backpressure when a peer's send queue is full.
+ */
 import type { Micros, ProcessId } from '../../core/register/ballot.js';
 import { LINK_QUEUE_BYTES_MAX, SLOW_START_MS, SUSPECT_AFTER_MS } from '../../core/defaults.js';
 import { AwakeClock } from '../../core/peers/awake-clock.js';
@@ -29,12 +32,11 @@ import { PeerClocks } from './peer-clocks.js';
 import { answerFrame, type PeerService } from './peer-service.js';
 import { SentFrames } from './sent-frames.js';
 
-/** Makes a frame, once it has its number. */
+/** Builds a frame from its assigned ID and the current epochs. */
 export type AskedFrame = (id: number, epochs: Epochs) => WholeFrame;
 
 interface PeerLinksOptions {
   readonly self: string;
-  /** Addresses of the nodes of the cluster. */
   readonly addresses: Readonly<{ [node: string]: MemberAddress }>;
   readonly transport: PeerTransport;
   readonly heard: HeardLogs;
@@ -48,16 +50,16 @@ const RESET_AFTER_MS = 5 * SUSPECT_AFTER_MS;
 export class PeerLinks implements LinkReceiver {
   readonly #options: PeerLinksOptions;
   readonly #peers = new Map<string, Peer>();
-  /** Time as this process lives it: its own pauses are no silence of its peers. */
+  /** A clock that excludes pauses of this process, so that a local stall does not make peers look dead. */
   readonly #awake: AwakeClock;
   readonly clocks: PeerClocks;
   readonly #outbox = new Outbox();
   readonly #sent = new SentFrames();
-  /** Is there from the start on. */
+  /** Set by `start`. */
   #service!: PeerService;
   #nextFrame = 1;
   #timer: Timer | undefined;
-  /** Nothing but heartbeats has come since the last one was sent. */
+  /** Whether only heartbeat traffic has arrived since the last heartbeat was sent. */
   #isQuiet = false;
   #stopped = false;
 
@@ -81,7 +83,7 @@ export class PeerLinks implements LinkReceiver {
     await this.#options.transport.stop();
   }
 
-  /** The nodes of the cluster from now on, and where they are reached. */
+  /** Replaces the set of peers and their addresses. */
   know(members: Readonly<{ [node: string]: MemberAddress }>): void {
     const { transport } = this.#options;
     for (const id of [...this.#peers.keys()].filter((peer) => members[peer] === undefined)) {
@@ -97,17 +99,16 @@ export class PeerLinks implements LinkReceiver {
     return peer?.votes === true && peer.liveness.reachable(this.#awakeMs());
   }
 
-  /** Whether the link to it is there, whatever it takes part in. */
+  /** Whether the peer is connected, even if it does not vote. */
   isUp(id: string): boolean {
     return this.#peers.get(id)?.linkUp === true;
   }
 
-  /** Whether this peer takes part. */
   isVoter(id: string): boolean {
     return this.#peers.get(id)?.votes === true;
   }
 
-  /** Whether it has started anew a short while ago: it is slow, and behind with many keys. */
+  /** Whether the peer is in slow start: it restarted recently, so it is slow and may be behind on many keys. */
   isCold(id: string): boolean {
     const untilMs = this.#peers.get(id)?.coldUntilMs ?? 0;
     return untilMs > 0 && this.#options.clock.monotonicMs() < untilMs;
@@ -121,29 +122,29 @@ export class PeerLinks implements LinkReceiver {
     if (votes && peer.linkUp) this.#service.background.linkUp(id);
   }
 
-  /** What speaks against the memory of this peer; undefined: nothing. */
+  /** Returns evidence that the peer has lost data, or undefined if there is none. */
   doubt(id: string): string | undefined {
     const end = this.#peers.get(id)?.end;
     return end === undefined ? undefined : this.#options.heard.doubt(end);
   }
 
-  /** Rule 18a: what was asked in the epoch before counts no more. */
+  /** Fails the outstanding vote requests of the previous membership epoch (docs/protocol.md rule 18a). */
   newEpoch(): void {
     this.#sent.newEpoch();
   }
 
-  /** Whether a message would be sent: also to a silent peer, which may catch up, as long as its queue is short. */
+  /** Whether the peer is a connected voter with space in its send queue. A suspected peer counts: it may recover. */
   canSend(id: string): boolean {
     const peer = this.#peers.get(id);
     return peer?.linkUp === true && peer.votes && this.#options.transport.queuedBytes(id) < LINK_QUEUE_BYTES_MAX;
   }
 
-  /** Sends one message to each target at the end of this turn; each answers at most once, or is `unreachable`. */
+  /** Queues a message until the end of this event loop iteration. `sink` gets at most one reply per target. */
   request(targets: readonly string[], message: PeerMessage, sink: ReplySink, token: number): void {
     if (targets.length > 0) this.#queue(message.kind, targets, message, sink, token);
   }
 
-  /** Sends a frame at once, after what was queued before; each target answers it as a whole, or is silent. */
+  /** Flushes the outbox and sends a frame immediately. Each target acknowledges the frame as a unit. */
   ask(targets: readonly string[], frame: AskedFrame, sink: FrameSink): void {
     this.#flush();
     const { transport, clock } = this.#options;
@@ -157,7 +158,7 @@ export class PeerLinks implements LinkReceiver {
     this.#queue('forward', [target], request, sink, token);
   }
 
-  /** Asks one node something of the background, whatever the epochs are. */
+  /** Sends a background (repair or membership) request, which is exempt from the epoch check on frames. */
   repair(target: string, request: RepairRequest, sink: ReplySink, token = 0): void {
     this.#queue('repair', [target], request, sink, token);
   }
@@ -176,7 +177,7 @@ export class PeerLinks implements LinkReceiver {
     }));
   }
 
-  /** The time by which this node judges what has expired. */
+  /** Returns the time used for expiry decisions. */
   now(): Micros {
     return this.clocks.now();
   }
@@ -278,7 +279,7 @@ export class PeerLinks implements LinkReceiver {
     this.#sent.add(id, draft.calls, this.#lostOf(draft.calls.targets));
   }
 
-  /** What was sent to those whose links are down was not. */
+  /** Returns the targets that cannot receive a frame because their link is down. */
   #lostOf(targets: readonly string[]): string[] {
     return targets.filter((target) => this.#peers.get(target)?.linkUp !== true);
   }

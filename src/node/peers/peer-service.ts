@@ -1,4 +1,4 @@
-/** What a node does for its peers, a frame at a time. */
+/** Dispatches incoming frames from peers. */
 import type { LogMark } from '../../core/members/log-mark.js';
 import type { PeerMessage } from '../../core/register/peer-message.js';
 import type { RepairReply, RepairRequest } from '../../core/repair/repair-message.js';
@@ -10,31 +10,31 @@ import type { ReplySink } from './awaited-answers.js';
 import { InboundAnswers } from './inbound-answers.js';
 import { answerWhole, type WholeReplica } from './inbound-whole.js';
 
-/** Who does it. */
+/** The node components that handle peer requests. */
 export interface PeerService {
-  /** This node's epochs now. */
+  /** Returns this node's current policy and membership epochs. */
   readonly epochs: () => Epochs;
   readonly replica: WholeReplica & {
     handle(message: PeerMessage, sink: ReplySink, token: number, from: string): void;
   };
-  /** Up to where this node's log is durable. */
+  /** Returns this node's durable WAL position. */
   readonly position: () => number;
   readonly members: {
     readonly log: LogMark;
-    /** Whether this node takes part. */
+    /** Whether this node is a voter. */
     readonly votes: boolean;
     linkUp(peer: string): void;
     linkDown(peer: string): void;
   };
   readonly background: {
-    /** This peer takes part, and the link to it is up. */
+    /** Called when a peer becomes both connected and a voter. */
     linkUp(peer: string): void;
-    /** This peer works under another policy, or did when it sent a frame. */
+    /** Called when a peer's frame has a different policy or membership epoch. */
     otherEpoch(peer: string): void;
     answer(from: string, request: RepairRequest, done: (reply: RepairReply) => void): void;
   };
   readonly users: UserNews;
-  /** Carries out a request that a peer has passed on. */
+  /** Executes a request that a peer has forwarded. */
   readonly execute: (request: Request, done: (reply: Reply) => void, from: string) => void;
 }
 

@@ -1,4 +1,4 @@
-/** What a node knows of another one. */
+/** Connection and liveness state of one peer. */
 import { PeerLiveness } from '../../core/peers/peer-liveness.js';
 import type { LinkEnd } from '../../ports/peers.js';
 
@@ -6,11 +6,11 @@ export interface Peer {
   readonly id: string;
   linkUp: boolean;
   readonly liveness: PeerLiveness;
-  /** The latest process of that node. */
+  /** Identity and startup WAL position of the peer's latest process. */
   end: LinkEnd | undefined;
-  /** Whether it takes part; others are only asked in the background. */
+  /** Whether the peer is a voter. A non-voter receives only background requests. */
   votes: boolean;
-  /** Until when it is spared for having started anew, in monotonic milliseconds; Infinity: it does not take part yet. */
+  /** Monotonic time at which the peer's slow start ends. Infinity if it has restarted and does not vote yet. */
   coldUntilMs: number;
   lastHeardMs: number;
   resetAtMs: number;

@@ -1,10 +1,10 @@
-/** Frames that are on their way, by number, until every peer has answered or is known to be silent. */
+/** Tracks in-flight frames by ID until every target has replied or is unreachable. */
 import { OPERATION_LIFETIME_MS } from '../../core/defaults.js';
 import type { AnswerFrame, AwaitedAnswers, AwaitedFrame } from './awaited-answers.js';
 
 type Awaited = AwaitedAnswers | AwaitedFrame;
 
-/** Emptied when it leaves: the tables that a long-lived map has outgrown keep what was in them from the garbage collector. */
+/** Cleared on removal, because the outgrown hash tables of a long-lived Map keep their values alive in V8. */
 interface Slot {
   awaited: Awaited | undefined;
 }
@@ -12,10 +12,10 @@ interface Slot {
 export class SentFrames {
   readonly #sent = new Map<number, Slot>();
   #last = 0;
-  /** The last frame that was sent under earlier seats. */
+  /** ID of the last frame sent before the current membership epoch. */
   #lastBefore = 0;
 
-  /** `lost`: those of its targets that cannot be reached. */
+  /** Registers a sent frame. `lost` lists the targets that are already unreachable. */
   add(id: number, awaited: Awaited, lost: readonly string[]): void {
     this.#last = id;
     this.#sent.set(id, { awaited });
@@ -29,7 +29,7 @@ export class SentFrames {
     if (awaited?.isDone === true) this.#drop(frame.to);
   }
 
-  /** Nothing more will come from this peer. */
+  /** Fails all outstanding messages to this peer as unreachable. */
   lost(peer: string): void {
     for (const [id, awaited] of this.#all()) {
       awaited.lost(peer);
@@ -37,7 +37,7 @@ export class SentFrames {
     }
   }
 
-  /** Rule 18a: what was asked in the epoch before counts no more. */
+  /** Fails the outstanding vote requests of the previous membership epoch (docs/protocol.md rule 18a). */
   newEpoch(): void {
     this.#lastBefore = this.#last;
     for (const [id, awaited] of this.#all()) {
@@ -47,12 +47,12 @@ export class SentFrames {
     }
   }
 
-  /** Whether this frame was sent under the present seats. */
+  /** Whether the frame was sent in the current membership epoch. */
   isOfEpoch(id: number): boolean {
     return id > this.#lastBefore;
   }
 
-  /** Whoever asked has long given up (rule 14: no attempt outlives an operation's lifetime). */
+  /** Drops frames older than the operation lifetime, which no attempt may exceed (docs/protocol.md rule 14). */
   dropForgotten(nowMs: number): void {
     for (const [id, { sentMs }] of this.#all()) {
       if (nowMs - sentMs < OPERATION_LIFETIME_MS) break;

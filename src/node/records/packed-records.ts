@@ -1,9 +1,10 @@
 /**
- * Small records as bytes in a ring. One that changes is written over where it is, as long as it fits; whatever has been in
- * the ring for longest leaves when it is full.
+ * Stores small records as bytes in a ring buffer, so that they add no garbage collection work. An update is written in
+ * place if it fits. When the buffer is full, the oldest entries are evicted.
  *
- *   an entry, in words of 4 bytes: commit 2 | size | hash of the key | its length | length of the record
- *   | key, 2 bytes a unit | record
+ * Entry layout, with sizes in bytes:
+ *
+ *   commit (8) | size in lines (4) | key hash (4) | key length (4) | record length (4) | key (UTF-16) | record
  */
 import { hashText } from '../../core/hash.js';
 import type { Ballot } from '../../core/register/ballot.js';
@@ -14,20 +15,20 @@ import { PlaceIndex } from './place-index.js';
 const SIZE = 2;
 const HASH = 3;
 const KEY_LENGTH = 4;
-/** 0: the entry is a hole. */
+/** A record length of 0 marks a free entry (a hole). */
 const RECORD_LENGTH = 5;
 const HEAD_WORDS = 6;
 
-/** Entries are whole lines of the processor's cache, which also leaves most records room to grow. Places count lines. */
+/** Entries are padded to 64-byte CPU cache lines, which also lets most records grow. Offsets are counted in lines. */
 const LINE_WORDS = 16;
 const LINE_BYTES = LINE_WORDS * 4;
-/** The ring is made of blocks, each when it is first reached. */
+/** The ring buffer is allocated lazily, in blocks of this many lines. */
 const BLOCK_LINES = 2 ** 14;
 const RING_LINES_MAX = 2 ** 29;
-/** Holes of one size that are remembered, to be filled; others wait until the ring comes round. */
+/** Maximum length of each free list. Further holes are reclaimed when the ring buffer wraps around. */
 const HOLES_MAX = 16_384;
 
-/** The same memory four times. */
+/** Four typed views of the same buffer. */
 interface Block {
   readonly numbers: Float64Array;
   readonly words: Int32Array;
@@ -40,19 +41,19 @@ export class PackedRecords {
   readonly #blockLines: number;
   readonly #ringLines: number;
   readonly #index = new PlaceIndex((place, key) => this.#isAt(place, key));
-  /** Where the next entry begins and the oldest one does, in lines that were ever written: places are these modulo the ring. */
+  /** Start of the next entry (head) and of the oldest (tail), in lines. Both only grow; offsets are modulo the ring. */
   #head = 0;
   #tail = 0;
-  /** By their lines; counted like head and tail, so that those are known which the tail has passed. */
+  /** Free lists, indexed by size in lines. Positions do not wrap, so holes that the tail has passed can be detected. */
   readonly #holes: number[][] = [];
-  /** What was looked for last: a write looks at its record first. */
+  /** Caches the last lookup, because a write usually follows a read of the same key. */
   #lastKey: string | undefined;
   #lastHash = 0;
   #lastPlace = -1;
 
   /**
-   * @param seed - of the hashes, so that nobody can choose keys by them
-   * @param leaves - is told of each entry that makes room, while it can still be read
+   * @param seed - Hash seed, which stops clients from choosing colliding keys.
+   * @param leaves - Called just before an entry is evicted, while it is still readable.
    */
   constructor(
     bytesMax: number,
@@ -69,7 +70,7 @@ export class PackedRecords {
     return this.#blocks.length * this.#blockLines * LINE_BYTES + this.#index.bytes;
   }
 
-  /** Good until the next change; negative: the key is not here. */
+  /** Returns the offset of the key's entry, valid until the next change, or -1 if the key is absent. */
   placeOf(key: string): number {
     if (key === this.#lastKey) return this.#lastPlace;
     this.#lastKey = key;
@@ -101,7 +102,7 @@ export class PackedRecords {
     return this.#blockOf(place).numbers[wordAt(place) / 2]!;
   }
 
-  /** Takes the place of what is there of this key. False: it cannot be kept, and nothing is left of the key. */
+  /** Inserts or replaces a record. Returns false, and leaves the key absent, if the record cannot be stored. */
   put(key: string, record: Record, commit: number): boolean {
     const length = this.codec.sizeOf(record);
     const lines = Math.ceil((recordStart(0, key.length) + length) / LINE_BYTES);
@@ -125,7 +126,7 @@ export class PackedRecords {
     this.#lastPlace = -1;
   }
 
-  /** Nothing may change meanwhile. */
+  /** Yields all keys. The buffer must not be modified during the iteration. */
   *keys(): Generator<string> {
     for (let line = this.#tail; line < this.#head; line += this.#word(line % this.#ringLines, SIZE)) {
       const place = line % this.#ringLines;
@@ -150,7 +151,7 @@ export class PackedRecords {
     return true;
   }
 
-  /** The place of a new entry for the key; negative: there is none. */
+  /** Allocates an entry for the key. Returns its offset, or -1 on failure. */
   #add(key: string, hash: number, lines: number): number {
     const place = this.#hole(lines) ?? this.#atHead(lines);
     if (place < 0 || !this.#index.add(hash, place)) return -1;
@@ -177,7 +178,7 @@ export class PackedRecords {
     return undefined;
   }
 
-  /** Makes a hole of so many lines at the head, after one for the rest of a block that is too short. */
+  /** Allocates `lines` lines at the head. If they do not fit in the current block, the rest of it becomes a hole. */
   #atHead(lines: number): number {
     if (lines > this.#blockLines) return -1;
     const rest = this.#blockLines - (this.#head % this.#blockLines);
@@ -212,12 +213,12 @@ function blockOf(lines: number): Block {
   };
 }
 
-/** The first word of an entry in its block. */
+/** Returns the index of an entry's first word within its block. */
 function wordAt(place: number): number {
   return (place & (BLOCK_LINES - 1)) * LINE_WORDS;
 }
 
-/** The first byte of the record in the entry at this word. */
+/** Returns the byte offset of the record in the entry that starts at word `at`. */
 function recordStart(at: number, keyLength: number): number {
   return (at + HEAD_WORDS) * 4 + keyLength * 2;
 }

@@ -1,11 +1,11 @@
-/** Finds the place of a key by its hash, mostly in one line of the processor's cache: open addressing, linear probing. */
+/** Hash table from keys to entry offsets. It uses linear probing, so most lookups touch one CPU cache line. */
 
 const SLOTS_MIN = 16;
-/** Whoever makes keys up that all have one hash gets no more of them kept. */
+/** Maximum probes per insert, which bounds the cost of a hash-flooding attack. */
 const STEPS_MAX = 256;
 
 export class PlaceIndex {
-  /** Two words a slot: the hash, and the place plus one; 0: free. At most half of them are taken. */
+  /** Two words per slot: the hash, and the offset plus one (0 marks a free slot). The load factor is at most 0.5. */
   #words = new Int32Array(SLOTS_MIN * 2);
   #count = 0;
 
@@ -15,7 +15,7 @@ export class PlaceIndex {
     return this.#words.byteLength;
   }
 
-  /** Negative: the key has none. */
+  /** Returns the key's offset, or -1 if the key is absent. */
   find(key: string, hash: number): number {
     const words = this.#words;
     const mask = words.length - 1;
@@ -25,7 +25,7 @@ export class PlaceIndex {
     }
   }
 
-  /** Of a key that has no place. False: there is no room for it near its hash. */
+  /** Adds the offset of a key that is not in the table. Returns false if the probe limit is reached. */
   add(hash: number, place: number): boolean {
     if (this.#count * 4 >= this.#words.length) this.#grow();
     if (!enter(this.#words, hash, place, STEPS_MAX)) return false;
@@ -33,7 +33,7 @@ export class PlaceIndex {
     return true;
   }
 
-  /** Those behind it that were passed over move up, so that a search still finds them. */
+  /** Removes an entry and shifts later entries of the probe sequence back, so that lookups still find them. */
   remove(hash: number, place: number): void {
     const words = this.#words;
     const mask = words.length - 1;

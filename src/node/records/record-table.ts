@@ -1,33 +1,33 @@
-/** Records by their keys: small ones packed, large ones as the objects that they came as, which all readers share. */
+/** An in-memory table of records by key. Small records are packed as bytes; large ones stay shared objects. */
 import type { Ballot } from '../../core/register/ballot.js';
 import type { Record } from '../../core/register/register.js';
 import { SHARED_STATE_BYTES_MAX } from '../../core/register/small-bytes.js';
 import type { Reading, RecordCodec } from '../../ports/codecs.js';
 import { PackedRecords } from './packed-records.js';
 
-/** What the table held of a key when it was asked; it is the caller's own. */
+/** The result of a lookup. The caller may reassign its fields without affecting the table. */
 export interface CachedRecord {
   record: Record;
-  /** The commit that makes `record` durable; 0: it is. */
+  /** Number of the commit that will make `record` durable, or 0 if it is already durable. */
   commit: number;
 }
 
-/** Of the memory there is; objects have whatever is left. */
+/** Maximum fraction of the memory budget for packed records. Unpacked records use the rest. */
 const PACKED_SHARE = 3 / 4;
-/** What a record takes as objects beside its key and state, with its place in the map. As measured. */
+/** Measured overhead of an unpacked record and its map entry, excluding the key and state. */
 const OBJECTS_BYTES = 1_000;
-/** Objects that make room for one record: more than one, since they differ in size, and some have to stay. */
+/** Maximum eviction candidates per insert. One is not enough, because sizes differ and unsynced records must stay. */
 const LEAVING_MAX = 16;
 
 export class RecordTable {
-  /** Every commit up to this one is durable. Records of later ones exist nowhere else, so they stay whatever comes. */
+  /** The highest durable commit. Records of later commits exist only here, so they are never evicted. */
   durable = 0;
   readonly #packed: PackedRecords;
-  /** In the order of their last use. */
+  /** Unpacked records, least recently used first. */
   readonly #objects = new Map<string, CachedRecord>();
   #objectBytes = 0;
 
-  /** `bytesMax`: an estimate over all of it; Infinity: nothing ever leaves. */
+  /** `bytesMax` is an approximate memory budget. Infinity disables eviction. */
   constructor(
     private readonly bytesMax: number,
     codec: RecordCodec,
@@ -52,7 +52,7 @@ export class RecordTable {
     return this.#entryOf(entry.record, entry.commit);
   }
 
-  /** The accepted ballot, where the record is packed and durable: it is not unpacked for that. */
+  /** Returns the accepted ballot without decoding the record, or undefined unless the record is packed and durable. */
   durablyAccepted(key: string): Ballot | undefined {
     const place = this.#packed.placeOf(key);
     return place < 0 || this.#packed.commitAt(place) > this.durable ? undefined : this.#packed.acceptedAt(place);
@@ -72,10 +72,10 @@ export class RecordTable {
     this.#packed.delete(key);
   }
 
-  /** Nothing may be set or deleted meanwhile. */
+  /** Yields all keys. Do not call `set` or `delete` during the iteration. */
   *keys(): Generator<string> {
     yield* this.#packed.keys();
-    // A copy, since whoever gets one changes their order.
+    // Iterate over a copy, because `get` reorders the map.
     yield* Array.from(this.#objects.keys());
   }
 
@@ -96,7 +96,7 @@ export class RecordTable {
     try {
       return this.#packed.put(key, record, commit);
     } catch {
-      // A record that cannot be is refused where it is written to disk, not in the middle of its frame.
+      // Keep an unencodable record unpacked, so that it fails at the disk write and not halfway through a frame.
       return false;
     }
   }

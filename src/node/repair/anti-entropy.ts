@@ -1,7 +1,7 @@
 /**
- * Compares this node's Merkle trees with those of each peer in turn, and mends what differs: sends on what is newer
- * here, fetches what is newer there, each by an accept and nothing stronger; where a promise refuses it, an identity
- * round settles the key (PROTOCOL.md rule 16).
+ * Anti-entropy: periodically compares this node's Merkle trees with each peer's and copies the newer record of every
+ * differing key. Repair uses ordinary accepts, and runs an identity round if a promise blocks one (docs/protocol.md
+ * rule 16).
  */
 import { ANTI_ENTROPY_PERIOD_MS, ANTI_ENTROPY_YOUNG_MS } from '../../core/defaults.js';
 import type { LeafDifference } from '../../core/repair/merkle-comparison.js';
@@ -33,8 +33,8 @@ export class AntiEntropy extends Upkeep<AntiEntropyParts> {
   }
 
   /**
-   * Rule 19: compares with this peer once more, and settles every key that differs from the promises of all home
-   * replicas. `done` is told whether nothing was left out.
+   * For a policy change, runs an identity round on all replicas for every key that differs from this peer
+   * (docs/protocol.md rule 19). `done` receives whether all succeeded, and the number of differing keys.
    */
   settleAll(peer: string, done: (whole: boolean, keys: number) => void): Settling {
     const { tools, trees, mender } = this.parts;
@@ -54,25 +54,26 @@ export class AntiEntropy extends Upkeep<AntiEntropyParts> {
       isMeant: sharedBy(tools.self.node, peer),
       youngFrom: Infinity,
       mendsOf: settlesOf,
-      // Nobody knows whether the copies of a key differ that is not in the trees yet.
+      // If the trees were still being built, the comparison may have missed keys.
       onEnd: (whole) => done(whole && isComplete, keys),
     });
     comparison.begin();
     return comparison;
   }
 
-  /** This peer is compared with as soon as there is time: its link has come up. */
+  /** Schedules a comparison with a reconnected peer ahead of the others, unless one is already queued. */
   hurry(peer: string): void {
     if (!this.#waiting.includes(peer)) this.#waiting.unshift(peer);
     this.#next();
   }
 
-  /** Physical time of the last comparison with this peer that left nothing out; 0: none since the start. */
+  /**
+   * Returns the wall-clock time of the last complete comparison with the peer, or 0 if there was none since startup.
+   */
   comparedAtMs(peer: string): number {
     return this.#comparedAtMs.get(peer) ?? 0;
   }
 
-  /** What the node says of its anti-entropy. */
   stats() {
     const { trees, mender } = this.parts;
     const { pushed, pulled, settled } = mender.counts;
@@ -89,7 +90,7 @@ export class AntiEntropy extends Upkeep<AntiEntropyParts> {
     };
   }
 
-  /** Everybody once, then a pause. */
+  /** Queues a comparison with every peer and schedules the next round. */
   #round(): void {
     if (this.isStopped) return;
     const { ring, tools } = this.parts;
@@ -146,8 +147,8 @@ export class AntiEntropy extends Upkeep<AntiEntropyParts> {
   }
 }
 
-/** A comparison under way. */
+/** A running comparison, as returned by `settleAll`. */
 export interface Settling {
-  /** 0 to 1. */
+  /** Fraction completed, 0 to 1. */
   readonly progress: number;
 }

@@ -1,4 +1,4 @@
-/** Asks one peer one thing, and hears of it once: the answer, or undefined when none came in time. */
+/** Single requests to a peer. The callback runs exactly once, with the reply or with undefined after a timeout. */
 import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import type { PeerMessage } from '../../core/register/peer-message.js';
 import type { RepairReply, RepairRequest } from '../../core/repair/repair-message.js';
@@ -9,7 +9,7 @@ import type { Tools } from '../requests/tools.js';
 type Asking = Pick<Tools, 'links' | 'clock'>;
 type ReplyOf<K extends RepairReply['kind']> = Extract<RepairReply, { readonly kind: K }>;
 
-/** Something about its record of one key. */
+/** Sends a prepare, accept or read for one key. */
 export function askReplica(
   { links, clock }: Asking,
   peer: string,
@@ -19,7 +19,7 @@ export function askReplica(
   links.request([peer], message, once(clock, use), 0);
 }
 
-/** Something of the background; an answer of another kind than `kind` is none. */
+/** Sends a background request. Any reply that is not of the expected `kind` is reported as undefined. */
 export function askPeer<K extends RepairReply['kind']>(
   { links, clock }: Asking,
   peer: string,

@@ -1,4 +1,7 @@
-/** What a node does besides requests: repair, and what goes with it. Wired together here, started and stopped as one. */
+/**
+ * Creates, starts and stops a node's background tasks: anti-entropy, hinted handoff, expiry, tombstone collection, the
+ * conflict ledger and policy changes.
+ */
 import type { Ballot } from '../../core/register/ballot.js';
 import type { AcceptMessage } from '../../core/register/peer-message.js';
 import type { Record } from '../../core/register/register.js';
@@ -35,17 +38,17 @@ interface BackgroundParts {
   readonly store: Store;
   readonly codec: NoteCodec;
   readonly memory: NodeMemory;
-  /** Tombstones younger than this stay. */
+  /** Minimum age of a tombstone before it may be purged. */
   readonly graceMs: number;
-  /** Writes of this key that this node acknowledged. */
+  /** Returns the recent writes of a key that this node acknowledged. */
   readonly acknowledgedOf: (key: string) => Acknowledged;
-  /** How many calls of clients this node has worked for so far, as their coordinator or as a replica. */
+  /** Returns the number of client requests served so far, as coordinator or replica. */
   readonly calls: () => number;
-  /** The node works under another policy, or may claim more, from now on. */
+  /** Called when the policy changes, and when the guarantees of a stronger policy take effect. */
   readonly onStand: (stand: PolicyStand) => void;
-  /** The store cannot be read. */
+  /** Called if the store cannot be read. */
   readonly onFatal: (error: Error) => void;
-  /** Carries out a request of the node's own. */
+  /** Executes an internal request. */
   readonly execute: Kv['execute'];
 }
 
@@ -61,14 +64,14 @@ export class Background implements RecordWatcher, Hinting {
   readonly mender: KeyMender;
   readonly #antiEntropy: AntiEntropy;
   readonly policy: PolicyKeeper;
-  /** What is started and stopped with the node, in this order. */
+  /** The tasks, in the order in which they are started and stopped. */
   readonly #works: readonly { start(): void; stop(): void }[];
 
   constructor(parts: BackgroundParts) {
     const { tools, ring, store, codec, memory, onStand } = parts;
     this.#parts = parts;
     this.#marks = new SettledMarks(memory.marks);
-    // A peer that starts anew cannot catch up with a node that has no trees.
+    // Building the Merkle trees is urgent, because a restarted peer needs them to catch up.
     const isUrgent = (): boolean => !ring.isCopying || !this.trees.forest.isComplete;
     this.givingWay = new GivingWay(tools.clock, parts.calls, isUrgent);
     this.trees = new TreeKeeper({ ...parts, givingWay: this.givingWay });
@@ -84,7 +87,7 @@ export class Background implements RecordWatcher, Hinting {
     this.#works = [this.#sweeper, antiEntropy, hints, this.#ledger, this.#collector, this.policy];
   }
 
-  /** Begins once this node takes part. */
+  /** Starts the tasks. Called when this node becomes a voter. */
   start(): void {
     for (const work of this.#works) work.start();
     this.trees.takesPart();
@@ -96,7 +99,7 @@ export class Background implements RecordWatcher, Hinting {
     for (const work of this.#works) work.stop();
   }
 
-  /** Hears every change of a record, in the turn in which it happens: what is noted is in the record's batch. */
+  /** Called synchronously on each record change, so that derived metadata is committed with the record. */
   changed(change: RecordChange): void {
     const { ring, tools } = this.#parts;
     const { key, before, after } = change;
@@ -116,25 +119,25 @@ export class Background implements RecordWatcher, Hinting {
       tools.replica.note(marksNote(this.#marks));
   }
 
-  /** A latency write has come below what is here. */
+  /** Called when a last-writer-wins write arrives that is older than the local record. */
   late(message: AcceptMessage, record: Record): void {
     this.#ledger.late(message, record);
   }
 
-  /** This peer takes part, and the link to it is up. */
+  /** Called when a peer becomes both connected and a voter. */
   linkUp(peer: string): void {
     this.policy.exchange(peer);
     this.#hints.drain(peer);
-    // A node that has started anew compares with everybody by itself: each key would be mended once more from here.
+    // A restarted peer runs its own comparisons, so starting one here would repair each key twice.
     if (!this.#parts.tools.links.isCold(peer)) this.#antiEntropy.hurry(peer);
   }
 
-  /** A frame of another epoch has come from this peer. */
+  /** Called when a peer's frame has a different epoch. */
   otherEpoch(peer: string): void {
     this.policy.meet(peer);
   }
 
-  /** What a peer asks of this node's records, or of what it keeps or settles for others. */
+  /** Handles a peer's background request. */
   answer(request: Exclude<RepairRequest, MemberRequest>, done: (reply: RepairReply) => void): void {
     switch (request.kind) {
       case 'settle':
@@ -174,7 +177,7 @@ export class Background implements RecordWatcher, Hinting {
     }
   }
 
-  /** The nodes that keep a write for a home replica that cannot be reached: the next ones on the ring that can be. */
+  /** Returns the fallback nodes for hinted handoff: the next reachable nodes on the ring after the key's replicas. */
   fallbacks(key: string, count: number): string[] {
     const { ring, tools } = this.#parts;
     return ring.fallbacks(key, (node) => tools.links.reachable(node), count);
@@ -186,7 +189,7 @@ export class Background implements RecordWatcher, Hinting {
     });
   }
 
-  /** Forgets a deletion now if all home replicas agree; for tests of what must not come back. */
+  /** Purges a tombstone immediately if all replicas agree. Tests use it to check that deleted keys stay deleted. */
   collect(key: string, done: (collected: boolean) => void): void {
     this.#collector.collect(key, done);
   }
@@ -195,12 +198,12 @@ export class Background implements RecordWatcher, Hinting {
     this.#ledger.list(after, limit, done);
   }
 
-  /** What this node has done for a peer, and keeps for it. */
+  /** Returns the hinted handoff and anti-entropy statistics for a peer. */
   doneFor(peer: string): Pick<PeerStats, 'hints' | 'hintBytes' | 'comparedAtMs'> {
     return { ...this.#hints.keptFor(peer), comparedAtMs: this.#antiEntropy.comparedAtMs(peer) };
   }
 
-  /** `learnt`: keys that this node has taken from others before it took part; they were fetched as well. */
+  /** Returns policy and repair statistics. `learnt`, the records fetched during catch-up, counts as repairs. */
   state(learnt: number): Pick<NodeState, 'stand' | 'repair'> {
     const { stand, settlingProgress } = this.policy;
     const repaired = this.#antiEntropy.stats();
@@ -219,7 +222,7 @@ export class Background implements RecordWatcher, Hinting {
     };
   }
 
-  /** Tombstones written for values that had expired and that nobody had read. */
+  /** Number of expired values that the sweeper has replaced with tombstones. */
   get expiredSwept(): number {
     return this.#sweeper.swept;
   }

@@ -1,7 +1,6 @@
 /**
- * Writes the tombstones of values that have expired and that nobody reads (PROTOCOL.md rule 15). The first home
- * replica of a key that can be reached does it for the others, by a conditional delete of the expired version on the
- * consensus path, in clusters of every policy.
+ * Replaces expired values with tombstones, even if no client reads them (docs/protocol.md rule 15). The key's first
+ * reachable replica issues a conditional delete of the expired version, which uses consensus under every policy.
  */
 import { SWEEP_BATCH, SWEEP_BUSY_PAUSE_MS, SWEEP_PERIOD_MS, TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import { makeOperation } from '../../core/register/operation.js';
@@ -19,12 +18,12 @@ interface ExpirySweeperParts {
   readonly tools: Tools;
   readonly ring: Ring;
   readonly store: Store;
-  /** Carries out a request of the node's own. */
+  /** Executes an internal request. */
   readonly execute: Kv['execute'];
 }
 
 export class ExpirySweeper extends Upkeep<ExpirySweeperParts> {
-  /** Where the last page ended; null: at the end of what has expired. */
+  /** Cursor into the expiry index. Null makes the next run start from the beginning. */
   #after: Expiry | null = null;
   #outdated: Expiry[] = [];
   /** Tombstones written. */
@@ -62,7 +61,7 @@ export class ExpirySweeper extends Upkeep<ExpirySweeperParts> {
     });
   }
 
-  /** Whether this node is the first home replica of the key that can be reached. */
+  /** Whether this node is the key's first reachable replica. */
   #isFirst(key: string): boolean {
     const { ring, tools } = this.parts;
     const { node } = tools.self;
@@ -83,8 +82,8 @@ export class ExpirySweeper extends Upkeep<ExpirySweeperParts> {
   }
 
   /**
-   * Looks once more, and in the turn in which it forgets: a record that expires then and was not there now brings its
-   * expiry along in a later write.
+   * Removes outdated entries from the expiry index. Each is checked again in the same event loop iteration as the
+   * removal, so a record that arrives afterwards restores its entry in a later write.
    */
   #forget(): void {
     const { tools, store } = this.parts;
@@ -106,7 +105,7 @@ function bearsOut({ state }: Record, { expiresAt }: Expiry): boolean {
   return state?.hasValue === true && state.expiresAt === expiresAt;
 }
 
-/** A mutation that finds the value expired writes the tombstone, and then its condition does not hold. */
+/** Whether the value is gone. A delete that finds it expired writes the tombstone but reports CONDITION_FAILED. */
 function isGone(reply: Reply): boolean {
   if (reply.kind === 'mutated') return true;
   return reply.kind === 'error' && reply.error.code === 'CONDITION_FAILED' && reply.existed === false;

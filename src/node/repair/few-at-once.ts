@@ -1,8 +1,8 @@
-/** Works through a list with so many of its items under way at a time: background work takes its turn, not all turns. */
+/** Runs `work` for each item with bounded concurrency, then calls `whenAll`. */
 export function fewAtOnce<T>(
   items: readonly T[],
   atOnce: number,
-  /** Calls back once for its item, possibly before it returns. */
+  /** Must call `done` exactly once, possibly synchronously. */
   work: (item: T, done: () => void) => void,
   whenAll: () => void,
 ): void {

@@ -1,30 +1,33 @@
 /**
- * A node that gives its keys to others rests in between while it has callers of its own. Whoever learns asks for more only
- * once it is answered, so that it rests as well, and so do the nodes that settle keys for it. Without callers nobody rests.
+ * Throttles rebalance and recovery transfers by pausing between slices of work, in proportion to client load. A learner
+ * waits for each reply before it requests more, so the pauses slow every node involved. An idle node does not pause.
  */
 import { COPYING_REST_MAX, GIVING_BUSY_CALLS_PER_SECOND, GIVING_REST } from '../../core/defaults.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 
-/** Work between two rests. */
+/** Working time between two pauses. */
 const SLICE_MS = 50;
-/** Of urgent work so much is done in one go: a node that was away for a moment votes again at once. */
+/** Urgent work runs unthrottled for this long, so that a node recovers quickly from a brief outage. */
 const GRACE_MS = 1_000;
-/** Well within the time for which an answer is waited for. */
+/** Longest pause. It must stay well below the timeout of peer requests. */
 const REST_MS_MAX = 2_500;
-/** After so long without a question, the next one begins other work. */
+/** After this much idle time, the next request counts as the start of a new transfer. */
 const OVER_MS = 3_000;
 
 export class GivingWay {
-  /** What is asked during a rest; undefined: there is none. */
+  /** Work queued during the current pause. Undefined when not paused. */
   #waiting: (() => void)[] | undefined;
   #timer: Timer | undefined;
   #sliceFromMs = 0;
   #workedMs = -Infinity;
-  /** When the calls were last counted, and how many there had been. */
+  /** The last sample of the client request counter. */
   #counted: { readonly atMs: number; readonly calls: number };
   #wasBusy = 0;
 
-  /** `calls`: how many this node has worked for so far. `isUrgent`: false while keys are only copied, and lack no voter. */
+  /**
+   * @param calls - Returns the number of client requests served so far.
+   * @param isUrgent - Returns false during a bulk copy, when every key still has all its voters.
+   */
   constructor(
     private readonly clock: Clock,
     private readonly calls: () => number,
@@ -33,19 +36,19 @@ export class GivingWay {
     this.#counted = { atMs: clock.monotonicMs(), calls: 0 };
   }
 
-  /** Whether it serves at least half the calls of a busy node. */
+  /** Whether the client request rate is at least half of `GIVING_BUSY_CALLS_PER_SECOND`. */
   get isBusy(): boolean {
     return this.#busy(this.clock.monotonicMs()) >= 0.5;
   }
 
-  /** Runs it now, or after the rest that is due; in order. */
+  /** Runs `work` immediately, or after the pause if one is due. Order is preserved. */
   run(work: () => void): void {
     if (this.#waiting === undefined) this.#restIfDue();
     if (this.#waiting === undefined) work();
     else this.#waiting.push(work);
   }
 
-  /** What waits is not done any more. */
+  /** Discards the queued work. */
   stop(): void {
     this.#timer?.cancel();
   }
@@ -71,10 +74,10 @@ export class GivingWay {
     });
   }
 
-  /** How busy callers were since it was last asked; 1: as those of a busy node. */
+  /** Returns the client request rate since the last sample, as a multiple of `GIVING_BUSY_CALLS_PER_SECOND`. */
   #busy(nowMs: number): number {
     const { atMs, calls } = this.#counted;
-    // A shorter time may lie between two frames.
+    // A shorter interval could fall between two frames and look idle.
     if (nowMs - atMs < SLICE_MS) return this.#wasBusy;
     this.#counted = { atMs: nowMs, calls: this.calls() };
     const perSecond = ((this.#counted.calls - calls) * 1_000) / (nowMs - atMs);

@@ -1,6 +1,7 @@
 /**
- * Keeps writes for home replicas that could not be reached, and hands them over when they can: by an accept, or, where
- * a promise stands in the way, through an identity round of a home replica that is seeded with it (PROTOCOL.md rule 16).
+ * Hinted handoff: stores writes for unreachable replicas and delivers them when the replica is back. A hint is sent as
+ * an accept. If a promise blocks it, the replica runs an identity round seeded with the hint (docs/protocol.md rule
+ * 16).
  */
 import { messageOf } from '../../core/errors.js';
 import type { Ballot } from '../../core/register/ballot.js';
@@ -22,11 +23,11 @@ interface HintKeeperParts {
   readonly mender: KeyMender;
 }
 
-/** Hints read from disk together after a start. */
+/** Number of hints loaded per disk read at startup. */
 const PAGE = 256;
 
 export class HintKeeper extends Upkeep<HintKeeperParts> {
-  /** Hints delivered since the start, and those that expired. */
+  /** Numbers of hints delivered and expired since startup. */
   delivered = 0;
   expired = 0;
 
@@ -38,7 +39,7 @@ export class HintKeeper extends Upkeep<HintKeeperParts> {
     this.#sweep();
   }
 
-  /** `done` is told whether it is kept, once it is on disk. */
+  /** Stores a hint. `done` receives true once it is durable, or false if the target's size limit is exceeded. */
   keep(target: string, key: string, ballot: Ballot, state: State, done: (kept: boolean) => void): void {
     const { clock, replica } = this.parts.tools;
     const storedAtMs = Math.floor(clock.physicalMicros() / 1_000);
@@ -58,19 +59,19 @@ export class HintKeeper extends Upkeep<HintKeeperParts> {
     });
   }
 
-  /** Hands over what is kept for a node, as fast as its allowance says. */
+  /** Delivers the hints for a node, subject to the rate limit. */
   drain(target: string): void {
     if (this.isStopped || this.#draining.has(target) || !this.#book.targets().includes(target)) return;
     this.#draining.add(target);
     this.#step(target);
   }
 
-  /** Nothing is kept for this node any more (PROTOCOL.md rule 19). */
+  /** Drops all hints for a node, after its removal or during a policy change (docs/protocol.md rule 19). */
   forget(target: string): void {
     for (const { key } of this.#book.forget(target)) this.parts.tools.replica.note(noteOf(target, key, null));
   }
 
-  /** What is kept for a node now. */
+  /** Returns the number and size of the hints stored for a node. */
   keptFor(target: string): Pick<PeerStats, 'hints' | 'hintBytes'> {
     const { hints, bytes } = this.#book.stats(target);
     return { hints, hintBytes: bytes };
@@ -93,7 +94,7 @@ export class HintKeeper extends Upkeep<HintKeeperParts> {
         });
     };
     if (hints.length === 0) return next();
-    // The book knows a hint as soon as it comes, and they are handed over as the disk has them.
+    // Hints are indexed on arrival but delivered from the store, so wait until they are written.
     replica.whenWritten(() => {
       const deliver = (hint: Hint, done: () => void): void => {
         this.#deliver(target, hint, (delivered) => {
@@ -122,7 +123,7 @@ export class HintKeeper extends Upkeep<HintKeeperParts> {
     });
   }
 
-  /** Undefined: there is nothing that can be read as a hint. */
+  /** Reads a hint from the store. Passes undefined if it is missing or corrupt. */
   #read(target: string, hint: Hint, use: (error: Error | null, kept: KeptHint | undefined) => void): void {
     const name = noteName(target, hint.key);
     this.parts.store.notes('hint', name, '', 1, (error, notes) => {
@@ -153,7 +154,7 @@ export class HintKeeper extends Upkeep<HintKeeperParts> {
     }
   }
 
-  /** Forgets what is too old or for nodes that have left, and goes on with what could not be handed over. */
+  /** Drops expired hints and hints for removed nodes, and retries the delivery of all others. */
   #sweep(): void {
     const { clock, replica, ring } = this.parts.tools;
     for (const { target, hint } of this.#book.expired(Math.floor(clock.physicalMicros() / 1_000))) {

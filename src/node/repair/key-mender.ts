@@ -1,6 +1,6 @@
 /**
- * Brings one key of one replica up to date with another's by an accept, and where a promise stands in the way settles it
- * by an identity round (PROTOCOL.md rules 16 and 19).
+ * Repairs one key by sending the newer record to the stale replica as an accept. If a promise blocks the accept, runs
+ * an identity round: a consensus round that rewrites the current state (docs/protocol.md rules 16 and 19).
  */
 import { compareBallots, NO_BALLOT, type Ballot } from '../../core/register/ballot.js';
 import type { Seed } from '../../core/register/adoption.js';
@@ -14,7 +14,7 @@ import { SlowPath } from '../requests/slow-path.js';
 import { repairing, type Tools } from '../requests/tools.js';
 
 export class KeyMender {
-  /** Records sent to a replica that had an older one; fetched from one that had a newer; settled by an identity round. */
+  /** Numbers of records sent to peers, fetched from peers, and repaired by an identity round. */
   readonly counts = { pushed: 0, pulled: 0, settled: 0 };
 
   constructor(
@@ -22,7 +22,7 @@ export class KeyMender {
     private readonly ring: Ring,
   ) {}
 
-  /** Sends what is here to a peer. `done` is called once: whether the peer now holds it, or something later. */
+  /** Sends the local record to a peer. `done` receives true if the peer ends up with that record or a newer one. */
   push(peer: string, key: string, done: (isMended: boolean) => void): void {
     this.tools.replica.durable(key, ({ accepted, state }) => {
       if (state === null) {
@@ -37,7 +37,7 @@ export class KeyMender {
     });
   }
 
-  /** Sends what is kept here for a home replica. Where a promise is in the way, the peer settles the key, seeded with it. */
+  /** Hands a record off to a replica. If a promise blocks it, the replica runs an identity round seeded with it. */
   hand(peer: string, key: string, { ballot, state }: Seed, done: (isThere: boolean) => void): void {
     const tools = this.tools;
     askReplica(tools, peer, repairing(tools.clock, key, ballot, state), (reply) => {
@@ -50,7 +50,7 @@ export class KeyMender {
     });
   }
 
-  /** Fetches what a peer has; `done` as for push. */
+  /** Fetches a peer's record. `done` receives true if this node ends up with that record or a newer one. */
   pull(peer: string, key: string, done: (isMended: boolean) => void): void {
     const message = { kind: 'read', key, known: NO_BALLOT } as const;
     askReplica(this.tools, peer, message, (reply) => {
@@ -61,14 +61,14 @@ export class KeyMender {
   }
 
   /**
-   * An identity round by this node, which has to be a home replica; its own record takes part (rule 16). `byAll`: the
-   * promises of all home replicas are needed, so that whatever any of them holds is brought to all (rule 19).
+   * Runs an identity round that includes the local record, so this node must be a replica (docs/protocol.md rule 16).
+   * With `byAll`, every replica must promise, so that the newest state on any of them reaches all (rule 19).
    */
   settle(key: string, seed: Seed | undefined, done: (settled: boolean) => void, byAll = false): void {
     this.settled(key, seed, (record) => done(record !== undefined), byAll);
   }
 
-  /** The same; `done` is told what was settled, whatever follows it. */
+  /** Like {@link settle}, but `done` receives the chosen record, or undefined on failure. */
   settled(key: string, seed: Seed | undefined, done: (record: Learnt | undefined) => void, byAll = false): void {
     const homes = this.ring.homeReplicas(key);
     const { self, clock } = this.tools;
@@ -92,7 +92,7 @@ export class KeyMender {
     replica.handle(repairing(clock, key, ballot, state), { onReply }, 0, peer);
   }
 
-  /** A promise above the ballot keeps the record out: an identity round brings it, or what has replaced it. */
+  /** Runs an identity round if a higher promise made the replica reject the repair. */
   #settleIfBlocked(
     key: string,
     ballot: Ballot,

@@ -1,7 +1,6 @@
 /**
- * Which keys a leaf of the Merkle trees has: beside the records the store lists each key by its place, so that they are
- * found without a scan. That list is one for all trees, and a comparison goes through it once for each of them and each
- * peer. So what was read of it is kept for a while.
+ * A stored index from Merkle tree leaves to keys, which avoids scanning the records. All trees share the index and
+ * anti-entropy reads it once per tree and peer, so recent reads are cached.
  */
 import { keyOfPlaceName, leafPrefix, placeName } from '../../core/repair/merkle-tree.js';
 import type { Timer } from '../../ports/clock.js';
@@ -12,35 +11,35 @@ import { fewAtOnce } from './few-at-once.js';
 export interface LeafIndexParts {
   readonly tools: Pick<Tools, 'clock'> & { readonly replica: Pick<Tools['replica'], 'note' | 'whenWritten'> };
   readonly store: Pick<Store, 'notes'>;
-  /** The store cannot be read: without its trees this node could neither learn nor repair. */
+  /** Called if the store cannot be read. That is fatal, because catch-up and repair depend on the Merkle trees. */
   readonly onFatal: (error: Error) => void;
 }
 
-/** Neighbouring leaves that are read together: 256 of them. */
+/** The cached index entries of 256 adjacent leaves. */
 interface Row {
   readonly names: Set<string>;
   bytes: number;
-  /** Who waits for the store to list it; undefined: it has. */
+  /** Callbacks waiting for the row to load. Undefined once it is loaded. */
   waiting: (() => void)[] | undefined;
 }
 
 const LEAF_DIGITS = leafPrefix(0).length;
 const ROW_DIGITS = LEAF_DIGITS - 2;
 const ROWS = 16 ** ROW_DIGITS;
-/** Leaves or rows that are looked up together: what requests need of the disk waits for no more. */
+/** Maximum concurrent index reads, which limits the delay for the disk reads of client requests. */
 const READ_AT_ONCE = 16;
 const PAGE_KEYS = 10_000;
-/** To look a leaf up takes as long as it takes to read so many keys more. */
+/** Seeking to one leaf costs about as much as reading this many keys sequentially. */
 const KEYS_A_LOOK = 64;
-/** Room for some 250,000 short keys; further rows are read each time. */
+/** Cache size, enough for about 250,000 short keys. Rows that do not fit are read from the store each time. */
 export const KEPT_BYTES_MAX = 32 * 1024 * 1024;
 const KEY_OVERHEAD_BYTES = 100;
-/** Longer than the rests of a node that gives way. */
+/** Idle time after which the cache is cleared. It must exceed the pauses of a throttled transfer. */
 export const KEPT_MS = 20_000;
 const NOTHING = new Uint8Array(0);
 
 export class LeafIndex {
-  /** Keys with a record here, roughly: it decides between leaves and rows. */
+  /** Approximate number of keys, used to choose between reading single leaves and entire rows. */
   size = 0;
   readonly #rows = new Map<string, Row>();
   #bytes = 0;
@@ -54,7 +53,7 @@ export class LeafIndex {
     this.#forgetting?.cancel();
   }
 
-  /** A key has got a record, or lost it: that is noted in the record's batch. */
+  /** Adds or removes a key's index entry, in the same commit as its record. */
   changed(key: string, isThere: boolean): void {
     const name = placeName(key);
     this.size += isThere ? 1 : -1;
@@ -63,7 +62,7 @@ export class LeafIndex {
     if (row !== undefined && isThere) this.#enter(row, name);
   }
 
-  /** `found` is told every key of these leaves that has a durable record, and may be told some that have none any more. */
+  /** Calls `found` with batches of all durable keys in these leaves. Recently removed keys may be included. */
   keysOf(
     leaves: readonly number[],
     found: (keys: readonly string[], next: () => void) => void,
@@ -89,7 +88,7 @@ export class LeafIndex {
     const waiting = [() => use(row.names)];
     const row: Row = { names: new Set(), bytes: 0, waiting };
     this.#rows.set(prefix, row);
-    // The row hears of keys that come from now on; earlier ones are listed by the store once they are written.
+    // `changed` adds future keys to the row. Wait for pending writes, so that the store lists all earlier keys.
     this.parts.tools.replica.whenWritten(() =>
       this.#read(prefix, [], (names) => {
         for (const name of names) this.#enter(row, name);
@@ -106,7 +105,7 @@ export class LeafIndex {
     row.bytes += bytes;
     this.#bytes += bytes;
     if (this.#bytes <= KEPT_BYTES_MAX) return;
-    // This row, not the oldest: comparisons go through all of them in order, and would never find one.
+    // Evict this row and not the oldest: comparisons read all rows in order, so an LRU cache would never hit.
     this.#rows.delete(rowOf(name));
     this.#bytes -= row.bytes;
   }

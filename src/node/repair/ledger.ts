@@ -1,6 +1,6 @@
 /**
- * The conflict ledger of one node: every acknowledged write that it held, or was sent, and that another write took the
- * place of without knowing it (core/repair/conflicts). An entry is on disk in the same batch as the write that won.
+ * This node's conflict ledger: a list of acknowledged writes that lost to a concurrent write (see
+ * src/core/repair/conflicts.ts). An entry is committed in the same batch as the winning write.
  */
 import { messageOf } from '../../core/errors.js';
 import {
@@ -30,9 +30,9 @@ interface LedgerParts {
 const PAGE = 256;
 
 export class Ledger extends Upkeep<LedgerParts> {
-  /** Entries made by this node since its start. */
+  /** Number of conflicts recorded since startup. */
   recorded = 0;
-  /** Entries that are in the ledger now. */
+  /** Current number of entries in the ledger. */
   kept = 0;
 
   protected begin(): void {
@@ -47,7 +47,7 @@ export class Ledger extends Upkeep<LedgerParts> {
     });
   }
 
-  /** Hears a change in the turn in which it happens; `settledUntil`: see core/repair/settled-marks. */
+  /** Checks whether a record change discarded a concurrent write. `settledUntil` is the key's repair watermark. */
   changed({ key, before, after, base }: RecordChange, settledUntil: number): void {
     if (before.state === null || after.state === null || before.accepted === after.accepted) return;
     const evidence = { settledUntil, base: base ?? null, isLive: base !== undefined };
@@ -55,14 +55,14 @@ export class Ledger extends Upkeep<LedgerParts> {
     this.#judge(key, loser, { ballot: after.accepted, state: after.state }, evidence);
   }
 
-  /** A latency write has come from its coordinator below what is here. */
+  /** Checks an incoming last-writer-wins write that lost to the local record. */
   late({ key, ballot, state }: AcceptMessage, { accepted, state: winner }: Record): void {
     if (winner === null) return;
     const evidence = { settledUntil: 0, base: null, isLive: true };
     this.#judge(key, { ballot, state }, { ballot: accepted, state: winner }, evidence);
   }
 
-  /** A page of entries of this node, by key, after the name `after`; its last name goes on from there. */
+  /** Lists a page of conflicts in key order after the cursor `after`. `done` also receives the next cursor. */
   list(after: string, limit: number, done: ConflictsDone): void {
     this.parts.store.notes('conflict', '', after, limit, (error, notes) => {
       const conflicts = notes.map((note) => this.#unpacked(note)).filter((conflict) => conflict !== undefined);
@@ -79,8 +79,8 @@ export class Ledger extends Upkeep<LedgerParts> {
   }
 
   /**
-   * Lists a conflict at once, so that it is as durable as the write that won; what was listed under its name before is
-   * merged after.
+   * Writes the conflict immediately, so that it commits with the winning write. An existing entry for the same
+   * discarded version is merged in afterwards.
    */
   #record(conflict: Conflict): void {
     const { tools, store, codec } = this.parts;
@@ -96,7 +96,7 @@ export class Ledger extends Upkeep<LedgerParts> {
     });
   }
 
-  /** What the ledger held before this process. */
+  /** Counts the entries that were stored before startup. */
   #count(after: string): void {
     this.parts.store.notes('conflict', '', after, PAGE, (error, notes) => {
       if (this.isStopped || error !== null) return;

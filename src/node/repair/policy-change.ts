@@ -1,4 +1,4 @@
-/** One change of the policy, at the node that was asked for it (PROTOCOL.md rule 19). */
+/** Coordinates one policy change, on the node that received the request (docs/protocol.md rule 19). */
 import type { Policy, PolicyStand } from '../../core/policy.js';
 import type { RepairReply } from '../../core/repair/repair-message.js';
 import type { Ring } from '../../core/ring.js';
@@ -12,7 +12,7 @@ interface PolicyChangeParts {
   readonly ring: Ring;
 }
 
-/** What the change does at this node itself. */
+/** The local node's policy state. */
 interface PolicyHolder {
   readonly stand: PolicyStand;
   hear(stand: PolicyStand): void;
@@ -22,7 +22,7 @@ interface PolicyHolder {
 
 type Report = (step: PolicyStep) => void;
 
-/** How often nodes that are not done yet are asked again. */
+/** Polling interval for nodes that have not finished. */
 export const ASK_AGAIN_MS = 200;
 
 export class PolicyChange {
@@ -30,7 +30,7 @@ export class PolicyChange {
   readonly #keeper: PolicyHolder;
   readonly #epoch: number;
   readonly #reports: Report[];
-  /** Peers that work under this change's stand, as it is now. */
+  /** Peers that have confirmed the current state of this change. */
   #announced = new Set<string>();
   readonly #asking = new Set<string>();
   readonly #settled = new Map<string, { readonly permille: number; readonly done: boolean; readonly keys: number }>();
@@ -44,14 +44,14 @@ export class PolicyChange {
     this.#reports = [report];
   }
 
-  /** Durable here first, so that it is not forgotten once others know it. */
+  /** Announces the change once it is durable locally, so that a crash cannot lose a change that peers have seen. */
   start(): void {
     this.#parts.tools.replica.whenWritten(() => {
       this.#step();
     });
   }
 
-  /** Somebody else wants to know how it goes. */
+  /** Adds a progress listener. */
   follow(report: Report): void {
     this.#reports.push(report);
     report(this.#progress());
@@ -71,7 +71,10 @@ export class PolicyChange {
     this.#timer = this.#parts.tools.clock.setTimer(ASK_AGAIN_MS, this.#step);
   };
 
-  /** A stand to be settled has to be known to all; of one that is, whoever is away learns when its link comes up. */
+  /**
+   * Returns the peers whose confirmation is missing. Before the barrier, every peer must confirm. Otherwise unreachable
+   * peers are skipped, because they receive the policy when they reconnect.
+   */
   #awaited(): string[] {
     const { tools, ring } = this.#parts;
     const peers = ring.othersThan(tools.self.node);
@@ -79,7 +82,7 @@ export class PolicyChange {
     return this.#keeper.stand.settled ? unheard.filter((peer) => tools.links.reachable(peer)) : unheard;
   }
 
-  /** Two nodes may be asked for two changes at once: the higher epoch holds everywhere, and the other change ends. */
+  /** Ends this change, and returns true, if a concurrent change with a higher epoch has replaced it. */
   #isOvertaken(): boolean {
     const { stand } = this.#keeper;
     if (stand.epoch === this.#epoch) return false;
@@ -154,7 +157,7 @@ export class PolicyChange {
   }
 }
 
-/** The last step of a change that never began. */
+/** Builds the final progress report of a change that was rejected before it started. */
 export function refusedChange(policy: Policy, policyEpoch: number, reason: string): PolicyStep {
   return { phase: 'refused', policy, policyEpoch, waitingFor: [], settledShare: 0, keys: 0, reason };
 }

@@ -1,9 +1,9 @@
 /**
- * The policy under which this node works, and its change while the cluster serves (PROTOCOL.md rule 19).
+ * Holds this node's PACELC policy and changes it online (docs/protocol.md rule 19).
  *
- * A weaker policy holds at once: it is announced, and whoever was away learns it when a link comes up. A stronger one
- * is first durable at every node, which then refuse the frames of the old epoch; each node drops its hints and settles
- * every key whose copies differ; only then may receipts claim what the new policy promises.
+ * A weaker policy takes effect immediately, and disconnected nodes receive it when they reconnect. A stronger policy
+ * needs a barrier: every node persists it, rejects frames of the old epoch, drops its hints and repairs every key whose
+ * replicas differ. Only then is the policy `settled`, and receipts may claim its guarantees.
  */
 import { needsBarrier, type Policy, type PolicyStand } from '../../core/policy.js';
 import type { Ring } from '../../core/ring.js';
@@ -23,11 +23,11 @@ interface PolicyKeeperParts {
   readonly stand: PolicyStand;
   readonly hints: HintKeeper;
   readonly antiEntropy: AntiEntropy;
-  /** The node works under another stand from now on. */
+  /** Called when this node's policy state changes. */
   readonly onStand: (stand: PolicyStand) => void;
 }
 
-/** How often a node that may not claim yet asks its peers whether they do. */
+/** How often a node polls its peers to find out whether the barrier is complete. */
 const UNSETTLED_ASK_MS = 1_000;
 
 interface Barrier {
@@ -41,7 +41,7 @@ interface Barrier {
 export class PolicyKeeper {
   readonly #parts: PolicyKeeperParts;
   #stand: PolicyStand;
-  /** When each peer was last asked because of a frame of another epoch. */
+  /** When an epoch mismatch last triggered a policy exchange with each peer. */
   readonly #metAtMs = new Map<string, number>();
   #barrier: Barrier | undefined;
   #change: PolicyChange | undefined;
@@ -53,7 +53,10 @@ export class PolicyKeeper {
     this.#stand = parts.stand;
   }
 
-  /** The node votes. Until then it wrote nothing of what it heard: its log had to stay as it was found (rule 2b). */
+  /**
+   * Called when the node becomes a voter. Persists any policy received during startup, when the WAL had to stay
+   * unchanged (docs/protocol.md rule 2b).
+   */
   start(): void {
     this.#isStarted = true;
     if (this.#stand === this.#parts.stand) this.#askWhileUnsettled();
@@ -73,14 +76,14 @@ export class PolicyKeeper {
     return ring.othersThan(tools.self.node);
   }
 
-  /** Share of what has to be settled here for a stronger policy that is done, 0 to 1. */
+  /** This node's progress through the barrier for a stronger policy, 0 to 1. */
   get settlingProgress(): number {
     if (this.#stand.settled) return 1;
     const barrier = this.#barrier;
     return barrier?.epoch === this.#stand.epoch ? this.#permille(barrier) / 1_000 : 0;
   }
 
-  /** What a peer works under: adopted if it is newer. The answer, once it is durable: what this node works under now. */
+  /** Adopts a peer's policy state if it is newer. `answer` receives the local state once that is durable. */
   hear(stand: PolicyStand, answer: (stand: PolicyStand) => void = ignore): void {
     const isNewer = stand.epoch > this.#stand.epoch;
     const isSettled = stand.epoch === this.#stand.epoch && stand.settled && !this.#stand.settled;
@@ -91,7 +94,7 @@ export class PolicyKeeper {
     });
   }
 
-  /** A frame of another epoch has come from this peer. */
+  /** Starts a rate-limited policy exchange with a peer whose frame had a different epoch. */
   meet(peer: string): void {
     const nowMs = this.#parts.tools.clock.monotonicMs();
     if (nowMs - (this.#metAtMs.get(peer) ?? -Infinity) < ASK_AGAIN_MS) return;
@@ -99,14 +102,14 @@ export class PolicyKeeper {
     this.exchange(peer);
   }
 
-  /** A link to a peer has come up: whoever is behind learns what it has missed. */
+  /** Exchanges policy states with a peer, so that both nodes have the newer one. */
   exchange(peer: string): void {
     askPeer(this.#parts.tools, peer, { kind: 'policy', stand: this.#stand }, 'policy', (reply) => {
       if (reply !== undefined) this.hear(reply.stand);
     });
   }
 
-  /** Tells how it goes, again and again, until `done` or `refused`. */
+  /** Starts or resumes a policy change. Calls `report` repeatedly until the phase is `done` or `refused`. */
   change(policy: Policy, report: (step: PolicyStep) => void): void {
     const { ring, tools } = this.#parts;
     const peers = this.#peers;
@@ -135,7 +138,7 @@ export class PolicyKeeper {
     this.#change.start();
   }
 
-  /** Starts to settle what differs, and says how far it is. */
+  /** Starts this node's barrier work for the epoch if necessary, and returns its progress. */
   barrier(epoch: number): RepairReply {
     if (epoch !== this.#stand.epoch) return { kind: 'declined', reason: `this node is at epoch ${this.#stand.epoch}` };
     if (this.#barrier?.epoch !== epoch) this.#beginBarrier(epoch);
@@ -143,7 +146,7 @@ export class PolicyKeeper {
     return { kind: 'barrier', done: barrier.done, permille: this.#permille(barrier), keys: barrier.keys };
   }
 
-  /** The barrier has been passed everywhere. */
+  /** Marks the policy as settled, after all nodes have passed the barrier. */
   settle(): void {
     this.#adopt({ ...this.#stand, settled: true });
   }
@@ -158,7 +161,7 @@ export class PolicyKeeper {
     const { hints } = this.#parts;
     const peers = this.#peers;
     this.#barrier = { epoch, waiting: [...peers], current: undefined, done: false, keys: 0 };
-    // Every home replica is there: what is kept for one is also held by another.
+    // Hints are safe to drop: all replicas are reachable, and at least one of them has each hinted write.
     for (const peer of peers) hints.forget(peer);
     this.#compareNext(this.#barrier);
   }
@@ -181,7 +184,7 @@ export class PolicyKeeper {
     });
   }
 
-  /** Claims end at once, new ones begin when they are durable. */
+  /** Switches policy. Receipts drop the old guarantees immediately, and claim new ones once the switch is durable. */
   #adopt(stand: PolicyStand): void {
     const { tools, onStand } = this.#parts;
     this.#stand = stand;
@@ -201,7 +204,7 @@ export class PolicyKeeper {
     this.#askWhileUnsettled();
   }
 
-  /** The news that all is settled may have been lost on its way here. */
+  /** Polls peers until the policy is settled, in case the announcement was lost. */
   #askWhileUnsettled(): void {
     this.#timer?.cancel();
     if (this.#stand.settled) return;
@@ -224,5 +227,5 @@ function needsAll(policy: Policy, unreachable: readonly string[]): string {
 }
 
 function ignore(): void {
-  // Nobody waits for the answer.
+  // The caller needs no reply.
 }

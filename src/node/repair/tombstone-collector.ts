@@ -1,6 +1,6 @@
 /**
- * Forgets deletions that every home replica holds and that are old enough (PROTOCOL.md rule 17). The first home replica
- * of a key does it for the others, only while all of them can be reached.
+ * Purges tombstones that every replica has and whose grace period has passed (docs/protocol.md rule 17). A key's first
+ * replica coordinates the purge, and only while all replicas are reachable.
  */
 import type { Ballot, Micros } from '../../core/register/ballot.js';
 import { collectable, inspect } from '../../core/repair/collection.js';
@@ -18,30 +18,28 @@ interface TombstoneCollectorParts {
   readonly tools: Tools;
   readonly ring: Ring;
   readonly store: Store;
-  /** Nothing younger is collected. */
+  /** Minimum age of a tombstone before it may be purged. */
   readonly graceMs: number;
 }
 
 const NOTHING = new Uint8Array(0);
 
 export class TombstoneCollector extends Upkeep<TombstoneCollectorParts> {
-  /** Tombstones this node has had removed everywhere since its start. */
+  /** Number of tombstones that this node has purged from all replicas since startup. */
   collected = 0;
 
   protected begin(): void {
     this.later(COLLECT_PERIOD_MS, () => this.#run(''));
   }
 
-  /** Hears a change in the turn in which it happens: which keys are deleted is noted in the same batch. */
+  /** Updates the tombstone index, in the same commit as the record. */
   changed({ key, before, after }: RecordStep): void {
     const was = before.state?.hasValue === false;
     const is = after.state?.hasValue === false;
     if (was !== is) this.parts.tools.replica.note({ space: 'tombstone', name: key, bytes: is ? NOTHING : null });
   }
 
-  /**
-   * Forgets a deletion, also that of a key with nothing but a promise. `done` is told whether all home replicas have.
-   */
+  /** Purges a tombstone, or a record that holds only a promise. `done` receives true if all replicas removed it. */
   collect(key: string, done: (collected: boolean) => void): void {
     if (this.isStopped) return done(false);
     const { tools, ring, graceMs } = this.parts;

@@ -1,4 +1,4 @@
-/** Compares this node's Merkle trees with those of one peer, and hands over what differs, a few leaves at a time. */
+/** Compares this node's Merkle trees with one peer's and repairs the differing keys, a few leaves at a time. */
 import {
   ANTI_ENTROPY_KEYS,
   ANTI_ENTROPY_LEAVES,
@@ -19,23 +19,23 @@ import { askPeer } from './ask-once.js';
 import { fewAtOnce } from './few-at-once.js';
 import type { TreeKeeper } from './tree-keeper.js';
 
-/** Does something about one key, and tells once whether it came to a good end. */
+/** Repairs one key and calls back once with whether it succeeded. */
 export type Mend = (mended: (isMended: boolean) => void) => void;
 
 interface TreeComparisonOptions {
   readonly tools: Tools;
   readonly trees: TreeKeeper;
   readonly peer: string;
-  /** Which of the arcs that the peer has trees of, too. */
+  /** Selects the key ranges to compare. The peer must have trees for them too. */
   readonly isMeant: (arc: Arc) => boolean;
-  /** Ballots from here on are taken to be still on their way; Infinity: none. */
+  /** Ballots at or after this time are skipped, because they may still be replicating. Infinity skips none. */
   readonly youngFrom: Micros;
-  /** How much is asked for at a time; small portions unless told, so that requests are served between them. */
+  /** Request sizes. The defaults are small, so that client requests are served in between. */
   readonly portions?: MerkleComparisonOptions;
-  /** How many keys are mended at a time; ANTI_ENTROPY_MENDS unless told. */
+  /** Returns the number of concurrent repairs. Default: `ANTI_ENTROPY_MENDS`. */
   readonly atOnce?: () => number;
   readonly mendsOf: (difference: LeafDifference) => readonly Mend[];
-  /** Told once; `whole`: nothing was left out, and every mend came to a good end. */
+  /** Called once, with true if the comparison finished and every repair succeeded. */
   readonly onEnd: (whole: boolean) => void;
 }
 
@@ -55,7 +55,7 @@ export class TreeComparison {
     this.#comparison = new MerkleComparison(options.trees.forest, options.isMeant, options.portions ?? LISTS);
   }
 
-  /** 0 to 1. */
+  /** Fraction completed, 0 to 1. */
   get progress(): number {
     return this.#comparison.progress;
   }

@@ -1,6 +1,6 @@
 /**
- * Keeps this node's Merkle trees: built by one scan of the store after the start, kept up to date by every write from
- * the first on (core/repair/merkle-forest).
+ * Maintains this node's Merkle trees, which are built by a scan at startup and updated on every write. After a
+ * rebalance, it also deletes the keys that this node no longer replicates.
  */
 import { isNone, type Ballot } from '../../core/register/ballot.js';
 import { isAhead } from '../../core/register/learning.js';
@@ -24,26 +24,29 @@ interface TreeKeeperParts extends LeafIndexParts {
   readonly givingWay: GivingWay;
 }
 
-/** Records read together while the trees are built; requests are served between two of these. */
+/** Records per page of a scan. Client requests are served between pages. */
 const SCAN_PAGE = 512;
 const AHEAD_PAGE = 10_000;
-/** Nobody waits for room on the disk: after each page dropped, callers have so many times as long for themselves. */
+/** Cleanup after a rebalance is not urgent, so it pauses for this multiple of the time that each page took. */
 const DROP_REST = 9;
 
 export class TreeKeeper {
   forest: MerkleForest;
   readonly #parts: TreeKeeperParts;
   readonly #index: LeafIndex;
-  /** Keys whose records say more than their states: trees do not tell them apart (PROTOCOL.md rule 18h). */
+  /**
+   * Keys whose promise or `maxOpTime` is ahead of their accepted state. Merkle trees hash only the accepted ballot, so
+   * these keys are listed separately (docs/protocol.md rule 18h).
+   */
   readonly #ahead = new Set<string>();
   #stopped = false;
   #scanned = 0;
-  /** The names of all arcs. */
+  /** The joined names of all replica groups, used to detect layout changes. */
   #groups = '';
-  /** Whether there are keys here that other nodes keep now. */
+  /** Whether the store may hold keys that this node no longer replicates. */
   #hasForeign = false;
   #mayDrop = false;
-  /** The next page of them. */
+  /** Timer for the next page of the cleanup. */
   #dropping: Timer | undefined;
 
   constructor(parts: TreeKeeperParts) {
@@ -56,7 +59,7 @@ export class TreeKeeper {
     return this.#scanned;
   }
 
-  /** Builds the trees: those of all arcs, also where this node has no key yet. */
+  /** Builds the trees for all key ranges, including empty ones. */
   start(): void {
     const { ring } = this.#parts;
     this.#groups = groupsOf(ring);
@@ -64,7 +67,7 @@ export class TreeKeeper {
     this.#scan(this.forest, '');
   }
 
-  /** Home replicas have changed: trees are built anew, unless only votes have moved, or all keys are where they were to go. */
+  /** Adapts the trees to a new layout. Rescans the store unless the replica groups are the same or can be merged. */
   replant(): void {
     const { ring, tools } = this.#parts;
     const groups = groupsOf(ring);
@@ -78,7 +81,7 @@ export class TreeKeeper {
     const forest = new MerkleForest(tools.self.node);
     this.forest = forest;
     forest.plant(ring.arcs);
-    // What was changed before is in the store by then; of later changes the trees are told.
+    // Wait until earlier changes are in the store. Later changes update the new trees directly.
     tools.replica.whenWritten(() => this.#scan(forest, ''));
   }
 
@@ -88,27 +91,27 @@ export class TreeKeeper {
     this.#dropping?.cancel();
   }
 
-  /** This node takes part: from now on it drops what others keep now. */
+  /** Enables the cleanup of keys that have moved to other nodes. Called when this node becomes a voter. */
   takesPart(): void {
     this.#mayDrop = true;
     this.#maybeDrop();
   }
 
-  /** Keys whose records say more than their states: the next ones in order. */
+  /** Returns the next sorted page of keys whose promise or `maxOpTime` is ahead of their accepted state. */
   ahead(after: string): { readonly keys: readonly string[]; readonly more: boolean } {
     const left = [...this.#ahead].filter((key) => compareKeys(key, after) > 0).sort(compareKeys);
     return { keys: left.slice(0, AHEAD_PAGE), more: left.length > AHEAD_PAGE };
   }
 
-  /** Hears every change that may take a record ahead of its state. */
+  /** Adds the key to, or removes it from, the set that {@link ahead} lists. */
   judge(key: string, record: Record): void {
     if (isAhead(record)) this.#ahead.add(key);
     else this.#ahead.delete(key);
   }
 
-  /** Hears every change of a record, in the turn in which it happens. */
+  /** Updates the trees and the leaf index. Called synchronously on each record change. */
   changed({ key, before, after }: RecordStep): void {
-    // An owner that goes on takes no record ahead that was not.
+    // An owner-path write never adds a key to `#ahead`, so only keys already in it need checking.
     if (this.#ahead.size > 0 && this.#ahead.has(key)) this.judge(key, after);
     if (before.accepted === after.accepted) return;
     this.forest.wrote(key, this.#parts.ring.arcOf(key), before.accepted, after.accepted);
@@ -116,7 +119,7 @@ export class TreeKeeper {
     if (wasThere !== isThere) this.#index.changed(key, isThere);
   }
 
-  /** The keys of these leaves with what is accepted under them now. */
+  /** Lists the keys in these leaves with their accepted ballots. */
   keysOf(group: string, asked: readonly number[], done: (keys: readonly KeyBallot[]) => void): void {
     const keys: KeyBallot[] = [];
     const tree = this.forest.isComplete ? this.forest.tree(group) : undefined;
@@ -169,7 +172,7 @@ export class TreeKeeper {
     if (this.#mayDrop && this.forest.isComplete) this.#dropForeign('');
   }
 
-  /** What other nodes keep now, and have settled before this one gave it up (PROTOCOL.md rule 18e). */
+  /** Deletes the keys that a completed rebalance has moved to other nodes (docs/protocol.md rule 18e). */
   #dropForeign(after: string): void {
     const { store, tools } = this.#parts;
     if (!this.#hasForeign || this.#stopped) return;

@@ -1,10 +1,10 @@
 import type { Timer } from '../../ports/clock.js';
 import type { Tools } from '../requests/tools.js';
 
-/** Something that a node does again and again beside its requests, for as long as it votes. */
+/** Base class for periodic background tasks, which run while the node is a voter. */
 export abstract class Upkeep<Parts extends { readonly tools: Tools }> {
   #timer: Timer | undefined;
-  /** Also before its start: repair by a node in doubt would count its own vote (PROTOCOL.md rule 2). */
+  /** Starts as true: a node that may have lost data must not count its vote in a repair (docs/protocol.md rule 2). */
   protected isStopped = true;
 
   constructor(protected readonly parts: Parts) {}
@@ -16,13 +16,13 @@ export abstract class Upkeep<Parts extends { readonly tools: Tools }> {
 
   protected abstract begin(): void;
 
-  /** What has begun is finished like any request. */
+  /** Cancels the next run. Operations in flight finish normally. */
   stop(): void {
     this.isStopped = true;
     this.#timer?.cancel();
   }
 
-  /** Runs it then, instead of what was to be done later before; nothing is, once the node stops. */
+  /** Schedules the next run, unless the task is stopped. Only the latest timer is tracked. */
   protected later(ms: number, run: () => void): void {
     if (!this.isStopped) this.#timer = this.parts.tools.clock.setTimer(ms, run);
   }

@@ -1,4 +1,4 @@
-/** Records as they are, for a copy of what the cluster holds: read as any caller reads, and with all that is in them. */
+/** Reads full records, including their replication metadata, for backups. It uses the normal read path. */
 import { majority, type Level } from '../../core/level.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { ReceiptShape } from '../../core/receipt.js';
@@ -10,27 +10,27 @@ import type { RecordsDone } from '../../ports/admin.js';
 import { fewAtOnce } from './few-at-once.js';
 import * as refusals from '../../core/refusals.js';
 
-/** Requests of callers take their turns between them. */
+/** Maximum concurrent reads, so that a backup does not starve client requests. */
 const AT_ONCE = 32;
-/** Bytes after which an answer ends: with one value more, it still fits into a message. */
+/** A reply ends once it exceeds this size. The limit leaves space for one more value in a gRPC message. */
 const BYTES_MAX = 2 * 1024 * 1024;
-/** A home replica that has stopped is known to have by then. */
+/** Read timeout, long enough for the failure detector to notice a dead replica. */
 const TIMEOUT_MS = 2_000;
 
 interface WholeRead {
-  /** null: the key has no value. */
+  /** Null if the key has no value. */
   readonly record: Record | null;
   readonly answered: readonly string[];
 }
 
-/** `execute`: carries out a request of the cluster's own. */
+/** Reads the records of as many leading `keys` as fit in one reply. `execute` runs an internal request. */
 export function wholeRecords(execute: Kv['execute'], ring: Ring, keys: readonly string[], done: RecordsDone): void {
   const found: (Record | null)[] = [];
   const missing = new Set<string>();
   let failure: FulcrumError | undefined;
   let bytes = 0;
   const read = (index: number, ended: () => void): void => {
-    // Whatever began earlier is still answered, so that no key is left out before the last one that is there.
+    // Reads already in flight still finish, so the result has no gaps.
     if (failure !== undefined || bytes > BYTES_MAX) return ended();
     const key = keys[index]!;
     readWhole(execute, ring.homeReplicas(key).length, key, 'ALL', (whole) => {
@@ -38,7 +38,7 @@ export function wholeRecords(execute: Kv['execute'], ring: Ring, keys: readonly 
       else {
         found[index] = whole.record;
         bytes += whole.record?.state?.size ?? 0;
-        // Asked anew: the read may have waited for its key to move.
+        // Look up the replicas again, because a rebalance may have moved the key during the read.
         for (const home of ring.homeReplicas(key)) if (!whole.answered.includes(home)) missing.add(home);
       }
       ended();
@@ -51,8 +51,8 @@ export function wholeRecords(execute: Kv['execute'], ring: Ring, keys: readonly 
 }
 
 /**
- * Reads at ALL, since a write at ONE may be at any one home replica. Where one of them does not answer, a majority has
- * everything that was acknowledged by one; under PA, where less than that answers too, it is refused.
+ * Reads at ALL, because a write at ONE may exist on a single replica. Falls back to QUORUM, which still sees every
+ * write that a majority acknowledged. Fails without a majority, even under a PA policy.
  */
 function readWhole(
   execute: Kv['execute'],
@@ -78,7 +78,7 @@ function tooFew({ replicas: answered, missing }: ReceiptShape, replicas: number)
   return refusals.unavailable({ level: 'QUORUM', required: majority(replicas), received: answered.length, missing });
 }
 
-/** How many of the first ones a message takes: one at least. */
+/** Returns how many leading records fit in one message. The first always fits. */
 function fitting(records: readonly (Record | null)[]): number {
   let bytes = 0;
   const end = records.findIndex((record) => {

@@ -1,6 +1,6 @@
 /**
- * Group commit: what changes while one synced batch is being written forms the next one. A record that
- * changed several times meanwhile is written once.
+ * Group commit for the write-ahead log: all changes made while one batch is being synced form the next batch. A record
+ * that changes several times in a batch is written once.
  */
 import type { Clock } from '../../ports/clock.js';
 import { compareBallots, isNone, type Ballot } from '../../core/register/ballot.js';
@@ -10,18 +10,18 @@ import type { RecordTable } from '../records/record-table.js';
 
 interface GroupCommitOptions {
   readonly store: Store;
-  /** Has every record from the moment in which it is added here. */
+  /** The record cache, which is updated as soon as a change is added. */
   readonly cache: RecordTable;
-  /** F: a record that says no more than this is removed. */
+  /** Returns the ballot floor. A record with no accepted state and no promise above the floor is deleted. */
   readonly floor: () => Ballot;
-  /** What is to be written along with the next commit, whatever that is for; it asks for none. */
+  /** Returns a metadata entry to piggyback on the next commit. It never triggers a commit. */
   readonly besides: () => NoteChange | undefined;
   readonly clock: Clock;
-  /** The disk failed: nothing that is not durable may ever be answered, so the node has to end. */
+  /** Called on disk failure. The node must stop, because it may only reply with durable data. */
   readonly onFatal: (error: Error) => void;
 }
 
-/** What a replica has made of a key's record. */
+/** An updated record that is waiting to be committed. */
 export interface NewRecord extends StoreChange {
   readonly record: Record;
   readonly overwrites: boolean;
@@ -32,11 +32,11 @@ export function newRecord(key: string, before: Record, record: Record): NewRecor
 }
 
 export class GroupCommit {
-  /** The commit being formed. */
+  /** Sequence number of the next commit. */
   #number = 1;
   #entries = new Map<string, NewRecord>();
   #notes: NoteChange[] = [];
-  /** Frames, and how many records they have changed. */
+  /** Replication frames for the next commit. `#framed` counts the records that they changed. */
   #frames: StoreFrame[] = [];
   #framed = 0;
   #closing: (() => void)[] = [];
@@ -50,7 +50,7 @@ export class GroupCommit {
 
   constructor(private readonly options: GroupCommitOptions) {}
 
-  /** This is the key's record from now on, and has to become durable. Says in which commit. */
+  /** Updates the cache and queues the record for writing. Returns the number of the commit that will contain it. */
   add(change: NewRecord): number {
     const { key, record } = change;
     const isListedAnew = this.#entries.get(key)?.overwrites === false;
@@ -59,10 +59,10 @@ export class GroupCommit {
     return this.#number;
   }
 
-  /** The same of a change that a frame tells: `addFrame` brings it before this commit is written. */
+  /** Like {@link add}, for a change that is logged as part of a frame. Call `addFrame` before the commit is written. */
   addFramed(change: NewRecord): void {
     this.#framed += 1;
-    // Records are replayed after frames, so the one that is logged has to be the newest.
+    // Recovery replays records after frames, so a record already queued for this key must be updated too.
     if (this.#entries.size > 0 && this.#entries.has(change.key)) this.add(change);
     else this.#install(change);
   }
@@ -71,25 +71,25 @@ export class GroupCommit {
     this.#frames.push(frame);
   }
 
-  /** Calls back before the commit being formed is written. */
+  /** Calls `run` just before the next commit is written. */
   beforeWrite(run: () => void): void {
     this.#closing.push(run);
   }
 
-  /** Written with the records of the commit being formed, all or nothing. */
+  /** Queues a metadata entry, which is written atomically with the records of the next commit. */
   addNote(note: NoteChange): void {
     this.#notes.push(note);
     this.#arm();
   }
 
-  /** Calls back once all that was added so far is durable. */
+  /** Calls `run` once everything added so far is durable. */
   whenWritten(run: () => void): void {
     if (this.#hasChanges) this.#waiting.push(run);
     else if (this.#writing) this.#written.push(run);
     else run();
   }
 
-  /** Calls back once this commit is durable: at once if it is. Never, if the disk fails. */
+  /** Calls `run` once the commit is durable: synchronously if it already is, and never if the disk fails. */
   whenDurable(commit: number, run: () => void): void {
     if (commit <= this.options.cache.durable) run();
     else if (commit === this.#number) this.#waiting.push(run);
@@ -106,7 +106,7 @@ export class GroupCommit {
     return this.#entries.size + this.#framed + this.#notes.length > 0;
   }
 
-  /** Waiting for the commit that is being written now. */
+  /** Callbacks waiting for the commit in flight. */
   #written: (() => void)[] = [];
 
   #install({ key, record }: NewRecord): void {

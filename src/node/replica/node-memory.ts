@@ -1,4 +1,7 @@
-/** What a node remembers besides its records: the floor of its range (rule 17), its policy (rule 19), who votes (rule 18). */
+/**
+ * Encodes and decodes a node's persistent metadata, including the ballot floor, the membership configuration and the
+ * policy (docs/protocol.md rules 17 to 19).
+ */
 import { utf8Length } from '../../core/limits.js';
 import { slabAllocator } from '../../core/register/small-bytes.js';
 import { isIncarnation, isWellFormed, NO_BALLOT, type Ballot, type Micros } from '../../core/register/ballot.js';
@@ -12,20 +15,20 @@ import type { Note, NoteChange } from '../../ports/store.js';
 export interface NodeMemory {
   readonly floor: Ballot;
   readonly stand: PolicyStand;
-  /** Up to when each peer is known to hold what this node holds (core/repair/settled-marks). */
+  /** Repair watermarks: the time up to which each peer is known to have this node's writes. */
   readonly marks: Readonly<{ [peer: string]: Micros }>;
-  /** The identity of its log; undefined: the disk is new, or from before this was kept. */
+  /** The WAL ID. Undefined on a new disk, or one written by a version without WAL IDs. */
   readonly log?: string | undefined;
-  /** How far it has heard the logs of the others to reach. */
+  /** The highest WAL position that each peer has reported. */
   readonly heard: Readonly<{ [peer: string]: HeardLog }>;
   readonly seats: Seats;
-  /** Why it may not vote before it has learnt from the others; undefined: nothing is known to be missing. */
+  /** Evidence that this node lost data. If set, the node must recover from its peers before it votes. */
   readonly doubt?: string | undefined;
-  /** The members with whom the records came about; undefined: the node has not voted yet. */
+  /** The cluster's nodes and replication factor when this node last became a voter. Undefined if it never did. */
   readonly members?: Membership | undefined;
 }
 
-/** How many notes are read: more than a node has of them. */
+/** Limit for loading metadata entries. It must exceed the number of entries that a node stores. */
 export const MEMORY_NOTES_MAX = 100;
 
 const FLOOR = 'floor';
@@ -37,7 +40,7 @@ const SEATS = 'seats';
 const DOUBT = 'doubt';
 const MEMBERS = 'members';
 
-/** `notes`: those of the space `meta`. `policy`: of a node that remembers none. Throws where a note is damaged. */
+/** Decodes the entries of the `meta` space. `policy` is the default if none is stored. Throws on a corrupt entry. */
 export function memoryFrom(notes: readonly Note[], policy: Policy): NodeMemory {
   const found = <T>(name: string, none: T, isSound: (value: T) => boolean): T => {
     const value = (noteNamed(notes, name) ?? none) as T;
@@ -69,17 +72,17 @@ export function marksNote(marks: SettledMarks): NoteChange {
   return { space: 'meta', name: MARKS, bytes: encoded(marks) };
 }
 
-/** Has to be on disk before the process shows itself to anybody. */
+/** Encodes the WAL ID, which must be durable before the node contacts any peer. */
 export function logNote(log: string): NoteChange {
   return { space: 'meta', name: LOG, bytes: encoded(log) };
 }
 
-/** `undefined`: there is none any more. */
+/** Encodes the evidence of data loss. Passing undefined deletes the entry. */
 export function doubtNote(doubt: string | undefined): NoteChange {
   return { space: 'meta', name: DOUBT, bytes: doubt === undefined ? null : encoded(doubt) };
 }
 
-/** What has been heard since this was last asked; undefined: nothing. */
+/** Encodes the peers' WAL positions. Returns undefined if they have not changed since the last call. */
 export function heardNoteOf(logs: { unwritten(): NodeMemory['heard'] | undefined }): NoteChange | undefined {
   const heard = logs.unwritten();
   return heard && { space: 'meta', name: HEARD, bytes: encoded(heard) };
@@ -103,7 +106,7 @@ function noteNamed(notes: readonly Note[], name: string): unknown {
   }
 }
 
-/** What was heard is noted with nearly every commit, and memory of its own would cost more than all the rest. */
+/** Nearly every commit encodes the peers' WAL positions, and allocating a buffer each time would dominate the cost. */
 const allocateBytes = slabAllocator(1_024);
 const toUtf8 = new TextEncoder();
 

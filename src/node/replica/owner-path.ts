@@ -1,6 +1,6 @@
 /**
- * Writes of keys by the process that owns them (core/register/owner-path), here and at the other home replicas: made again
- * from the operations, and logged as the frame in which they came.
+ * Applies owner-path writes (docs/protocol.md rule 6) on the key's owner and on the other replicas. Each replica
+ * computes the new state from the operation, and appends the frame of operations to its write-ahead log.
  */
 import { sameBallot, successor, type Ballot, type ProcessId } from '../../core/register/ballot.js';
 import {
@@ -25,13 +25,13 @@ interface OwnerPathParts {
   readonly registers: Registers;
   readonly commit: GroupCommit;
   readonly followCodec: FollowCodec;
-  /** Is told of each new record in the turn in which it is made. */
+  /** Called synchronously with each updated record. */
   readonly followed: (step: RecordStep) => void;
 }
 
-/** What this process has made of a record that it owns. */
+/** The result of applying an operation to a key that this process owns. */
 export interface OwnWrite extends Followed {
-  /** The ballot under which the record was accepted before. */
+  /** The record's accepted ballot before the write. */
   readonly parent: Ballot;
   readonly change: NewRecord;
 }
@@ -40,9 +40,8 @@ export class OwnerPath {
   constructor(private readonly parts: OwnerPathParts) {}
 
   /**
-   * Rule 6 for one operation on a key that this process owns: the new record is there when this returns. It is durable once
-   * the frame is that brings it to the others: `sent`, before the next commit is written. undefined: the operation has to
-   * take the path by itself.
+   * Applies an operation in memory to a key that this process owns. To make it durable, pass it to {@link sent} before
+   * the next commit. Returns undefined if the operation needs the per-key path.
    */
   own(key: string, terms: OwnerTerms, context: FollowContext): OwnWrite | undefined {
     const entry = this.#parentOf(key, terms.operation);
@@ -54,7 +53,7 @@ export class OwnerPath {
     return { record, outcome, parent, change: this.#replace(key, entry.record, record, this.parts.self.node) };
   }
 
-  /** The frame with all that was made by `own` since the last one, and the records that it was made to. */
+  /** Encodes the operations applied by {@link own} as one frame and adds it, with its changes, to the next commit. */
   sent(follows: Follows, changes: readonly StoreChange[]): PackedFollows {
     const packed = this.pack(follows);
     this.parts.commit.addFrame({ bytes: packed.packed, changes });
@@ -70,7 +69,7 @@ export class OwnerPath {
     this.parts.commit.beforeWrite(run);
   }
 
-  /** What the owners of these keys have made. `done` is told for which messages this replica needs the state itself. */
+  /** Applies an owner's frame. `done` receives the indexes of the messages for which the full state is needed. */
   follow(
     { context, messages, packed }: PackedFollows,
     from: string,
@@ -110,12 +109,12 @@ export class OwnerPath {
     finish();
   }
 
-  /** What an operation makes has a window of its own, and a value too unless a condition may fail. */
+  /** Returns the cached record. An unconditional write reuses none of its bytes, so they need not be copied. */
   #parentOf(key: string, { mutation }: Operation): CachedRecord | undefined {
     return this.parts.registers.cached(key, mutation.expect === null ? 'lent' : 'whole');
   }
 
-  /** One whose record had to be fetched: it is logged by itself. */
+  /** Applies an operation whose record had to be read from disk. The result is logged as a record, not in the frame. */
   #followAlone(entry: CachedRecord, message: FollowMessage, context: FollowContext, from: string): boolean {
     const change = this.#followed(entry, message, context, from);
     if (change !== undefined) this.parts.commit.add(change);
@@ -137,12 +136,12 @@ export class OwnerPath {
   }
 }
 
-/** Whether a record is what the message asks for already: the network may bring a frame twice. */
+/** Whether the message has already been applied. The network may deliver a frame twice. */
 function isThere({ accepted }: Record, { parent }: FollowMessage): boolean {
   return sameBallot(accepted, successor(parent));
 }
 
-/** Makes the records of a logged frame again, but for those that have gone on since. */
+/** Replays logged frames during recovery, skipping operations whose record is already newer. */
 export function replayOf(codec: FollowCodec): FrameReplay {
   return {
     keysOf: (bytes) => codec.unpack(bytes).messages.map(({ key }) => key),

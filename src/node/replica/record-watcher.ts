@@ -3,27 +3,27 @@ import type { AcceptMessage } from '../../core/register/peer-message.js';
 import type { Record } from '../../core/register/register.js';
 import type { State } from '../../core/register/state.js';
 
-/** Is told of every change in the turn in which it happens. */
+/** Observes a replica's record changes. All methods are called synchronously. */
 export interface RecordWatcher {
-  /** A record has changed, and is not durable yet. */
+  /** Called when a record changes, before the change is durable. */
   changed(change: RecordChange): void;
-  /** The same, where the owner of a key has gone on from what was there: nothing is in conflict. */
+  /** Like `changed`, for an owner-path write, which builds on the previous state and so cannot be a conflict. */
   followed(step: RecordStep): void;
-  /** A latency write has come from its coordinator, below what is here. */
+  /** Called when a last-writer-wins write arrives that is older than the local record. */
   late(message: AcceptMessage, record: Record): void;
 }
 
 export interface RecordStep {
   readonly key: string;
-  /** Its value and window may have been written over. */
+  /** The previous record, without its value and operation window, whose memory may have been overwritten. */
   readonly before: Pick<Record, 'accepted'> & { readonly state: Pick<State, 'hasValue'> | null };
   readonly after: Record;
-  /** The node that sent it, which holds it too; this one for its own. */
+  /** The node that sent the write and therefore has it too. For a local write, this node. */
   readonly from: string;
 }
 
 export interface RecordChange extends RecordStep {
   readonly before: Record;
-  /** What the coordinator of a latency write held, where the write comes from it. */
+  /** The ballot that the write replaced on its coordinator. Set only if the write came directly from there. */
   readonly base: Ballot | undefined;
 }

@@ -1,4 +1,4 @@
-/** The records of a node by their keys: those in memory at once, the others from the store, each once. */
+/** A read-through cache of a node's records. Concurrent misses for the same key share one disk read. */
 import { LOADED_AT_ONCE_MAX } from '../../core/defaults.js';
 import type { Ballot } from '../../core/register/ballot.js';
 import type { Record } from '../../core/register/register.js';
@@ -20,24 +20,24 @@ export class Registers {
   readonly #cache: RecordTable;
   readonly #loading = new Map<string, ((entry: CachedRecord) => void)[]>();
   #toLoad: string[] = [];
-  /** Keys whose records are on their way from the disk. */
+  /** Number of keys with a disk read in flight. */
   #beingRead = 0;
   hits = 0;
   misses = 0;
 
-  /** `empty`: the record of a key that has none. */
+  /** `empty` creates the record for a key that is not in the store. */
   constructor(options: RegistersOptions, empty: () => Record) {
     this.#options = options;
     this.#empty = empty;
     this.#cache = options.cache;
   }
 
-  /** What is kept in memory, roughly. */
+  /** Approximate size of the cache. */
   get bytes(): number {
     return this.#cache.bytes;
   }
 
-  /** `use` is called at once where the record is in memory. */
+  /** Passes the key's record to `use`, synchronously on a cache hit. */
   load(key: string, use: (entry: CachedRecord) => void): void {
     const entry = this.cached(key);
     if (entry !== undefined) use(entry);
@@ -50,7 +50,7 @@ export class Registers {
     return entry;
   }
 
-  /** As `load`, for whoever needs the accepted ballot alone. */
+  /** Like {@link load}, but passes only the accepted ballot, which avoids decoding the record. */
   loadAccepted(key: string, use: (accepted: Ballot, commit: number) => void): void {
     const accepted = this.#cache.durablyAccepted(key);
     if (accepted === undefined) return this.load(key, ({ record, commit }) => use(record.accepted, commit));
@@ -90,8 +90,8 @@ export class Registers {
   #onLoaded(key: string, record: Record | undefined): void {
     const entry: CachedRecord = { record: record ?? this.#empty(), commit: 0 };
     this.#cache.set(key, entry.record);
-    // Each looks the key up again: what one of them does may change it, or push it out while it is unchanged. If it
-    // then asks for this key, it joins the end of this same list: a second load would bring an older record.
+    // Look the key up for each callback, because an earlier one may have changed or evicted it. A callback that
+    // requests the key again joins this same list, since a second disk read could return a stale record.
     for (const use of this.#loading.get(key) ?? []) use(this.#cache.get(key) ?? entry);
     this.#loading.delete(key);
   }

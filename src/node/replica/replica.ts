@@ -1,6 +1,6 @@
 /**
- * One node's copy of the registers: applies the rules of core/register/register to records, and answers only what is
- * durable (PROTOCOL.md rule 3).
+ * The local replica (the Paxos acceptor). It applies the rules in src/core/register/register.ts to this node's records,
+ * and replies only once the result is durable (docs/protocol.md rule 3).
  */
 import {
   compareBallots,
@@ -58,9 +58,9 @@ interface ReplicaOptions {
   readonly cacheBytesMax: number;
   readonly followCodec: FollowCodec;
   readonly recordCodec: RecordCodec;
-  /** F as it was loaded from the store. */
+  /** The stored ballot floor, which covers the ballots of all purged tombstones (F in docs/protocol.md). */
   readonly floor: Ballot;
-  /** What is to be written along with the next commit. */
+  /** Returns a metadata entry to piggyback on the next commit. */
   readonly besides: () => NoteChange | undefined;
   readonly onFatal: (error: Error) => void;
 }
@@ -71,9 +71,9 @@ export class Replica {
   readonly #commit: GroupCommit;
   #floor: Ballot;
   #watcher!: RecordWatcher;
-  /** Reads and writes of callers that other nodes have asked for in whole frames. */
+  /** Number of client reads and writes served in batches for other coordinators. */
   served = 0;
-  /** Writes of keys by their owners, this process among them. */
+  /** Applies single-round-trip writes from key owners, including this process. */
   readonly ownerPath: OwnerPath;
   readonly #context: ReplicaContext;
 
@@ -88,12 +88,11 @@ export class Replica {
     this.#context = new Context(options.clock, () => this.#floor);
   }
 
-  /** Is told who watches, before anything is asked of it. */
+  /** Sets the observer of record changes. Must be called before the first request. */
   watchedBy(watcher: RecordWatcher): void {
     this.#watcher = watcher;
   }
 
-  /** What the node says of its replica. */
   stats() {
     const { commits, recordsCommitted } = this.#commit;
     const { hits, misses, bytes } = this.#registers;
@@ -104,17 +103,17 @@ export class Replica {
     this.#commit.whenIdle(run);
   }
 
-  /** Written in the same batch as the records that have changed in this turn. */
+  /** Writes a metadata entry in the same commit as the records changed in this event loop iteration. */
   note(change: NoteChange): void {
     this.#commit.addNote(change);
   }
 
-  /** Calls back once all that was changed and noted so far is durable. */
+  /** Calls `run` once all record and metadata changes made so far are durable. */
   whenWritten(run: () => void): void {
     this.#commit.whenWritten(run);
   }
 
-  /** Carries out what a coordinator asks, this node's own included; answers once it is durable. */
+  /** Handles a prepare, accept or read from a local or remote coordinator. Replies once the result is durable. */
   handle(message: PeerMessage, sink: ReplySink, token: number, from = this.#options.self.node): void {
     const entry = this.#registers.cached(message.key);
     if (entry !== undefined) this.#answer(entry, this.#apply(message, entry, from), sink, token);
@@ -125,8 +124,8 @@ export class Replica {
   }
 
   /**
-   * Rule 17 at this replica: removes the record, raising F in the same synced batch, if it is what was verified.
-   * `done` is told once that is durable.
+   * Purges a tombstone if it still has the verified ballot, and raises the ballot floor in the same commit
+   * (docs/protocol.md rule 17). Calls `done` once that is durable.
    */
   collect(key: string, accepted: Ballot, olderThan: Micros, done: (removed: boolean) => void): void {
     this.#registers.load(key, (entry) => {
@@ -145,8 +144,8 @@ export class Replica {
   }
 
   /**
-   * The newest local record, durable or not, and the turn in which it is the newest: what is done before
-   * returning sees no other change (rule 6a).
+   * Passes the latest local record to `use`, durable or not. No other change can happen while `use` runs
+   * (docs/protocol.md rule 6a).
    */
   newest(key: string, use: (record: Record) => void): void {
     this.#registers.load(key, (entry) => {
@@ -154,7 +153,7 @@ export class Replica {
     });
   }
 
-  /** Changes what is here to what others hold (core/register/learning); `done` is told once that is durable. */
+  /** Replaces a record during catch-up or rebalancing, bypassing the accept rules. Calls `done` once it is durable. */
   learn(key: string, change: (record: Record, floor: Ballot) => Record, done: () => void): void {
     this.#registers.load(key, (entry) => {
       const after = change(entry.record, this.#floor);
@@ -167,14 +166,14 @@ export class Replica {
     return this.#floor;
   }
 
-  /** F is at least this from now on: it was raised where this replica missed it. */
+  /** Raises the ballot floor to a peer's, to cover tombstone purges that this replica missed. */
   raiseFloor(floor: Ballot): void {
     if (compareBallots(floor, this.#floor) <= 0) return;
     this.#floor = floor;
     this.#commit.addNote(floorNote(floor));
   }
 
-  /** The record as it is now, once it is durable. */
+  /** Passes the current record to `use` once it is durable. */
   durable(key: string, use: (record: Record) => void): void {
     this.#registers.load(key, (entry) => {
       const { record } = entry;
@@ -186,17 +185,20 @@ export class Replica {
     });
   }
 
-  /** Whether this is the accepted ballot here, and whether that is durable. */
+  /** Reports whether `known` is the locally accepted ballot, and whether the local record is durable. */
   compare({ key, known }: ReadMessage, done: (same: boolean, isDurable: boolean) => void): void {
     this.#registers.loadAccepted(key, (accepted, commit) => done(sameBallot(accepted, known), commit === 0));
   }
 
-  /** The accepted ballot as it is now, once it is durable. */
+  /** Passes the current accepted ballot to `use` once it is durable. */
   accepted(key: string, use: (accepted: Ballot) => void): void {
     this.#registers.loadAccepted(key, (accepted, commit) => this.#commit.whenDurable(commit, () => use(accepted)));
   }
 
-  /** What this replica held before it took a latency write that it coordinates; undefined: it does not take it at once. */
+  /**
+   * Applies a last-writer-wins write that this node coordinates. Returns the previously accepted ballot, or undefined
+   * if the record is not cached or the write is rejected.
+   */
   takeLatencyWrite(key: string, operation: Operation): Ballot | undefined {
     const entry = this.#registers.cached(key);
     if (entry === undefined || compareBallots(highest(entry.record), operation.id) >= 0) return undefined;
@@ -205,7 +207,7 @@ export class Replica {
     return this.#write(entry, message, this.#options.self.node) ? base : undefined;
   }
 
-  /** Rule 11, from another coordinator. */
+  /** Applies a last-writer-wins write from another coordinator (docs/protocol.md rule 11). */
   write(message: WriteMessage, from: string, done: (taken: boolean, isDurable: boolean) => void): void {
     this.#registers.load(message.key, (entry) => {
       done(this.#write(entry, message, from), entry.commit === 0);
@@ -217,7 +219,7 @@ export class Replica {
     return this.#accept(entry, { kind: 'accept', key, ballot: operation.id, state, base }, from) === ACCEPTED;
   }
 
-  /** What this read needs of its record, where that is in memory and durable. */
+  /** Returns the record if it is cached and durable, decoding only the parts that this read needs. */
   atHand({ key, after, whole }: GetRequest): Record | undefined {
     const entry = this.#registers.cached(key, after === undefined && whole !== true ? 'windowless' : 'whole');
     return entry?.commit === 0 ? entry.record : undefined;
@@ -244,7 +246,7 @@ export class Replica {
       return ACCEPTED;
     }
     if (result.kind === 'unchanged') return ACCEPTED;
-    // A state made of another one goes on by itself where it is refused.
+    // Only blind writes are reported as lost. A write derived from an earlier state is retried by its proposer.
     const isAlone = base !== undefined && (state.blind || isNone(base));
     if (result.kind === 'nack' && isAlone && compareBallots(result.accepted, ballot) > 0)
       this.#watcher.late(message, entry.record);
@@ -275,7 +277,7 @@ export class Replica {
 
   #answer(entry: CachedRecord, reply: PeerReply, sink: ReplySink, token: number): void {
     const { node } = this.#options.self;
-    // The promise may be F where nothing is accepted, and that becomes durable apart from this entry.
+    // A nack for an empty record may reveal the ballot floor, which can be in a later commit than the record.
     const mayTellFloor = reply.kind === 'nack' && isNone(reply.accepted);
     if (entry.commit === 0 && !mayTellFloor) return sink.onReply(token, node, reply);
     const answer = (): void => {
@@ -286,7 +288,7 @@ export class Replica {
   }
 }
 
-/** One for all messages: the clock is read only where a rule asks for it. */
+/** Shared by all messages. The getters are lazy, so the clock is read only if a rule needs it. */
 class Context implements ReplicaContext {
   readonly clockBound = CLOCK_BOUND_MS * 1_000;
 

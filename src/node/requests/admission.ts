@@ -1,8 +1,11 @@
-/** How much a node takes on at once: beyond it requests are refused before memory grows, and those of the greediest first. */
+/**
+ * Load shedding: limits the number and size of a node's in-flight requests, so that overload causes rejections and not
+ * memory growth. The connections with the most in flight are rejected first.
+ */
 import { IN_FLIGHT_BYTES_MAX, IN_FLIGHT_REQUESTS_MAX } from '../../core/defaults.js';
 import { mayTakeMore } from '../../core/limits/fair-share.js';
 
-/** What one connection has under way. */
+/** The in-flight load of one connection. */
 interface Account {
   requests: number;
   bytes: number;
@@ -20,7 +23,7 @@ export class Admission {
     private readonly bytesMax = IN_FLIGHT_BYTES_MAX,
   ) {}
 
-  /** Why a request that holds so much cannot be taken now; undefined: it is taken, and has to be released. */
+  /** Admits a request and returns undefined, or returns the reason to reject it. Call {@link release} when it ends. */
   take(bytes: number, connection = ''): string | undefined {
     const problem = this.#problem(bytes, this.#accounts.get(connection) ?? NOTHING);
     if (problem !== undefined) return problem;
@@ -28,12 +31,12 @@ export class Admission {
     return undefined;
   }
 
-  /** Whether a request that is answered at once could be taken. */
+  /** Whether a request would be admitted. Reserves nothing, so use it only for requests answered synchronously. */
   hasRoomFor(bytes: number, connection = ''): boolean {
     return this.#problem(bytes, this.#accounts.get(connection) ?? NOTHING) === undefined;
   }
 
-  /** A request that was taken turns out to hold more; as `take`. */
+  /** Reserves more bytes for an admitted request. Returns the reason if they do not fit. */
   takeMore(bytes: number, connection = ''): string | undefined {
     const problem = this.#bytesProblem(bytes, this.#accounts.get(connection) ?? NOTHING);
     if (problem === undefined) this.#count(connection, 0, bytes);

@@ -1,4 +1,4 @@
-/** How a node lets its clients in: each only so fast, and large values in time. */
+/** Per-client rate limiting, and load shedding of large writes that would miss their deadline. */
 import { CLIENTS_LIMITED_MAX, LARGE_UNDER_WAY_BYTES, LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import type { ClientLimit } from '../../core/limits/token-bucket.js';
 import { Pace } from '../../core/limits/pace.js';
@@ -15,13 +15,13 @@ import type { Clock } from '../../ports/clock.js';
 import type { Caller, Kv } from '../../ports/kv.js';
 import * as refusals from '../../core/refusals.js';
 
-/** How often it looks for clients that can be forgotten. */
+/** Minimum interval between sweeps for idle clients. */
 const SWEEP_AFTER_MS = 1_000;
 
 /**
- * Lets each client ask only so fast; whoever is too fast is told when to come back. One token bucket a client. A client whose bucket is full again is like one that was never seen, so that it may be
- * forgotten when there are too many. Where none can be, new ones share a bucket, and begin with an empty one of their
- * own once there is room: nobody is ever let through faster than its own bucket would have.
+ * Rate limiter with one token bucket per client. When the table is full, clients with a full bucket are evicted, since
+ * a new bucket would be identical. If none can be evicted, new clients share one bucket and later get an empty one of
+ * their own, so no client ever exceeds its limit.
  */
 export class ClientAdmission {
   readonly #limit: ClientLimit;
@@ -37,12 +37,12 @@ export class ClientAdmission {
     this.#others = new TokenBucket(limit);
   }
 
-  /** Clients that are remembered. */
+  /** Number of clients that have their own bucket. */
   get clients(): number {
     return this.#buckets.size;
   }
 
-  /** undefined: the request may go on. Else its answer. */
+  /** Charges the client for a request. Returns an error reply if the client is over its limit. */
   refusal(client: string, request: Request, nowMs: number): ErrorReply | undefined {
     const cost = this.#costOf(request);
     const { burst } = this.#others;
@@ -82,15 +82,15 @@ export class ClientAdmission {
 }
 
 export class LimitedKv implements Kv {
-  /** Requests that were refused. */
+  /** Number of requests that the rate limiter has rejected. */
   throttled = 0;
   readonly #kv: Kv;
   readonly #clock: Clock;
   readonly #admission: ClientAdmission | undefined;
-  /** One client alone keeps no more under way than it takes to be measured. */
+  /** Estimates large-write throughput. Its threshold is the SDK's in-flight limit, so one client can reach it. */
   readonly #pace = new Pace(LARGE_UNDER_WAY_BYTES);
 
-  /** `limit` undefined: there is none. */
+  /** Omit `limit` to disable rate limiting. */
   constructor(kv: Kv, clock: Clock, limit?: ClientLimit) {
     this.#kv = kv;
     this.#clock = clock;
@@ -108,7 +108,7 @@ export class LimitedKv implements Kv {
     return this.#admission === undefined ? this.#kv.glance?.(request, caller) : undefined;
   }
 
-  /** Large values are taken only as fast as the node gets them done: one that would be late is refused before it is begun. */
+  /** Rejects a large write before starting it if, at the measured throughput, it would miss its deadline. */
   #executeInTime(request: Request, done: (reply: Reply) => void, caller?: Caller): void {
     const bytes = request.kind === 'mutate' ? sizeOf(request) : 0;
     if (bytes <= LARGE_VALUE_BYTES) return this.#kv.execute(request, done, caller);

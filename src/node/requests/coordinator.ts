@@ -1,4 +1,4 @@
-/** Chooses how a request to a home replica is carried out, by its level, the cluster's policy and who can be reached. */
+/** Chooses the execution path of a request from its consistency level, the policy and the reachable replicas. */
 import { isReserved } from '../../core/claim.js';
 import { countBits, majority, perLevel, replicasIn, requiredReplicas, type Level } from '../../core/level.js';
 import { isConsensus, servesWithoutMajority, type Policy, type PolicyStand } from '../../core/policy.js';
@@ -22,7 +22,7 @@ export class Coordinator {
   readonly #latencyWrites: Tools['ownerWrites'];
   readonly #reads: Readonly<Record<Level, { take(pending: Pending<GetRequest>): boolean }>>;
 
-  /** `policies`: where the policy of this node stands now. */
+  /** `policies.stand` is the node's current policy. */
   constructor(tools: Tools, policies: { readonly stand: PolicyStand }, hinting: Hinting) {
     this.#tools = tools;
     this.#policies = policies;
@@ -71,12 +71,12 @@ export class Coordinator {
     }
   }
 
-  /** The cluster acts on what it reads under its own keys: under no policy may that be a write that was never chosen. */
+  /** Whether a read uses consensus. Reserved keys always do, so the cluster never acts on an uncommitted write. */
   #isConsistent({ key, level }: Pending): boolean {
     return isConsensus(this.#policy, level) || isReserved(key);
   }
 
-  /** Whether it goes with the other writes of this turn. */
+  /** Tries to add the write to the current batch. Returns false if it needs the per-key path. */
   #isTaken(pending: Pending<MutateRequest>, rounds: Tools['ownerWrites']): boolean {
     return !this.#tools.queue.isBusy(pending.key) && rounds.take(pending);
   }
@@ -96,7 +96,7 @@ export class Coordinator {
     new ReadCall(this.#tools, pending, { required, consistent, degraded }).start();
   }
 
-  /** What is durable here, at once: vouches for nothing but that somebody wrote it. */
+  /** Serves a read from the local durable record, with the `eventual` guarantee. */
   #readHere(pending: Pending<GetRequest>): void {
     this.#tools.replica.durable(pending.key, (record) => {
       this.#answerFromHere(pending, record);
@@ -127,7 +127,7 @@ export class Coordinator {
     );
   }
 
-  /** Notes which home replicas cannot be reached, for the receipt; how many can. */
+  /** Returns the number of reachable replicas, and records the unreachable ones for the receipt. */
   #look(pending: Pending): number {
     pending.unreachable = unreachableOf(this.#tools, pending.homes);
     return pending.homes.length - countBits(pending.unreachable);

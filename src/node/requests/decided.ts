@@ -1,4 +1,4 @@
-/** The answer to a mutation that a majority has decided. */
+/** Builds the reply and receipt for a write that went through consensus. */
 import type { Ballot } from '../../core/register/ballot.js';
 import { countBits, replicasIn, requiredReplicas } from '../../core/level.js';
 import type { Decided } from '../../core/register/mutation.js';
@@ -8,11 +8,11 @@ import type { Pending } from './pending.js';
 import type { Found, Shortfall } from '../../core/refusals.js';
 import { serverMicros, unreachableOf, type Tools } from './tools.js';
 
-/** Who holds what was decided, as bits in ring order. */
+/** Replication status of a committed write. Replica sets are bitmasks in ring order. */
 interface Holders {
-  /** Replicas that hold it under its very ballot. */
+  /** Replicas that accepted the write's own ballot. */
   readonly accepted: number;
-  /** That, or a later one. */
+  /** Replicas that accepted the write's ballot or a later one. */
   readonly acknowledged: number;
   readonly rounds: number;
   readonly degraded: boolean;
@@ -25,7 +25,7 @@ export function receiptOf(
   { accepted, acknowledged, rounds, degraded }: Holders,
 ): ReceiptShape {
   const { operation, name } = pending.request;
-  // A latency write that had to be prepared vouches for overlapping quorums only (rules 11 and 12).
+  // A last-writer-wins write guarantees only `quorum`, even on the slow path (docs/protocol.md rules 11 and 12).
   const guarantee: Guarantee = weak || operation.form === 'latency' ? 'quorum' : 'linearizable';
   return pending.receipt(shapes, {
     guarantee,
@@ -40,7 +40,7 @@ export function receiptOf(
   });
 }
 
-/** What the mutation did, or found, under this ballot. */
+/** Builds the result of a write: the version that it created or, if its condition failed, the version it found. */
 export function foundBy(
   { clock }: Tools,
   { startedMs }: Pending,
@@ -51,7 +51,7 @@ export function foundBy(
   return { kind: 'mutated', version, accepted, existed, receipt, serverMicros: serverMicros(clock, startedMs) };
 }
 
-/** What is missing for the level; `acknowledged`: who holds the write, as bits in ring order, 0 where that is not known. */
+/** Describes the missing replicas for an error. `acknowledged` is a bitmask in ring order, or 0 if unknown. */
 export function shortfallOf(tools: Tools, { homes, level }: Pending, acknowledged: number): Shortfall {
   const required = requiredReplicas(level, homes.length);
   const missing = replicasIn(homes, acknowledged === 0 ? unreachableOf(tools, homes) : ~acknowledged);

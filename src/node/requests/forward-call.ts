@@ -1,4 +1,4 @@
-/** A request to a node that does not own the key, passed on: to the primary when it is alive. */
+/** Forwards a request for a key that this node does not replicate to the key's first reachable replica. */
 import { withoutNestedClaim } from '../../core/nested-failure.js';
 import type { Reply } from '../../core/request.js';
 import type { PeerAnswer, ReplySink } from '../peers/awaited-answers.js';
@@ -45,7 +45,7 @@ export class ForwardCall implements ReplySink, Ticking {
   }
 }
 
-/** The owner of the key may run an earlier release. */
+/** Removes the misleading "nothing was done" clause that an older release may put in an OUTCOME_UNKNOWN message. */
 function corrected(reply: Reply): Reply {
   if (reply.kind !== 'error' || reply.error.code !== 'OUTCOME_UNKNOWN') return reply;
   return { ...reply, error: { ...reply.error, message: withoutNestedClaim(reply.error.message) } };

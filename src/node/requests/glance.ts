@@ -1,6 +1,6 @@
 /**
- * Reads at ONE of what is durable here and in memory, where nobody is missing: most of them. Each is answered by a look, and
- * nothing is kept of it. Whatever takes more, or is to be refused, goes the way of all requests.
+ * Synchronous fast path for reads at ONE. It applies if the record is cached and durable and all replicas are
+ * reachable. All other reads, including those that will be rejected, take the normal request path.
  */
 import { defaultLevel, type PolicyStand } from '../../core/policy.js';
 import type { ReceiptShape } from '../../core/receipt.js';
@@ -11,7 +11,7 @@ import { refusalOf, type NodeClock } from './request-check.js';
 import { unreachableOf, type Tools } from './tools.js';
 import { valueReply } from '../../core/value-reply.js';
 
-/** The node that is asked, and who counts what it has answered. */
+/** The node's clock and request statistics. */
 interface Asked extends NodeClock {
   readonly live: { glanced(key: string, homes: readonly string[], reply: ValueReply): void };
 }
@@ -19,7 +19,7 @@ interface Asked extends NodeClock {
 export class Glance {
   readonly #receipts = new Map<readonly string[], ReceiptShape>();
 
-  /** `policies`: where the policy of this node stands now. */
+  /** `policies.stand` is the node's current policy. */
   constructor(
     private readonly node: Asked,
     private readonly tools: Tools,
@@ -27,7 +27,7 @@ export class Glance {
     private readonly admission: Admission,
   ) {}
 
-  /** undefined: it takes more than a look. */
+  /** Returns the reply, or undefined if the read needs the normal request path. */
   answer(request: GetRequest, caller: Caller | undefined): ValueReply | undefined {
     const { node, tools, admission } = this;
     const { policy } = this.policies.stand;

@@ -1,14 +1,14 @@
 /**
- * One slow path a key at a time: coordinators that prepare against themselves only knock each other out.
- * What queues up meanwhile is combined into one round (PROTOCOL.md rule 13).
+ * Allows one slow-path round per key at a time, because concurrent prepares would preempt each other. Writes that queue
+ * up in the meantime are combined into one round (docs/protocol.md rule 13).
  */
 
 export interface QueuedCall {
-  /** Nobody waits for it any more: it is passed over. */
+  /** Whether the call has finished or timed out. The queue skips such calls. */
   readonly hasEnded: boolean;
-  /** The call's turn has come: it goes on with the slow path, and calls {@link KeyQueue.leave} at the end. */
+  /** Starts the call when it reaches the head of the queue. It must call {@link KeyQueue.leave} when it ends. */
   enter(): void;
-  /** Takes over what another call carries; false if it cannot. */
+  /** Merges another call's operations into this call. Returns false if they cannot be combined. */
   absorb(other: QueuedCall): boolean;
 }
 
@@ -32,7 +32,7 @@ export class KeyQueue {
       queue.waiting.push(call);
   }
 
-  /** The call that had its turn is done with it. */
+  /** Releases the key and starts the next waiting call. */
   leave(key: string): void {
     const queue = this.#queues.get(key);
     if (queue === undefined) return;

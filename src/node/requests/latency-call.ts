@@ -1,4 +1,4 @@
-/** A latency write (PROTOCOL.md rule 11), from request to answer. */
+/** Coordinates one last-writer-wins (LWW) write, with hinted handoff if it is degraded (docs/protocol.md rule 11). */
 import type { Ballot } from '../../core/register/ballot.js';
 import { CLOCK_BOUND_MS, HINT_WAIT_MS } from '../../core/defaults.js';
 import { countBits, majority, replicasIn } from '../../core/level.js';
@@ -15,9 +15,9 @@ import type { PeerAnswer, ReplySink } from '../peers/awaited-answers.js';
 import type { SampledWrite } from './sampled-write.js';
 import { askReplicas, reachesMajority, serverMicros, type Ticking, type Tools } from './tools.js';
 
-/** Copies on nodes that are no home replicas, kept for those that cannot be reached (sloppy quorum). */
+/** Hinted handoff: stores writes for unreachable replicas on fallback nodes. */
 export interface Hinting {
-  /** Nodes that can keep them, at most `count`. */
+  /** Returns up to `count` nodes that can store hints for the key. */
   fallbacks(key: string, count: number): readonly string[];
   hint(keeper: string, target: string, key: string, ballot: Ballot, state: State, done: (kept: boolean) => void): void;
 }
@@ -34,14 +34,14 @@ export class LatencyCall implements ReplySink, Ticking {
   readonly #plan: LatencyPlan;
   readonly #write: LatencyWrite;
   readonly #hinting: Hinting;
-  /** Home replicas for which another node keeps the write. */
+  /** Bitmask of the replicas for which a fallback node has stored a hint. */
   #hintedMask = 0;
   #hintsAwaited = 0;
-  /** The homes have answered; the hinted copies are waited for until then. */
+  /** Deadline for hint acknowledgements, set once enough replicas have replied. */
   #finishByMs = Infinity;
-  /** Why too few replicas took it. */
+  /** The reason to report if the write fails. */
   #refusal = 'too few replicas took the write';
-  /** The slow path has it. */
+  /** Whether the write has moved to the slow path. */
   #isPassedOn = false;
 
   constructor(tools: Tools, pending: Pending<MutateRequest>, plan: LatencyPlan, hinting: Hinting) {
@@ -76,8 +76,8 @@ export class LatencyCall implements ReplySink, Ticking {
   }
 
   /**
-   * Below a record that a fast clock has left: until the clocks are there every write like this one would be lost. A
-   * majority puts it above that record, unless a later write is there (core/register/mutation).
+   * Whether the write lost to a future-dated record from a fast clock, and a majority is reachable. All LWW writes
+   * would lose until that time, so the slow path is used to order this one after the record.
    */
   #isBuried(reply: PeerAnswer): boolean {
     return (
@@ -110,7 +110,7 @@ export class LatencyCall implements ReplySink, Ticking {
     }
   }
 
-  /** A promise is in the way and a majority can be reached: the same operation, by the slow path. */
+  /** Retries the same operation on the slow path, which needs a majority. */
   #prepareInstead(): void {
     this.#isPassedOn = true;
     this.#tools.calls.ends(this);
@@ -125,7 +125,7 @@ export class LatencyCall implements ReplySink, Ticking {
 
   #hint(state: State): void {
     const { key, homes, request, unreachable } = this.#pending;
-    // Nobody has to hear of a copy that is being given up.
+    // A replica that is being removed needs no hint.
     const targets = replicasIn(homes, unreachable).filter((home) => this.#tools.ring.isMember(home));
     const keepers = this.#hinting.fallbacks(key, targets.length);
     if (keepers.length === 0) return;
@@ -148,7 +148,7 @@ export class LatencyCall implements ReplySink, Ticking {
     if (this.#plan.degraded && !shapes.mayDegrade)
       return this.#short('the policy of the cluster has changed meanwhile');
     const { acceptedMask: accepted, acknowledgedMask: acknowledged, superseded } = this.#write;
-    // One that was cut off at first may have taken the write itself by now.
+    // Do not count hints for replicas that have since acknowledged the write themselves.
     const hinted = countBits(this.#hintedMask & ~acknowledged);
     const copies = { accepted, acknowledged, superseded, hinted };
     return latencyReply(this.#tools, this.#pending, latencyReceipt(this.#tools, this.#pending, this.#plan, copies));
@@ -172,15 +172,15 @@ export class LatencyCall implements ReplySink, Ticking {
   }
 }
 
-/** Who has a latency write, as bits in ring order. */
+/** Replication status of a last-writer-wins write. Replica sets are bitmasks in ring order. */
 interface Copies {
-  /** Replicas that hold it under its own ballot. */
+  /** Replicas that accepted the write. */
   readonly accepted: number;
-  /** Replicas that hold that, or something newer. */
+  /** Replicas that have this write or a newer one. */
   readonly acknowledged: number;
-  /** Something newer was there already. */
+  /** Whether a replica already had a newer write. */
   readonly superseded: boolean;
-  /** Copies that other nodes keep. */
+  /** Number of hints stored on fallback nodes. */
   readonly hinted: number;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Latency writes (PROTOCOL.md rule 11): answered after as many durable copies as each one's level asks for. What some
- * replica does not take goes on by itself, under the same ballot.
+ * Replicates a batch of last-writer-wins writes (docs/protocol.md rule 11). Each write succeeds once it has the durable
+ * copies that its level requires. Otherwise it is retried individually with the same ballot.
  */
 import { requiredReplicas } from '../../core/level.js';
 import type { Ballot } from '../../core/register/ballot.js';
@@ -13,7 +13,7 @@ import { Round, type Row } from './round.js';
 import type { Tools } from './tools.js';
 
 interface LatencyRow extends Row<MutateRequest> {
-  /** What this node held when it took the write. */
+  /** The locally accepted ballot that the write replaced. */
   readonly base: Ballot;
 }
 

@@ -1,4 +1,4 @@
-/** Pages of what this node holds, each counted as what it may take before anything is read for it. */
+/** Lists local keys and conflicts. Each listing reserves the maximum page size with admission control first. */
 import { LISTED_AT_ONCE_MAX, LISTED_BYTES_MAX } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { Micros } from '../../core/register/ballot.js';
@@ -10,20 +10,20 @@ import type { Done, Store } from '../../ports/store.js';
 import type { Admission } from './admission.js';
 import * as refusals from '../../core/refusals.js';
 
-/** They share one account. */
+/** The admission account that all conflict listings share. */
 const OPERATORS = 'operators';
 
 interface ListParts {
   readonly store: Store;
   readonly admission: Admission;
   readonly node: {
-    /** The time by which it judges what has expired. */
+    /** Returns the time used for expiry decisions. */
     readonly now: () => Micros;
     readonly epochs: Epochs;
   };
 }
 
-/** The keys of a range. */
+/** Lists one page of this node's keys in a range. */
 export function listHere(
   parts: ListParts,
   request: ListRequest,
@@ -46,14 +46,14 @@ export function listHere(
   });
 }
 
-/** What has expired counts as deleted, also where its tombstone is still to be written. */
+/** Reports expired keys as deleted, even if their tombstones have not been written yet. */
 function withoutExpired({ store, node }: ListParts, range: KeyRange, page: KeyPage, done: Done<KeyPage>): void {
   const time = node.now();
   store.expiring(null, time, LISTED_AT_ONCE_MAX, (failure, expiries) => {
     const listed = new Set(page.keys);
     const due = expiries.map(({ key }) => key).filter((key) => listed.has(key));
     if (failure !== null || due.length === 0) return done(failure, page);
-    // The value may have been written anew, to live on.
+    // Check the records, because a key may have been rewritten with a later expiry.
     store.read(due, (error, records) => {
       const expired = due.flatMap((key, index) => {
         const record = records[index];
@@ -66,7 +66,7 @@ function withoutExpired({ store, node }: ListParts, range: KeyRange, page: KeyPa
   });
 }
 
-/** Entries of the conflict ledger, for operators. */
+/** Lists one page of this node's conflict ledger. */
 export function conflictsHere(
   admission: Admission,
   list: AdminService['conflicts'],

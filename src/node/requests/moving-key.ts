@@ -1,16 +1,17 @@
-/** Requests that fail while their key changes hands (PROTOCOL.md rule 18): they begin anew with its next voters. */
+/** Retries requests that fail during a rebalance on the key's new replicas (docs/protocol.md rule 18). */
 import type { ErrorDetails } from '../../core/errors.js';
 import { majority, requiredReplicas } from '../../core/level.js';
 import { hasSeat, SEATS_KEY } from '../../core/ring.js';
 import type { Pending } from './pending.js';
 import { reachesMajority, type Ticking, type Tools } from './tools.js';
 
-/** Of the time that a request has; with the rest it is carried out, or its caller is told what is known. */
+/** Fraction of a request's timeout that it may spend waiting. The rest is left for the retry or the error reply. */
 const WAITING_SHARE = 0.75;
 
 /**
- * Whether it lacks a replica only because a seat is given up, and enough members are there to fill that again: by its next
- * node, or by the last one where another voter has died (rule 18f). A caller that is refused would use its attempts up before.
+ * Whether the request lacks a quorum only because a replica's vote is being transferred, and enough nodes are reachable
+ * to finish or undo the transfer (docs/protocol.md rule 18f). Such a request waits on the node, because the client
+ * would run out of retries too early.
  */
 export function awaitsSeat(tools: Tools, { key, homes, level }: Pending, { retryable }: ErrorDetails): boolean {
   const { ring, links, self } = tools;
@@ -22,7 +23,7 @@ export function awaitsSeat(tools: Tools, { key, homes, level }: Pending, { retry
   return voting.length < needed && there.length >= needed && reachesMajority(tools, ring.homeReplicas(SEATS_KEY));
 }
 
-/** Calls back once its key has other voters, or it can wait no longer. */
+/** Calls `done` when the key's voters change or the request has waited as long as it may. */
 export function whenMoved({ ring, calls }: Tools, { key, homes, startedMs, request }: Pending, done: () => void): void {
   const waiting: Ticking = {
     tick: (nowMs) => {
@@ -34,7 +35,7 @@ export function whenMoved({ ring, calls }: Tools, { key, homes, startedMs, reque
   calls.begins(waiting);
 }
 
-/** The same operation with the time that is left, for those to whom its key has moved; undefined: it ends with this error. */
+/** Returns the request with its remaining timeout if the key has moved and a retry is possible, else undefined. */
 export function askedAnew(
   { ring, clock }: Tools,
   { request, homes, deadlineMs }: Pending,

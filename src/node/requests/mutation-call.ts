@@ -1,4 +1,4 @@
-/** Mutations of one key that go by themselves (PROTOCOL.md rules 7, 10 and 13), from request to answer. */
+/** Coordinates the writes to one key that could not complete in a batch (docs/protocol.md rules 7, 10 and 13). */
 import { COMBINED_OPERATIONS_MAX } from '../../core/defaults.js';
 import { countBits, requiredReplicas } from '../../core/level.js';
 import type { Decided } from '../../core/register/mutation.js';
@@ -14,9 +14,9 @@ import type { Ticking, Tools } from './tools.js';
 /** One of the requests that share a round. */
 interface Member {
   readonly pending: Pending<MutateRequest>;
-  /** Under PA: the level asked for could not be met, so a majority has to do. */
+  /** Whether a PA policy has lowered the requested level to a majority, because a replica is unreachable. */
   readonly degraded: boolean;
-  /** An earlier attempt here may have applied it. */
+  /** Whether an earlier attempt on this node may have applied the write. */
   readonly mayHaveApplied: boolean;
 }
 
@@ -25,7 +25,7 @@ export class MutationCall implements QueuedCall, Ticking {
   readonly #key: string;
   readonly #homes: readonly string[];
   #members: readonly Member[];
-  /** Is there from the call's turn on. */
+  /** Set once the call has left the key's queue and starts proposing. */
   #path: SlowPath | undefined;
 
   constructor(tools: Tools, member: Member) {
@@ -39,7 +39,7 @@ export class MutationCall implements QueuedCall, Ticking {
     return this.#members.length === 0;
   }
 
-  /** Waits behind those that are changing the key. */
+  /** Queues the call behind other slow-path operations on the key. */
   start(): void {
     this.#tools.calls.begins(this);
     this.#tools.queue.join(this.#key, this);
@@ -56,7 +56,7 @@ export class MutationCall implements QueuedCall, Ticking {
   }
 
   absorb(other: QueuedCall): boolean {
-    // The key may have moved between the two: answers name replicas by their places among the homes.
+    // A rebalance may have moved the key between the two calls, and replica bitmasks depend on the replica list.
     if (!(other instanceof MutationCall) || other.#homes !== this.#homes) return false;
     if (this.#members.length + other.#members.length > COMBINED_OPERATIONS_MAX) return false;
     this.#members = [...this.#members, ...other.#members];
@@ -70,19 +70,19 @@ export class MutationCall implements QueuedCall, Ticking {
     if (late.length === 0) return;
     const everyone = this.#members.every(({ pending }) => pending.isAnswered || nowMs >= pending.deadlineMs);
     if (this.#path === undefined) this.#leaveBehind(late);
-    // Chosen and waiting for the rest of ALL, it ends as applied on the copies there are.
+    // If the write is committed but still waiting for ALL, stopping reports it as applied with fewer copies.
     else if (everyone || this.#path.proposer.isChosen) this.#path.stop();
-    // The batch goes on for the others, and this operation with it.
+    // The round continues for the other requests, so the timed-out operations may still be applied.
     else for (const { pending } of late) pending.answer(refusals.late(true));
   }
 
-  /** The key is in memory now, and nobody is changing it: its owner may go on with the other writes of this turn. */
+  /** Tries the batched owner path, which may be possible once the record is cached and the key is idle. */
   #isTaken({ pending, degraded, mayHaveApplied }: Member): boolean {
     const isNew = !degraded && !mayHaveApplied && pending.request.operation.form !== 'latency';
     return isNew && this.#tools.ownerWrites.take(pending);
   }
 
-  /** Answers those whose time is up: their operations are not proposed. */
+  /** Fails timed-out requests and removes them, so that their operations are not proposed. */
   #leaveBehind(late: readonly Member[]): void {
     for (const { pending, mayHaveApplied } of late) pending.answer(refusals.late(mayHaveApplied));
     this.#members = this.#members.filter(({ pending }) => !pending.isAnswered);
@@ -114,7 +114,7 @@ export class MutationCall implements QueuedCall, Ticking {
     });
   }
 
-  /** `acknowledged`: who holds what was chosen or something later, as bits in ring order. */
+  /** Replies to all requests. `acknowledged` is the bitmask of replicas with the chosen state or a later one. */
   #answerAll(proposer: Proposer, acknowledged: number): void {
     for (const [index, member] of this.#members.entries())
       if (!member.pending.isAnswered) member.pending.answer(this.#answer(proposer, index, acknowledged));
@@ -129,7 +129,7 @@ export class MutationCall implements QueuedCall, Ticking {
     switch (outcome.kind) {
       case 'applied':
         return this.#applied(proposer, member, outcome, acknowledged);
-      // Rule 6d and 7f: once an accept with the effect was sent, only success or unknown.
+      // Once an accept with the write was sent, report only success or unknown (docs/protocol.md rules 6d and 7f).
       case 'mismatch':
         return may
           ? refusals.outcomeUnknown('an earlier attempt may have been applied')

@@ -1,6 +1,6 @@
 /**
- * A mutation under a name given by its caller (PROTOCOL.md rule 20), at the coordinator of its key: claim the
- * name, carry out the operation that the claim fixes, record the outcome in the claim.
+ * Executes a write that has an idempotency key (docs/protocol.md rule 20). It creates an idempotency record (a
+ * `Claim`), runs the write with the operation ID in that record, and stores the outcome there.
  */
 import { NO_BALLOT, type Ballot } from '../../core/register/ballot.js';
 import { claimKey, claimPut, parseClaim, type Claim, type ClaimOutcome } from '../../core/claim.js';
@@ -16,12 +16,12 @@ import { serverMicros, type Tools } from './tools.js';
 
 export class NamedCall {
   readonly #tools: Tools;
-  /** Any request of the cluster's own, wherever its key lives. */
+  /** Executes an internal request, forwarding it if necessary. */
   readonly #run: Kv['execute'];
   readonly #pending: Pending<MutateRequest>;
   readonly #name: string;
   readonly #claimKey: string;
-  /** This call made the claim, and nobody else has registered in it yet as far as it knows. */
+  /** Whether this call created the idempotency record and has seen no other executor register in it. */
   #creator = false;
   #claimVersion: Version | undefined;
 
@@ -38,7 +38,7 @@ export class NamedCall {
     else this.#claim();
   }
 
-  /** Whether the caller only wants to know what became of the operation of this name. */
+  /** Whether the request only looks up the outcome of an earlier write. */
   get #onlyLooks(): boolean {
     return isLookUp(this.#pending.request.operation.mutation);
   }
@@ -55,7 +55,7 @@ export class NamedCall {
     });
   }
 
-  /** The claim was not written: because there is one already, or because no majority could say. */
+  /** Handles a failed write of the idempotency record: reads it after a conflict, and otherwise fails the request. */
   #afterRefusal(reply: Reply): void {
     if (reply.kind === 'error' && reply.error.code === 'CONDITION_FAILED') this.#look();
     else this.#pending.answer(this.#notExecuted(reply));
@@ -71,7 +71,7 @@ export class NamedCall {
     });
   }
 
-  /** Nothing was carried out under the name, and from here on nothing will be. */
+  /** Records an unused idempotency key as not applied, so that a delayed write with that key can never run. */
   #claimAsNotApplied(): void {
     const { key, request } = this.#pending;
     const { id, fingerprint } = request.operation;
@@ -88,7 +88,9 @@ export class NamedCall {
     });
   }
 
-  /** Somebody claimed the name before. */
+  /**
+   * Handles an existing idempotency record: replays its outcome, or registers as another executor and runs the write.
+   */
   #join(claim: Claim | undefined, version: Version): void {
     this.#creator = false;
     const { request, key } = this.#pending;
@@ -124,14 +126,14 @@ export class NamedCall {
     const { mint, clock } = this.#tools;
     const operation: Ballot = mint.mint(this.#pending.key, clock.physicalMicros(), floor);
     const again = { ...claim, operation };
-    // Only while no second executor has registered: the comparison fails as soon as one has.
+    // The compare-and-set fails if another executor has registered, which keeps the operation ID fixed for it.
     this.#write(again, this.#claimVersion, (reply) => {
       if (reply.kind === 'mutated') this.#execute(again);
       else this.#afterRefusal(reply);
     });
   }
 
-  /** The outcome goes into the claim before the caller hears of it; where that fails, the write is done all the same. */
+  /** Stores the outcome in the idempotency record, then replies. The reply is the same if storing fails. */
   #record(claim: Claim, reply: Reply): void {
     const outcome = claimOutcomeOf(reply);
     if (outcome === undefined || this.#claimVersion === undefined)
@@ -170,7 +172,7 @@ export class NamedCall {
     return { kind: 'mutated', version, accepted, existed, receipt, serverMicros: micros };
   }
 
-  /** Whatever happened to the claim, this attempt did not execute the operation. */
+  /** Builds the error for an attempt that failed on the idempotency record, before it ran the write. */
   #notExecuted(reply: Reply): ErrorReply {
     const cause = reply.kind === 'error' ? reply.error : undefined;
     return refusals.notClaimed(this.#name, cause);

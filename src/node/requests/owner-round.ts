@@ -1,6 +1,7 @@
 /**
- * Writes of keys that this node owns: one vote for all of them (PROTOCOL.md rule 6). A replica that holds another parent
- * of a key is sent that key's state; what gets no majority so goes on by itself.
+ * Replicates a batch of writes to keys that this node owns, in one round trip (docs/protocol.md rule 6). A replica
+ * whose record differs from a write's parent is sent the full state. A write that still has no majority falls back to
+ * the slow path.
  */
 import { OP_WINDOW_SIZE, OPERATION_LIFETIME_MS } from '../../core/defaults.js';
 import { countBits, majority, requiredReplicas } from '../../core/level.js';
@@ -22,7 +23,7 @@ import { repairing, type Tools } from './tools.js';
 
 interface OwnerRow extends Row<MutateRequest> {
   readonly write: OwnWrite;
-  /** Replicas that held another parent, and have refused the state. */
+  /** Bitmask of the replicas that could not apply the operation and did not accept the full state either. */
   refused: number;
 }
 
@@ -41,7 +42,7 @@ export class OwnerRound extends Round<OwnerRow> implements ReplySink {
     tools.replica.ownerPath.beforeCommit(() => this.close());
   }
 
-  /** Takes no key that this node does not own, and none whose operation is known there already. */
+  /** Adds a write to the batch. Returns false if this node does not own the key or has seen the operation before. */
   take(pending: Pending<MutateRequest>): boolean {
     const { replica, self, timed } = this.tools;
     const { key, homes, level, startedMs, request } = pending;
@@ -58,7 +59,7 @@ export class OwnerRound extends Round<OwnerRow> implements ReplySink {
 
   override onAgreed(from: string, exceptions: readonly number[]): void {
     if (exceptions.length === 0) return super.onAgreed(from, exceptions);
-    /** Keys that the peer is behind with, and what it is sent of them. */
+    /** The keys that the peer is behind on, each with the ballot of the state that `except` sends. */
     const behind = new Map<string, Ballot>();
     const rows = this.askedOf(from);
     for (const index of exceptions) {
@@ -69,12 +70,12 @@ export class OwnerRound extends Round<OwnerRow> implements ReplySink {
     for (const [key, sent] of behind) this.#sendNewest(from, key, sent);
   }
 
-  /** Is sent the state of the key instead, and may still accept that. */
+  /** Sends the full state to a replica that could not apply the operation. */
   protected override except(row: OwnerRow, from: string, index: number): void {
     if (!row.isAnswered) this.#sendState(from, row, index);
   }
 
-  /** The answer of a replica that was sent a state; `token`: the place of the row in its frame. */
+  /** Handles a replica's reply to a full state. `token` is the row's index in that replica's frame. */
   onReply(token: number, from: string, reply: PeerAnswer): void {
     const row = this.askedOf(from)[token]!;
     const bit = bitOf(row, from);
@@ -114,12 +115,12 @@ export class OwnerRound extends Round<OwnerRow> implements ReplySink {
     if (countBits(holding) < required) {
       if (length - countBits(lost) < required) this.goOnAlone(row);
     } else if (pending.level !== 'ALL' || countBits(holding) === length) this.answer(row, this.reply(row));
-    // Rule 10: chosen, and the others are waited for, but for those that are silent.
+    // The write is committed, but ALL must wait for every replica that can still reply (docs/protocol.md rule 10).
     else if ((refused & ~holding) !== 0) this.#catchUp(row);
     else if (countBits(holding | lost) === length) this.late(row);
   }
 
-  /** The slow path with the same operation (rule 6d). */
+  /** Retries the same operation on the slow path (docs/protocol.md rule 6d). */
   protected startAlone({ pending, write }: OwnerRow): void {
     const mayHaveApplied = write.outcome.kind === 'applied';
     new MutationCall(this.tools, { pending, degraded: false, mayHaveApplied }).start();
@@ -139,7 +140,7 @@ export class OwnerRound extends Round<OwnerRow> implements ReplySink {
     this.answer(row, this.#short(row));
   }
 
-  /** No more replicas will take it: chosen, it has been applied on the copies there are. */
+  /** Builds the error for too few acknowledgements: LEVEL_NOT_MET if a majority has applied the write. */
   #short(row: OwnerRow): Reply {
     const { pending, write, required, holding } = row;
     const isApplied = write.outcome.kind === 'applied';
@@ -173,7 +174,7 @@ export class OwnerRound extends Round<OwnerRow> implements ReplySink {
     links.request([to], { kind: 'accept', key: pending.key, ballot, state, precedent }, this, index);
   }
 
-  /** What the owner has made since: the next frame then finds its parent there. */
+  /** Sends the key's latest state to a lagging replica, so that it can apply the next frame. */
   #sendNewest(to: string, key: string, sent: Ballot): void {
     const { clock, links, replica } = this.tools;
     replica.newest(key, ({ accepted, state }) => {

@@ -1,22 +1,22 @@
-/** One client request while this node works on it. Answered exactly once. */
+/** The state of one in-flight request, which is answered exactly once. */
 import { requiredReplicas, type Level } from '../../core/level.js';
 import type { OperationKind, ReceiptFacts, ReceiptShape, ReceiptShapes } from '../../core/receipt.js';
 import type { GetRequest, MutateRequest, Reply } from '../../core/request.js';
 import { SELF, type Source } from './request-check.js';
 
-/** Who has taken a request in. */
+/** The node that admitted a request. */
 export interface Taker {
-  /** What was read for it is kept until it is answered: why there is no room for so many bytes, or undefined. */
+  /** Reserves memory for data read on behalf of the request. Returns the reason if it does not fit. */
   holdMore(pending: Pending, bytes: number): string | undefined;
-  /** Tells its caller, and whoever counts. */
+  /** Sends the reply, releases the request's capacity and updates the statistics. */
   ended(pending: Pending, reply: Reply, done: (reply: Reply) => void): void;
 }
 
 export class Pending<R extends GetRequest | MutateRequest = GetRequest | MutateRequest> {
-  /** Home replicas that could not be reached when the request began, as bits in ring order. */
+  /** Bitmask, in ring order, of the replicas that were unreachable when the request started. */
   unreachable = 0;
   source: Source = SELF;
-  /** What it takes of the node's room. */
+  /** Bytes reserved with admission control. */
   heldBytes = 0;
   /** Monotonic milliseconds. */
   readonly deadlineMs: number;
@@ -26,7 +26,7 @@ export class Pending<R extends GetRequest | MutateRequest = GetRequest | MutateR
     private readonly taker: Taker,
     readonly request: R,
     readonly level: Level,
-    /** The key's home replicas in ring order. */
+    /** The key's replicas in ring order. */
     readonly homes: readonly string[],
     /** Monotonic milliseconds. */
     readonly startedMs: number,
@@ -36,7 +36,7 @@ export class Pending<R extends GetRequest | MutateRequest = GetRequest | MutateR
     this.#done = done;
   }
 
-  /** Why there is no room for so many more bytes until it is answered; undefined: they are held. */
+  /** Reserves more bytes until the request is answered. Returns the reason if they do not fit. */
   holdMore(bytes: number): string | undefined {
     return this.taker.holdMore(this, bytes);
   }
@@ -53,14 +53,14 @@ export class Pending<R extends GetRequest | MutateRequest = GetRequest | MutateR
     return this.#done === undefined;
   }
 
-  /** The receipt of this request, of what is known of its end. */
+  /** Builds the request's receipt from its result. */
   receipt(
     shapes: ReceiptShapes,
     end: Omit<ReceiptFacts, 'operation' | 'level' | 'required' | 'unreachable'>,
   ): ReceiptShape {
     const { operation, level, homes, unreachable } = this;
     const required = requiredReplicas(level, homes.length);
-    // Field by field: a spread costs more than to find the shape.
+    // Copy field by field, because an object spread costs more than the receipt lookup itself.
     return shapes.of(homes, {
       operation,
       level,

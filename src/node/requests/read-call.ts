@@ -1,4 +1,4 @@
-/** A read that asks more than one home replica (PROTOCOL.md rules 9, 10 and 12), from request to answer. */
+/** Coordinates one read from several replicas, including read repair (docs/protocol.md rules 9, 10 and 12). */
 import { isNone, type Ballot } from '../../core/register/ballot.js';
 import { LARGE_VALUE_BYTES, READ_REPAIR_WAIT_MS, READ_SPREAD_AFTER_MS } from '../../core/defaults.js';
 import { countBits, majority, replicasIn } from '../../core/level.js';
@@ -23,7 +23,7 @@ export class ReadCall implements ReplySink, Ticking {
   readonly #pending: Pending<GetRequest>;
   readonly #plan: ReadPlan;
   readonly #read: QuorumRead;
-  /** Settles the key, where replicas do not come to agree otherwise. */
+  /** The consensus round that runs if read repair cannot make the replicas agree, or the value has expired. */
   #round: SlowPath | undefined;
   #isOtherEpoch = false;
   #spreadAtMs = Infinity;
@@ -36,13 +36,13 @@ export class ReadCall implements ReplySink, Ticking {
     this.#read = new QuorumRead({ replicas: pending.homes, required: plan.required, consistent: plan.consistent });
   }
 
-  /** `atOnce`: of the other home replicas; as many as the level needs, unless told. */
+  /** Starts the read by querying `atOnce` other replicas. The default is the minimum that the level needs. */
   start(atOnce = this.#plan.required - 1): void {
     this.#tools.calls.begins(this);
     this.#tools.replica.durable(this.#pending.key, (record) => {
       if (this.#pending.isAnswered) return;
       const bytes = record.state?.size ?? 0;
-      // Small ones are bounded by their number.
+      // Small values need no reservation, because the limit on in-flight requests bounds their total size.
       const full = bytes > LARGE_VALUE_BYTES ? this.#pending.holdMore(bytes) : undefined;
       if (full !== undefined) return this.#end(refusals.overloaded(full));
       this.#read.begin(this.#tools.self.node, record);
@@ -66,7 +66,7 @@ export class ReadCall implements ReplySink, Ticking {
     if (nowMs >= this.#prepareAtMs && this.#round === undefined) this.#perform(this.#read.onRepairLate());
   }
 
-  /** Asks up to `count` further replicas, those that can be reached first. */
+  /** Queries up to `count` more replicas, preferring reachable ones. */
   #ask(count: number): void {
     const { links, clock, ring } = this.#tools;
     if (!ring.isAt(this.#pending.key, this.#pending.homes)) return this.#end(refusals.unavailable(this.#shortfall()));
@@ -80,7 +80,7 @@ export class ReadCall implements ReplySink, Ticking {
     if (targets.length < count) this.#giveUpOnUnreachable();
   }
 
-  /** Replicas that cannot be asked at all are silent from the start. */
+  /** Treats all replicas that could not be queried as unreachable. */
   #giveUpOnUnreachable(): void {
     const gone = this.#read.unasked;
     this.#read.ask(gone);
@@ -104,7 +104,7 @@ export class ReadCall implements ReplySink, Ticking {
         this.#finish();
         return;
       case 'fail':
-        // Policy or members are just changing: a round begins anew until everybody is at the same epoch.
+        // The policy or membership is changing. The slow path retries until the replicas are in the same epoch.
         if (this.#isOtherEpoch) this.#settle();
         else this.#end(refusals.unavailable(this.#shortfall()));
     }
@@ -128,7 +128,7 @@ export class ReadCall implements ReplySink, Ticking {
     this.#round.start();
   }
 
-  /** The tombstone of the version found expired. */
+  /** Returns a conditional delete if the value that was read has expired, and otherwise no operations. */
   #expiring(): Operation[] {
     const { state } = this.#read.result;
     if (state === null || !this.#isExpired(state)) return [];
@@ -165,7 +165,7 @@ export class ReadCall implements ReplySink, Ticking {
 
   #finish(): void {
     const { result } = this.#read;
-    // Rule 15: expiry is decided by writing the tombstone, never by one node's clock alone.
+    // A consistent read must commit the tombstone before it reports an expiry (docs/protocol.md rule 15).
     if (this.#plan.consistent && this.#isExpired(result.state)) this.#settle();
     else this.#answer(result, this.#read.rounds);
   }

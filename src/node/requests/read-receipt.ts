@@ -1,23 +1,23 @@
-/** What the answer to a read vouches for. */
+/** Builds a read's receipt and determines which guarantee it may claim. */
 import type { State } from '../../core/register/state.js';
 import { countBits, majority } from '../../core/level.js';
 import type { Guarantee, ReceiptShape, ReceiptShapes } from '../../core/receipt.js';
 import type { Pending } from './pending.js';
 
 export interface ReadPlan {
-  /** Home replicas that must agree, or answer. */
+  /** Number of replicas that must reply or, for a consistent read, agree. */
   readonly required: number;
-  /** Rule 9, or the newest of the answers. */
+  /** If true, the replicas must agree (docs/protocol.md rule 9). Otherwise the newest reply wins. */
   readonly consistent: boolean;
-  /** Under PA: the level could not be met. */
+  /** Whether a PA policy is serving the read with fewer replicas than its level requires. */
   readonly degraded: boolean;
 }
 
-/** What a read found, and at which home replicas, as bits in ring order. */
+/** The result of a read. Replica sets are bitmasks in ring order. */
 interface Read {
   readonly state: State | null;
   readonly expired: boolean;
-  /** Replicas that hold it under the ballot that is answered with. */
+  /** Replicas that have accepted the returned ballot. */
   readonly holding: number;
   readonly answered: number;
   readonly rounds: number;
@@ -35,7 +35,10 @@ export function readReceipt(shapes: ReceiptShapes, pending: Pending, plan: ReadP
   });
 }
 
-/** Rule 12: what was served on a weak state, or is only the newest of a majority, vouches for `quorum`. */
+/**
+ * Returns the read's guarantee. It is at most `quorum` if the state came from a last-writer-wins write or is not on a
+ * majority (docs/protocol.md rule 12).
+ */
 function guaranteeOf(
   replicas: number,
   { required, consistent, degraded }: ReadPlan,

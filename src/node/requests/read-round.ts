@@ -1,7 +1,7 @@
 /**
- * Reads at one level: as many other replicas as it needs are asked whether these are still their accepted ballots
- * (PROTOCOL.md rule 9). Where one of them has another, the read goes on by itself and asks all. Where one is slow, all
- * are asked in a second round: to send each read by itself would be most work when there is least time for it.
+ * Serves a batch of reads at one level by checking the local ballots against as few replicas as the level needs
+ * (docs/protocol.md rule 9). After a mismatch, the read is retried individually on all replicas. If a replica is slow,
+ * a second batch goes to all replicas, because individual retries would add the most work just when load is highest.
  */
 import { LARGE_VALUE_BYTES, READ_SPREAD_AFTER_MS } from '../../core/defaults.js';
 import { countBits } from '../../core/level.js';
@@ -17,11 +17,11 @@ import { readReceipt, type ReadPlan } from './read-receipt.js';
 import { valueReply } from '../../core/value-reply.js';
 
 interface ReadRow extends Row<GetRequest> {
-  /** This node's own, durable. */
+  /** The local durable record. */
   readonly record: Record;
 }
 
-/** A second round has nobody else to ask, and waits so many times as long. */
+/** Timeout multiplier for the second batch, which has no further replicas to try. */
 const SECOND_PATIENCE = 5;
 
 export class ReadRound extends Round<ReadRow> {
@@ -35,7 +35,7 @@ export class ReadRound extends Round<ReadRow> {
     super(tools, false);
   }
 
-  /** Takes only a key whose record is at hand as it has to be. */
+  /** Adds a read to the batch if its record is cached, durable, small and has no expiry. */
   take(pending: Pending<GetRequest>): boolean {
     const record = this.tools.replica.atHand(pending.request);
     if (record === undefined) return false;
@@ -59,14 +59,14 @@ export class ReadRound extends Round<ReadRow> {
     if (!this.#second.take(pending)) this.startAlone(row);
   }
 
-  /** Nobody else is waited for: that may be the one that is slow. */
+  /** After a mismatch, retries the read immediately instead of waiting for other replicas, which may be slow. */
   protected override except(row: ReadRow): void {
     row.lost = othersOf(row);
   }
 
   /**
-   * Each row is asked of as many replicas as it needs, in few frames: first of those that keep most of the keys, last of
-   * those that have just started anew.
+   * Assigns the reads to replicas using few frames. Replicas that cover the most keys come first, and those in slow
+   * start come last.
    */
   protected send(): void {
     const { links, random, ring, self } = this.tools;
@@ -77,7 +77,7 @@ export class ReadRound extends Round<ReadRow> {
     const others = ring.othersThan(self.node).filter((id) => links.reachable(id) && links.canSend(id));
     const first = Math.floor(random.unit() * others.length);
     const asked = new Map<string, ReadRow[]>();
-    // Of those that keep equally many, another one comes first each time.
+    // Start at a random peer, so that ties spread the load.
     for (let left = [...others.slice(first), ...others.slice(0, first)]; ;) {
       const warm = this.#mostUseful(left.filter((id) => !links.isCold(id)));
       const [peer, rows] = warm[1].length > 0 ? warm : this.#mostUseful(left.filter((id) => links.isCold(id)));
@@ -96,7 +96,7 @@ export class ReadRound extends Round<ReadRow> {
     });
   }
 
-  /** Who can be asked for most of the rows that need somebody, and for which. */
+  /** Returns the peer that replicates the most rows still needing a replica, with those rows. */
   #mostUseful(peers: readonly string[]): [peer: string, rows: ReadRow[]] {
     const needy = this.rows.filter((row) => this.#mayAsk(row));
     let most: [string, ReadRow[]] = ['', []];
@@ -124,13 +124,13 @@ export class ReadRound extends Round<ReadRow> {
     return readReceipt(this.tools.shapes, pending, this.plan, read);
   }
 
-  /** Asks all others, since those that were asked do not agree or are slow. */
+  /** Retries the read on all replicas, because the first ones disagreed or were slow. */
   protected startAlone({ pending }: ReadRow): void {
     new ReadCall(this.tools, pending, this.plan).start(Infinity);
   }
 }
 
-/** The home replicas that are not known to hold it. */
+/** Returns the bitmask of replicas that have not confirmed the row's ballot. */
 function othersOf({ pending, holding }: ReadRow): number {
   return (1 << pending.homes.length) - 1 - holding;
 }

@@ -1,7 +1,4 @@
-/**
- * What is wrong with a request, before anything is done for it: nothing that comes from outside is believed. Its key and
- * its value were looked at when its frame was decoded (ports/kv).
- */
+/** Validates an untrusted request before it runs. Its key and value were already checked during decoding. */
 import { isWellFormed, type Micros } from '../../core/register/ballot.js';
 import { isReserved, operationNameProblem } from '../../core/claim.js';
 import { CLOCK_BOUND_MS } from '../../core/defaults.js';
@@ -10,10 +7,10 @@ import { KEEP_EXPIRY, type Form, type Mutation } from '../../core/register/opera
 import type { GetRequest, MutateRequest, Reply } from '../../core/request.js';
 import * as refusals from '../../core/refusals.js';
 
-/** Who sent a request: a peer passes on only what this node should own; reserved keys are the cluster's own. */
+/** The sender of a request. Clients may not use reserved keys, and a peer's request is never forwarded again. */
 export type Origin = 'client' | 'peer' | 'self';
 
-/** What this node's clock says. */
+/** A node's ID and current time. */
 export interface NodeClock {
   readonly id: string;
   readonly now: () => Micros;
@@ -21,13 +18,13 @@ export interface NodeClock {
 
 export interface Source {
   readonly origin: Origin;
-  /** What it has under way is counted by this: a client's connection, or the peer. */
+  /** The admission account to charge: the client's connection or the peer's ID. */
   readonly connection: string;
 }
 
 export const SELF: Source = { origin: 'self', connection: '' };
 
-/** The refusal, or undefined. */
+/** Returns an error reply if the request is invalid, and otherwise undefined. */
 export function refusalOf(request: GetRequest | MutateRequest, origin: Origin, clock: NodeClock): Reply | undefined {
   if (origin === 'client' && isReserved(request.key)) return refusals.reservedKey();
   if (!(request.timeoutMs > 0)) return refusals.timeout('the request arrived with no time left and nothing was done');

@@ -1,6 +1,7 @@
 /**
- * What one turn of the event loop brings of one kind: one frame to each of the others, with the keys that it keeps, and one
- * vote for all of it. A row that some replica does not go along with goes on by itself, unless its kind knows better.
+ * Base class for batched requests. A round collects the requests of one kind from one event loop iteration, sends each
+ * peer one frame with the keys that it replicates, and counts one acknowledgement per frame. A request that cannot
+ * reach its quorum this way falls back to the per-key path.
  */
 import { FRAME_BYTES_MAX, FRAME_OPERATIONS_MAX, LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import { countBits } from '../../core/level.js';
@@ -13,40 +14,40 @@ import type { Pending } from './pending.js';
 import type { SampledWrite } from './sampled-write.js';
 import type { Ticking, Tools } from './tools.js';
 
-/** One request. Its key's home replicas are bits in ring order. */
+/** One request in a batch. Replica sets are bitmasks in ring order. */
 export interface Row<R extends GetRequest | MutateRequest = GetRequest | MutateRequest> {
   readonly pending: Pending<R>;
-  /** Replicas that must go along with it. */
+  /** Number of replicas that must acknowledge the request. */
   readonly required: number;
-  /** What its receipt depends on, beside who holds it and what was asked. */
+  /** Receipt flags. `weak`: the state is from a last-writer-wins write. `decided`: conditional or idempotent write. */
   readonly weak: boolean;
   readonly decided: boolean;
-  /** Replicas that go along with it. */
+  /** Replicas that have acknowledged the request. */
   holding: number;
-  /** Those that do not, or will not answer, or are not asked. */
+  /** Replicas that rejected the request, are unreachable or were not queried. */
   lost: number;
   isAnswered: boolean;
 }
 
-/** Three nodes stand in six orders. */
+/** Size of the receipt cache, enough for the six possible orders of three replicas. */
 const RECEIPTS_KEPT = 8;
 
 export abstract class Round<R extends Row> implements FrameSink, Ticking {
-  /** False: it has been sent. */
+  /** True until the batch is sent. */
   isOpen = true;
   protected readonly rows: R[] = [];
-  /** The write whose acknowledgements are timed: one of a round at the most. */
+  /** The write that was sampled for latency statistics. A batch has at most one. */
   protected timed: SampledWrite | undefined;
-  /** What each of the others was asked for, as it stands in its frame. */
+  /** The rows sent to each peer, in frame order. */
   readonly #asked = new Map<string, readonly R[]>();
   #bytes = 0;
   #unanswered = 0;
   readonly #ringVersion: number;
   #endsMs = Infinity;
-  /** Those that were made for this answer of a replica, each with the row that it was made for. */
+  /** Receipts built during the current `decide` pass, for reuse by similar rows. */
   #receipts: { readonly row: R; readonly receipt: ReceiptShape }[] = [];
 
-  /** `bulk`: for large values, which travel on a stream of their own. */
+  /** `bulk` marks a batch of large values, which use a separate stream. */
   constructor(
     protected readonly tools: Tools,
     readonly bulk: boolean,
@@ -55,13 +56,13 @@ export abstract class Round<R extends Row> implements FrameSink, Ticking {
     tools.clock.defer(() => this.close());
   }
 
-  /** False: it has to go by itself. Nothing was done. */
+  /** Adds a request to the batch. Returns false, without applying it, if it needs the per-key path. */
   abstract take(pending: R['pending']): boolean;
 
-  /** Asks the others. */
+  /** Sends the batch to the other replicas. */
   protected abstract send(): void;
 
-  /** The answer to a row that as many replicas hold as it needs. */
+  /** Builds the reply for a row that has enough acknowledgements. */
   protected abstract reply(row: R): Reply;
 
   protected abstract receiptOf(row: R): ReceiptShape;
@@ -99,7 +100,7 @@ export abstract class Round<R extends Row> implements FrameSink, Ticking {
     if (this.rows.length >= FRAME_OPERATIONS_MAX || this.#bytes >= FRAME_BYTES_MAX) this.close();
   }
 
-  /** Sends it. */
+  /** Stops accepting requests and sends the batch. */
   close(): void {
     if (!this.isOpen) return;
     this.isOpen = false;
@@ -114,14 +115,14 @@ export abstract class Round<R extends Row> implements FrameSink, Ticking {
     return this.tools.patienceMs();
   }
 
-  /** What this replica was asked for, in the order of its frame. */
+  /** Returns the rows sent to a peer, in frame order. */
   protected askedOf(peer: string): readonly R[] {
     return this.#asked.get(peer) ?? [];
   }
 
   /**
-   * Asks others for some of the rows each; who cannot be asked is lost, and so are all if keys have moved since the round
-   * was begun. Those that are asked for all of them get one and the same frame.
+   * Sends each peer its rows. Peers that get every row share one encoded frame. A peer counts as lost if its link is
+   * down or full, and all peers do if the ring has changed since the batch was opened.
    */
   protected ask(asked: ReadonlyMap<string, readonly R[]>, frameOf: (rows: readonly R[]) => AskedFrame): void {
     const { links, ring } = this.tools;
@@ -137,7 +138,7 @@ export abstract class Round<R extends Row> implements FrameSink, Ticking {
     this.decide();
   }
 
-  /** Asks all others for a write, which this replica holds once its log does. */
+  /** Sends writes to all other replicas, and counts the local replica once its WAL is synced. */
   protected askAll(frameOf: (rows: readonly R[]) => AskedFrame): void {
     const { replica, self } = this.tools;
     const asked = new Map<string, R[]>();
@@ -156,7 +157,7 @@ export abstract class Round<R extends Row> implements FrameSink, Ticking {
     });
   }
 
-  /** Answers what can be answered by now, and lets go on alone what cannot be any more. */
+  /** Replies to the rows that have a quorum, and moves rows that can no longer get one to the per-key path. */
   protected decide(): void {
     if (this.#unanswered === 0) return;
     this.#receipts = [];
@@ -169,12 +170,12 @@ export abstract class Round<R extends Row> implements FrameSink, Ticking {
     else if (row.pending.homes.length - countBits(row.lost) < row.required) this.goOnAlone(row);
   }
 
-  /** This replica does not go along with a row, which stands at this place in its frame. */
+  /** Handles a replica's rejection of one row in its frame. */
   protected except(row: R, from: string, _index: number): void {
     row.lost |= bitOf(row, from);
   }
 
-  /** Those that were asked have had their time. */
+  /** Handles a row whose replicas have not replied within the attempt timeout. */
   protected slow(row: R): void {
     this.goOnAlone(row);
   }
@@ -198,7 +199,7 @@ export abstract class Round<R extends Row> implements FrameSink, Ticking {
     this.#unanswered -= 1;
   }
 
-  /** Mostly that of a row before it. */
+  /** Returns the row's receipt, reusing an earlier row's if it would be identical. */
   protected receipt(row: R): ReceiptShape {
     for (const made of this.#receipts) if (isAlike(made.row, row)) return made.receipt;
     const receipt = this.receiptOf(row);
@@ -219,13 +220,13 @@ export abstract class Round<R extends Row> implements FrameSink, Ticking {
   }
 }
 
-/** The replica among the home replicas of a row; nothing, where it is none of them. */
+/** Returns the replica's bit in the row's bitmasks, or 0 if it does not replicate the key. */
 export function bitOf({ pending: { homes } }: Row, replica: string): number {
   const place = homes.indexOf(replica);
   return place < 0 ? 0 : 1 << place;
 }
 
-/** Whether their receipts can only be the same. */
+/** Whether two rows would get identical receipts. */
 function isAlike(a: Row, b: Row): boolean {
   return (
     a.holding === b.holding &&
@@ -239,8 +240,8 @@ function isAlike(a: Row, b: Row): boolean {
 }
 
 /**
- * The round of one kind that is being filled: keys that have as many home replicas go together, large values by themselves.
- * One at a time, so that frames reach the log in the order in which their rows were applied.
+ * Holds the open batch of one request kind. A batch never mixes replica counts, or large and small values. Only one is
+ * open at a time, so that frames reach the WAL in the order in which their rows were applied.
  */
 export class OpenRounds<R extends Row> {
   #round: Round<R> | undefined;
@@ -248,11 +249,11 @@ export class OpenRounds<R extends Row> {
 
   constructor(private readonly begin: (replicas: number, bulk: boolean) => Round<R>) {}
 
-  /** False: it has to go by itself. Nothing was done. */
+  /** Adds a request to a batch. Returns false, without applying it, if it needs the per-key path. */
   take(pending: R['pending']): boolean {
     const bulk = sizeOf(pending.request) > LARGE_VALUE_BYTES;
     const replicas = pending.homes.length;
-    // A loop, since what goes on alone when a round is sent may begin the next one.
+    // Loop, because closing a batch can trigger retries that open another one.
     while (this.#round?.isOpen === true) {
       if (this.#round.bulk === bulk && this.#replicas === replicas) return this.#round.take(pending);
       this.#round.close();

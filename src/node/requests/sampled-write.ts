@@ -1,4 +1,4 @@
-/** Times the acknowledgements of one write on their way to whoever waits for them. */
+/** Measures how long each replica takes to acknowledge a sampled write, and passes the replies on unchanged. */
 import { compareBallots, type Ballot } from '../../core/register/ballot.js';
 import { COUNTERFACTUAL_TIMEOUT_MS } from '../../core/defaults.js';
 import type { Clock } from '../../ports/clock.js';
@@ -6,9 +6,9 @@ import type { PeerAnswer, ReplySink } from '../peers/awaited-answers.js';
 
 export interface WriteToTime {
   readonly homes: readonly string[];
-  /** Acknowledgements before it is answered. */
+  /** Number of acknowledgements that the write needs. */
   readonly required: number;
-  /** When the write's request came; monotonic. */
+  /** Monotonic time at which the request arrived. */
   readonly startedMs: number;
 }
 
@@ -25,7 +25,7 @@ export class SampledWrite implements ReplySink {
     private readonly onDone: (done: SampledWrite) => void,
   ) {}
 
-  /** Listens in for `inner`. The accept is sent under this ballot; what came in for an earlier one does not count. */
+  /** Wraps `inner` to time the replies to an accept with this ballot. Discards the timings of earlier attempts. */
   around(inner: ReplySink, token: number, ballot: Ballot): ReplySink {
     this.#inner = inner;
     this.#token = token;
@@ -35,7 +35,7 @@ export class SampledWrite implements ReplySink {
     return this;
   }
 
-  /** When each replica had it, since the request came; those that did not answer in time are missing. */
+  /** Milliseconds from the request's arrival to each replica's acknowledgement. Omits replicas that timed out. */
   get arrivals(): ReadonlyMap<string, number> {
     return this.#arrivals;
   }
@@ -51,7 +51,7 @@ export class SampledWrite implements ReplySink {
 
   #note(from: string, reply: PeerAnswer): void {
     this.#answered.add(from);
-    // A replica that holds a later write has acknowledged this one too (PROTOCOL.md rule 10).
+    // A replica that has a later write counts as having acknowledged this one (docs/protocol.md rule 10).
     const holds =
       reply.kind === 'accepted' || (reply.kind === 'nack' && compareBallots(reply.accepted, this.#ballot!) > 0);
     if (holds && !this.isLate) this.#arrivals.set(from, this.clock.monotonicMs() - this.write.startedMs);

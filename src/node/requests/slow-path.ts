@@ -1,7 +1,6 @@
 /**
- * The slow path of one key, when its turn comes (PROTOCOL.md rule 7): drives one proposer, sends what it says, waits, backs
- * off, and tells its end. Without operations it settles the key, by bringing what is chosen to its home replicas (rules 9,
- * 16 and 19).
+ * Runs two-phase consensus (prepare, then accept) for one key, with timeouts and backoff (docs/protocol.md rule 7).
+ * Without operations it is an identity round, which makes the replicas agree on the current state (rules 9, 16 and 19).
  */
 import {
   CLOCK_BOUND_MS,
@@ -30,14 +29,14 @@ interface SlowPathPlan extends Pick<ProposerOptions, Proposed> {
   readonly homes: readonly string[];
   /** Monotonic milliseconds. */
   readonly deadlineMs: number;
-  /** Asked for when its turn has come. */
+  /** Returns the operations to propose. Called when the round reaches the head of the key's queue. */
   readonly operations?: () => readonly Operation[];
-  /** When the first of the requests came, if clients wait for it: its acknowledgements may be timed. */
+  /** Arrival time of the earliest client request. If set, the round may be sampled for latency statistics. */
   readonly startedMs?: number;
 }
 
 export class SlowPath implements QueuedCall, ReplySink, Ticking {
-  /** Is there from the call's turn on. */
+  /** Set by `enter`. */
   proposer!: Proposer;
   hasEnded = false;
   readonly #tools: Tools;
@@ -49,10 +48,10 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
   #failures = 0;
   #wasSkewed = false;
   #pause: Timer | undefined;
-  /** null: not chosen to be timed. */
+  /** Null if the write was not selected for sampling. */
   #timed: SampledWrite | null | undefined;
 
-  /** `onEnd` is told what came of it; undefined: its turn did not come in time. */
+  /** `onEnd` receives the finished proposer, or undefined if the round timed out in the key's queue. */
   constructor(tools: Tools, plan: SlowPathPlan, onEnd: (proposer: Proposer | undefined) => void) {
     this.#tools = tools;
     this.#plan = plan;
@@ -107,7 +106,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
     this.#perform(this.proposer.onAttemptTimeout());
   }
 
-  /** Nobody waits for it any more. */
+  /** Ends the round as timed out. */
   stop(): void {
     if (this.#hasTurn) this.#perform(this.proposer.onDeadline());
     else this.#end(undefined);
@@ -178,7 +177,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
     this.#perform(this.proposer.prepare(ballot));
   }
 
-  /** Full jitter, the bound doubling with every failure (rule 7e). */
+  /** Waits using exponential backoff with full jitter (docs/protocol.md rule 7e). */
   #afterPause(run: () => void): void {
     const bound = Math.min(SLOW_PATH_BACKOFF_MAX_MS, SLOW_PATH_BACKOFF_MIN_MS * 2 ** this.#failures);
     this.#failures += 1;
@@ -187,8 +186,8 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
 }
 
 /**
- * Rule 10: a promise keeps some replica from accepting what is chosen, so that an identity round has to bring it up; never
- * the change again. `done` is told who holds it then, or something later, as bits in ring order.
+ * Runs an identity round for a replica whose promise blocked a committed write at ALL. The write is never applied again
+ * (docs/protocol.md rule 10). `done` receives the bitmask of replicas with that state or a later one.
  */
 export function catchUp(
   tools: Tools,

@@ -1,4 +1,4 @@
-/** What every call at a coordinator works with. */
+/** The shared context and helper functions for coordinating requests. */
 import type { Ballot, Micros, ProcessId } from '../../core/register/ballot.js';
 import type { BallotMint } from '../../core/register/hlc.js';
 import type { AcceptMessage, PeerMessage } from '../../core/register/peer-message.js';
@@ -30,27 +30,27 @@ export interface Tools {
   readonly shapes: ReceiptShapes;
   readonly log: Log;
   readonly calls: CallsInProgress;
-  /** Writes of keys that this node owns, those of a turn together. */
+  /** Batches the writes to keys that this node owns. */
   readonly ownerWrites: {
-    /** False: it has to go by itself. Nothing was done. */
+    /** Adds a write to the batch. Returns false, without applying it, if it needs the per-key path. */
     take(pending: Pending<MutateRequest>): boolean;
   };
-  /** Those who time the acknowledgements of some writes subscribe here. */
+  /** Starts timing a write for the live statistics. Returns undefined if the write is not sampled. */
   timed: (write: WriteToTime) => SampledWrite | undefined;
-  /** How long a replica may take that is asked now, with all that this node works on. */
+  /** Returns the timeout for one attempt, which grows with this node's in-flight load. */
   readonly patienceMs: () => number;
   readonly counters: { ownerRounds: number; slowRounds: number };
 }
 
-/** How often calls in progress look at the time. */
+/** How often in-flight calls check their deadlines. */
 const TICK_MS = 20;
 
-/** Something in progress that has to look at the time now and then. */
+/** An in-flight call that checks its deadlines periodically. */
 export interface Ticking {
   tick(nowMs: number): void;
 }
 
-/** Lets every call look at the time from its begin to its end. */
+/** Drives the deadline checks of all in-flight calls from a single timer. */
 export class CallsInProgress {
   #calls = new Set<Ticking>();
   #ticking = false;
@@ -72,14 +72,14 @@ export class CallsInProgress {
     this.clock.setTimer(TICK_MS, () => {
       const nowMs = this.clock.monotonicMs();
       for (const call of this.#calls) call.tick(nowMs);
-      // A set that has grown old keeps what passes through it from the collector of young objects.
+      // Recreate the set: once it is in V8's old generation, it keeps short-lived calls from being collected cheaply.
       this.#calls = new Set(this.#calls);
       this.#tick();
     });
   }
 }
 
-/** The home replicas of a key that cannot be reached, as bits in ring order. */
+/** Returns the bitmask, in ring order, of a key's unreachable replicas. */
 export function unreachableOf({ links, self }: Tools, homes: readonly string[]): number {
   let mask = 0;
   for (let i = 0; i < homes.length; i += 1) if (homes[i] !== self.node && !links.reachable(homes[i]!)) mask |= 1 << i;
@@ -91,8 +91,8 @@ export function reachesMajority(tools: Tools, homes: readonly string[]): boolean
 }
 
 /**
- * Asks home replicas one thing, this node included where it is among them: here first, in this turn, then the
- * others in one frame. Those it cannot be sent to are `unreachable` at once.
+ * Sends a message to a key's replicas, the local one first. Replicas whose link is down or full are reported as
+ * `unreachable` immediately.
  */
 export function askReplicas(
   tools: Tools,
@@ -102,7 +102,7 @@ export function askReplicas(
   token: number,
 ): void {
   const { self, replica, links, ring } = tools;
-  // The key has moved meanwhile: the request begins anew, with those that keep it now.
+  // A rebalance has moved the key. Fail this attempt, so that the request is retried on the new replicas.
   if (!ring.isAt(message.key, replicas)) return replicas.forEach((id) => sink.onReply(token, id, UNREACHABLE));
   if (replicas.includes(self.node)) replica.handle(message, sink, token);
   const others = replicas.filter((id) => id !== self.node && links.canSend(id));
@@ -111,7 +111,10 @@ export function askReplicas(
   for (const id of replicas) if (id !== self.node && !others.includes(id)) sink.onReply(token, id, UNREACHABLE);
 }
 
-/** Brings a record that is somewhere to a replica (rule 16); it is its own precedent. */
+/**
+ * Builds the accept that copies an existing record to a replica (docs/protocol.md rule 16). The ballot is its own
+ * precedent, so a future-dated record passes the clock skew check.
+ */
 export function repairing(clock: Clock, key: string, ballot: Ballot, state: State): AcceptMessage {
   return { kind: 'accept', key, ballot, state, precedent: precedentOf(ballot, clock.physicalMicros()) };
 }

@@ -2,8 +2,8 @@ import { NO_USERS, userProblem, USERS_MAX, type User, type Users } from '../../c
 import type { UserChange } from '../../ports/access.js';
 
 /**
- * The users after a change; undefined: nobody is asked any more who he is. A text says why nothing changes. `token`: the
- * hash of the new one, where the change gives one.
+ * Applies a change to the user list. Returns the new list, undefined if the change disables authentication, or an error
+ * message. `token` is the hash of the new token for `add` and `rotate`.
  */
 export function changedUsers(before: Users | undefined, change: UserChange, token: string): Users | undefined | string {
   const users = before ?? NO_USERS;

@@ -1,4 +1,4 @@
-/** Lets each user do what it may. The node that is asked looks once; those it passes the request on to believe it. */
+/** Enforces user permissions. Only the node that receives a request checks it; peers trust forwarded requests. */
 import { pageOfPart, prefixFor, readableParts, type Grants, type Right } from '../../core/rights.js';
 import { NO_KEYS } from '../../core/scan/key-range.js';
 import type { GetRequest, ListRequest, Reply, Request, ValueReply } from '../../core/request.js';
@@ -7,7 +7,7 @@ import type { Caller, Kv } from '../../ports/kv.js';
 
 type KeyRight = Exclude<Right, 'admin'>;
 
-/** Where a key was last let through. */
+/** The grants and key prefix that authorized the last request. */
 interface Passed {
   readonly grants: Grants;
   readonly prefix: string;
@@ -16,7 +16,7 @@ interface Passed {
 const NOBODY: Identity = { name: '', grants: undefined };
 
 export class GuardedKv implements Kv {
-  /** The keys of a frame mostly share a prefix: the one that let the last key through is tried first. */
+  /** The last matching prefix is tried first, because the keys in a frame usually share one. */
   readonly #passed: Partial<Record<KeyRight, Passed>> = {};
 
   constructor(
@@ -54,7 +54,7 @@ export class GuardedKv implements Kv {
     done({ kind: 'error', error: this.access.refusal(who, right, key)! });
   }
 
-  /** What it may not read is not there for it; and nothing of it is looked at. */
+  /** Restricts a listing to the ranges that the user may read. Other keys are neither scanned nor revealed. */
   #list(request: ListRequest, grants: Grants, done: (reply: Reply) => void, caller?: Caller): void {
     const [part, ...others] = readableParts(grants, request);
     if (part === undefined) return done({ kind: 'keys', ...NO_KEYS });

@@ -1,4 +1,4 @@
-/** What is said to those who may not do what they ask for. */
+/** Errors for authentication, authorization and user management. */
 import type { ErrorDetails } from '../../core/errors.js';
 import { may, RIGHTS, type Grants, type Right } from '../../core/rights.js';
 
@@ -6,7 +6,7 @@ function definite(code: ErrorDetails['code'], message: string, retryable = false
   return { code, message, definite: true, retryable };
 }
 
-/** The same for a name that nobody has and for a wrong token: neither is given away. */
+/** An unknown name and a wrong token produce the same error, so it does not reveal which users exist. */
 export function unknownUser(name: string, hasToken: boolean): ErrorDetails {
   const who =
     name === '' ? 'this cluster has users, and the caller does not say who it is' : `no user ${name} is known`;
@@ -17,7 +17,10 @@ export function unknownUser(name: string, hasToken: boolean): ErrorDetails {
   );
 }
 
-/** undefined: it may. `since`: when no majority has confirmed what this node knows. */
+/**
+ * Returns a PERMISSION_DENIED error, or undefined if access is allowed. `since` describes how long the user list has
+ * gone without confirmation from a majority.
+ */
 export function missingRight(
   grants: Grants,
   name: string,

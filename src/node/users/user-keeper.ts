@@ -1,7 +1,7 @@
 /**
- * The users of the cluster, as this node knows them. They are decided by a majority like any conditional write. Each node
- * tells with every heartbeat how new what it knows is, and whoever is behind asks a majority: a change holds everywhere
- * within a second, and nobody asks all the time. Where no majority can be reached, a node goes on with what it knows.
+ * This node's copy of the user list, which is stored under a reserved key and changed by compare-and-set. Heartbeats
+ * carry the list's epoch, and a node that is behind reloads it with a quorum read, so changes spread within a second. A
+ * node that cannot reach a majority keeps using its copy.
  */
 import type { ErrorDetails } from '../../core/errors.js';
 import {
@@ -29,29 +29,29 @@ import type { Log } from '../../ports/log.js';
 import { changedUsers } from './changed-users.js';
 import * as refusals from './refusals.js';
 
-/** Time between two questions while a node does not know whether there are users: until then it serves nobody. */
+/** Retry interval for the first load of the user list. Ordinary clients are rejected until it succeeds. */
 const UNKNOWN_ASK_MS = 50;
-/** How often it makes sure that a majority is there, from which it would hear: refusals say since when there is none. */
+/** How often the user list is confirmed with a majority. Permission errors mention an unconfirmed list. */
 const CONFIRM_MS = 2_000;
-/** The same where there are no users: whoever has decided on the first one may have died before it told anybody. */
+/** The interval while authentication is off. The node that adds the first user may crash before announcing it. */
 const OPEN_CONFIRM_MS = 30_000;
 const TIMEOUT_MS = 1_000;
 const TRIES_MAX = 5;
 
 export interface UserKeeperParts {
-  /** Reads and writes with leave for the cluster's own keys. */
+  /** Executes internal requests, which may access reserved keys. */
   readonly own: Kv;
   readonly mint: (key: string) => Ballot;
   readonly tokens: Tokens;
-  /** The hash of the token of the user who is always there. */
+  /** Hash of the built-in root user's token. */
   readonly root: string;
-  /** Others than this machine reach this node: without any users, nobody but root may do anything. */
+  /** Whether other hosts can reach this node. If so, a cluster without users allows only root. */
   readonly isExposed: boolean;
-  /** What this node knew before it was started; undefined: nothing. */
+  /** The serialized user list saved before the last restart, if any. */
   readonly known: string | undefined;
-  /** Keeps what is known for the next start. */
+  /** Saves the serialized user list for the next start. */
   readonly keep: (stand: string) => void;
-  /** The users are others now. */
+  /** Called when the user list changes. */
   readonly changed: () => void;
   readonly clock: Clock;
   readonly log: Log;
@@ -66,13 +66,13 @@ type Told = (error: ErrorDetails | null, token?: string) => void;
 
 export class UserKeeper implements Access, UserService, UserNews {
   confirmedAtMs = 0;
-  /** Undefined: this node does not know yet whether there are users. */
+  /** The user list and its epoch. Undefined until first loaded. */
   #stand: UserStand | undefined;
   #version: Version = NO_VERSION;
   readonly #parts: UserKeeperParts;
   #timer: Timer | undefined;
   #isLooking = false;
-  /** No majority could say the last time that the users are still these. */
+  /** Whether the last quorum read of the user list failed. */
   #isUnconfirmed = false;
   #isStopped = false;
 
@@ -90,7 +90,7 @@ export class UserKeeper implements Access, UserService, UserNews {
     this.#timer?.cancel();
   }
 
-  /** Another one after every change. */
+  /** The current user list. Every change creates a new object, so callers can compare by identity. */
   get stand(): UserStand | undefined {
     return this.#stand;
   }
@@ -127,7 +127,7 @@ export class UserKeeper implements Access, UserService, UserNews {
     return this.isKnown ? refusals.unknownUser(name, false) : refusals.notKnownYet();
   }
 
-  /** `token`: its hash; undefined: a certificate says who it is. */
+  /** Returns the user's permissions if authenticated. `token` is a hash, or undefined for a client certificate. */
   grantsOf(name: string, token: string | undefined): Grants | undefined {
     if (this.isOpen) return ALL_RIGHTS;
     const user = this.users.get(name);
@@ -144,7 +144,7 @@ export class UserKeeper implements Access, UserService, UserNews {
     this.#change(change, done, TRIES_MAX);
   }
 
-  /** Since when no majority has confirmed the users, for people; undefined: one does. */
+  /** How long the user list has been unconfirmed, as text for an error. Undefined if it is confirmed. */
   get #since(): string | undefined {
     if (!this.#isUnconfirmed) return undefined;
     if (this.confirmedAtMs === 0) return 'since before it was started';
@@ -160,7 +160,7 @@ export class UserKeeper implements Access, UserService, UserNews {
     return this.#stand.users === undefined ? OPEN_CONFIRM_MS : CONFIRM_MS;
   }
 
-  /** One at a time; the next one follows by itself. */
+  /** Reloads the user list, unless a reload is in flight, and schedules the next reload. */
   #look(): void {
     if (this.#isLooking || this.#isStopped) return;
     this.#isLooking = true;
@@ -178,10 +178,10 @@ export class UserKeeper implements Access, UserService, UserNews {
     const before = this.#stand;
     this.#parts.own.execute(request, (reply) => {
       if (reply.kind === 'error') return done(reply.error);
-      // A minority answers, too, under PA: that is no news.
+      // Under a PA policy a minority can serve the read, but its result may be stale.
       if (reply.kind !== 'value' || reply.receipt.degraded) return done(refusals.undecided());
       this.confirmedAtMs = this.#nowMs;
-      // What has become known meanwhile may be newer than this answer.
+      // If the list changed during the read, it may be newer than this reply.
       if (before === this.#stand) this.#found(reply);
       done(null);
     });
@@ -205,7 +205,7 @@ export class UserKeeper implements Access, UserService, UserNews {
     this.#parts.changed();
   }
 
-  /** Decided on what a majority says now, so that no other change is lost. */
+  /** Applies a change with a quorum read and a compare-and-set, so that concurrent changes are not lost. */
   #change(change: UserChange, done: Told, triesLeft: number): void {
     this.#read(NO_VERSION, (error) => {
       if (error !== null) return done(error);
@@ -218,9 +218,9 @@ export class UserKeeper implements Access, UserService, UserNews {
       this.#write(stand, (reply) => {
         const isOvertaken = reply.kind === 'error' && reply.error.code === 'CONDITION_FAILED' && triesLeft > 1;
         if (isOvertaken) return this.#change(change, done, triesLeft - 1);
-        // What has become known meanwhile may be newer.
+        // A newer list may have been loaded during the write.
         if (reply.kind === 'mutated' && stand.epoch > this.epoch) this.#use(stand, reply.version);
-        // The change may have been decided all the same.
+        // Reload even after an error, because the write may still have been committed.
         this.#look();
         if (reply.kind === 'mutated') done(null, token);
         else done(reply.kind === 'error' ? reply.error : refusals.undecided());
@@ -239,7 +239,7 @@ export class UserKeeper implements Access, UserService, UserNews {
   }
 }
 
-/** Somebody who has shown a name and a token. What that is worth is looked up again once the users are others. */
+/** A client's credentials and cached permissions. The permissions are recomputed when the user list changes. */
 class Known implements Identity {
   readonly #keeper: UserKeeper;
   readonly #token: string | undefined;

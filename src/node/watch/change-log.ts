@@ -1,4 +1,7 @@
-/** What this node takes in, for its followers. Nothing is remembered before the first one comes. */
+/**
+ * Streams this node's committed key changes to watchers. History is recorded from the first subscription on. A watcher
+ * that applies backpressure keeps only a position in the shared history, so it needs no buffer.
+ */
 import { CHANGED_KEYS_MAX, CHANGES_AT_ONCE_MAX, WATCH_BEAT_MS, WATCH_PAUSE_MS } from '../../core/defaults.js';
 import { isNone, type ProcessId } from '../../core/register/ballot.js';
 import { compareKeys, publicRange } from '../../core/scan/key-range.js';
@@ -8,13 +11,13 @@ import type { ChangedRange, ChangePage, ChangeSource, Follower, Following } from
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { StoreBatch, StoreChange } from '../../ports/store.js';
 
-/** Followers of the same keys that have heard everything so far: what is new is read once for all of them. */
+/** Up-to-date watchers of the same key ranges. New changes are read once per group. */
 interface Group {
   readonly isAsked: (key: string) => boolean;
   readonly followed: Set<Followed>;
-  /** The position up to which the log was read for them. */
+  /** The history position that the group has reached. */
   position: number;
-  /** Whether anything was told since the last beat. */
+  /** Whether the group has been sent a page since the last heartbeat. */
   isTold: boolean;
 }
 
@@ -42,7 +45,7 @@ export class ChangeLog implements ChangeSource {
     this.#clock = clock;
   }
 
-  /** The log has made this durable. */
+  /** Records the changes of a batch that has become durable in the WAL. */
   readonly took = ({ frames = [], records }: StoreBatch): void => {
     if (!this.#isFollowed) return;
     const before = this.#history.end;
@@ -83,7 +86,7 @@ export class ChangeLog implements ChangeSource {
     this.#history.add(key, record.accepted, record.state?.hasValue !== true);
   }
 
-  /** Reads for one that is behind, until it has heard everything or takes no more. */
+  /** Sends history to a lagging watcher until it catches up or applies backpressure. */
   #goOn(followed: Followed): void {
     const isAsked = asked(followed.follower.ranges);
     while (followed.position < this.#history.end) {
@@ -137,7 +140,7 @@ export class ChangeLog implements ChangeSource {
     }
   }
 
-  /** Who hears of nothing learns how far the log is by now, so that its place does not grow too old. */
+  /** Sends idle watchers the current position, so that their resume point stays within the retained history. */
   #beatAll(): void {
     this.#beat = this.#clock.setTimer(WATCH_BEAT_MS, () => this.#beatAll());
     for (const group of [...this.#groups.values()]) {
@@ -157,7 +160,7 @@ export class ChangeLog implements ChangeSource {
   }
 }
 
-/** Whether somebody who follows these ranges is to hear of a key: never of the cluster's own. */
+/** Returns a predicate that matches the keys in these ranges, excluding reserved keys. */
 function asked(ranges: readonly ChangedRange[]): (key: string) => boolean {
   const open = ranges.map((range) => publicRange({ ...range, reverse: false })).filter((range) => range !== undefined);
   return (key) => open.some(({ from, to }) => compareKeys(key, from) >= 0 && (to === '' || compareKeys(key, to) < 0));
