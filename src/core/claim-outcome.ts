@@ -1,10 +1,10 @@
-/** What the answer to a named operation says to whoever sends it again under the same name (PROTOCOL.md rule 20). */
+/** Interprets replies to writes that carry an idempotency key (docs/protocol.md rule 20). */
 import type { ClaimOutcome } from './claim.js';
 import * as refusals from './refusals.js';
 import { NO_BALLOT } from './register/ballot.js';
 import type { Reply } from './request.js';
 
-/** What becomes of the claim; undefined: nothing is known that would be final. */
+/** Returns the outcome to store in the idempotency record, or undefined if the reply is not final. */
 export function claimOutcomeOf(reply: Reply): ClaimOutcome | undefined {
   if (reply.kind === 'mutated') {
     const { existed, version, receipt, accepted } = reply;
@@ -17,10 +17,13 @@ export function claimOutcomeOf(reply: Reply): ClaimOutcome | undefined {
   return error.code === 'LEVEL_NOT_MET' ? { applied: true, existed, version, guarantee, accepted } : undefined;
 }
 
-/** Rule 21: what refused this attempt says nothing about the attempts of others under the same name. */
+/**
+ * Turns a definite refusal into OUTCOME_UNKNOWN, because another process with the same idempotency key may have applied
+ * the write (docs/protocol.md rule 21).
+ */
 export function sharedRefusal(reply: Reply): Reply {
   if (reply.kind !== 'error' || !reply.error.definite || reply.error.code === 'OP_MISMATCH') return reply;
   return refusals.outcomeUnknown(
-    `this attempt was refused (${reply.error.code}), another one under the same name may not have been`,
+    `this attempt was refused (${reply.error.code}), but another with the same operation id may have succeeded`,
   );
 }

@@ -1,6 +1,6 @@
 /**
- * Operations named by the caller (PROTOCOL.md rule 20): the claim register that fixes, for every process and
- * for 24 hours, which operation a name stands for and what became of it.
+ * Idempotency records (docs/protocol.md rule 20). A record binds a caller's idempotency key to one operation and its
+ * outcome for 24 hours, so that any process can retry the write safely.
  */
 import { CLAIM_LIFETIME_MS } from './defaults.js';
 import { isIncarnation, isNone, isWellFormed, type Ballot } from './register/ballot.js';
@@ -8,19 +8,19 @@ import { GUARANTEES, type Guarantee } from './receipt.js';
 import type { Expectation, Mutation } from './register/operation.js';
 import type { Version } from './register/version.js';
 
-/** Keys that begin with this belong to the cluster; clients may not use them. */
+/** Keys with this prefix are reserved for the cluster's metadata; clients may not use them. */
 export const RESERVED_PREFIX = '\u0000';
 const CLAIM_PREFIX = `${RESERVED_PREFIX}claim/`;
 
 const OPERATION_NAME_LENGTH_MAX = 255;
 
 export interface ClaimOutcome {
-  /** False: the condition failed. */
+  /** False if the write's condition failed. */
   readonly applied: boolean;
-  /** null where the first answer could not tell. */
+  /** Whether the key had a value before the write; null if unknown. */
   readonly existed: boolean | null;
   readonly version: Version;
-  /** What the first answer vouched for; a repeated one vouches for no more. */
+  /** The guarantee of the original reply. A replayed reply never reports a stronger one. */
   readonly guarantee: Guarantee;
   /** The ballot under which the write was accepted. */
   readonly accepted: Ballot;
@@ -29,9 +29,9 @@ export interface ClaimOutcome {
 export interface Claim {
   readonly key: string;
   readonly fingerprint: number;
-  /** The operation every attempt under this name carries out. */
+  /** The operation id that every attempt with this idempotency key uses. */
   readonly operation: Ballot;
-  /** A second executor has registered: from then on the operation may not be replaced. */
+  /** True once a second process has registered to run the operation, after which `operation` must not change. */
   readonly shared: boolean;
   readonly outcome: ClaimOutcome | null;
 }
@@ -44,7 +44,7 @@ export function isReserved(key: string): boolean {
   return key.startsWith(RESERVED_PREFIX);
 }
 
-/** What is wrong with a caller's operation name, or undefined. */
+/** Returns an error message if the idempotency key is invalid. */
 export function operationNameProblem(name: string): string | undefined {
   if (name.length === 0 || name.length > OPERATION_NAME_LENGTH_MAX) {
     return `an operation id is 1 to ${OPERATION_NAME_LENGTH_MAX} characters; this one is ${name.length}`;
@@ -54,18 +54,18 @@ export function operationNameProblem(name: string): string | undefined {
     : 'an operation id must be valid Unicode: this one holds half of a surrogate pair';
 }
 
-/** What writes the claim into its register. */
+/** Builds the conditional put that stores an idempotency record. */
 export function claimPut(claim: Claim, expect: Expectation): Mutation {
   const value = new TextEncoder().encode(formatClaim(claim));
   return { kind: 'put', value, encoding: 'bytes', ttlMs: CLAIM_LIFETIME_MS, expect };
 }
 
-/** The claim as JSON text: claims are few, and a person can read them in an export. */
+/** Serializes an idempotency record. JSON is used because records are few and should be readable in exports. */
 export function formatClaim(claim: Claim): string {
   return JSON.stringify(claim);
 }
 
-/** undefined: not a claim. */
+/** Returns undefined if the text is not a valid idempotency record. */
 export function parseClaim(text: string): Claim | undefined {
   let claim: Partial<Claim> | null;
   try {

@@ -1,4 +1,4 @@
-/** One class for everything that can go wrong. Foreign errors are mapped to it once, in the adapters. */
+/** The single error class, FulcrumError. Adapters map third-party errors to it. */
 import type { Receipt } from './receipt.js';
 
 export const ERROR_CODES = [
@@ -21,68 +21,68 @@ export const ERROR_CODES = [
   'PERMISSION_DENIED',
 ] as const;
 /**
- * What a caller of the SDK does about each. The SDK has then already retried within the call's timeout whatever is safe.
+ * Why a call failed. The SDK has already made every safe retry within the call's timeout. "Definite" means that the
+ * write was not applied.
  *
- * | code | what happened | what to do |
+ * | Code | Cause | Remedy |
  * |---|---|---|
- * | INVALID_ARGUMENT | The call makes no sense; nothing was sent, or the node refused it. | Mend the call; the message says what is wrong. |
- * | UNAVAILABLE | Too few home replicas (`required`, `received`, `missing`), or no node, can be reached. Definite. | Wait and send it again; ask at a lower level, or read with `allowStale`. |
- * | TIMEOUT | The time was up. For a write: it certainly was not carried out. | Send it again, with more time. |
- * | CONDITION_FAILED | The key has another version than `expect`. Definite; `currentVersion` is what is there. | Read and decide again: `update` does. |
- * | OUTCOME_UNKNOWN | The write was sent, and may have been applied, now or later. | `resolve` it, or read the key; send it again under the same `opId` only (`retryable` says so). |
- * | TOO_OLD | So many others wrote the key that it may have forgotten this operation. Nothing was sent. | Send it again: that is a new operation. |
- * | OP_MISMATCH | The `opId` was used for another write. Definite. | Give each write a name of its own. |
- * | LEVEL_NOT_MET | Applied, but on fewer copies than asked (`required`, `received`, `missing`). It stays applied. | Do not send it again as a new write; it spreads by itself. |
- * | THROTTLED | Faster than this client's own `throttle`, or than the node allows it. Definite. | Wait `retryAfterMs`; ask more slowly, or raise the limit. |
- * | OVERLOADED | The node, or this client's waiting line, is full, or its time would be up before all large values ahead are done. Definite. | Wait `retryAfterMs` where it is given; have less under way. |
- * | CIRCUIT_OPEN | Circuit breakers (`missing`) leave too few replicas; nothing was sent. Definite. | Wait `retryAfterMs`; fall back to a cache or a lower level. |
- * | CLOCK_SKEW | A clock is more than half a second ahead of the replicas'. Definite. | Check the clocks of the nodes (NTP). |
- * | STALE_EPOCH | The nodes are just changing their policy or members. Definite. | Send it again. |
- * | UNAUTHENTICATED | What is asked needs a token that was not given, or another one. | Give the right token. |
- * | PERMISSION_DENIED | The user has no right to this; the message names the right and the prefix. Definite. | Ask an administrator for the right. |
- * | NOT_FOUND | There is no cluster file. A key without a value is `found: false`, never this. | Start a cluster, or name its nodes. |
- * | ABORTED | The call's `signal` was aborted. `definite` says whether a write certainly did not happen. | Nothing; where it is not definite, as OUTCOME_UNKNOWN. |
+ * | INVALID_ARGUMENT | The client or node rejected the arguments. | Fix the call as the message says. |
+ * | UNAVAILABLE | Too few replicas are reachable. Definite. | Retry, lower the level or read with `allowStale`. |
+ * | TIMEOUT | The deadline passed. Definite. | Retry with a longer timeout. |
+ * | CONDITION_FAILED | `expect` differs from `currentVersion`. Definite. | Read the key again, or use `update`. |
+ * | OUTCOME_UNKNOWN | The write may be applied, now or later. | Call `resolve`, or retry with the same `opId`. |
+ * | TOO_OLD | The operation predates the key's deduplication window. Definite. | Retry as a new operation. |
+ * | OP_MISMATCH | The `opId` was used for a different write. Definite. | Use one `opId` per write. |
+ * | LEVEL_NOT_MET | The write was applied on too few replicas. | Do not repeat it; repair replicates it. |
+ * | THROTTLED | A client or node rate limit was hit. Definite. | Wait `retryAfterMs`, or raise the limit. |
+ * | OVERLOADED | The node or client is shedding load. Definite. | Wait `retryAfterMs`; reduce concurrency. |
+ * | CIRCUIT_OPEN | Open breakers leave too few replicas. Definite. | Wait `retryAfterMs`, or lower the level. |
+ * | CLOCK_SKEW | A clock is over 0.5 s ahead of a replica's. Definite. | Check NTP on the nodes. |
+ * | STALE_EPOCH | The policy or membership is changing. Definite. | Retry. |
+ * | UNAUTHENTICATED | The token is missing or wrong. | Pass a valid token. |
+ * | PERMISSION_DENIED | The user lacks the permission named in the message. Definite. | Ask an administrator. |
+ * | NOT_FOUND | No cluster file exists. (A missing key is `found: false`.) | Start a cluster, or pass its nodes. |
+ * | ABORTED | The call's `signal` was aborted. | If `definite` is false, handle it as OUTCOME_UNKNOWN. |
  */
 export type ErrorCode = (typeof ERROR_CODES)[number];
 
-/** One thing about a value that does not fit its schema. */
+/** One schema validation error in a value. */
 export interface ValueIssue {
   readonly message: string;
-  /** The fields that lead to it; empty: it is about the whole value. */
+  /** The path to the invalid field; empty if the error concerns the whole value. */
   readonly path: readonly PropertyKey[];
 }
 
-/** What an error says beyond its code; it crosses the wire as it is. */
+/** The serializable fields of a {@link FulcrumError}. */
 export interface ErrorDetails {
   readonly code: ErrorCode;
-  /** What happened, what it means for the data, and what to do. */
+  /** The cause, the effect on the data and the remedy. */
   readonly message: string;
-  /** True: the write certainly did not happen. False: it may have happened, now or later. */
+  /** True if the write was certainly not applied. If false, it may have been applied or may still be. */
   readonly definite: boolean;
-  /** Copies the level asked for, where a level was not met. */
+  /** The number of replicas that the level requires, if the level was not met. */
   readonly required?: number | undefined;
   readonly received?: number | undefined;
-  /** The home replicas that did not answer, by name. */
+  /** The ids of the replicas that did not reply. */
   readonly missing?: readonly string[] | undefined;
-  /** Whether the same call may succeed when sent again as it is. */
+  /** Whether retrying the same call may succeed. */
   readonly retryable: boolean;
   readonly retryAfterMs?: number | undefined;
-  /** TOO_OLD: mint an operation above this, in microseconds of the cluster's clock. */
+  /** For TOO_OLD: the cluster time, in microseconds, that a new operation's timestamp must exceed. */
   readonly floor?: number | undefined;
   /**
-   * CONDITION_FAILED: what would have held when the condition was judged, as `expect` takes it: the version that was
-   * there, or `absent`. Told by the client, like the receipt; between processes both travel beside the error.
-   * INVALID_ARGUMENT of a stored value that does not fit the schema of its collection: that value's version.
+   * For CONDITION_FAILED: the key's actual version, or `absent`, ready to pass as `expect`. For INVALID_ARGUMENT: the
+   * version of a stored value that fails its collection's schema. Set by the client.
    */
   readonly currentVersion?: string | undefined;
-  /** CONDITION_FAILED: what the comparison vouches for, as a read's receipt does. */
+  /** For CONDITION_FAILED: the receipt of the comparison, with the same meaning as a read's receipt. */
   readonly receipt?: Receipt | undefined;
   /**
-   * Names the operation of a write that may have happened, for `client.resolve(key, error.operation)`, in this process
-   * or another. The `opId` where the call had one. Told by the client.
+   * Identifies a write whose outcome is unknown. Any process can pass it to `client.resolve(key, error.operation)`.
+   * Equals `opId` if the call had one. Set by the client.
    */
   readonly operation?: string | undefined;
-  /** INVALID_ARGUMENT: why a value does not fit the schema of its collection. Told by the client. */
+  /** For INVALID_ARGUMENT: the value's schema validation errors. Set by the client. */
   readonly issues?: readonly ValueIssue[] | undefined;
 }
 
@@ -138,19 +138,19 @@ export class FulcrumError extends Error implements ErrorDetails {
   }
 }
 
-/** What was thrown, in words; it need not be an Error. */
+/** Returns the message of any thrown value. */
 export function messageOf(error: unknown): string {
   // Under Jest, Node's own errors belong to another realm.
   const isError = error instanceof Error || Object.prototype.toString.call(error) === '[object Error]';
   return isError ? (error as Error).message : String(error);
 }
 
-/** A message that others are built around: what ends it is up to them. */
+/** Strips the final period so that a message can be embedded in another. */
 export function withoutStop(message: string): string {
   return message.replace(/\.$/, '');
 }
 
-/** What certainly did not happen, and may be asked for again. */
+/** Creates a retryable error for a request that had no effect. */
 export function refusedForNow(code: ErrorCode, message: string, cause?: unknown): FulcrumError {
   return new FulcrumError(
     { code, message, definite: true, retryable: true },
@@ -158,7 +158,7 @@ export function refusedForNow(code: ErrorCode, message: string, cause?: unknown)
   );
 }
 
-/** What certainly did not happen, and would not the next time. */
+/** Creates a non-retryable error for a request that had no effect. */
 export function refusedForGood(code: ErrorCode, message: string, cause?: unknown): FulcrumError {
   return new FulcrumError(
     { code, message, definite: true, retryable: false },
@@ -166,12 +166,11 @@ export function refusedForGood(code: ErrorCode, message: string, cause?: unknown
   );
 }
 
-/** A refusal of what the caller sent; nothing was done. */
 export function invalidArgument(message: string, cause?: unknown): FulcrumError {
   return refusedForGood('INVALID_ARGUMENT', message, cause);
 }
 
-/** What a store answers once it is being closed. */
+/** Creates the error that a closed or closing store returns. */
 export function closedFailure(): FulcrumError {
   const message = 'The store is closed because its node is stopping. Nothing was changed. Ask another node.';
   return refusedForGood('UNAVAILABLE', message);

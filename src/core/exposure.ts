@@ -1,21 +1,20 @@
-/** Who can reach what listens. */
+/** Checks for servers that listen on non-loopback addresses without TLS. */
 
-/** Whether an address of this host is reached from this machine only. */
 export function isLoopback(host: string): boolean {
   return host === 'localhost' || host === '::1' || host === '[::1]' || /^127\.\d+\.\d+\.\d+$/.test(host);
 }
 
-/** What to say at the start of a server that others reach and that speaks without TLS; undefined: it is not one. */
+/** Returns the startup warning for a plaintext server, or undefined if it listens on loopback. */
 export function exposureWarning(what: string, host: string, whoCan: string): string | undefined {
   if (isLoopback(host)) return undefined;
-  return `${what} listens beyond this machine (${host}) without TLS: whoever reaches it can ${whoCan}, and whoever is on the way can read along. Let only a private network reach it`;
+  return `${what} listens beyond this machine (${host}) without TLS: anyone who reaches it can ${whoCan}, and traffic is not encrypted. Restrict it to a private network`;
 }
 
-/** Why a server is not started that others than this machine would reach; undefined: it may be. */
+/** Returns the reason for refusing to start an unprotected server, or undefined if it listens on loopback. */
 export function exposureProblem(what: string, host: string, mend: string): string | undefined {
   if (isLoopback(host)) return undefined;
   return (
-    `${what} would listen beyond this machine (${host}), where whoever reaches it could do everything, and read along. ` +
-    `${mend}. Or say --insecure, where only friends reach it`
+    `${what} would listen beyond this machine (${host}), unencrypted and with full access for anyone who reaches it. ` +
+    `${mend}. Or pass --insecure on a trusted network`
   );
 }

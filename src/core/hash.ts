@@ -1,4 +1,4 @@
-/** MurmurHash3 x86 32-bit (Appleby, public domain): places keys on the ring and tells payloads apart. */
+/** MurmurHash3 x86 32-bit (Appleby, public domain), used for ring placement and payload fingerprints. */
 
 const C1 = 0xcc9e2d51;
 const C2 = 0x1b873593;
@@ -14,7 +14,7 @@ export function hashBytes(bytes: Uint8Array, seed = 0): number {
   return finish(hash ^ scramble(tail), bytes.length);
 }
 
-/** The same function over the UTF-16 code units of a text: equal texts, equal hashes, no encoding needed. */
+/** Hashes a string's UTF-16 code units directly, which avoids encoding it. */
 export function hashText(text: string, seed = 0): number {
   const whole = text.length & ~1;
   let hash = seed | 0;

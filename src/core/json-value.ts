@@ -1,5 +1,5 @@
 /**
- * Values as JSON and back, without loss. What JSON has no word for becomes an object with one key that begins with "$":
+ * Lossless conversion between values and JSON. A type that JSON lacks becomes an object with one "$" tag:
  *
  *     {"$bytes": base64}   {"$date": ISO, or null}   {"$bigint": digits}   {"$number": "NaN"}   {"$undefined": true}
  *     {"$map": [[key, value], …]}   {"$set": [value, …]}   {"$buffer": ["Float64Array", base64]}
@@ -29,19 +29,19 @@ const MARKS = [
 ] as const;
 type Mark = (typeof MARKS)[number];
 
-/** The mark that makes a JSON object stand for something else, or undefined. */
+/** Returns the object's type tag, or undefined for a plain object. */
 function markOf(object: object): Mark | undefined {
   const names = Object.keys(object);
   return names.length === 1 ? MARKS.find((mark) => mark === names[0]) : undefined;
 }
 
 /**
- * Characters that a document may have, about. A value stores each shape of its objects once and JSON repeats it, so
- * that a stranger's value of 1 MiB could fill the memory; what is stored in earnest takes a tenth of this.
+ * Approximate maximum length of a JSON document. Stored values share field names between objects and JSON repeats them,
+ * so a crafted 1 MiB value could exhaust memory. Realistic values need a tenth of this limit.
  */
 const JSON_LENGTH_MAX = 32 * 1024 * 1024;
 
-/** How much JSON there may be: one for whatever goes into one document. */
+/** A size budget shared by all values that go into one JSON document. */
 export class JsonRoom {
   #used = 0;
 
@@ -53,7 +53,7 @@ export class JsonRoom {
   }
 }
 
-/** Throws INVALID_ARGUMENT for what was stored, by whatever client, and is out of all proportion as JSON. */
+/** Converts a value to tagged JSON. Throws INVALID_ARGUMENT if it is too large or too deeply nested. */
 export function toJson(value: unknown, room = new JsonRoom(), depth = 1): Json {
   room.take(typeof value === 'string' ? value.length + 3 : 3);
   switch (typeof value) {
@@ -93,7 +93,7 @@ function objectToJson(value: object, room: JsonRoom, depth: number): Json {
   return markOf(plain) === undefined ? plain : { $object: plain };
 }
 
-/** undefined: a plain object. */
+/** Converts a built-in type such as Date or RegExp. Returns undefined for a plain object. */
 function builtInToJson(value: object, convert: (item: unknown) => Json): Json | undefined {
   if (value instanceof Uint8Array) return { $bytes: base64(value) };
   if (value instanceof Date) return { $date: Number.isNaN(value.getTime()) ? null : value.toISOString() };
@@ -110,7 +110,7 @@ function base64({ buffer, byteOffset, byteLength }: ArrayBufferView): string {
   return Buffer.from(buffer, byteOffset, byteLength).toString('base64');
 }
 
-/** Throws INVALID_ARGUMENT for a marked value that is not well formed, and for what no value may hold. */
+/** Converts tagged JSON to a value. Throws INVALID_ARGUMENT for a malformed tag or a value beyond the limits. */
 export function fromJson(json: Json, depth = 1): unknown {
   if (json === null || typeof json !== 'object') return json;
   if (depth > NESTING_MAX) throw invalidArgument(`a value is nested at most ${NESTING_MAX} deep`);
@@ -168,7 +168,7 @@ function dateOf(iso: string): Date {
   return date;
 }
 
-/** Digits of the largest bigint that can be stored: more would take a second to read. */
+/** Digits of the largest storable bigint. Checked before parsing, which is slow for very long numbers. */
 const DIGITS_MAX = Math.ceil(BIGINT_BITS_MAX * Math.log10(2));
 
 function bigintOf(digits: string): bigint {
@@ -257,8 +257,8 @@ function refusal(problem: string): FulcrumError {
 }
 
 /**
- * JSON.parse for what is to be stored: it would round an integer of more than 53 bits, such as the ids of many services,
- * and make Infinity of 1e999. Throws INVALID_ARGUMENT with the reason alone, for the caller's sentence.
+ * Like JSON.parse, but rejects numbers that parsing would corrupt: integers above 53 bits (such as many ids) and
+ * overflows like 1e999. The INVALID_ARGUMENT message is a fragment for the caller to embed.
  */
 export function parseJson(text: string): Json {
   let json: Json;
@@ -274,11 +274,11 @@ export function parseJson(text: string): Json {
   throw invalidArgument(problem);
 }
 
-/** Few texts hold a number that needs a look. */
+/** A quick test for numbers that might lose precision. Most documents have none. */
 const SUSPECT = /\d{16}|[eE]\+?\d{3}/;
 const TEXT_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
-/** Fractions are rounded, as everywhere; in well-formed JSON. */
+/** Returns the first number in valid JSON text that parsing would change. Rounding a fraction is allowed. */
 function changedNumber(json: string): string | undefined {
   if (!SUSPECT.test(json)) return undefined;
   for (const [token] of json.matchAll(TEXT_OR_NUMBER)) {

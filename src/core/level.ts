@@ -1,4 +1,4 @@
-/** What a caller asks for: how many of a key's home replicas must have answered. */
+/** Consistency levels: how many of a key's replicas must reply to a request. */
 export const LEVELS = ['ONE', 'QUORUM', 'ALL'] as const;
 export type Level = (typeof LEVELS)[number];
 
@@ -6,7 +6,7 @@ export function isLevel(text: unknown): text is Level {
   return LEVELS.includes(text as Level);
 }
 
-/** The same thing for each level. */
+/** Builds an object with one entry per consistency level. */
 export function perLevel<T>(make: (level: Level) => T): Readonly<Record<Level, T>> {
   return { ONE: make('ONE'), QUORUM: make('QUORUM'), ALL: make('ALL') };
 }
@@ -26,7 +26,7 @@ export function requiredReplicas(level: Level, replicas: number): number {
   }
 }
 
-/** Sets of home replicas are held as bits: bit i stands for the i-th in ring order. How many are in one. */
+/** Counts the replicas in a bitmask. Bit i represents the i-th replica in ring order. */
 export function countBits(replicas: number): number {
   let bits = 0;
   for (let rest = replicas; rest !== 0; rest &= rest - 1) bits += 1;

@@ -1,8 +1,8 @@
-/** What a request may hold; checked in the client and again in the node. */
+/** Validation of keys, values and TTLs, run in the client and again in the node. */
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from './defaults.js';
 import type { ValueEncoding } from './register/state.js';
 
-/** What is wrong with a key, or undefined. Keys are 1 to 1024 bytes of UTF-8. */
+/** Returns an error message unless the key is 1 to 1024 bytes of valid UTF-8. */
 export function keyProblem(key: unknown): string | undefined {
   if (typeof key !== 'string') return `a key must be a string, not ${typeof key}`;
   if (key.length === 0) return 'a key must not be empty';
@@ -13,10 +13,10 @@ export function keyProblem(key: unknown): string | undefined {
   return bytes > KEY_BYTES_MAX ? `a key is at most ${KEY_BYTES_MAX} bytes of UTF-8; this one is ${bytes}` : undefined;
 }
 
-/** What MessagePack puts before a text of this size: it belongs to the encoding, not to the caller's value. */
+/** The MessagePack header of a large string, which does not count towards the value size limit. */
 const MSGPACK_HEADER_BYTES = 5;
 
-/** What is wrong with the size of a value, or undefined: 1 MiB of the caller's own bytes or text is allowed. */
+/** Returns an error message if the value exceeds 1 MiB, not counting the encoding header. */
 export function valueProblem({ length }: { readonly length: number }, encoding: ValueEncoding): string | undefined {
   const bytes = encoding === 'bytes' ? length : length - MSGPACK_HEADER_BYTES;
   if (bytes <= VALUE_BYTES_MAX) return undefined;
@@ -25,7 +25,7 @@ export function valueProblem({ length }: { readonly length: number }, encoding: 
 
 const TTL_MS_MAX = 100 * 365 * 24 * 3_600_000;
 
-/** Whether this may be a time to live in milliseconds; 0 means for ever. */
+/** Whether this is a valid TTL in milliseconds. 0 means no expiry. */
 export function isTtl(ttlMs: number): boolean {
   return Number.isInteger(ttlMs) && ttlMs >= 0 && ttlMs <= TTL_MS_MAX;
 }

@@ -1,9 +1,9 @@
-/** Options are known by name. Where no compiler looks, a mistyped one would be ignored in silence: `ttl` for `ttlMs`. */
+/** Rejects unknown option names at run time. In plain JavaScript, a typo such as `ttl` for `ttlMs` would be ignored. */
 import type { FulcrumError } from './errors.js';
 import { invalidArgument } from './errors.js';
 import { isSharedOption, riskOfIgnoring } from './shared-options.js';
 
-/** The names of all options of one kind; the compiler sees to it that none is missing and none made up. */
+/** The set of an options type's keys. The compiler checks that it is exact. */
 export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
 
 /**
@@ -20,7 +20,7 @@ export function checkOptions<Options extends object>(
     throw invalidArgument(`the options of ${what} must be an object, not ${typeof given}`);
   }
   const known: { readonly [name: string]: unknown } = names;
-  // `in` and not Object.keys: every call comes through here, and this makes no array.
+  // This runs on every call, and for-in avoids the array that Object.keys allocates.
   for (const name in given) {
     if (known[name] === true) continue;
     if (!isSharedOption(what, name)) throw unknownOption(what, name, Object.keys(names));
@@ -35,7 +35,7 @@ function unknownOption(what: string, name: string, names: readonly string[]): Fu
   return invalidArgument(`${what} has no option ${JSON.stringify(name)}: ${advice}`);
 }
 
-/** The name that was probably meant: a part of it was written, or it is a few letters away. */
+/** Suggests the known name that contains `name` or is within two edits of it. */
 export function nearest(name: string, names: readonly string[]): string | undefined {
   const written = name.toLowerCase();
   const close = names
@@ -45,7 +45,7 @@ export function nearest(name: string, names: readonly string[]): string | undefi
   return close[0]?.known;
 }
 
-/** Letters to add, drop or replace until one text is the other (Levenshtein). */
+/** Returns the Levenshtein distance. */
 function distance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, index) => index);
   for (let i = 1; i <= a.length; i += 1) {

@@ -10,12 +10,12 @@ export type Policy = (typeof POLICIES)[number];
 
 export const POLICY_DEFAULT: Policy = 'PC/EC';
 
-/** The policy under which a node works, since which epoch, and whether its guarantees may be claimed yet (rule 19). */
+/** A node's current policy, and the state of the last policy change (docs/protocol.md rule 19). */
 export interface PolicyStand {
   readonly policy: Policy;
-  /** Rises with every change of the policy; the higher one holds. */
+  /** Increases with every policy change; the highest epoch wins. */
   readonly epoch: number;
-  /** False while a stronger policy is being settled: nothing is called linearizable yet. */
+  /** False while replicas converge after a switch to a stronger policy. No receipt says `linearizable` until then. */
   readonly settled: boolean;
 }
 
@@ -23,42 +23,42 @@ export function isPolicy(text: unknown): text is Policy {
   return POLICIES.includes(text as Policy);
 }
 
-/** Whether a change needs the barrier of PROTOCOL.md rule 19: something is promised that was not before. */
+/** Whether `to` guarantees something that `from` does not (PA to PC, or EL to EC). */
 function strengthens(from: Policy, to: Policy): boolean {
   const consistencyInPartition = servesWithoutMajority(from) && !servesWithoutMajority(to);
   return consistencyInPartition || (!prefersConsistency(from) && prefersConsistency(to));
 }
 
 /**
- * Whether a change from here needs the barrier. What was never settled has nothing to fall back on, but a policy that
- * promises neither consistency has nothing to settle: it is always the way out.
+ * Whether replicas must converge before the new policy's guarantees apply (docs/protocol.md rule 19). An unfinished
+ * earlier change also requires this. PA/EL guarantees no consistency, so switching to it is always possible.
  */
 export function needsBarrier(from: Pick<PolicyStand, 'policy' | 'settled'>, to: Policy): boolean {
   return to !== 'PA/EL' && (!from.settled || strengthens(from.policy, to));
 }
 
-/** P: whether the side of a partition without a majority of a key's home replicas serves it. */
+/** Whether the minority side of a partition keeps serving a key (PA). */
 export function servesWithoutMajority(policy: Policy): boolean {
   return policy.startsWith('PA');
 }
 
-/** E: whether QUORUM and ALL go through consensus when nothing is wrong. */
+/** Whether QUORUM and ALL use consensus in normal operation (EC). */
 export function prefersConsistency(policy: Policy): boolean {
   return policy.endsWith('EC');
 }
 
-/** The level of a request that names none. */
+/** Returns the level of requests that do not specify one. */
 export function defaultLevel(policy: Policy): Level {
   return prefersConsistency(policy) ? 'QUORUM' : 'ONE';
 }
 
-/** How an unconditional write of nobody's naming is replicated: see {@link Form}. */
+/** Returns the replication mode ({@link Form}) of a write that has no condition and no idempotency key. */
 export function formOf(policy: Policy, level: Level): Form {
   if (!isConsensus(policy, level)) return 'latency';
   return servesWithoutMajority(policy) ? 'blind' : 'consensus';
 }
 
-/** Whether a request takes the consensus path or the latency path (PROTOCOL.md rule 11). */
+/** Whether a request uses consensus instead of last-writer-wins (docs/protocol.md rule 11). */
 export function isConsensus(policy: Policy, level: Level): boolean {
   return prefersConsistency(policy) && level !== 'ONE';
 }

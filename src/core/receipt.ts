@@ -1,13 +1,13 @@
 /**
- * The record of what one request asked, got and cost. A receipt never claims more than it can prove.
+ * A receipt reports a request's level, the guarantee that was actually achieved, and its cost.
  *
- * Most receipts of a workload differ in version and time only, so the rest is a {@link ReceiptShape}: made
- * once for each combination, shared by every receipt that has it, and sent once a frame.
+ * Most receipts differ only in version and duration. The other fields form a {@link ReceiptShape}, which is cached,
+ * shared between receipts and sent once per frame.
  */
 import { replicasIn, type Level } from './level.js';
 import { prefersConsistency, servesWithoutMajority, type Policy } from './policy.js';
 
-/** `linearizable`; `quorum`: overlapping quorums, last writer wins; `eventual`. */
+/** Guarantees, strongest first. `quorum` means overlapping quorums with last-writer-wins ordering. */
 export const GUARANTEES = ['linearizable', 'quorum', 'eventual'] as const;
 export type Guarantee = (typeof GUARANTEES)[number];
 
@@ -16,45 +16,39 @@ export type OperationKind = (typeof OPERATION_KINDS)[number];
 
 export interface ReceiptShape {
   readonly operation: OperationKind;
-  /** The level that was asked for. */
+  /** The requested consistency level. */
   readonly level: Level;
   readonly policy: Policy;
-  /** What this answer vouches for. */
+  /** The consistency guarantee that this reply achieved. */
   readonly guarantee: Guarantee;
-  /** Home replicas that had answered with what the level needs when the reply was sent. */
+  /** The number of replicas that had acknowledged when the reply was sent. */
   readonly acks: number;
   readonly required: number;
   /** Names of the replicas that `acks` counts. */
   readonly replicas: readonly string[];
-  /** Home replicas that could not be reached when the request began and did not answer. */
+  /** Replicas that were unreachable when the request started and did not reply. */
   readonly missing: readonly string[];
-  /** Copies kept by other nodes for home replicas that could not be reached. */
+  /** Copies stored on fallback nodes for hinted handoff to unreachable replicas. */
   readonly hinted: number;
-  /** Under PA: the level could not be met and the request was served by what was reachable. */
+  /** True if a PA policy served the request with fewer replicas than its level requires. */
   readonly degraded: boolean;
-  /** Copies of the answered version known to be synced to disk. */
+  /** Copies of this version known to be synced to disk. */
   readonly durableCopies: number;
-  /** Round trips between replicas: 0 where the coordinator answered alone. */
+  /** Round trips between replicas; 0 if the coordinator replied alone. */
   readonly rounds: number;
   readonly coordinator: string;
-  /** The write was answered from the record of an earlier attempt. */
+  /** True if this was a retry and the stored result of an earlier attempt was returned. */
   readonly replayed: boolean;
-  /**
-   * Last writer wins: a newer write was already there, or was seen before by the session that wrote, so this one is not
-   * what a reader sees.
-   */
+  /** True if a replica or the caller's session had already seen a newer write, so readers will not see this one. */
   readonly superseded: boolean;
   /**
-   * The answer rests on a latency write (level ONE), whose place in time nobody vouches for: `quorum` at most, until the
-   * key is next written at QUORUM or ALL.
+   * True if the result depends on a last-writer-wins write, such as one at level ONE. The guarantee is then at most
+   * `quorum` until the key's next consensus write.
    */
   readonly afterLatencyWrite: boolean;
 }
 
-/**
- * The receipt of a write that loses to one which its caller has seen already: it vouches for no more than that the last
- * writer wins.
- */
+/** Marks a write as superseded by one that the caller has already seen, and caps its guarantee at `quorum`. */
 export function supersededReceipt<R extends ReceiptShape>(receipt: R): R {
   return {
     ...receipt,
@@ -64,44 +58,46 @@ export function supersededReceipt<R extends ReceiptShape>(receipt: R): R {
 }
 
 export interface Receipt extends ReceiptShape {
-  /** Opaque; absent where the key has no value and never had one. */
+  /** The opaque version of the value; undefined if the key has never had one. */
   readonly version: string | undefined;
-  /** Time between the coordinator's receiving the request and its reply, in milliseconds. */
+  /** The time that the request spent at the coordinator, in milliseconds. */
   readonly serverMs: number;
 }
 
-/** What tells one shape from another, for one list of home replicas. */
+/** The inputs that determine a receipt shape for a given replica list. */
 export interface ReceiptFacts {
   readonly operation: OperationKind;
   readonly level: Level;
   readonly guarantee: Guarantee;
   readonly required: number;
-  /** Home replicas that answered, as bits in ring order. */
+  /** A bitmask of the replicas that replied, in ring order. */
   readonly answered: number;
-  /** Home replicas that could not be reached when the request began, likewise. */
+  /** A bitmask of the replicas that were unreachable when the request started. */
   readonly unreachable: number;
   readonly durableCopies: number;
   readonly rounds: number;
   readonly hinted?: number;
-  /** Begun with fewer reachable than the level asks for: it is degraded, unless as many answered in the end. */
+  /** True if too few replicas were reachable at the start. Ignored if enough replied after all. */
   readonly degraded?: boolean;
   readonly replayed?: boolean;
   readonly superseded?: boolean;
   readonly afterLatencyWrite?: boolean;
-  /** Decided by a majority in every policy: a condition, or an operation with a name. */
+  /** True for a write with a condition or an idempotency key, which uses consensus under every policy. */
   readonly decided?: boolean;
 }
 
 const ROUNDS_MAX = 31;
 
-/** Makes each receipt shape once. */
+/** A cache of receipt shapes. */
 export class ReceiptShapes {
   readonly #shapes = new Map<readonly string[], Map<number, ReceiptShape>>();
 
   constructor(
     private policy: Policy,
     private readonly coordinator: string,
-    /** False while a stronger policy is being settled: nothing is called linearizable yet (rule 19). */
+    /**
+     * False during a switch to a stronger policy, when no receipt may say `linearizable` (docs/protocol.md rule 19).
+     */
     private mayClaim = true,
   ) {}
 
@@ -111,7 +107,7 @@ export class ReceiptShapes {
     this.#shapes.clear();
   }
 
-  /** Whether an answer may be degraded now: what was begun under PA may not end so under PC (rule 19, invariant 11). */
+  /** Whether a degraded reply is allowed. A request started under PA must not finish degraded under PC (rule 19). */
   get mayDegrade(): boolean {
     return servesWithoutMajority(this.policy);
   }
@@ -130,7 +126,7 @@ export class ReceiptShapes {
     return shape;
   }
 
-  /** Claims end with the policy, also for what was begun under another one (rule 19). */
+  /** Whether the receipt may say `linearizable`. The current policy decides, even for older requests (rule 19). */
   #mayClaim({ decided }: ReceiptFacts): boolean {
     return this.mayClaim && (decided === true || prefersConsistency(this.policy));
   }
@@ -158,7 +154,7 @@ export class ReceiptShapes {
   }
 }
 
-/** A number that differs for facts that differ: mixed radix, below 2^53 for up to 9 home replicas. */
+/** Packs the facts into a unique mixed-radix cache key, which stays below 2^53 for up to 9 replicas. */
 function nameOf(facts: ReceiptFacts): number {
   let name = facts.answered * 2 ** 10 + (facts.unreachable & ~facts.answered);
   const add = (value: number, radix: number): void => {

@@ -1,4 +1,4 @@
-/** The errors a node answers with: what happened, what it means for the data, what to do. */
+/** A node's error replies. Each message states the cause, the effect on the data and the remedy. */
 import { causeOnly } from './nested-failure.js';
 import type { Ballot } from './register/ballot.js';
 import { CLOCK_BOUND_MS } from './defaults.js';
@@ -20,12 +20,12 @@ function refuse(error: ErrorDetails, version?: Version): ErrorReply {
   return { kind: 'error', error, version };
 }
 
-/** Nothing was done, and the same request may be sent again. */
+/** Builds a retryable error for a request that had no effect. */
 function notNow(code: ErrorCode, message: string, more?: Partial<ErrorDetails>): ErrorReply {
   return refuse({ code, message, definite: true, retryable: true, ...more });
 }
 
-/** Nothing was done, and the same request would only be refused again. */
+/** Builds a non-retryable error for a request that had no effect. */
 function never(code: ErrorCode, message: string, more?: Partial<ErrorDetails>): ErrorReply {
   return refuse({ code, message, definite: true, retryable: false, ...more });
 }
@@ -37,7 +37,7 @@ function counts(shortfall: Shortfall | undefined): Partial<ErrorDetails> {
 }
 
 function names(missing: readonly string[]): string {
-  return missing.length === 0 ? 'none by name' : missing.join(', ');
+  return missing.length === 0 ? 'unknown' : missing.join(', ');
 }
 
 export function unavailable(shortfall: Shortfall): ErrorReply {
@@ -50,21 +50,21 @@ export function unavailable(shortfall: Shortfall): ErrorReply {
   );
 }
 
-/** This side of a partition may not serve the key: the policy's P, or a write that only a majority can decide. */
+/** No majority is reachable, and either the PC policy or the kind of write (`isDecided`) requires one. */
 export function noMajority(policy: string, isDecided: boolean, shortfall: Shortfall): ErrorReply {
   const { required, received, missing } = shortfall;
   const why = isDecided
-    ? 'for a write that only a majority can decide: one with a condition or a name, or begun under a policy that asks for it'
+    ? 'for a write that only a majority can decide (it has a condition or an operation id, or started under PC/EC)'
     : `under ${policy}`;
   return notNow(
     'UNAVAILABLE',
     `${received} of this key's home replicas can be reached and ${required} are needed ${why}; missing: ${names(missing)}. ` +
-      'Nothing was done. Ask the other side or retry when they are back; reads with allowStale are served',
+      'Nothing was done. Try another node, retry when they are back, or read with allowStale',
     counts(shortfall),
   );
 }
 
-/** Applied (and chosen, where the path is consensus), but on fewer copies than the level asks for. */
+/** The write was applied, but on fewer replicas than its level requires. */
 export function levelNotMet(
   { level, required, received, missing }: Shortfall,
   version: Version,
@@ -104,15 +104,20 @@ export function timeout(why: string, shortfall?: Shortfall): ErrorReply {
   );
 }
 
-/** The same write was begun before keys moved, and may have been applied then: only success or unknown (rule 7f). */
+/**
+ * Turns a definite refusal into OUTCOME_UNKNOWN, because an attempt made before the key was rebalanced may have been
+ * applied (docs/protocol.md rule 7f).
+ */
 export function afterMove(reply: Reply): Reply {
   const isKnown = reply.kind !== 'error' || !reply.error.definite || reply.error.code === 'OP_MISMATCH';
   return isKnown
     ? reply
-    : outcomeUnknown(`the key has moved to other nodes meanwhile, and then: ${causeOnly(reply.error.message)}`);
+    : outcomeUnknown(
+        `the key moved to other nodes during the write, and the retry failed: ${causeOnly(reply.error.message)}`,
+      );
 }
 
-/** A write that got no majority by its deadline; `mayHaveApplied`: some replica may have it. */
+/** Reports a write that missed its deadline: OUTCOME_UNKNOWN if a replica may have accepted it, otherwise TIMEOUT. */
 export function late(mayHaveApplied: boolean, shortfall?: Shortfall): ErrorReply {
   return mayHaveApplied
     ? outcomeUnknown('not enough replicas answered in time', shortfall)
@@ -122,7 +127,7 @@ export function late(mayHaveApplied: boolean, shortfall?: Shortfall): ErrorReply
 export function tooOld(floor: number): ErrorReply {
   return never(
     'TOO_OLD',
-    'the operation is older than what this key remembers, so it was not sent. Mint a new one above the floor',
+    "the operation is older than this key's deduplication window, so it was not sent. Retry it as a new operation",
     { floor },
   );
 }
@@ -135,43 +140,43 @@ export function opMismatch(): ErrorReply {
   );
 }
 
-/** What a failed comparison found; its receipt vouches for that as a read's does. */
+/** The key's state as observed by a failed conditional write. The receipt has the same meaning as a read's. */
 export interface Found {
   readonly version: Version;
   readonly existed: boolean;
   readonly receipt: ReceiptShape;
-  /** The ballot under which what was found had been accepted; none: no longer known. */
+  /** The accepted ballot of the observed state; NO_BALLOT if it is no longer known. */
   readonly accepted: Ballot;
   readonly serverMicros: number;
 }
 
 export function conditionFailed(found: Found): ErrorReply {
   const message = found.existed
-    ? 'the key has another version than expected. Nothing was changed; read it and decide again'
+    ? "the key's version differs from the expected one. Nothing was changed; read it and decide again"
     : 'the key has no value. Nothing was changed';
   return { ...found, kind: 'error', error: { code: 'CONDITION_FAILED', message, definite: true, retryable: false } };
 }
 
-/** Which clocks disagree, and by how much; with two of them nobody can tell which is wrong. */
+/** Describes the skew between two clocks. It names both hosts, since either clock may be the wrong one. */
 export function skewed(who: string, { replica, ahead }: Skew): string {
   return (
-    `the clock of ${who} is ${(ahead / 1e6).toFixed(1)} s ahead of that of ${replica}, ` +
-    `and ${CLOCK_BOUND_MS / 1_000} s are followed`
+    `the clock of ${who} is ${(ahead / 1e6).toFixed(1)} s ahead of that of ${replica} ` +
+    `(maximum skew: ${CLOCK_BOUND_MS / 1_000} s)`
   );
 }
 
 export function clockSkew(who: string, skew: Skew): ErrorReply {
-  return notNow('CLOCK_SKEW', `${skewed(who, skew)}. Nothing was done; set the clock right that is wrong (NTP)`);
+  return notNow('CLOCK_SKEW', `${skewed(who, skew)}. Nothing was done; check NTP on both hosts`);
 }
 
 export function overloaded(what: string): ErrorReply {
   return notNow('OVERLOADED', `${what}. Nothing was done; retry after a pause`, { retryAfterMs: 100 });
 }
 
-/** Large values that were here first take longer than the request has. */
+/** Sheds a request that would time out behind the large values already in flight. */
 export function tooLate(neededMs: number, timeoutMs: number): ErrorReply {
   return overloaded(
-    `with the large values that it is working on, this node needs ${Math.ceil(neededMs)} ms for this one, which has ` +
+    `this node is busy with large values and needs ${Math.ceil(neededMs)} ms for this request, whose timeout is ` +
       `${Math.floor(timeoutMs)} ms`,
   );
 }
@@ -180,7 +185,7 @@ export function throttled(ratePerSecond: number, retryAfterMs: number): ErrorRep
   const afterMs = Math.ceil(retryAfterMs);
   return notNow(
     'THROTTLED',
-    `this client asks faster than the ${ratePerSecond} requests a second that this node allows each. ` +
+    `this client exceeded its rate limit of ${ratePerSecond} requests a second at this node. ` +
       `Nothing was done; send it again in ${afterMs} ms, or raise clientLimit in the cluster file`,
     { retryAfterMs: afterMs },
   );
@@ -188,20 +193,20 @@ export function throttled(ratePerSecond: number, retryAfterMs: number): ErrorRep
 
 export function aboveClientLimit(cost: number, burst: number): ErrorReply {
   return invalid(
-    `the request costs as much as ${Math.ceil(cost)} requests, and this node lets each client make ${burst} at once: ` +
-      'send less at once, or raise the burst of clientLimit in the cluster file',
+    `the request costs as much as ${Math.ceil(cost)} requests, and the burst limit per client is ${burst}: ` +
+      'send a smaller request, or raise the burst of clientLimit in the cluster file',
   );
 }
 
-/** Clients know this refusal by its words, so that they have to stay as they are. */
+/** Released clients compare this text exactly, so it must not change. */
 export const STOPPING = 'this node is stopping. Nothing was done; ask another node';
 
-/** The refusal of a node that has asked nobody: whoever hears it goes on to another node at once. */
+/** Refuses a request during shutdown. `received: 0` makes the client fail over immediately. */
 export function stopping(): ErrorReply {
   return notNow('UNAVAILABLE', STOPPING, { received: 0 });
 }
 
-/** Likewise. */
+/** Refuses a request while the node is not a voter. `received: 0` makes the client fail over immediately. */
 export function notVoting(why: string): ErrorReply {
   const message = `this node does not take part yet: ${why}. Nothing was done; ask another node`;
   return notNow('UNAVAILABLE', message, { received: 0 });
@@ -219,24 +224,27 @@ export function reservedKey(): ErrorReply {
   return invalid('keys that begin with the character U+0000 are kept for the cluster itself');
 }
 
-/** The refusal of a listing: what this node has may not be all that it should tell. */
+/** Refuses a list request from another membership epoch, because this node's listing could be incomplete. */
 export function otherMembers(): ErrorReply {
-  return never('CONDITION_FAILED', 'the members of the cluster are not those that the caller knows. Nothing was read');
+  return never(
+    'CONDITION_FAILED',
+    'the client and this node have different membership configurations. Nothing was read',
+  );
 }
 
 export function notHome(): ErrorReply {
   return notNow(
     'STALE_EPOCH',
-    'a request was passed on to a node that does not own the key: the nodes disagree on the members. Nothing was done',
+    'the request was forwarded to a node that is not a replica of the key: the nodes disagree on the membership. Nothing was done',
   );
 }
 
-/** The name could not be claimed, so the operation was not carried out by this attempt. */
+/** The idempotency record could not be written, so this attempt did not run the operation. */
 export function notClaimed(name: string, cause: ErrorDetails | undefined): ErrorReply {
   return notNow(
     cause?.code === 'TIMEOUT' ? 'TIMEOUT' : 'UNAVAILABLE',
-    `the operation name ${JSON.stringify(name)} could not be claimed${cause === undefined ? '' : ` (${cause.message})`}. ` +
-      'This attempt wrote nothing; send it again under the same name',
+    `the operation id ${JSON.stringify(name)} could not be registered${cause === undefined ? '' : ` (${cause.message})`}. ` +
+      'This attempt wrote nothing; retry with the same operation id',
     { required: cause?.required, received: cause?.received, missing: cause?.missing },
   );
 }
@@ -244,7 +252,7 @@ export function notClaimed(name: string, cause: ErrorDetails | undefined): Error
 export function alarm(): ErrorReply {
   return refuse({
     code: 'OUTCOME_UNKNOWN',
-    message: 'a replica reported a broken rule of the protocol and the request was stopped. See the log of the nodes',
+    message: "a replica reported a protocol violation and the request was stopped. See the nodes' logs",
     definite: false,
     retryable: false,
   });

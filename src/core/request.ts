@@ -1,4 +1,4 @@
-/** What a client asks a node, and what it is answered: one shape for the Pipe, the unary calls and forwarding. */
+/** Client requests and replies, shared by the Pipe stream, unary gRPC calls and forwarding between nodes. */
 import type { Ballot, Micros } from './register/ballot.js';
 import type { ErrorDetails } from './errors.js';
 import type { SeenState } from './session/seen-state.js';
@@ -13,22 +13,22 @@ import type { Version } from './register/version.js';
 export type Request = GetRequest | MutateRequest | ListRequest;
 
 interface RequestBase {
-  /** Milliseconds this request may still take; what arrives later than that is dropped. */
+  /** The time remaining until the request's deadline. */
   readonly timeoutMs: number;
 }
 
 export interface GetRequest extends RequestBase {
   readonly kind: 'get';
   readonly key: string;
-  /** null: the policy's default. */
+  /** Null selects the policy's default level. */
   readonly level: Level | null;
-  /** Under PC: serve what is here, labelled `eventual`, where a majority cannot be reached. */
+  /** Under PC, return the local value with the guarantee `eventual` if no majority is reachable. */
   readonly allowStale: boolean;
-  /** The version of which the caller has the value: it is not sent again where that is what is read. */
+  /** The version that the caller has cached. The reply omits the value if it is still current. */
   readonly known?: Version | undefined;
-  /** What the caller's session has seen of the key; the answer says whether it shows no less. */
+  /** The state that the caller's session last saw. The reply sets `behind` if it may be older. */
   readonly after?: SeenState | undefined;
-  /** The answer is to hold the whole state; only where a home replica asks itself. */
+  /** Include the full state in the reply. Only for a replica's requests to itself. */
   readonly whole?: true | undefined;
 }
 
@@ -37,27 +37,24 @@ export interface MutateRequest extends RequestBase {
   readonly key: string;
   readonly level: Level | null;
   readonly operation: Operation;
-  /** The caller's own name for the operation, which outlives its process (rule 20); null: it has none. */
+  /** The caller's idempotency key, if any (docs/protocol.md rule 20). */
   readonly name: string | null;
-  /**
-   * The ballot under which the caller's session has seen the key accepted: the write is to come after that where it
-   * can.
-   */
+  /** The ballot that the caller's session last saw. The write is ordered after it if possible. */
   readonly above?: Ballot | undefined;
 }
 
-/** Keys that this one node holds, in key order: what scans are made of. */
+/** Lists one node's keys in order. A scan merges the listings of several nodes. */
 export interface ListRequest extends RequestBase, KeyRange {
   readonly kind: 'list';
-  /** The epoch of the members as the caller knows them: others may keep the keys since. Undefined: whatever it is. */
+  /** The caller's membership epoch, used to detect that keys have moved. Undefined skips the check. */
   readonly members?: number | undefined;
-  /** Records that are looked at, whatever is in them. */
+  /** The maximum number of records to examine, including those without a value. */
   readonly limit: number;
-  /** The level of the scan that it is for. A node tells what it holds, whatever that is; who lists for all goes by it. */
+  /** The scan's level. A node ignores it; a backend that lists the whole cluster uses it. */
   readonly level?: Level | undefined;
 }
 
-/** What a request holds in memory: its key and value. */
+/** Returns the approximate size of a request's key and value. */
 export function sizeOf(request: GetRequest | MutateRequest): number {
   if (request.kind === 'get') return request.key.length;
   const { mutation } = request.operation;
@@ -68,25 +65,25 @@ export type Reply = ValueReply | MutateReply | ListReply | ErrorReply;
 
 export interface ValueReply {
   readonly kind: 'value';
-  /** null: the key has no value, or the caller has it. */
+  /** Null if the key has no value or the caller's cached version is current. */
   readonly value: Uint8Array | null;
   readonly encoding: ValueEncoding;
   readonly version: Version;
-  /** The ballot under which the state that was read had been accepted; none: there is no record. */
+  /** The accepted ballot of the state that was read; NO_BALLOT if there is no record. */
   readonly accepted: Ballot;
-  /** The value is not sent: the version is the one that the caller has, with a value or without one. */
+  /** Set if the caller's cached version is current. Says whether that version has a value. */
   readonly unchanged?: 'found' | 'absent' | undefined;
-  /** The answer may show less than the caller's session has seen. */
+  /** Set if the result may be older than what the caller's session has seen. */
   readonly behind?: true | undefined;
-  /** When the value is gone, by the cluster's clock; undefined: never, or there is none. */
+  /** The expiry time on the cluster's clock, if the value has one. */
   readonly expiresAt?: Micros | undefined;
-  /** The state, where the `whole` was asked for and there is a value. */
+  /** The full state, if the request set `whole` and the key has a value. */
   readonly state?: State | undefined;
   readonly receipt: ReceiptShape;
   readonly serverMicros: number;
 }
 
-/** Whether the key has a value, sent or not. */
+/** Whether the key has a value, even if the reply omits it. */
 export function isFound({ value, unchanged }: ValueReply): boolean {
   return value !== null || unchanged === 'found';
 }
@@ -94,9 +91,9 @@ export function isFound({ value, unchanged }: ValueReply): boolean {
 export interface MutateReply {
   readonly kind: 'mutated';
   readonly version: Version;
-  /** The ballot under which it was accepted, with whatever else came in the same round; none: no longer known. */
+  /** The ballot under which the write's batch was accepted; NO_BALLOT if it is no longer known. */
   readonly accepted: Ballot;
-  /** Whether the key had a value before; null where the latency path did not look. */
+  /** Whether the key had a value before. Null for a last-writer-wins write, which does not check. */
   readonly existed: boolean | null;
   readonly receipt: ReceiptShape;
   readonly serverMicros: number;
@@ -109,18 +106,18 @@ export interface ListReply extends KeyPage {
 export interface ErrorReply {
   readonly kind: 'error';
   readonly error: ErrorDetails;
-  /** CONDITION_FAILED: the version that is there. LEVEL_NOT_MET: the version that was written. */
+  /** For CONDITION_FAILED, the current version. For LEVEL_NOT_MET, the version that was written. */
   readonly version?: Version | undefined;
   /** CONDITION_FAILED: whether the key has a value. */
   readonly existed?: boolean | undefined;
-  /** CONDITION_FAILED: what the comparison vouches for; it is an answer about the key like a read. */
+  /** For CONDITION_FAILED, the receipt of the comparison, with the same meaning as a read's. */
   readonly receipt?: ReceiptShape | undefined;
-  /** Is there beside a receipt, as in {@link ValueReply}. */
+  /** The accepted ballot, as in {@link ValueReply}. Present together with `receipt`. */
   readonly accepted?: Ballot | undefined;
   readonly serverMicros?: number | undefined;
 }
 
-/** What is wrong with the key or the value of a request, or undefined. */
+/** Returns an error message if the request's key, value or range is invalid. */
 export function requestProblem(request: Request): string | undefined {
   if (request.kind === 'list') return rangeProblem(request);
   const problem = keyProblem(request.key);

@@ -1,40 +1,40 @@
 /**
- * Users and what each may do, by prefix. All of them are one document under a key of the cluster's own, so that a change
- * is decided like every write that only a majority can decide, and holds for every key at once.
+ * Users and their permissions by key prefix. All users are stored in one document under a reserved key, so every change
+ * is a single atomic consensus write.
  */
 import { RESERVED_PREFIX } from './claim.js';
 import { compareKeys, endOfPrefix, narrowed, type KeyPage, type KeyRange } from './scan/key-range.js';
 
 export const USERS_KEY = `${RESERVED_PREFIX}users`;
 
-/** Always there, and may do everything: whoever knows the secret of the cluster, or has the certificate of that name. */
+/** The built-in superuser, who authenticates with the cluster secret or a certificate for this name. */
 export const ROOT = 'root';
 
-/** `admin` is both others, and on '' the right to administer the cluster. */
+/** `admin` implies `read` and `write`. On the empty prefix it also allows cluster administration. */
 export const RIGHTS = ['read', 'write', 'admin'] as const;
 export type Right = (typeof RIGHTS)[number];
 
-/** The prefixes on which a user has each right; '' is every key. */
+/** The key prefixes on which a user has each permission. The empty prefix matches every key. */
 export type Grants = Readonly<Record<Right, readonly string[]>>;
 
 export interface User extends Grants {
   readonly name: string;
-  /** The SHA-256 of its token, in hexadecimal digits. */
+  /** The hex SHA-256 hash of the user's token. */
   readonly token: string;
 }
 
 export type Users = ReadonlyMap<string, User>;
 
-/** What is decided about users, as one. */
+/** A versioned snapshot of all users. */
 export interface UserStand {
-  /** Rises with every change; the higher one holds. */
+  /** Increases with every change; the highest epoch wins. */
   readonly epoch: number;
-  /** Undefined: nobody is asked who he is. */
+  /** Undefined if authentication is disabled. */
   readonly users: Users | undefined;
 }
 
 export const NO_USERS: Users = new Map();
-/** The users of a cluster that never had any. */
+/** The state of a new cluster, with authentication disabled. */
 export const FIRST_STAND: UserStand = { epoch: 0, users: undefined };
 export const USERS_MAX = 10_000;
 const PREFIXES_MAX = 1_000;
@@ -43,12 +43,12 @@ const TOKEN_HASH = /^[0-9a-f]{64}$/;
 
 export const ALL_RIGHTS: Grants = { read: [], write: [], admin: [''] };
 
-/** Whether it has this right on the key, or on all that begin with it. */
+/** Whether `grants` includes the permission on `key`, which may also be a prefix. */
 export function may(grants: Grants, right: Right, key: string): boolean {
   return prefixFor(grants, right, key) !== undefined;
 }
 
-/** The prefix that covers the key and has this right; undefined: there is none. */
+/** Returns the prefix that grants the permission on `key`, if any. */
 export function prefixFor(grants: Grants, right: Right, key: string): string | undefined {
   return covering(grants[right], key) ?? (right === 'admin' ? undefined : covering(grants.admin, key));
 }
@@ -58,7 +58,7 @@ function covering(prefixes: readonly string[], key: string): string | undefined 
   return undefined;
 }
 
-/** What it may read of a range, first what comes first there: parts that do not touch. */
+/** Returns the readable parts of a range as disjoint subranges, in scan order. */
 export function readableParts(grants: Grants, range: KeyRange): readonly KeyRange[] {
   const prefixes = [...grants.read, ...grants.admin].toSorted(compareKeys);
   const outer = prefixes.filter((prefix, index) => covering(prefixes.slice(0, index), prefix) === undefined);
@@ -73,35 +73,35 @@ export function readableParts(grants: Grants, range: KeyRange): readonly KeyRang
   return range.reverse ? parts.reverse() : parts;
 }
 
-/** A page of one part, as a page of the whole range: it was looked at through whatever lies before the next part. */
+/** Adjusts the last page of a readable subrange so that the scan continues with the next subrange. */
 export function pageOfPart(page: KeyPage, part: KeyRange, isLast: boolean): KeyPage {
   if (page.through !== null || isLast) return page;
   return { ...page, through: part.reverse ? part.from : part.to };
 }
 
-/** Takes the same time wherever two hashes differ. */
+/** Compares two token hashes in constant time. */
 export function sameToken(given: string, expected: string): boolean {
   let difference = given.length ^ expected.length;
   for (let i = 0; i < expected.length; i += 1) difference |= given.charCodeAt(i) ^ expected.charCodeAt(i);
   return difference === 0;
 }
 
-/** What is wrong with a user that somebody wants to add, or undefined. */
+/** Returns an error message if a new user's name or permissions are invalid. */
 export function userProblem(name: string, grants: Grants): string | undefined {
-  if (!USER_NAME.test(name)) return 'a user has a name of 1 to 64 letters, digits, "-", "_", "." or "@"';
-  if (name === ROOT) return `${ROOT} is always there, and may do everything`;
+  if (!USER_NAME.test(name)) return 'a user name must be 1 to 64 letters, digits, "-", "_", "." or "@"';
+  if (name === ROOT) return `${ROOT} is a built-in user with all permissions`;
   const prefixes = RIGHTS.flatMap((right) => grants[right]);
-  if (prefixes.length === 0) return 'a user without any right could do nothing: give read, write or admin on a prefix';
-  if (prefixes.length > PREFIXES_MAX) return `a user has rights on at most ${PREFIXES_MAX} prefixes`;
+  if (prefixes.length === 0) return 'a user needs at least one permission: grant read, write or admin on a prefix';
+  if (prefixes.length > PREFIXES_MAX) return `a user may have permissions on at most ${PREFIXES_MAX} prefixes`;
   const isSound = prefixes.every((prefix) => prefix.isWellFormed() && !prefix.startsWith(RESERVED_PREFIX));
-  return isSound ? undefined : "a prefix is valid Unicode, and not one of the cluster's own keys";
+  return isSound ? undefined : 'a prefix must be valid Unicode and must not start with the reserved character U+0000';
 }
 
 export function formatStand({ epoch, users }: UserStand): string {
   return JSON.stringify({ epoch, users: users === undefined ? null : [...users.values()] });
 }
 
-/** undefined: nothing that {@link formatStand} has made. */
+/** Parses the output of {@link formatStand}. Returns undefined if it is malformed. */
 export function parseStand(text: string): UserStand | undefined {
   let stand: unknown;
   try {

@@ -1,6 +1,6 @@
 /**
- * Consistent hashing with virtual nodes: which nodes are a key's home replicas, in order. While keys move to other nodes
- * (PROTOCOL.md rule 18) it knows both, and who votes meanwhile.
+ * Consistent hashing with virtual nodes: maps each key to an ordered list of replicas. During a rebalance
+ * (docs/protocol.md rule 18) the ring holds both the old and the new placement, and determines who votes.
  */
 import { RESERVED_PREFIX } from './claim.js';
 import { VIRTUAL_NODES } from './defaults.js';
@@ -9,61 +9,59 @@ import { majority } from './level.js';
 
 export interface Membership {
   readonly nodes: readonly string[];
-  /** Home replicas of a key. */
+  /** The replication factor. */
   readonly replicas: number;
 }
 
 /**
- * The key under which the seats are changed, by compare-and-set. Every member keeps it: majorities of all members
- * before and after one comes or goes have a node in common, so that it needs no settling, and no other key can hold it
- * up.
+ * The reserved key that stores the membership configuration. Every member replicates it. Majorities before and after a
+ * single join or decommission always overlap, so this key needs no rebalancing and never waits for other keys.
  */
 export const SEATS_KEY = `${RESERVED_PREFIX}seats`;
 
-/** In the names of groups; no node has it in its own. */
+/** Separates the old and new replica sets in a group name. Node ids cannot contain it. */
 const MOVING_TO = '>';
 
-/** Where keys are going. */
+/** A rebalance step in progress. */
 export interface Move {
   readonly to: Membership;
-  /** Whether nodes that give keys up do not vote for them any more; before that, others only copy. */
+  /** False during the bulk copy. True once the outgoing replicas have stopped voting. */
   readonly isSettling: boolean;
 }
 
 interface RingOptions extends Membership {
   readonly virtualNodes?: number;
   readonly move?: Move | null | undefined;
-  /** Nodes whose memory an operator has given up: they learn from what is left, and vote no sooner. */
+  /** Nodes whose data was declared lost. They do not vote until they have recovered from the survivors. */
   readonly lost?: readonly string[];
 }
 
-/** Keys that have the same home replicas, now and after a move. */
+/** The part of the ring whose keys share the same replicas, both before and after the current rebalance step. */
 export interface Arc {
-  /** Who votes, in ring order. The seat of one that votes no more is named so that no node answers for it. */
+  /** The voters in ring order. A leaving or lost replica appears under a placeholder name that matches no node. */
   readonly homes: readonly string[];
-  /** Who will be a home replica, and learns until then. */
+  /** Future replicas, which receive data but do not vote yet. */
   readonly learners: readonly string[];
-  /** The same for the same nodes, whatever their order. */
+  /** The name of the replica set, independent of order. */
   readonly group: string;
 }
 
 export class Ring {
   readonly #virtualNodes: number;
-  /** Equal lists are the same array, also after a change that leaves them as they were. */
+  /** Interns replica lists, so that they can be compared by identity even across membership changes. */
   readonly #lists = new Map<string, readonly string[]>();
   #circle!: Circle;
   #ends!: Uint32Array;
-  /** The arcs, each up to its end. */
+  /** `#arcs[i]` covers the hashes up to `#ends[i]`. */
   #arcs!: readonly Arc[];
   #seatsArc!: Arc;
   #distinctArcs!: readonly Arc[];
-  /** The homes of every arc, each list once. */
   #homeSets!: readonly (readonly string[])[];
   #nodes!: readonly string[];
   #members!: readonly string[];
   #move: Move | undefined;
   #lost: readonly string[] = [];
-  /** Rises with every change. */
+  /** Increases whenever the ring is rebuilt. */
   version = 0;
 
   constructor(options: RingOptions) {
@@ -71,7 +69,7 @@ export class Ring {
     this.become(options);
   }
 
-  /** Goes by these members from now on. */
+  /** Rebuilds the ring for a new membership. */
   become({ move, lost = [], ...members }: RingOptions): void {
     const circle = circleOf(members, this.#virtualNodes);
     const next = move == null ? circle : circleOf(move.to, this.#virtualNodes);
@@ -96,37 +94,36 @@ export class Ring {
     this.#members = namesOf([...members.nodes, ...(move?.to.nodes ?? [])]);
   }
 
-  /** Whether keys are on their way to other nodes. */
+  /** Whether a rebalance step is in progress. */
   get isMoving(): boolean {
     return this.#move !== undefined;
   }
 
-  /** Whether they are only copied so far: everybody votes as before. */
+  /** Whether the rebalance is in its bulk copy phase, during which the voters are unchanged. */
   get isCopying(): boolean {
     return this.#move?.isSettling === false;
   }
 
-  /** Nodes that keep keys. */
+  /** The nodes that currently store keys. */
   get nodes(): readonly string[] {
     return this.#nodes;
   }
 
-  /** Nodes that keep keys now, or will after the move. */
+  /** The current nodes plus any joining node. */
   get members(): readonly string[] {
     return this.#members;
   }
 
-  /** Home replicas of a key. */
+  /** The replication factor, capped at the node count. */
   get replicas(): number {
     return this.#circle.replicas;
   }
 
-  /** False: nobody has this seat now. */
+  /** Returns false for unknown nodes and for the placeholders of leaving or lost replicas. */
   isMember(home: string): boolean {
     return this.#members.includes(home);
   }
 
-  /** The other members. */
   othersThan(node: string): string[] {
     return this.#members.filter((member) => member !== node);
   }
@@ -141,14 +138,14 @@ export class Ring {
     return this.arcOf(key).homes;
   }
 
-  /** `homes`: what {@link homeReplicas} once gave for this key. False: it has moved since. */
+  /** Whether the key's replicas are unchanged since {@link homeReplicas} returned `homes`. */
   isAt(key: string, homes: readonly string[]): boolean {
     return this.homeReplicas(key) === homes;
   }
 
   /**
-   * Who keeps hinted copies for home replicas that cannot be reached: the next nodes on the ring after them that can
-   * be, at most `count` (the sloppy quorum of Dynamo, 2007). Empty where every node is a home replica.
+   * Returns up to `count` fallback nodes for hinted handoff: the next reachable nodes on the ring that are not replicas
+   * of the key (Dynamo's sloppy quorum, 2007).
    */
   fallbacks(key: string, isReachable: (node: string) => boolean, count: number): string[] {
     const { ends, owners } = this.#circle;
@@ -162,22 +159,22 @@ export class Ring {
     return [...found];
   }
 
-  /** All arcs, each once. */
+  /** The distinct arcs of the ring. */
   get arcs(): readonly Arc[] {
     return this.#distinctArcs;
   }
 
-  /** The home replicas of every arc, each list once. */
+  /** The distinct replica lists of all arcs. */
   get homeSets(): readonly (readonly string[])[] {
     return this.#homeSets;
   }
 
-  /** The home replicas of every arc with keys of callers: what all members keep belongs to the cluster itself. */
+  /** The distinct replica lists of client keys, which excludes that of the membership configuration. */
   get callersHomes(): readonly (readonly string[])[] {
     return [...new Set(this.#arcs.map(({ homes }) => homes))];
   }
 
-  /** Whether these nodes are a majority of each set of home replicas that `node` is in, or learns from. */
+  /** Whether `among` contains a majority of every replica set in which `node` is a voter or learner. */
   hasMajorities(node: string, among: readonly string[]): boolean {
     return this.arcs
       .filter((arc) => keeps(arc, node) && !isLeaving(arc, node) && arc.homes.some((home) => this.isMember(home)))
@@ -189,7 +186,7 @@ export class Ring {
     return this.shareWhere((homes) => homes.includes(node));
   }
 
-  /** Of all keys, those with such home replicas, 0 to 1. */
+  /** Returns the fraction of the key space whose replica list matches the predicate. */
   shareWhere(isMeant: (homes: readonly string[]) => boolean): number {
     const circle = 2 ** 32;
     let places = 0;
@@ -222,24 +219,24 @@ export class Ring {
   }
 }
 
-/** The group of these keys once they have moved. */
+/** Returns the arc's group name after the current rebalance step. */
 export function groupAfter({ group }: Arc): string {
   return group.slice(group.lastIndexOf(MOVING_TO) + 1).trimStart();
 }
 
-/** Arcs of which both are home replicas. */
+/** Returns a predicate for the arcs that both nodes replicate. */
 export function sharedBy(one: string, other: string): (arc: Arc) => boolean {
   return ({ homes }) => homes.includes(one) && homes.includes(other);
 }
 
-/** Whether this node has these keys, also to give them up, or learns them. */
+/** Whether the node stores the arc's keys as a voter, an outgoing replica or a learner. */
 export function keeps(arc: Arc, node: string): boolean {
   return hasSeat(arc, node) || arc.learners.includes(node);
 }
 
 /**
- * Rule 18i: who is left of these home replicas, and the seats of the lost ones. Where too few are left for a majority, so many
- * seats go that all who are left have to agree: what any one of them remembers is found.
+ * Replaces lost replicas with placeholders (rule 18i). If the survivors are a minority, the list is shortened so that a
+ * majority means all survivors, which preserves any write that one of them holds.
  */
 function remaining(homes: readonly string[], lost: readonly string[]): readonly string[] {
   const left = homes.filter((home) => !lost.includes(home));
@@ -249,17 +246,17 @@ function remaining(homes: readonly string[], lost: readonly string[]): readonly 
   return [...left, ...(isOverruled ? gone.slice(0, Math.max(0, left.length - 2)) : gone)];
 }
 
-/** Whether this node has given its copy of these keys up, and others are still learning them. */
+/** Whether the node is an outgoing replica that has stopped voting for the arc. */
 export function isLeaving({ homes }: Arc, node: string): boolean {
   return homes.includes(leaving(node));
 }
 
-/** Whether this node votes for these keys, or does again if their move is called off. */
+/** Whether the node votes for the arc, or would again if the rebalance step were cancelled. */
 export function hasSeat(arc: Arc, node: string): boolean {
   return arc.homes.includes(node) || isLeaving(arc, node);
 }
 
-/** No node has such a name. */
+/** Returns a placeholder name that is not a valid node id. */
 function leaving(home: string): string {
   return `${home} (leaving)`;
 }
@@ -276,7 +273,7 @@ function groupName(homes: readonly string[]): string {
 interface Circle {
   readonly replicas: number;
   readonly ends: Uint32Array;
-  /** The node that placed each. */
+  /** The physical node of each virtual node. */
   readonly owners: readonly string[];
 }
 
@@ -300,9 +297,9 @@ function homesAt({ replicas, ends, owners }: Circle, end: number): readonly stri
   return homes;
 }
 
-/** The first end at or after a place on the ring; the first one of all comes after the last. */
+/** Returns the index of the first virtual node at or after hash `at`, wrapping around the ring. */
 function placeOf(ends: Uint32Array, at: number): number {
-  // Ends are hashes, and so spread evenly: it is near where it would be if they were equally far apart.
+  // Hashes are uniformly distributed, so interpolation lands close to the result.
   let place = Math.floor((at / 2 ** 32) * ends.length);
   while (place > 0 && ends[place - 1]! >= at) place -= 1;
   while (place < ends.length && ends[place]! < at) place += 1;

@@ -1,6 +1,6 @@
 /**
- * Which slice of a sliding window is the current one. The window is the current slice, however much of it has
- * passed, and those before it; what leaves it is emptied a slice at a time.
+ * Divides a sliding time window into a ring of slices. The caller stores the data; this class tracks the current slice
+ * and calls `empty` for each slice that expires.
  */
 export class SlidingSlices {
   readonly #sliceMs: number;
@@ -15,7 +15,7 @@ export class SlidingSlices {
     this.#empty = empty;
   }
 
-  /** The index of the current slice, once those that time has passed are empty. A clock that goes back stays in it. */
+  /** Expires old slices and returns the current one's index. The index is unchanged if the clock goes back. */
   at(nowMs: number): number {
     if (nowMs >= this.#endMs) this.#advance(nowMs);
     return this.#index;

@@ -1,4 +1,4 @@
-/** The answer to a read, made of the record that was found. */
+/** Builds the reply to a read from a replica record. */
 import type { Micros } from './register/ballot.js';
 import type { Record } from './register/register.js';
 import type { State } from './register/state.js';
@@ -7,13 +7,13 @@ import type { ReceiptShape } from './receipt.js';
 import type { GetRequest, ValueReply } from './request.js';
 import { showsWhatWasSeen } from './session/seen-state.js';
 
-/** What was read: durable here, or agreed on. */
+/** A record that is durable locally or was confirmed by a quorum. */
 interface WhatWasRead extends Pick<Record, 'accepted' | 'state'> {
-  /** Whether the value is absent by this node's clock. */
+  /** Whether the value has expired on this node's clock. */
   readonly expired: boolean;
 }
 
-/** The state, where it was asked for and there is a value. */
+/** Returns the full state if it was requested and has a value. */
 function stateIf(whole: true | undefined, value: Uint8Array | null, state: State | null): State | undefined {
   return whole === true && value !== null ? state! : undefined;
 }
@@ -22,7 +22,7 @@ function expiryIf(value: Uint8Array | null, state: State | null): Micros | undef
   return value === null || state!.expiresAt === 0 ? undefined : state!.expiresAt;
 }
 
-/** The answer to a read: the value, unless its caller has it, and whether it shows what the caller's session has seen. */
+/** Omits the value if the caller has this version, and sets `behind` if the caller's session has seen a newer one. */
 export function valueReply(
   { known, after, whole }: GetRequest,
   { accepted, state, expired }: WhatWasRead,

@@ -1,17 +1,17 @@
 /**
- * The versions of what nodes and clients say to each other. Each connection uses the highest that both sides speak; what all
- * nodes have to understand waits until the last one does. So two releases work together while one takes the place of the other.
+ * Wire protocol versions, which make a rolling upgrade possible. Each connection uses the highest version that both
+ * sides support. A cluster-wide feature stays off until every node supports it.
  */
 
-/** Every connection begins in its words: whoever dials does not know yet what the other side speaks. */
+/** Every handshake uses this version, because the other side's version is not known yet. */
 export const WIRE_VERSION_MIN = 8;
 export const WIRE_VERSION_MAX = 9;
 
-/** What was not said from the beginning, and the version that brought it. */
+/** The wire version that introduced each feature. */
 const SAID_SINCE = {
-  /** Which release a node is of, where another one dials it. */
+  /** Nodes exchange their release numbers in the peer handshake. */
   release: 9,
-  /** That a node's memory was given up: whoever does not know that counts its seat. */
+  /** A node's data can be declared lost. An older node would still count that node as a voter. */
   acceptedLoss: 9,
 } as const;
 
@@ -19,21 +19,21 @@ export function isSaid(what: keyof typeof SAID_SINCE, wireVersion: number): bool
   return wireVersion >= SAID_SINCE[what];
 }
 
-/** A node's program. */
+/** A node's software version. */
 export interface Edition {
-  /** Such as 0.1.0; empty: it has not said. */
+  /** The release, such as 0.1.0; empty if not reported. */
   readonly release: string;
-  /** The highest that it speaks. */
+  /** The highest wire version that the node supports. */
   readonly wireVersion: number;
 }
 
-/** Of whoever has not said anything yet. */
+/** The version assumed for a node that has not reported one. */
 export const FIRST_EDITION: Edition = { release: '', wireVersion: WIRE_VERSION_MIN };
 
-/** What a node knows of the programs of its cluster. */
+/** A node's view of the software versions in its cluster. */
 export interface Editions extends Edition {
-  /** What every member speaks, as far as it has been heard: nothing else may be meant for all of them. */
+  /** The highest wire version that all members are known to support. */
   readonly commonWireVersion: number;
-  /** Of the other nodes, as each said it last. */
+  /** The release that each peer last reported. */
   readonly peerReleases: Readonly<{ [node: string]: string }>;
 }

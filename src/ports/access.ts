@@ -1,55 +1,55 @@
-/** Who may do what at a node, for those who take calls in. */
+/** Authentication, authorization and user management, as used by a node's servers. */
 import type { ErrorDetails } from '../core/errors.js';
 import type { Grants, Right, Users } from '../core/rights.js';
 
-/** What a caller shows of itself. */
+/** The credentials that a caller presents. */
 export interface Shown {
-  /** `name:secret`. */
+  /** A user token in the form `name:secret`. */
   readonly token: string | undefined;
-  /** The name in its certificate. */
+  /** The name in the caller's TLS certificate. */
   readonly certificate: string | undefined;
 }
 
-/** A caller that has shown who it is. It is asked again at every request: rights change while streams are open. */
+/** An authenticated caller. Check `grants` on every request, because permissions can change while a stream is open. */
 export interface Identity {
-  /** Empty where nobody is asked who he is. */
+  /** The user name; empty if authentication is disabled. */
   readonly name: string;
-  /** What it may do now; undefined: nothing any more. */
+  /** The caller's current permissions; undefined if its access was revoked. */
   readonly grants: Grants | undefined;
 }
 
 export interface Access {
-  /** Who shows this; an error where that is nobody. */
+  /** Authenticates a caller. Returns an error if the credentials match no user. */
   identify(shown: Shown): Identity | ErrorDetails;
-  /** Why it may not do this; undefined: it may. */
+  /** Returns an error if the caller lacks the permission on the prefix. */
   refusal(who: Identity, right: Right, prefix: string): ErrorDetails | undefined;
 }
 
-/** How new what a node knows of the users is: nodes tell each other with every heartbeat. */
+/** The version of a node's user list. Nodes exchange it in heartbeats to detect changes. */
 export interface UserNews {
-  /** False: it has just been started, and serves nobody yet. */
+  /** False until the user list is loaded at startup. The node serves no client before then. */
   readonly isKnown: boolean;
-  /** Rises with every change. */
+  /** Increases with every change to the users. */
   readonly epoch: number;
-  /** Another node is at this epoch. */
+  /** Reports the epoch of a peer's user list. */
   heard(epoch: number): void;
 }
 
 export type UserChange =
   | { readonly action: 'add'; readonly name: string; readonly grants: Grants }
-  /** `rotate` gives it another token. */
+  /** `rotate` replaces the user's token. */
   | { readonly action: 'remove' | 'rotate'; readonly name: string }
-  /** Nobody is asked any more who he is. Refused while there are users. */
+  /** Disables authentication. Refused while any user exists. */
   | { readonly action: 'open' };
 
 export interface UserService {
   readonly users: Users;
-  /** Nobody is asked who he is. */
+  /** True if authentication is disabled. */
   readonly isOpen: boolean;
-  /** When a majority last said so, by this machine's clock in milliseconds since 1970. */
+  /** When a majority last confirmed the user list, in Unix milliseconds. */
   readonly confirmedAtMs: number;
-  /** Asks a majority again; `done` is called also where none answers. */
+  /** Reloads the user list from a majority. Calls `done` even if that fails. */
   confirm(done: () => void): void;
-  /** `token`: of a user that was added or has another one now; it is told this once. */
+  /** Applies a change. After `add` or `rotate`, `done` receives the new token, which cannot be retrieved again. */
   changeUser(change: UserChange, done: (error: ErrorDetails | null, token?: string) => void): void;
 }

@@ -1,4 +1,4 @@
-/** What operators see of a node and ask of it, apart from the wire: at the node's side, and at theirs. */
+/** The server and client interfaces of the Admin service, independent of the transport. */
 import type { NodeStats, PeerStats, RepairStats } from '../core/live/node-stats.js';
 import type { LiveWatcher } from '../core/live/watchers.js';
 import type { Grants } from '../core/rights.js';
@@ -13,98 +13,97 @@ import type { Record } from '../core/register/register.js';
 import type { Editions } from '../core/wire-version.js';
 import type { NodeAddress } from './pipe.js';
 
-/** A node, as its Admin service shows it. */
+/** The node-side implementation of the Admin service. */
 export interface AdminService {
   stats(): NodeStats;
-  /** Tells how it goes until `done` or `refused`; goes on when nobody listens any more. */
+  /** Changes the policy and reports progress until `done` or `refused`. Continues if the caller disconnects. */
   changePolicy(policy: Policy, report: (step: PolicyStep) => void): void;
-  /** A page of this node's conflict ledger, after the name `after` ('': from the beginning). */
+  /** Lists the conflict ledger entries after the cursor `after`. Pass '' for the first page. */
   conflicts(after: string, limit: number, done: ConflictsDone): void;
   /**
-   * What the cluster holds under keys of which this node is a home replica: under the first of them, as much as a message
-   * takes.
+   * Reads full records for a backup, for as many of `keys` as fit in one message. This node must be a replica of each.
    */
   records(keys: readonly string[], done: RecordsDone): void;
-  /** `done` is told why not, or nothing once the cluster has taken it on. */
+  /** Requests a membership change. Calls `done` when it is accepted or refused, without waiting for the rebalance. */
   changeMembers(change: MemberChange, done: (refused: RefusedChange | undefined) => void): void;
 }
 
 export interface RefusedChange {
-  /** UNAVAILABLE: it can be taken on later. OUTCOME_UNKNOWN: it may have been, which asking again settles. */
+  /** UNAVAILABLE: retry later. OUTCOME_UNKNOWN: the change may have been accepted, and repeating it is safe. */
   readonly code: 'INVALID_ARGUMENT' | 'UNAVAILABLE' | 'OUTCOME_UNKNOWN';
   readonly reason: string;
 }
 
-/** `records`: null where a key has no value. `missing`: as in {@link RecordReport}. */
+/** `records` holds null for a key with no value. For `missing`, see {@link RecordReport}. */
 export type RecordsDone = (
   error: Error | null,
   records: readonly (Record | null)[],
   missing: readonly string[],
 ) => void;
 
-/** `next`: where the following page begins; undefined: there is none. */
+/** `next` is the cursor of the next page; undefined on the last page. */
 export type ConflictsDone = (error: Error | null, conflicts: readonly Conflict[], next: string | undefined) => void;
 
-/** What a node tells, once a second, to whoever watches it. */
+/** Publishes a node's live statistics once per second. */
 export interface LiveSource {
-  /** Returns what ends it; undefined: too many watch already. */
+  /** Returns an unsubscribe function, or undefined if the subscriber limit is reached. */
   watch(watcher: LiveWatcher): (() => void) | undefined;
 }
 
-/** The Admin service of one node, from outside. Every call rejects with a FulcrumError. */
+/** A client of one node's Admin service. Failed calls reject with a FulcrumError. */
 export interface AdminCalls {
   status(timeoutMs: number): Promise<NodeReport>;
-  /** Resolves with the last step; ending the call, as by its timeout, does not end the change. */
+  /** Resolves with the final step. A timeout ends the call but does not cancel the policy change. */
   changePolicy(policy: Policy, timeoutMs: number, hear?: (step: PolicyStep) => void): Promise<PolicyStep>;
-  /** A page of the node's conflict ledger, after the name `after`; '': from the beginning. */
+  /** Lists the conflict ledger entries after the cursor `after`. Pass '' for the first page. */
   conflicts(after: string, limit: number, timeoutMs: number): Promise<ConflictPage>;
-  /** What the cluster holds under the first of these keys, of which the node is a home replica. */
+  /** Reads full records for as many of `keys` as fit in one message. The node must be a replica of each. */
   records(keys: readonly string[], timeoutMs: number): Promise<RecordReport>;
-  /** Resolves once the cluster has taken it on. */
+  /** Resolves once the change is accepted, without waiting for the rebalance. */
   changeMembers(change: MemberChange, timeoutMs: number): Promise<void>;
   users(timeoutMs: number): Promise<UserReport>;
-  /** Resolves with the token of a user that was added or has another one now; else ''. */
+  /** Resolves with the new token after `add` or `rotate`, and otherwise with ''. */
   changeUser(change: UserChange, timeoutMs: number): Promise<string>;
   close(): void;
 }
 
 export interface RecordReport {
-  /** Records as nodes keep them on disk, in the order of the keys; empty where there is no value. */
+  /** Records in their on-disk encoding, in request order. A key with no value has an empty array. */
   readonly records: readonly Uint8Array[];
   /** The node's clock. */
   readonly clock: Micros;
-  /** Home replicas without which one of the keys was read. */
+  /** Replicas that did not take part in at least one of the reads. */
   readonly missing: readonly string[];
 }
 
 /** The users as one node knows them. */
 export interface UserReport {
   readonly users: readonly (Grants & { readonly name: string })[];
-  /** Nobody is asked who he is. */
+  /** True if authentication is disabled. */
   readonly isOpen: boolean;
-  /** When a majority last said so, in milliseconds since 1970. */
+  /** When a majority last confirmed the user list, in Unix milliseconds. */
   readonly confirmedAtMs: number;
 }
 
-/** What one node knows of the members, and its own part in their change. */
+/** One node's view of the membership, and its rebalance progress. */
 export interface MemberReport extends Standing, Membership {
-  /** Rises with every change; the higher one holds. */
+  /** Increases with every membership change; the highest epoch wins. */
   readonly epoch: number;
-  /** Addresses of every node, those included that come or go. */
+  /** The addresses of all nodes, including joining and leaving ones. */
   readonly addresses: Readonly<{ [node: string]: MemberAddress }>;
-  /** What was asked for and is not reached yet; null: nothing. */
+  /** The target membership; null if no change is pending. */
   readonly goal: Membership | null;
-  /** Where keys are going now; null: nowhere. */
+  /** The membership after the current rebalance step; null if none is running. */
   readonly next: Membership | null;
-  /** Whether nodes that give keys up do not vote for them any more; before that, others only copy. */
+  /** False during the bulk copy. True once the outgoing replicas have stopped voting. */
   readonly isSettling: boolean;
-  /** Share of its part in this step that the node has done, 0 to 1. */
+  /** This node's progress in the current rebalance step, from 0 to 1. */
   readonly moved: number;
-  /** Nodes whose loss was accepted, and that do not vote yet. */
+  /** Nodes whose data was declared lost and that have not recovered yet. */
   readonly lost: readonly string[];
 }
 
-/** What one node says of itself. */
+/** A node's reply to a status request. */
 export interface NodeReport extends Editions {
   readonly cluster: string;
   readonly node: string;
@@ -112,68 +111,66 @@ export interface NodeReport extends Editions {
   readonly incarnation: string;
   readonly replicas: number;
   readonly nodes: readonly NodeAddress[];
-  /** The other nodes that it can reach now, by name. */
+  /** The ids of the peers that the node can currently reach. */
   readonly reachable: readonly string[];
   readonly ready: boolean;
   readonly members: MemberReport;
   readonly policy: Policy;
-  /** Rises with every change of the policy; the higher one holds. */
+  /** Increases with every policy change; the highest epoch wins. */
   readonly policyEpoch: number;
-  /** Whether receipts claim what the policy promises: not while a stronger one is being settled. */
+  /** Whether the policy's guarantees apply. False while a switch to a stronger policy is in progress. */
   readonly policySettled: boolean;
-  /**
-   * Share of what has to be settled for a stronger policy that the node has done, 0 to 1; 1 where nothing has to be.
-   */
+  /** The node's progress in switching to a stronger policy, from 0 to 1. It is 1 if no switch is pending. */
   readonly settlingProgress: number;
   readonly peers: readonly Omit<PeerStats, 'phi' | 'heardMsAgo' | 'queuedBytes'>[];
-  /** `comparing` is empty where it compares with nobody. */
+  /** Repair status. `comparing` is empty if no anti-entropy comparison is running. */
   readonly repair: Omit<RepairStats, 'comparing' | 'mended'> & { readonly comparing: string };
 }
 
-/** How a change of the policy goes; the last one is `done` or `refused`. */
+/** A progress report of a policy change. The final one has the phase `done` or `refused`. */
 export interface PolicyStep {
   readonly phase: 'announcing' | 'settling' | 'done' | 'refused';
-  /** Policy of the node that was asked. */
+  /** The current policy of the reporting node. */
   readonly policy: Policy;
   readonly policyEpoch: number;
-  /** Nodes that have not done yet what the phase asks of them. */
+  /** The nodes that have not completed this phase. */
   readonly waitingFor: readonly string[];
   /** Share of the work that is done, 0 to 1. */
   readonly settledShare: number;
   /** Keys whose copies differed. */
   readonly keys: number;
-  /** Empty unless it was refused. */
+  /** Why the change was refused; otherwise empty. */
   readonly reason: string;
 }
 
 /** One of the two writes of a conflict. */
 export interface ReportedSide {
-  /** Opaque, as in receipts. */
+  /** The opaque version string, as in receipts. */
   readonly version: string;
-  /** The node that coordinated the write, or the client that minted it. */
+  /** The node that coordinated the write, or the client that created it. */
   readonly writer: string;
   readonly writtenAtMs: number;
-  /** Undefined: a deletion, or a value too long to be kept whole. */
+  /** Undefined for a delete, or for a value that the ledger truncated. */
   readonly value: unknown;
   readonly deleted: boolean;
-  /** Length of the whole value. */
+  /** The value's length before truncation. */
   readonly valueBytes: number;
 }
 
-/** A write that was acknowledged, or may have been, and that another one took the place of without knowing it. */
+/** A possibly acknowledged write that was discarded in favour of a concurrent write. */
 export interface ReportedConflict {
   readonly key: string;
   readonly discarded: ReportedSide;
   readonly winner: ReportedSide;
-  /** False: the winner may have been made knowing the discarded write. */
+  /** False if the winner may have been an ordinary overwrite of the discarded write. */
   readonly certain: boolean;
-  /** The nodes that held the discarded write: its side of a partition. */
+  /** The nodes that held the discarded write. */
   readonly heldBy: readonly string[];
   readonly seenAtMs: number;
 }
 
 export interface ConflictPage {
   readonly conflicts: readonly ReportedConflict[];
-  /** Where the next page begins; empty: there is none. */
+  /** The cursor of the next page; empty on the last page. */
   readonly next: string;
 }

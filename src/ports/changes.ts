@@ -1,4 +1,4 @@
-/** Which keys change, as a node tells it to whoever follows its log. */
+/** Change streams, through which a node notifies watchers of changed keys. */
 import type { KeyChange } from '../core/watch/change-history.js';
 import type { LogPlace } from '../core/watch/coverage.js';
 import type { KeyRange } from '../core/scan/key-range.js';
@@ -6,30 +6,30 @@ import type { KeyRange } from '../core/scan/key-range.js';
 export type ChangedRange = Pick<KeyRange, 'from' | 'to'>;
 
 export interface ChangePage extends LogPlace {
-  /** The newest change of each key; those that lie between two pages are left out where a later one is told. */
+  /** The latest change of each key. Intermediate changes are omitted. */
   readonly changes: readonly KeyChange[];
-  /** How far the log reached when the node was asked. */
+  /** The end position of the change log when the stream was opened. */
   readonly end: number;
 }
 
 export interface ChangeListener {
   /**
-   * The first page comes at once, and without changes: its place is the one that was asked for, or, where the log does not
-   * reach back to that, the present end.
+   * Receives a page. The first page arrives immediately and is empty. It carries the requested position, or the log's
+   * current end if that position is no longer available.
    */
   page(page: ChangePage): void;
-  /** Called once, unless the listener ended it. */
+  /** Called once when the stream ends, unless the listener closed it. */
   ended(reason: Error): void;
 }
 
 export interface Follower {
-  /** The parts of the key space that it may hear of, none of which touch. */
+  /** The disjoint key ranges that the subscriber may see. */
   readonly ranges: readonly ChangedRange[];
-  /** The place from which on it wants to hear; undefined: from now on. */
+  /** The position to resume from; undefined for future changes only. */
   readonly since: LogPlace | undefined;
-  /** False: it takes no more before `resume` is called. */
+  /** Delivers a page. Returning false applies backpressure: no more pages are sent until `resume` is called. */
   take(page: ChangePage): boolean;
-  /** Nothing follows: it has to ask anew. */
+  /** Ends the stream. The subscriber must open a new one to continue. */
   end(reason: string): void;
 }
 
@@ -38,18 +38,18 @@ export interface Following {
   stop(): void;
 }
 
-/** What a node takes in. */
+/** The node side of a change stream. */
 export interface ChangeSource {
   follow(follower: Follower): Following;
 }
 
-/** A way to the logs of nodes. */
+/** The client side of a change stream. */
 export interface ChangeTransport {
   /**
    * Opens a change stream and returns a function that closes it.
    *
-   * @param since - where to resume; undefined: from now on
-   * @param node - the node that is wanted, if the address leads to several. Another one may still answer.
+   * @param since - the position to resume from; undefined for future changes only
+   * @param node - the preferred node if the address leads to several; another one may still answer
    */
   follow(
     address: string,

@@ -1,25 +1,25 @@
-/** Faults inside a node, for tests. A node that was not started for chaos has none of it. */
+/** Clock and disk fault injection, available only on nodes started with `chaos` enabled. */
 
 export interface ClockFault {
-  /** Added to the machine's clock from now on. */
+  /** The offset added to the system clock. */
   readonly offsetMs: number;
-  /** How much too fast it then runs, in millionths; below zero too slow. */
+  /** Clock drift in parts per million. A negative value slows the clock. */
   readonly driftPpm: number;
 }
 
 export interface DiskFault {
-  /** Writes are held back in memory, unsynced and unanswered. */
+  /** If true, writes are held in memory and neither synced nor acknowledged. */
   readonly stalled: boolean;
-  /** Every write takes so much longer. */
+  /** The latency added to every write. */
   readonly writeDelayMs: number;
 }
 
 export interface ChaosState extends DiskFault {
   readonly node: string;
-  /** How wrong the clock is now, drift included. */
+  /** The current clock error, including accumulated drift. */
   readonly clockErrorMs: number;
   readonly driftPpm: number;
-  /** Writes that wait in memory now. */
+  /** The number of writes currently held in memory. */
   readonly heldWrites: number;
 }
 

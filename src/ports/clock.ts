@@ -1,13 +1,13 @@
 import type { Micros } from '../core/register/ballot.js';
 
-/** Time and scheduling. The simulator passes its own; nothing in core, node or client asks the machine. */
+/** Time and scheduling. Core, node and client code use only this interface, so that the simulator can control time. */
 export interface Clock {
-  /** The physical clock, which may be wrong and may jump. */
+  /** Wall-clock time, which may be wrong and may jump. */
   physicalMicros(): Micros;
-  /** Never goes back; only differences mean anything. Milliseconds, with a fraction. */
+  /** Monotonic time in fractional milliseconds, with an arbitrary origin. */
   monotonicMs(): number;
   setTimer(delayMs: number, run: () => void): Timer;
-  /** Runs once what is ready now has been handled (setImmediate): the moment at which batches are closed. */
+  /** Runs the callback after pending I/O, like setImmediate. Used to flush batches. */
   defer(run: () => void): void;
 }
 

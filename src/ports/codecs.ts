@@ -1,4 +1,4 @@
-/** What a node keeps and sends, as bytes. */
+/** Binary codecs for the data that a node stores and replicates. */
 import type { Ballot } from '../core/register/ballot.js';
 import type { Conflict } from '../core/repair/conflict-ledger.js';
 import type { FollowContext, FollowMessage } from '../core/register/owner-path.js';
@@ -10,42 +10,44 @@ export interface Follows {
   readonly messages: readonly FollowMessage[];
 }
 
-/** An owner's writes, with what `pack` made of them. */
+/** A batch of owner-path writes together with its encoding. */
 export interface PackedFollows extends Follows {
   readonly packed: Uint8Array;
 }
 
-/** What a frame of an owner's writes is on the wire, and in the logs of all who take it in. */
+/** Encodes a batch of owner-path writes. The same bytes are sent to replicas and appended to their write-ahead logs. */
 export interface FollowCodec {
   pack(follows: Follows): Uint8Array;
-  /** Throws for anything that `pack` did not make. */
+  /** Throws if the bytes are malformed. */
   unpack(bytes: Uint8Array): Follows;
 }
 
 /**
- * How a record is read from memory; a busy key's window is several times its value. `whole`: a copy of all of it.
- * `windowless`: a copy with an empty window, to be shown to a reader and nobody else. `lent`: nothing is copied, so value and
- * window may not be looked at once any record has changed.
+ * How much of a cached record to copy, since a busy key's operation window is several times the size of its value.
+ *
+ * - `whole`: a full copy.
+ * - `windowless`: a copy with an empty window, only for serving reads.
+ * - `lent`: no copy. The value and window become invalid as soon as any record changes.
  */
 export type Reading = 'whole' | 'windowless' | 'lent';
 
-/** A record as bytes: on disk with a checksum, in memory without. */
+/** Encodes records for disk (`encode`, with a checksum) and for the cache (`write`, without one). */
 export interface RecordCodec {
-  /** Short-lived bytes: write them out or copy them. Throws for a record that cannot be. */
+  /** Returns a temporary buffer that the caller must write out or copy. Throws for an invalid record. */
   encode(record: Record): Uint8Array;
-  /** Keeps nothing of `bytes`. Throws for what was not encoded so. */
+  /** Returns a record that shares no memory with `bytes`. Throws if they are corrupt. */
   decode(bytes: Uint8Array): Record;
-  /** How many bytes `write` takes. */
+  /** Returns the number of bytes that `write` needs. */
   sizeOf(record: Record): number;
-  /** Throws for a record that cannot be. */
+  /** Encodes the record at offset `at`. Throws for an invalid record. */
   write(record: Record, bytes: Uint8Array, at: number): void;
-  /** What `write` has put there in this process, which is trusted. */
+  /** Decodes, without validation, a record that this process encoded with `write`. */
   read(bytes: Uint8Array, at: number, end: number, reading: Reading): Record;
-  /** The same of its accepted ballot alone. */
+  /** Like `read`, but decodes only the accepted ballot. */
   readAccepted(bytes: Uint8Array, at: number): Ballot;
 }
 
-/** What a node notes beside its records, as bytes. Unpacking throws for what was not packed so. */
+/** Encodes hints and conflict ledger entries. Unpacking throws on malformed input. */
 export interface NoteCodec {
   packHint(hint: KeptHint): Uint8Array;
   unpackHint(bytes: Uint8Array): KeptHint;

@@ -1,9 +1,9 @@
-/** What makes a cursor a text that nobody else can make. */
+/** Signs cursors and encodes them as text. */
 export interface CursorSeal {
-  /** At least 16 bytes that only who knows the secret can tell. */
+  /** Returns a message authentication code of at least 16 bytes. */
   mac(secret: string, bytes: Uint8Array): Uint8Array;
-  /** Letters, digits, `-` and `_` alone, for URLs. */
+  /** Encodes bytes as URL-safe text: letters, digits, `-` and `_`. */
   toText(bytes: Uint8Array): string;
-  /** undefined: this is no text that `toText` makes. */
+  /** Reverses `toText`. Returns undefined if the text is malformed. */
   fromText(text: string): Uint8Array | undefined;
 }

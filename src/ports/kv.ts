@@ -1,26 +1,23 @@
 import type { Identity } from './access.js';
 import type { GetRequest, Reply, Request, ValueReply } from '../core/request.js';
 
-/** Who asks; nothing but `who` is proven. */
+/** The origin of a request. Only `who` is authenticated. */
 export interface Caller {
-  /** The name by which the caller's limit knows it. */
+  /** The client name used for rate limiting. */
   readonly client: string;
-  /** host:port from which it asks: what it has under way is counted by that. */
+  /** The caller's host:port, used to count its requests in flight. */
   readonly connection: string;
-  /** The user; undefined where nobody is asked who he is. */
+  /** The authenticated user; undefined if authentication is disabled. */
   readonly who?: Identity | undefined;
 }
 
 /**
- * A node as its clients see it: every request is answered exactly once, also when it failed. Whoever takes requests in
- * from outside has looked whether key, value and range are what they may be (core/limits).
+ * A node's key-value interface. Every request gets exactly one reply, even on failure. The server that receives a
+ * request must first validate its key, value and range (core/limits).
  */
 export interface Kv {
-  /** `caller`: where it is known and matters. */
+  /** Runs a request. Pass `caller` to apply per-client limits and permissions. */
   execute(request: Request, done: (reply: Reply) => void, caller?: Caller): void;
-  /**
-   * The answer to a read that takes no more than a look at what is in memory. undefined: nothing was done, and `execute`
-   * has the answer, or says why there is none.
-   */
+  /** A synchronous fast path for reads served from memory. If it returns undefined, call `execute` instead. */
   glance?(request: GetRequest, caller?: Caller): ValueReply | undefined;
 }

@@ -1,21 +1,21 @@
 import type { Checksum } from '../core/log/entry.js';
 
-/** A file of a node's log. */
+/** One file of the write-ahead log. */
 export interface Segment {
-  /**
-   * The whole segment, synced before it is shown: what a process saw may not be taken back by a power cut. Once, at the
-   * start.
-   */
+  /** Reads the whole segment, once, at startup. Syncs it first, so that a power cut cannot undo data already read. */
   read(): Uint8Array;
-  /** Makes the room that it needs, and more: a segment that ends with an entry was cut. Calls back later, once the bytes are synced; one write at a time. */
+  /**
+   * Writes the bytes and calls back asynchronously once they are synced. Only one write may be in flight. The file is
+   * always extended beyond the write, so that recovery can detect truncation.
+   */
   write(at: number, bytes: Uint8Array, done: (error: Error | null) => void): void;
 }
 
-/** Where a node's log is. */
+/** The storage of a node's write-ahead log. */
 export interface LogDisk {
-  /** Segments that are there, in any order. */
+  /** The existing segments, in any order. */
   readonly segments: readonly Segment[];
-  /** A further one, empty. */
+  /** Creates an empty segment. */
   add(): Segment;
   readonly checksum: Checksum;
   close(): void;

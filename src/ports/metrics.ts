@@ -1,15 +1,15 @@
-/** Measurements by name, as monitoring systems know them. */
+/** Metric types, following the Prometheus data model. */
 export type Labels = Readonly<Record<string, string>>;
 
 export type MetricFamily = CounterFamily | GaugeFamily | HistogramFamily;
 
 interface FamilyHead {
-  /** The name, with the unit at its end. */
+  /** The metric name, with its unit as a suffix. */
   readonly name: string;
   readonly help: string;
 }
 
-/** A number that only grows while the process lives. */
+/** A value that only increases until the process restarts. */
 interface CounterFamily extends FamilyHead {
   readonly kind: 'counter';
   readonly samples: readonly Sample[];
@@ -22,7 +22,7 @@ interface GaugeFamily extends FamilyHead {
 
 export interface HistogramFamily extends FamilyHead {
   readonly kind: 'histogram';
-  /** Upper bounds of the buckets, rising. */
+  /** Upper bounds of the buckets, in ascending order. */
   readonly bounds: readonly number[];
   readonly series: readonly HistogramSeries[];
 }
@@ -36,11 +36,11 @@ export interface HistogramSeries {
   readonly labels: Labels;
   readonly count: number;
   readonly sum: number;
-  /** Counts, not cumulative; one longer than the bounds, the last one holding everything above them. */
+  /** Non-cumulative counts for each bound, plus an overflow bucket. */
   readonly buckets: readonly number[];
 }
 
-/** What a monitoring system scrapes. */
+/** Renders the body of the /metrics endpoint. */
 export interface MetricsPage {
   scrape(): Promise<{ readonly contentType: string; readonly text: string }>;
 }

@@ -12,15 +12,18 @@ import type { PackedFollows } from './codecs.js';
 import type { RepairReply, RepairRequest } from '../core/repair/repair-message.js';
 import type { Reply, Request } from '../core/request.js';
 
-/** Requests carry the epochs they were made under; a replica refuses others (PROTOCOL.md, "per replica"). */
+/**
+ * The sender's policy and membership epochs, which let a replica reject stale requests (docs/protocol.md rules 18 and
+ * 19).
+ */
 export interface Epochs {
   readonly policy: number;
   readonly config: number;
 }
 
 /**
- * A batch on a link. All messages of a frame are of one kind, so that each field is one column.
- * `bulk` frames hold large values and travel on a second stream.
+ * A batch of requests to a peer. All its messages have the same kind, so that they can be encoded in columns. `bulk`
+ * frames hold large values and use a second stream.
  */
 export type RequestFrame =
   | (FrameHead & { readonly kind: 'prepare'; readonly messages: readonly PrepareMessage[] })
@@ -30,28 +33,28 @@ export type RequestFrame =
   | (FrameHead & { readonly kind: 'forward'; readonly messages: readonly Request[] })
   | (FrameHead & { readonly kind: 'repair'; readonly messages: readonly RepairRequest[] });
 
-/** Writes by the owner of their keys, one round for all of them. */
+/** A batch of owner-path writes, replicated in one round trip. */
 export interface FollowFrame extends FrameHead, PackedFollows {
   readonly kind: 'follow';
 }
 
-/** Reads: are these still the accepted ballots? */
+/** A batch of reads that only checks whether the replica has the same accepted ballots. */
 interface CompareFrame extends FrameHead {
   readonly kind: 'compare';
   readonly messages: readonly ReadMessage[];
 }
 
-/** Latency writes, each under its own ballot. */
+/** A batch of last-writer-wins writes. */
 interface WriteFrame extends FrameHead {
   readonly kind: 'write';
   readonly messages: readonly WriteMessage[];
 }
 
-/** A frame that is answered as a whole ({@link AgreedFrame}). */
+/** A batch that gets a single reply ({@link AgreedFrame}) instead of one per message. */
 export type WholeFrame = FollowFrame | CompareFrame | WriteFrame;
 
 interface FrameHead {
-  /** Chosen by the sender; replies name it. */
+  /** The frame id, chosen by the sender and returned as `to` in replies. */
   readonly id: number;
   readonly bulk: boolean;
   readonly epochs: Epochs;
@@ -59,13 +62,13 @@ interface FrameHead {
 
 export interface Heartbeat {
   readonly kind: 'heartbeat';
-  /** The asker's monotonic clock, given back unchanged. */
+  /** The sender's monotonic time, echoed in the reply to measure the round trip. */
   readonly sentMs: number;
 }
 
 export type ReplyFrame =
   | AgreedFrame
-  /** The same answer for these messages of frame `to`; null: for all of them. */
+  /** One reply shared by the messages at `indexes` in frame `to`, or by all of them if `indexes` is null. */
   | {
       readonly kind: 'uniform';
       readonly to: number;
@@ -73,7 +76,7 @@ export type ReplyFrame =
       readonly indexes: readonly number[] | null;
       readonly reply: 'accepted' | 'same';
     }
-  /** One answer for each of these messages. */
+  /** One reply for each message listed in `indexes`. */
   | {
       readonly kind: 'replies';
       readonly to: number;
@@ -95,12 +98,12 @@ export type ReplyFrame =
       readonly indexes: readonly number[];
       readonly replies: readonly RepairReply[];
     }
-  /** `users`: the epoch of what the node knows of them. */
+  /** `users` is the epoch of the responder's user list. */
   | { readonly kind: 'heartbeat'; readonly sentMs: number; readonly clock: Micros; readonly users: number };
 
 /**
- * The answer to a frame as a whole: this replica holds, durably, what the frame names, but for these of its messages. It
- * says nothing about them: each is asked for by itself.
+ * Confirms that the replica durably holds every state in a batch, except for the messages listed in `exceptions`. The
+ * coordinator retries those individually.
  */
 export interface AgreedFrame {
   readonly kind: 'agreed';
@@ -110,19 +113,18 @@ export interface AgreedFrame {
 }
 
 /**
- * Frames between the nodes of a cluster. Each node opens a link to every other one: its requests go out on
- * that link and the answers come back on it. A frame is delivered at most once and may be lost with its link. With each
- * goes the position of its sender's log ({@link LinkReceiver.position}).
+ * The transport between nodes. Each node opens a link to every peer, on which it sends requests and receives replies. A
+ * frame is delivered at most once, and carries its sender's WAL position ({@link LinkReceiver.position}).
  */
 export interface PeerTransport {
   start(receiver: LinkReceiver): void;
-  /** The nodes of the cluster from now on; links to others end. */
+  /** Sets the cluster's members, and closes links to any other node. */
   know(members: Readonly<{ [node: string]: MemberAddress }>): void;
-  /** Sends to the links this node opened. Encoded once for all of `to`; dropped for those that are not up. */
+  /** Encodes the frame once and sends it to each peer in `to`. Peers whose link is down are skipped. */
   send(to: readonly string[], frame: RequestFrame | Heartbeat): void;
-  /** Bytes accepted by `send` that the peer's stream has not taken yet. */
+  /** Returns the bytes waiting in the send queue for this peer. */
   queuedBytes(peer: string): number;
-  /** Drops the link to a peer and dials again: for one that is open but silent. */
+  /** Reconnects to a peer whose link is open but unresponsive. */
   reset(peer: string): void;
   stop(): Promise<void>;
 }
@@ -130,23 +132,23 @@ export interface PeerTransport {
 /** The process at the other end of a link. */
 export interface LinkEnd {
   readonly process: ProcessId;
-  /** The node's log, as that process found it when it started. */
+  /** The WAL id and position that the process found at startup. */
   readonly log: LogMark;
 }
 
 export interface LinkReceiver {
-  /** This node's own log, as it says it to whoever it meets. */
+  /** The WAL id and position that this node reports in handshakes. */
   readonly log: LogMark;
-  /** Up to where this node's log is durable, when a frame leaves (PROTOCOL.md rule 2a). */
+  /** Returns the durable WAL position to attach to an outgoing frame (docs/protocol.md rule 2a). */
   position(): number;
-  /** A process has dialled this node. False: its link is not taken, since a later process of its node is there. */
+  /** Called for an incoming link. Returns false to reject it because a newer process of that node is known. */
   met(end: LinkEnd): boolean;
-  /** The link that this node opened is up, and this is who answers there. */
+  /** Called when an outgoing link is established. */
   up(end: LinkEnd): void;
-  /** The link is gone; whatever was asked on it will not be answered. */
+  /** Called when an outgoing link closes. Its pending requests will get no reply. */
   down(peer: string, reason: string): void;
-  /** An answer on a link this node opened. */
+  /** Called for each reply on an outgoing link. */
   answered(from: ProcessId, position: number, frame: ReplyFrame): void;
-  /** A request on a link that a peer opened; `respond` sends on that link, and does nothing once it is gone. */
+  /** Called for each request on an incoming link. `respond` does nothing once that link has closed. */
   asked(from: ProcessId, position: number, frame: RequestFrame | Heartbeat, respond: (frame: ReplyFrame) => void): void;
 }

@@ -3,21 +3,21 @@ import type { Policy } from '../core/policy.js';
 import type { Reply, Request } from '../core/request.js';
 import type { Move } from '../core/ring.js';
 
-/** What a node says of itself and its cluster when a client connects. */
+/** The handshake in which a node describes itself and its cluster to a client. */
 export interface Hello {
   readonly cluster: string;
   readonly process: ProcessId;
   readonly policy: Policy;
-  /** Epoch of the policy: of two nodes that say different ones, the higher knows better. */
+  /** If two nodes report different policies, the higher epoch is current. */
   readonly policyEpoch: number;
-  /** Home replicas of a key. */
+  /** The replication factor. */
   readonly replicas: number;
   readonly nodes: readonly NodeAddress[];
-  /** Where keys are moving; null: nowhere. */
+  /** The rebalance step in progress, if any. */
   readonly move: Move | null;
-  /** Nodes whose loss was accepted and that do not vote yet: majorities do without them. Left out where there are none. */
+  /** Nodes whose data was declared lost and that do not vote yet. Omitted if there are none. */
   readonly lost?: readonly string[] | undefined;
-  /** Epoch of the members: of two nodes that say different ones, the higher knows better. */
+  /** If two nodes report different memberships, the higher epoch is current. */
   readonly membersEpoch: number;
   readonly clock: Micros;
 }
@@ -29,7 +29,7 @@ export interface NodeAddress {
 }
 
 export interface PipeRequest {
-  /** Chosen by the client, unique on its pipe; the reply names it. */
+  /** The request id, unique on this stream and echoed in the reply. */
   readonly id: number;
   readonly request: Request;
 }
@@ -39,25 +39,25 @@ export interface PipeReply {
   readonly reply: Reply;
 }
 
-/** The long-lived stream from a client to one node. */
+/** A long-lived multiplexed stream from a client to one node. */
 export interface Pipe {
-  /** Hands over one batch. Each request is answered at most once; what is unanswered when the pipe closes never will be. */
+  /** Sends a batch. Each request gets at most one reply, and none after the stream closes. */
   send(batch: readonly PipeRequest[]): void;
-  /** Sends bytes to be sent back untouched: the ceiling that the benchmark measures against. */
+  /** Asks the node to echo the payloads. Benchmarks use this to measure the transport alone. */
   echo(batch: readonly { readonly id: number; readonly key: string; readonly value: Uint8Array }[]): void;
-  /** Bytes handed over that the stream has not taken yet. */
+  /** The bytes waiting in the send queue. */
   readonly queuedBytes: number;
   close(): void;
 }
 
 export interface PipeEvents {
   opened(hello: Hello): void;
-  /** The node says something else of itself or its cluster by now. */
+  /** Called when the node sends an updated handshake, such as after a policy or membership change. */
   changed(hello: Hello): void;
   /** `clock` is the node's clock when it sent this batch. */
   replied(batch: readonly PipeReply[], clock: Micros): void;
   echoed(ids: readonly number[]): void;
-  /** Called once, also when the pipe could not be opened. */
+  /** Called once when the stream closes or fails to open. */
   closed(reason: Error): void;
 }
 

@@ -1,7 +1,7 @@
-/** Randomness, from the machine or from a seed. */
+/** A source of random numbers, which the simulator replaces with a seeded one. */
 export interface Random {
   /** Uniform in [0, 1). */
   unit(): number;
-  /** 64 bits as 16 lower-case hexadecimal digits: an incarnation. */
+  /** Returns 64 random bits as 16 lower-case hexadecimal digits. */
   hex64(): string;
 }

@@ -7,18 +7,17 @@ export interface StoreEntry {
   readonly record: Record;
 }
 
-/** What a record becomes; null: it is removed (PROTOCOL.md rule 17). */
+/** A key's new record, or null to purge it (docs/protocol.md rule 17). */
 export interface StoreChange {
   readonly key: string;
   readonly record: Record | null;
-  /** True: the key had a value and has one now, so that listings of keys are as they were. */
+  /** True if the key has a value both before and after, so that key listings are unaffected. */
   readonly overwrites?: boolean;
 }
 
 /**
- * What a node keeps besides its records, in name order within a space: `meta` its own facts, `hint` writes kept for
- * others, `conflict` the ledger, `place` where each key stands in its Merkle tree,
- * `tombstone` keys that were deleted, `log` up to where the log has been brought over.
+ * The namespaces of a node's metadata entries, each sorted by name: `meta` (node state), `hint` (hinted handoff),
+ * `conflict` (conflict ledger), `place` (Merkle leaf index), `tombstone` (deleted keys) and `log` (WAL checkpoint).
  */
 export const NOTE_SPACES = ['meta', 'hint', 'conflict', 'place', 'tombstone', 'log'] as const;
 export type NoteSpace = (typeof NOTE_SPACES)[number];
@@ -31,27 +30,24 @@ export interface Note {
 export interface NoteChange {
   readonly space: NoteSpace;
   readonly name: string;
-  /** null: it is removed. */
+  /** Null deletes the entry. */
   readonly bytes: Uint8Array | null;
 }
 
-/** Writes that came together, and are logged as they came instead of the records that they made. */
+/** A batch of replicated operations. The WAL stores its wire bytes instead of the resulting records. */
 export interface StoreFrame {
   readonly bytes: Uint8Array;
-  /** The records that were made, for whoever reads. */
+  /** The resulting records, used to serve reads. */
   readonly changes: readonly StoreChange[];
 }
 
-/**
- * Makes the records of a frame again when a log is replayed. What is there may be newer than the frame, as the store
- * behind the log is: then nothing changes.
- */
+/** Recomputes a frame's records during WAL replay. Records that are already newer than the frame are left unchanged. */
 export interface FrameReplay {
   keysOf(bytes: Uint8Array): readonly string[];
   replay(bytes: Uint8Array, recordOf: (key: string) => Record | undefined): readonly StoreChange[];
 }
 
-/** Frames come first: a key that was changed otherwise too is among the records, with its newest one. */
+/** An atomic write. `frames` apply first; if a key is also in `records`, that record is its newest. */
 export interface StoreBatch {
   readonly frames?: readonly StoreFrame[];
   readonly records: readonly StoreChange[];
@@ -63,40 +59,39 @@ export interface RecordPage {
   readonly more: boolean;
 }
 
-/** Says that a record of this key was written whose value expires at this time. */
+/** An entry of the expiry index. */
 export interface Expiry {
   readonly key: string;
   readonly expiresAt: Micros;
 }
 
-/** Called back once: with what was asked for, or with why there is none. */
+/** An error-first callback that is called exactly once. */
 export type Done<T> = (error: Error | null, result: T) => void;
 
 /** Durable records of one node. Every implementation passes test/conformance/store.ts. */
 export interface Store {
-  /** One record for each key, in order; undefined where there is none. Sees every write that has called back. */
+  /** Reads one record per key, or undefined for a missing key. Sees every completed write. */
   read(keys: readonly string[], done: Done<readonly (Record | undefined)[]>): void;
-  /** All of the batch or nothing, synced to disk before it calls back (PROTOCOL.md rule 3). */
+  /** Writes the batch atomically, and calls back after it is synced to disk (docs/protocol.md rule 3). */
   write(batch: StoreBatch, done: (error: Error | null) => void): void;
-  /** The keys of a range, in its order, that are found among the next `limit` records, mere promises counted too. */
+  /** Lists the keys in a range. Examines at most `limit` records, including those that hold only a promise. */
   list(range: KeyRange, limit: number, done: Done<KeyPage>): void;
-  /** Every record, tombstones and mere promises too, in byte order of the keys, after `after` ('': from the beginning). */
+  /** Pages through all records in key order, including tombstones and bare promises. Pass '' as `after` to start. */
   scan(after: string, limit: number, done: Done<RecordPage>): void;
-  /** Notes of one space whose names begin with `prefix`, in byte order, after `after`: one of them, or '' for all. */
+  /** Pages through the metadata entries with this name prefix, in byte order. Pass '' as `after` to start. */
   notes(space: NoteSpace, prefix: string, after: string, limit: number, done: Done<readonly Note[]>): void;
   /**
-   * Values that expire at `until` or before, by time and then by key, after `after` (null: from the beginning). Each is
-   * as durable as the record it was written with. One that is out of date, since the record has changed, may still be
-   * among them; records written before stores kept expiries are not.
+   * Pages through the expiry index up to `until`, ordered by time and key. Pass null as `after` to start. Entries are
+   * written atomically with their records but may be outdated. Records older than the index have no entry.
    */
   expiring(after: Expiry | null, until: Micros, limit: number, done: Done<readonly Expiry[]>): void;
-  /** Drops expiries that are out of date, in order with the writes: a later write brings them back. */
+  /** Deletes outdated expiry index entries. Ordered with writes, so a later write can add an entry again. */
   forgetExpiries(expiries: readonly Expiry[], done: (error: Error | null) => void): void;
   close(): Promise<void>;
 }
 
-/** A store whose writes are entries of a log. */
+/** A store backed by a write-ahead log. */
 export interface LoggedStore extends Store {
-  /** Every entry of the log up to this one is synced. */
+  /** The position of the last synced WAL entry. */
   readonly position: number;
 }

@@ -1,19 +1,19 @@
-/** What those who dial show of themselves, and by what they believe whoever answers. */
+/** The credentials for an outgoing connection. */
 
 export interface Credentials {
-  /** Undefined: connections are plain. */
+  /** Undefined for plaintext connections. */
   readonly tls?: Tls | undefined;
-  /** `name:secret`, of a user; undefined: the certificate says who it is, if anything does. */
+  /** A user token in the form `name:secret`. Without one, the certificate identifies the user. */
   readonly token?: string | undefined;
 }
 
-/** Mutual TLS: each side shows a certificate, and believes those that one authority has signed. Checked, as PEM. Whoever holds it is `cert`, to whoever believes `ca`. */
+/** Validated PEM data for mutual TLS. Each side presents `cert` and trusts certificates signed by `ca`. */
 export interface Tls {
   readonly ca: Uint8Array;
   readonly cert: Uint8Array;
   readonly key: Uint8Array;
-  /** What a server's certificate must name; without it, the host that is dialled. */
+  /** The name to verify in the server's certificate. Defaults to the host that is dialled. */
   readonly name?: string | undefined;
-  /** Looks whether the files have changed: the fields above are what they hold now. */
+  /** Reloads `ca`, `cert` and `key` if their files have changed. */
   readonly refresh?: (() => void) | undefined;
 }

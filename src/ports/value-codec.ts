@@ -1,15 +1,15 @@
 import type { ValueEncoding } from '../core/register/state.js';
 
 export interface EncodedValue {
-  /** The caller may go on changing the value: these bytes no longer follow it. */
+  /** A snapshot of the value, unaffected by the caller's later changes to it. */
   readonly bytes: Uint8Array;
   readonly encoding: ValueEncoding;
 }
 
-/** What callers put and get, as the bytes that the cluster stores. */
+/** Converts between application values and stored bytes. */
 export interface ValueCodec {
   /** Throws an Error that says which part of the value cannot be stored. */
   encode(value: unknown): EncodedValue;
-  /** The result shares no memory with `bytes`. Throws an Error when these are not what `encoding` says. */
+  /** Returns a value that shares no memory with `bytes`. Throws if they are not valid for `encoding`. */
   decode(bytes: Uint8Array, encoding: ValueEncoding): unknown;
 }

@@ -5,22 +5,22 @@ export interface HostPort {
 
 const HOST = String.raw`\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+`;
 const PORT = '[1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5]';
-/** host:port, an IPv6 host in brackets; for a JSON schema as well. */
+/** Matches host:port, with an IPv6 host in brackets. Also used in the JSON schema. */
 export const ADDRESS_PATTERN = `^(${HOST}):(${PORT})$`;
 const ADDRESS = new RegExp(ADDRESS_PATTERN);
 
-/** The parts of host:port; undefined for anything else. */
+/** Parses host:port. Returns undefined if the address is malformed. */
 export function parseAddress(address: unknown): HostPort | undefined {
   const match = typeof address === 'string' ? ADDRESS.exec(address) : null;
   return match === null ? undefined : { host: match[1]!.replace(/^\[|\]$/g, ''), port: Number(match[2]) };
 }
 
-/** host:port. An IPv6 host, which has colons of its own, comes in brackets. */
+/** Formats host:port, putting an IPv6 host in brackets. */
 export function formatAddress({ host, port }: HostPort): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** The host in host:port. */
+/** Returns the host part of host:port, or '' if the address is malformed. */
 export function hostOf(address: string): string {
   return parseAddress(address)?.host ?? '';
 }

@@ -1,20 +1,20 @@
-/** What connection strings of every scheme have in common. Refusals do not repeat the text: there may be a secret in it. */
+/** Parsing shared by all connection string schemes. Errors never quote the string, which may contain a secret. */
 import { invalidArgument, type FulcrumError } from '../errors.js';
 
-/** The parameters behind the `?`. Throws INVALID_ARGUMENT for one that is not among `known`. */
+/** Parses the query string. Throws INVALID_ARGUMENT for a parameter that is not in `known`. */
 export function parametersOf(query: string | undefined, known: readonly string[]): URLSearchParams {
   const parameters = new URLSearchParams(query);
   const unknown = [...parameters.keys()].find((name) => !known.includes(name));
-  if (unknown !== undefined) throw unusable(`"${unknown}" is not known; there are ${known.join(', ')}`);
+  if (unknown !== undefined) throw unusable(`"${unknown}" is not known; the parameters are ${known.join(', ')}`);
   return parameters;
 }
 
-/** A name or a secret, as it was before it was percent-encoded. */
+/** Percent-decodes a user name or secret. */
 export function decodedPart(part: string): string {
   try {
     return decodeURIComponent(part);
   } catch {
-    throw unusable('the name and the secret are to be percent-encoded');
+    throw unusable('the user name and secret must be percent-encoded');
   }
 }
 

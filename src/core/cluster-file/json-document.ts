@@ -1,9 +1,9 @@
-/** JSON that a person wrote: on which line each value stands, and what to mend where it is no JSON. */
+/** A JSON parser for hand-written files. It tracks the line of each value and explains syntax errors. */
 import type { Path } from './schema-problems.js';
 
 export interface JsonDocument {
   readonly value: unknown;
-  /** The line on which a value of the document begins, counted from 1. */
+  /** Returns the 1-based line on which the value at `path` starts. */
   lineOf(path: Path): number;
 }
 
@@ -16,7 +16,7 @@ export class JsonProblem extends Error {
   }
 }
 
-/** Throws {@link JsonProblem} for the first thing that is wrong. */
+/** Throws {@link JsonProblem} at the first syntax error. */
 export function readJson(text: string): JsonDocument {
   const lines = new Map<string, number>();
   const value = new Reader(text, lines).document();
@@ -44,14 +44,14 @@ class Reader {
   #value(path: Path): unknown {
     const first = this.#next();
     this.lines.set(keyOf(path), this.#line());
-    if (path.length > NESTING_MAX) throw this.#problem('it is nested too deeply');
+    if (path.length > NESTING_MAX) throw this.#problem('the document is nested too deeply');
     return first === '{' ? this.#object(path) : first === '[' ? this.#list(path) : this.#scalar();
   }
 
   #object(path: Path): unknown {
     const fields = new Map<string, unknown>();
     this.#items('}', () => {
-      if (this.#next() !== '"') throw this.#problem('here belongs the name of a field in double quotes');
+      if (this.#next() !== '"') throw this.#problem('expected a field name in double quotes');
       const name = this.#scalar() as string;
       if (fields.has(name)) throw this.#problem(`"${name}" is given twice`);
       if (this.#next() !== ':') throw this.#problem(`a colon is missing after "${name}"`);
@@ -67,7 +67,7 @@ class Reader {
     return items;
   }
 
-  /** What stands between two brackets, with commas in between. */
+  /** Reads comma-separated items up to the closing bracket. */
   #items(end: '}' | ']', read: () => void): void {
     this.#at += 1;
     if (this.#next() !== end) {
@@ -77,9 +77,9 @@ class Reader {
         const next = this.#next();
         if (next === end) break;
         if (next === '') throw this.#problem(`the text ends, and a ${end} is missing`);
-        if (next !== ',') throw new JsonProblem(line, `a comma or a ${end} is missing at its end`);
+        if (next !== ',') throw new JsonProblem(line, `expected a comma or ${end} at the end of the line`);
         this.#at += 1;
-        if (this.#next() === end) throw new JsonProblem(line, `no comma may stand before a ${end}`);
+        if (this.#next() === end) throw new JsonProblem(line, `a trailing comma is not allowed before ${end}`);
       }
     }
     this.#at += 1;
@@ -88,23 +88,24 @@ class Reader {
   #scalar(): unknown {
     SCALAR.lastIndex = this.#at;
     const word = SCALAR.exec(this.text)?.[0];
-    if (word === undefined) throw this.#problem(this.#next() === '' ? 'the text ends too early' : 'this is no JSON');
+    if (word === undefined)
+      throw this.#problem(this.#next() === '' ? 'the text ends too early' : 'expected a JSON value');
     try {
       const value = JSON.parse(word) as unknown;
       this.#at += word.length;
       return value;
     } catch {
-      throw this.#problem(`${word} is no JSON: texts stand in double quotes`);
+      throw this.#problem(`${word} is not valid JSON: strings need double quotes`);
     }
   }
 
-  /** The next character that means something; nothing at the end. */
+  /** Skips whitespace and peeks at the next character. Returns '' at the end of the input. */
   #next(): string {
     SPACE.lastIndex = this.#at;
     this.#at += SPACE.exec(this.text)![0].length;
     const next = this.text[this.#at] ?? '';
     if (next === '/' || next === '#') throw this.#problem('JSON has no comments');
-    if (next === "'") throw this.#problem('texts stand in double quotes');
+    if (next === "'") throw this.#problem('strings need double quotes');
     return next;
   }
 

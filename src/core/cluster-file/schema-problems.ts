@@ -1,13 +1,13 @@
-/** As much of JSON Schema (draft 7) as a cluster file needs, with problems in words. */
+/** Validates against the subset of JSON Schema (draft 7) that the cluster file uses, with readable messages. */
 
 export interface Schema {
   readonly $schema?: string;
   readonly title?: string;
   readonly type: 'object' | 'array' | 'string' | 'number' | 'integer' | 'boolean';
-  /** What the value must be. */
+  /** Describes a valid value. Error messages insert this text after "must be". */
   readonly description: string;
   readonly examples?: readonly unknown[];
-  /** What holds without the field, for readers of the schema: nothing is filled in here. */
+  /** For documentation only: the validator does not apply defaults. */
   readonly default?: unknown;
   readonly enum?: readonly unknown[];
   readonly pattern?: string;
@@ -20,11 +20,11 @@ export interface Schema {
   readonly items?: Schema;
   readonly required?: readonly string[];
   readonly properties?: Readonly<Record<string, Schema>>;
-  /** What fields must be that `properties` does not name; false: there are none. */
+  /** The schema of fields not listed in `properties`, or false to report them as unknown. */
   readonly additionalProperties?: false | Schema;
 }
 
-/** The way from the document to a value in it. */
+/** The field names and array indexes that lead from the document root to a value. */
 export type Path = readonly (string | number)[];
 
 export interface Problem {
@@ -33,7 +33,7 @@ export interface Problem {
   readonly isUnknownField?: boolean;
 }
 
-/** Every problem, in the order of the document. A field that is undefined is taken to be absent. */
+/** Yields every validation error in document order. Undefined fields count as absent. */
 export function* problemsIn(value: unknown, schema: Schema, path: Path = []): Generator<Problem> {
   if (!fits(value, schema)) {
     const [example] = schema.examples ?? [];
@@ -102,7 +102,7 @@ function isWithin(number: number, least = -Infinity, most = Infinity): boolean {
   return number >= least && number <= most;
 }
 
-/** What JavaScript calls the value: "nodes[0].dial.n2". */
+/** Formats a path in JavaScript notation, such as "nodes[0].dial.n2". */
 export function nameOf(path: Path): string {
   if (path.length === 0) return 'the file';
   const name = path.map((part) => (typeof part === 'number' ? `[${part}]` : `.${part}`)).join('');
@@ -112,7 +112,7 @@ export function nameOf(path: Path): string {
 const SHOWN_MAX = 60;
 
 function show(value: unknown): string {
-  // A function, which a program may pass, has no JSON.
+  // JSON.stringify returns undefined for a function, which an API caller could pass.
   const text = (JSON.stringify(value) as string | undefined) ?? typeof value;
   return text.length <= SHOWN_MAX ? text : `${text.slice(0, SHOWN_MAX)}…`;
 }

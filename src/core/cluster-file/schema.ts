@@ -1,6 +1,6 @@
 /**
- * What a cluster file may say, as a JSON schema (draft 7): the parser goes by it, and cluster.schema.json, which editors
- * read, is written from it (`npm run schema`). A description goes on after "must be".
+ * The JSON schema (draft 7) of the cluster file. The parser validates against it, and `npm run schema` generates
+ * cluster.schema.json from it. Each description must read well after "must be" in an error message.
  */
 import {
   GRPC_PORT_FIRST,
@@ -14,7 +14,7 @@ import { POLICIES, POLICY_DEFAULT } from '../policy.js';
 import { ADDRESS_PATTERN } from './address.js';
 import type { Schema } from './schema-problems.js';
 
-/** What nodes and clusters may be called. */
+/** Valid node and cluster names. */
 export const NAME_PATTERN = '^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$';
 const HOST_NAME_PATTERN = '^[A-Za-z0-9]([A-Za-z0-9.-]{0,251}[A-Za-z0-9])?$';
 
@@ -40,40 +40,37 @@ const NODE: Schema = {
     },
     address: address('host:port for gRPC, where clients and the other nodes reach this node', GRPC_PORT_FIRST),
     http: address('host:port for HTTP: /healthz, /readyz, /metrics and /live', HTTP_PORT_FIRST),
-    redis: address('host:port at which the node speaks Redis', REDIS_PORT),
+    redis: address("host:port of the node's Redis endpoint", REDIS_PORT),
     listen: {
       type: 'string',
       pattern: '^[0-9A-Za-z.:-]+$',
-      description: 'the address of this machine at which the node listens, where that is not the host in "address"',
+      description: 'the local address to bind to, if it differs from the host in "address"',
       examples: ['0.0.0.0'],
     },
-    folder: file(
-      'the folder for the data of this node, relative to the cluster file; its id where there is none',
-      '/var/lib/fulcrum',
-    ),
-    advertise: address('host:port of what stands between clients and this node, such as a proxy', GRPC_PORT_FIRST),
+    folder: file("the node's data folder, relative to the cluster file (default: the node id)", '/var/lib/fulcrum'),
+    advertise: address('host:port of a proxy or load balancer through which clients reach this node', GRPC_PORT_FIRST),
     dial: {
       type: 'object',
-      description: 'what stands between this node and others, { id of the other: host:port }',
+      description: 'the proxies through which this node reaches its peers, { peer id: host:port }',
       examples: [{ n2: `10.0.0.9:${GRPC_PORT_FIRST}` }],
-      additionalProperties: address('host:port of what stands between the two nodes', GRPC_PORT_FIRST),
+      additionalProperties: address('host:port of a proxy to that peer', GRPC_PORT_FIRST),
     },
   },
 };
 
 const CLIENT_LIMIT: Schema = {
   type: 'object',
-  description: 'how fast each client may ask each node, { ratePerSecond, burst, perByte }',
+  description: 'the rate limit per client and node, { ratePerSecond, burst, perByte }',
   required: ['ratePerSecond'],
   additionalProperties: false,
   properties: {
     ratePerSecond: { type: 'number', exclusiveMinimum: 0, description: 'a number of requests above 0' },
-    burst: { type: 'number', minimum: 1, description: 'a number of requests at once of at least 1' },
+    burst: { type: 'number', minimum: 1, description: 'a burst size of at least 1 request' },
     perByte: {
       type: 'number',
       minimum: 0,
       default: 0,
-      description: 'what each byte of a key and value costs, in requests, at least 0',
+      description: 'the extra cost per byte of key and value, in requests, at least 0',
     },
   },
 };
@@ -84,23 +81,23 @@ const TLS: Schema = {
   required: ['ca', 'cert', 'key', 'client'],
   additionalProperties: false,
   properties: {
-    ca: file('the file with the certificate of the authority, relative to the cluster file', 'certs/ca.pem'),
-    cert: file('the file with the certificate of each node; {id} stands for its id', 'certs/{id}.pem'),
-    key: file('the file with the key of each node; {id} stands for its id', 'certs/{id}.key'),
+    ca: file('the CA certificate file, relative to the cluster file', 'certs/ca.pem'),
+    cert: file("each node's certificate file; {id} is replaced by the node id", 'certs/{id}.pem'),
+    key: file("each node's private key file; {id} is replaced by the node id", 'certs/{id}.key'),
     client: {
       type: 'object',
-      description: 'what clients show, the command among them: { cert, key }',
+      description: 'the credentials of clients, including the fulcrum command: { cert, key }',
       required: ['cert', 'key'],
       additionalProperties: false,
       properties: {
-        cert: file('the file with the certificate that clients show', 'certs/client.pem'),
-        key: file('the file with the key of the certificate that clients show', 'certs/client.key'),
+        cert: file('the client certificate file', 'certs/client.pem'),
+        key: file('the client private key file', 'certs/client.key'),
       },
     },
     name: {
       type: 'string',
       pattern: HOST_NAME_PATTERN,
-      description: 'the name in the certificates of all nodes, where that is not the host at which each is dialled',
+      description: 'the name to verify in node certificates (default: the host that is dialled)',
       examples: ['kv.example'],
     },
   },
@@ -116,7 +113,7 @@ export const CLUSTER_SCHEMA: Schema = {
   properties: {
     $schema: {
       type: 'string',
-      description: 'where editors find this schema',
+      description: 'the path or URL of this schema, for editors',
       examples: ['./node_modules/fulcrum-kv/cluster.schema.json'],
     },
     name: {
@@ -135,7 +132,7 @@ export const CLUSTER_SCHEMA: Schema = {
       type: 'integer',
       minimum: 1,
       maximum: REPLICAS_MAX,
-      description: `the number of nodes that keep each key, from 1 to ${REPLICAS_MAX} or that of the nodes; ${REPLICAS_DEFAULT} or all where there is none`,
+      description: `the replication factor, from 1 to ${REPLICAS_MAX} and at most the node count (default: ${REPLICAS_DEFAULT}, or the node count if lower)`,
     },
     nodes: {
       type: 'array',
@@ -156,12 +153,13 @@ export const CLUSTER_SCHEMA: Schema = {
       minimum: 0,
       maximum: 1,
       default: 0.01,
-      description: 'the share of the requests, from 0 to 1, for which the cost of the other levels is found out',
+      description:
+        'the fraction of requests, from 0 to 1, sampled to measure latency and staleness at the other levels',
     },
     chaos: {
       type: 'boolean',
       default: false,
-      description: 'true only in tests, where the clocks and disks of nodes are to be made wrong, else false',
+      description: 'true to enable clock and disk fault injection (tests only), else false',
     },
   },
 };

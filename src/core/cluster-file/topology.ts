@@ -1,4 +1,4 @@
-/** What a cluster is made of: its nodes, where they listen and keep their data, and the policy they follow. */
+/** The parsed cluster file: nodes, addresses, data folders and the initial policy. */
 import type { ClientLimit } from '../limits/token-bucket.js';
 import { REPLICAS_DEFAULT } from '../defaults.js';
 import { FulcrumError, invalidArgument } from '../errors.js';
@@ -12,66 +12,66 @@ import { withoutUnknownFields, withUnknownFields } from './unknown-fields.js';
 
 export interface NodeTopology {
   readonly id: string;
-  /** host:port of the gRPC server, and where clients and the other nodes reach it unless the next three say otherwise. */
+  /** host:port of the gRPC server. `listen`, `advertise` and `dial` override it for specific uses. */
   readonly address: string;
-  /** The host at which both servers listen, if not those of `address` and `http`. */
+  /** The host to bind to. Defaults to the hosts in `address` and `http`. */
   readonly listen?: string | undefined;
-  /** Where clients reach this node, if not at its own address: a proxy or a load balancer, host:port. */
+  /** host:port of a proxy or load balancer through which clients reach this node. Defaults to `address`. */
   readonly advertise?: string | undefined;
-  /** Where this node reaches others, by their id, if not at their own address: proxies, host:port each. */
+  /** Proxies (host:port, by peer id) through which this node reaches its peers. */
   readonly dial?: Readonly<Record<string, string>> | undefined;
   /** host:port of the HTTP server: /healthz, /readyz and /metrics. */
   readonly http: string;
-  /** host:port at which it speaks Redis; without it, it does not. */
+  /** host:port of the Redis endpoint, which is off if this is omitted. */
   readonly redis?: string | undefined;
-  /** Where the node keeps its data; relative to the folder of the cluster file. */
+  /** The node's data folder, relative to the cluster file. */
   readonly folder: string;
 }
 
 /** Paths, relative to the folder of the cluster file. */
 export interface TlsFiles {
-  /** Certificate of the authority that has signed those of all nodes and clients. */
+  /** The certificate of the CA that signed all node and client certificates. */
   readonly ca: string;
-  /** Certificate of each node; `{id}` stands for its id. */
+  /** Each node's certificate; `{id}` is replaced by the node id. */
   readonly cert: string;
   readonly key: string;
-  /** What clients show, the command among them. */
+  /** The certificate and key that clients, including the CLI, present. */
   readonly client: { readonly cert: string; readonly key: string };
-  /** What the certificates of nodes must name; without it, each the host at which others dial it. */
+  /** The name to verify in node certificates. Defaults to the host that is dialled. */
   readonly name?: string | undefined;
 }
 
 export interface Topology {
-  /** Where editors find what the file may say. */
+  /** The location of the JSON schema, for editors. */
   readonly $schema?: string | undefined;
   readonly name: string;
   readonly policy: Policy;
-  /** Home replicas of a key. */
+  /** The replication factor. */
   readonly replicas: number;
   readonly nodes: readonly NodeTopology[];
-  /** Share of the requests for which it is found out what every other level would have given; default 0.01, 0: off. */
+  /** Fraction of requests sampled to measure latency and staleness at the other levels. Default 0.01; 0 disables it. */
   readonly counterfactuals?: number | undefined;
-  /** How fast each client may ask each node; without it, as fast as it can. */
+  /** The rate limit per client and node. Unlimited by default. */
   readonly clientLimit?: ClientLimit | undefined;
-  /** Whoever connects over gRPC, node or client, shows a certificate; without it, connections are plain. */
+  /** Enables mutual TLS on all gRPC connections. They are plaintext by default. */
   readonly tls?: TlsFiles | undefined;
-  /** Others than this machine may reach nodes without TLS, and do everything. */
+  /** Allows nodes to listen on non-loopback addresses without TLS or authentication. */
   readonly insecure?: boolean | undefined;
-  /** Only in tests: the nodes let their clocks and disks be made wrong (proto/chaos.proto). */
+  /** Enables clock and disk fault injection (proto/chaos.proto). For tests only. */
   readonly chaos?: boolean | undefined;
 }
 
-/** Where clients reach this node. */
+/** Returns the address that clients use for this node. */
 export function clientAddress({ address, advertise }: NodeTopology): string {
   return advertise ?? address;
 }
 
-/** The addresses at which everybody reaches a node. */
+/** Returns the node's peer, client and HTTP addresses. */
 export function memberAddress(node: NodeTopology): MemberAddress {
   return { address: node.address, clients: clientAddress(node), http: node.http };
 }
 
-/** The node of this name. Throws INVALID_ARGUMENT naming those that exist. */
+/** Finds a node by id. Throws INVALID_ARGUMENT, listing the valid ids, if there is none. */
 export function nodeNamed(topology: Topology, id: string): NodeTopology {
   const node = topology.nodes.find((one) => one.id === id);
   if (node !== undefined) return node;
@@ -80,7 +80,7 @@ export function nodeNamed(topology: Topology, id: string): NodeTopology {
   throw invalidArgument(message);
 }
 
-/** What a cluster file says, before its defaults are filled in. */
+/** The contents of a cluster file before defaults are applied. */
 type Written = Omit<Topology, 'policy' | 'replicas' | 'nodes'> &
   Partial<Pick<Topology, 'policy' | 'replicas'>> & {
     readonly nodes: readonly (Omit<NodeTopology, 'folder'> & Partial<Pick<NodeTopology, 'folder'>>)[];
@@ -111,7 +111,7 @@ export function formatTopology(topology: Topology, previousText = '{}'): string 
   return `${JSON.stringify(withUnknownFields(topology, previous, CLUSTER_SCHEMA), null, 2)}\n`;
 }
 
-/** A topology from what a program says. Throws INVALID_ARGUMENT saying what is wrong. */
+/** Validates a topology object and applies defaults. Throws INVALID_ARGUMENT listing the problems. */
 export function parseTopology(document: unknown): Topology {
   const problems = topologyProblems(document);
   if (problems.length === 0) return completed(document as Written);
@@ -129,7 +129,7 @@ function documentIn(text: string, source: string): JsonDocument {
   }
 }
 
-/** Problems that are told at once: nobody mends more. */
+/** The maximum number of problems listed in one error. */
 const PROBLEMS_MAX = 10;
 
 function refusal(source: string, lines: readonly string[], cause?: unknown): FulcrumError {
@@ -148,7 +148,7 @@ function isFatal(problem: Problem): boolean {
   return problem.isUnknownField !== true;
 }
 
-/** What no schema can say. */
+/** Checks the cross-field constraints that JSON Schema cannot express. */
 function* contradictionsIn({ replicas = 1, nodes }: Written): Generator<Problem> {
   if (replicas > nodes.length) {
     const text = `"replicas": ${replicas} replicas need at least ${replicas} nodes, and there are ${nodes.length}`;
@@ -170,7 +170,7 @@ function* contradictionsIn({ replicas = 1, nodes }: Written): Generator<Problem>
   }
 }
 
-/** What no other node may have. Two machines may have a folder of the same name. */
+/** Returns the node's values that must be unique in the cluster. Folders need only be unique per host. */
 function claimsOf({ id, address, http, redis, folder = id }: Written['nodes'][number]): [keyof NodeTopology, string][] {
   return [
     ['id', `node ${id}`],

@@ -1,4 +1,4 @@
-/** Checks on numbers that somebody sets. */
+/** Validation of numeric options. */
 import { invalidArgument } from '../errors.js';
 import { checkOptions } from '../option-names.js';
 
@@ -9,7 +9,7 @@ interface Bounds {
   readonly whole?: boolean;
 }
 
-/** The value itself. Throws INVALID_ARGUMENT, saying what it must be. */
+/** Returns `value` if it is within the bounds. Otherwise throws INVALID_ARGUMENT stating them. */
 export function checked(name: string, value: number, bounds: Bounds): number {
   const { above = -Infinity, least = -Infinity, most = Number.MAX_VALUE, whole = false } = bounds;
   const isNumber = typeof value === 'number' && (!whole || Number.isSafeInteger(value));
@@ -17,12 +17,12 @@ export function checked(name: string, value: number, bounds: Bounds): number {
   throw invalidArgument(`${name} must be ${describe(bounds)}, not ${String(value)}`);
 }
 
-/** What a number may be, and what it is where it is not given. */
+/** The bounds and the default (`otherwise`) of a numeric option. */
 type Setting = Bounds & { readonly otherwise: number };
 
 /**
- * Every number among the options of `what`, with its default. Throws INVALID_ARGUMENT for one that makes no sense, and for
- * an option that is neither a number nor one of the `others`.
+ * Validates numeric options and applies their defaults. Throws INVALID_ARGUMENT for a value out of bounds, or an option
+ * that is in neither `settings` nor `others`. `what` names the API in error messages.
  */
 export function checkedNumbers<Name extends string>(
   what: string,

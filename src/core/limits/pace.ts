@@ -1,22 +1,22 @@
-/** How fast large values get done while there are always more of them, and so how long the next one takes. */
+/** Estimates the throughput of large values under saturation, to predict how long the next one will take. */
 
-/** How fast the past is forgotten: to 37 % in this time. Long enough to see through what is done in batches. */
+/** The time constant of the moving average. Long enough to smooth out batching. */
 const DECAY_MS = 2_000;
-/** Few values take more than so many times as long as the average one. */
+/** A safety factor: few values take longer than this multiple of the average. */
 const SPREAD = 2;
 
 export class Pace {
   #underWay = 0;
-  /** The time since which enough has been under way to measure; undefined: it is not. */
+  /** The start of the current measurement interval; undefined while the load is too low to measure. */
   #sinceMs: number | undefined;
   #seenBytes = 0;
   #doneBytes = 0;
   #tookMs = 0;
 
-  /** @param busyBytes - with less under way, how much gets done is up to those who ask */
+  /** @param busyBytes - the bytes in flight below which throughput reflects demand instead of capacity */
   constructor(private readonly busyBytes: number) {}
 
-  /** Bytes that were begun and have not ended. */
+  /** Bytes in flight. */
   get underWay(): number {
     return this.#underWay;
   }
@@ -39,15 +39,15 @@ export class Pace {
   }
 
   /**
-   * How long it takes at most until so many more bytes are done that are begun after those that wait, in milliseconds;
-   * 0 where that is not known yet.
+   * Returns an upper estimate, in milliseconds, of the time to finish `bytes` queued behind `waitingBytes`. Returns 0
+   * if too little has been measured.
    */
   msFor(bytes: number, waitingBytes = 0): number {
     if (this.#seenBytes < 2 * this.busyBytes) return 0;
     return ((waitingBytes + (this.#underWay + bytes) * SPREAD) * this.#tookMs) / this.#doneBytes;
   }
 
-  /** What is known may be wrong by the time that there is so much to do again. */
+  /** Resets the estimate, which may be out of date by the next busy period. */
   #forget(): void {
     this.#sinceMs = undefined;
     this.#seenBytes = 0;

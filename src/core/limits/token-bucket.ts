@@ -1,19 +1,19 @@
-/** A rate with a burst. */
+/** Token bucket rate limiting. */
 import { checked } from './checked.js';
 import { checkOptions, type OptionNames } from '../option-names.js';
 
-/** Whoever may turn a call away answers with this or a {@link Refusal}. */
+/** The result of admitting a call. A rejected call gets a {@link Refusal}. */
 export interface Grant {
   readonly granted: true;
 }
 
 export interface Refusal {
   readonly granted: false;
-  /** When asking again may help, in milliseconds from the time that was passed in. */
+  /** Milliseconds from `nowMs` until a retry may succeed. */
   readonly retryAfterMs: number;
 }
 
-/** Shared, so that being let through allocates nothing. */
+/** A shared instance, so that admitting a call allocates nothing. */
 const GRANTED: Grant = { granted: true };
 
 export function refusedFor(retryAfterMs: number): Refusal {
@@ -21,36 +21,39 @@ export function refusedFor(retryAfterMs: number): Refusal {
 }
 
 export interface TokenBucketOptions {
-  /** Tokens that come back in a second, above 0; fractions are allowed. */
+  /** Tokens added per second. Must be positive and may be fractional. */
   readonly ratePerSecond: number;
-  /** The most tokens it holds, and has at first; a second's worth by default, and at least one. */
+  /** The capacity and initial token count. Defaults to `ratePerSecond`, or 1 if that is lower. */
   readonly burst?: number | undefined;
 }
 
-/** How fast one client may ask one node: a bucket for each, whose tokens are requests. */
+/** The rate limit of one client at one node. Each request costs one token. */
 export interface ClientLimit extends TokenBucketOptions {
-  /** What each byte of a request's key and value costs, in requests, beside the request itself; 0 by default. */
+  /** Extra tokens charged per byte of key and value. Default 0. */
   readonly perByte?: number | undefined;
 }
 
 export const TOKEN_BUCKET: OptionNames<TokenBucketOptions> = { ratePerSecond: true, burst: true };
-/** Whoever has a bucket among other things may hand over all of its options. */
+/** Includes throttle and client limit options, so that callers can pass those objects unchanged. */
 const UNDERSTOOD = { ...TOKEN_BUCKET, maxWaiting: true, perByte: true } as const;
 
-/** Share of the burst that rounding may cost whoever comes back exactly when told to. Owed, not forgiven. */
+/**
+ * Allowed overdraft, as a fraction of `burst`, so that rounding cannot reject a retry made exactly after
+ * `retryAfterMs`.
+ */
 const ROUNDING = 1e-9;
-/** A shorter wait may be lost in the rounding of the clock, and asking again would go on for ever. */
+/** A shorter wait could be lost to clock rounding and cause an endless retry loop. */
 const WAIT_LEAST_MS = 0.001;
 
 /**
- * Gives, in any stretch of time, at most `burst` + rate x time. Starts full. Time is passed in and must come from a
- * monotonic clock; while that stands still, or after it has gone back, nothing is given for it.
+ * Grants at most `burst` + rate × duration tokens in any interval, and starts full. Callers pass in the time from a
+ * monotonic clock; the bucket does not refill while that clock stalls or goes backwards.
  */
 export class TokenBucket {
   readonly burst: number;
   readonly ratePerSecond: number;
   #tokens: number;
-  /** The time up to which tokens have been given. */
+  /** The time of the last refill. */
   #filledMs = -Infinity;
 
   constructor(options: TokenBucketOptions) {
@@ -60,7 +63,7 @@ export class TokenBucket {
     this.#tokens = this.burst;
   }
 
-  /** Takes `cost` tokens, or none. Throws INVALID_ARGUMENT for a cost that it can never hold. */
+  /** Takes `cost` tokens if all are available. Throws INVALID_ARGUMENT if `cost` exceeds `burst`. */
   tryTake(cost: number, nowMs: number): Grant | Refusal {
     if (!(cost >= 0 && cost <= this.burst)) checked('cost', cost, { least: 0, most: this.burst });
     this.#fill(nowMs);
@@ -70,12 +73,12 @@ export class TokenBucket {
     return GRANTED;
   }
 
-  /** Takes tokens that may not be there yet: nothing is too large to be let through, and it is paid for afterwards. */
+  /** Takes tokens unconditionally. The balance may go negative, which delays later calls. */
   charge(cost: number): void {
     this.#tokens -= cost;
   }
 
-  /** How long until it has given `cost` more tokens than were taken so far, in milliseconds; 0: it has now. */
+  /** Returns the milliseconds until `cost` tokens are available, or 0 if they already are. */
   waitMs(cost: number, nowMs: number): number {
     this.#fill(nowMs);
     return this.#tokens >= cost ? 0 : this.#untilHolds(cost, nowMs);

@@ -1,6 +1,6 @@
 /**
- * The writes that one coordinator acknowledged lately, and when: what staleness is measured by. The memory is fixed:
- * keys share slots by their hash, the last one to be written has it, and of each key the last few writes are known.
+ * Records a coordinator's recently acknowledged writes, to measure stale reads. Memory is fixed: each key hashes to a
+ * slot that holds its last few writes, and a colliding key takes the slot over.
  */
 import type { Micros } from '../register/ballot.js';
 import { hashText } from '../hash.js';
@@ -8,15 +8,15 @@ import type { Version } from '../register/version.js';
 
 export interface AcknowledgedWrite {
   readonly version: Version;
-  /** When it was acknowledged, by the coordinator's clock. */
+  /** The time of the acknowledgement on the coordinator's clock. */
   readonly at: Micros;
 }
 
 const SLOTS = 2 ** 14;
-/** Acknowledged writes that are remembered of one key. */
+/** Acknowledged writes kept per key. */
 export const ACKNOWLEDGED_KEPT = 8;
 
-/** A write as numbers: when, and its version. No object is kept of it, since every write comes here. */
+/** Field offsets of a write in a typed array, which avoids allocating an object for every write. */
 const AT = 0;
 const TIME = 1;
 const SUB = 2;
@@ -24,9 +24,9 @@ const INDEX = 3;
 const FIELDS = 4;
 
 export class AcknowledgedWrites {
-  /** Two words a slot: a second hash of its key, and how many writes that key has had there. */
+  /** Two words per slot: a second hash of the key, and the key's write count. */
   readonly #slots = new Uint32Array(SLOTS * 2);
-  /** A ring for each slot, in which the oldest is replaced. */
+  /** One ring buffer of writes per slot. */
   readonly #numbers = new Float64Array(SLOTS * ACKNOWLEDGED_KEPT * FIELDS);
   readonly #incarnations = new Array<string>(SLOTS * ACKNOWLEDGED_KEPT);
 
@@ -44,7 +44,7 @@ export class AcknowledgedWrites {
     this.#incarnations[place] = version.incarnation;
   }
 
-  /** What is remembered of a key's writes, in no order. */
+  /** Returns the key's recorded writes, unordered. */
   of(key: string): readonly AcknowledgedWrite[] {
     const slot = hashText(key) % SLOTS;
     const length = Math.min(this.#countAt(slot, hashText(key, 1)), ACKNOWLEDGED_KEPT);

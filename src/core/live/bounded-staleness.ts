@@ -1,44 +1,47 @@
 /**
- * Probabilistically bounded staleness (Bailis, Venkataraman, Franklin, Hellerstein and Stoica 2012): how likely a
- * read misses a write that was acknowledged so long before, from how long messages take.
+ * Probabilistically bounded staleness (Bailis, Venkataraman, Franklin, Hellerstein and Stoica 2012): estimates from
+ * message delays how likely a read is to miss a write acknowledged t ms earlier.
  *
- * A write reaches a replica after W and its acknowledgement comes back after A; a read reaches a replica after R and
- * its answer comes back after S. The write is acknowledged at the k-th smallest W + A; a read that begins t later
- * hears the replicas with the smallest R + S, and misses the write where at each of them W > acknowledged + t + R.
- * So each draw of delays gives one time below which the read is stale, and the share of draws above t is the chance.
+ * A write reaches a replica after W, and its acknowledgement takes A. A read reaches a replica after R, and its reply
+ * takes S. The write completes at the k-th smallest W + A. The read uses the replicas with the smallest R + S, and is
+ * stale if W > completion + t + R at all of them. Each random draw of delays therefore yields a threshold for t, and
+ * the probability is the fraction of thresholds above t.
  */
 import type { StalenessEstimate } from './live-sample.js';
 import { perLevel, requiredReplicas, type Level } from '../level.js';
 
-/** One message and its answer, in milliseconds; `there` is Infinity where no answer came. */
+/** One-way delays of a request and its reply, in milliseconds. `there` is Infinity if no reply arrived. */
 export interface Delay {
   readonly there: number;
   readonly back: number;
 }
 
-/** Delays of the home replicas of one key, that of the read's coordinator first, in one order for both. */
+/** One Monte Carlo trial. Both arrays list a key's replicas in the same order, the read's coordinator first. */
 export interface Draw {
-  /** Acknowledgements before the write was answered. */
+  /** The number of acknowledgements that the write waits for. */
   readonly required: number;
   readonly writes: readonly Delay[];
   readonly reads: readonly Delay[];
 }
 
 /**
- * Splits a measured exchange into its legs: the way there takes half of what a bare message takes there and back. What
- * the replica does, the disk included, comes after: a read that finds a write there waits for it to be durable.
+ * Splits a request's latency into one-way delays. The request takes half a network round trip. Processing and disk time
+ * count towards the reply, because a read that finds a pending write waits for it to become durable.
  */
 export function delayOf(totalMs: number, roundTripMs: number): Delay {
   const there = Math.min(roundTripMs, totalMs) / 2;
   return { there, back: totalMs - there };
 }
 
-/** The time since the acknowledgement below which the read misses the write; 0 or less: never, or there is no answer. */
+/**
+ * Returns how long after the acknowledgement a read of `heard` replicas still misses the write. The result is 0 or less
+ * if the read is never stale or either request fails.
+ */
 export function staleBelowMs({ required, writes, reads }: Draw, heard: number): number {
   const acknowledgedMs = writes.map(({ there, back }) => there + back).sort(ascending)[required - 1];
   if (acknowledgedMs === undefined || acknowledgedMs === Infinity) return 0;
   const answers = reads.map(({ there, back }, index) => ({ index, there, total: there + back }));
-  // A read counts its own replica, and then whoever answers first.
+  // A read uses the local replica plus the fastest others.
   const others = answers.slice(1).sort((a, b) => ascending(a.total, b.total));
   const counted = [answers[0]!, ...others.slice(0, heard - 1)];
   if (counted.some(({ total }) => total === Infinity)) return 0;
@@ -46,7 +49,7 @@ export function staleBelowMs({ required, writes, reads }: Draw, heard: number): 
 }
 
 export class BoundedStaleness {
-  /** Rising times of {@link staleBelowMs}, for each level. */
+  /** The sorted results of {@link staleBelowMs} for each level. */
   readonly #times: Readonly<Record<Level, Float64Array>>;
 
   constructor(draws: readonly Draw[]) {
@@ -55,7 +58,7 @@ export class BoundedStaleness {
     );
   }
 
-  /** How likely a read at this level misses a write that was acknowledged so long before it began. */
+  /** Returns the probability that a read at `level` misses a write acknowledged `msAgo` earlier. */
   chance(level: Level, msAgo: number): number {
     const times = this.#times[level];
     let low = 0;
@@ -69,12 +72,12 @@ export class BoundedStaleness {
   }
 }
 
-/** Infinity is equal to itself. */
+/** A comparator that avoids the NaN of Infinity - Infinity. */
 function ascending(a: number, b: number): number {
   return a === b ? 0 : a - b;
 }
 
-/** Bounds of the classes in milliseconds; the last class is everything older, or no write known. */
+/** Upper bounds of the write age buckets. A final bucket holds older and unknown writes. */
 const AGE_BOUNDS_MS = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000, 5_000];
 
 interface AgeClass {
@@ -83,11 +86,11 @@ interface AgeClass {
   predicted: number;
 }
 
-/** Compares predicted with measured staleness, read by read, in classes by the age of the last write. */
+/** Compares predicted with measured staleness, bucketing reads by the age of the key's last write. */
 export class StalenessCalibration {
   readonly #classes: AgeClass[] = [...AGE_BOUNDS_MS, Infinity].map(() => ({ reads: 0, stale: 0, predicted: 0 }));
 
-  /** One read: the chance that was predicted, and what was found. `msAgo`: Infinity where no write is known. */
+  /** Records a read's predicted probability and actual result. `msAgo` is Infinity if no write is known. */
   add(msAgo: number, predicted: number, isStale: boolean): void {
     const index = AGE_BOUNDS_MS.findIndex((bound) => msAgo < bound);
     const found = this.#classes[index < 0 ? AGE_BOUNDS_MS.length : index]!;

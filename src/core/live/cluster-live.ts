@@ -1,4 +1,4 @@
-/** The samples of all nodes of a cluster as one picture of its last second. */
+/** Merges the nodes' latest one-second samples into cluster-wide statistics. */
 import { mergeLatencies } from './latency-counts.js';
 import { LEVELS } from '../level.js';
 import type {
@@ -19,11 +19,11 @@ import type {
 } from './live-sample.js';
 
 export interface ClusterLive {
-  /** Name of the cluster; empty while no node has told anything. */
+  /** The cluster name; empty until a node has reported. */
   readonly cluster: string;
   /** The time of the latest sample, in Unix milliseconds. */
   readonly atMs: number;
-  /** The policy as the node says that is furthest: the highest epoch holds. */
+  /** The policy with the highest epoch that any node reports. */
   readonly policy: LivePolicy | undefined;
   readonly nodes: readonly NodeLive[];
   readonly levels: readonly LevelSample[];
@@ -35,13 +35,13 @@ export interface ClusterLive {
   readonly conflicts: LiveConflicts;
 }
 
-/** A node, from outside. */
+/** A node's status as seen by the subscriber. */
 export interface NodeLive {
-  /** host:port at which it is watched. */
+  /** host:port of the node. */
   readonly address: string;
-  /** Undefined until it has told anything. */
+  /** The node id; undefined until its first sample arrives. */
   readonly node: string | undefined;
-  /** `silent`: it has not told anything for a while. What it told before is not in the picture. */
+  /** `silent` if the node has sent no recent sample. Silent nodes are left out of the totals. */
   readonly state: 'up' | 'silent';
   readonly ready: boolean;
   readonly uptimeSeconds: number | undefined;
@@ -49,7 +49,7 @@ export interface NodeLive {
   readonly repair: LiveRepair | undefined;
 }
 
-/** A node and what it told last; no sample: it is silent. */
+/** A node and its latest sample, which is undefined if the node is silent. */
 interface Watched {
   readonly address: string;
   readonly node: string | undefined;
@@ -90,7 +90,7 @@ export function clusterLive(watched: readonly Watched[]): ClusterLive {
   };
 }
 
-/** A cluster is settled only once all its nodes are. */
+/** Prefers the higher epoch, then the unsettled report: a policy change is complete only when every node says so. */
 function isFurther(a: LivePolicy, b: LivePolicy): boolean {
   return a.epoch !== b.epoch ? a.epoch > b.epoch : !a.settled && b.settled;
 }

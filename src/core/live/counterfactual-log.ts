@@ -1,4 +1,4 @@
-/** What sampled requests have shown: since the start for metrics, and in the last while for whoever watches. */
+/** Aggregates sampled requests: totals since startup for metrics, and a sliding window for live statistics. */
 import type { ReadObservation } from './counterfactual-read.js';
 import { CounterfactualTally, type Predict, type WriteObservation } from './counterfactual-tally.js';
 import { COUNTERFACTUAL_WINDOW_MS } from '../defaults.js';
@@ -17,12 +17,12 @@ export class CounterfactualLog {
   });
   readonly #delays: DelayBook;
 
-  /** `unit`: random numbers from 0 to 1, 1 excluded. */
+  /** @param unit - returns random numbers in [0, 1) */
   constructor(unit: () => number) {
     this.#delays = new DelayBook(unit);
   }
 
-  /** `delays`: of its messages, this node's own first; undefined where its own replica did not answer. */
+  /** @param delays - the delay of each replica, local one first; undefined if the local replica did not reply */
   addRead(observation: ReadObservation, delays: readonly NodeDelay[] | undefined, nowMs: number): void {
     const predict = this.#predict(observation, delays, nowMs);
     for (const tally of [this.totals, this.#slices[this.#window.at(nowMs)]!]) tally.addRead(observation, predict);
@@ -33,21 +33,21 @@ export class CounterfactualLog {
     for (const tally of [this.totals, this.#slices[this.#window.at(nowMs)]!]) tally.addWrite(reached);
   }
 
-  /** How long a write of this or another node took. */
+  /** Records the replica delays of a write coordinated by `writer`. */
   addTimed(writer: string, timed: TimedWrite): void {
     this.#delays.addWrite(writer, timed);
   }
 
   #predict({ lastWrite }: ReadObservation, delays: readonly NodeDelay[] | undefined, nowMs: number): Predict {
     if (delays === undefined) return () => undefined;
-    // Nothing is known that it could miss.
+    // Without a known write, the read cannot be stale.
     if (lastWrite === undefined) return () => 0;
     const homes = delays.map(({ node }) => node);
     const model = this.#delays.model(lastWrite.writer, homes, nowMs);
     return (level) => model?.chance(level, lastWrite.msAgo);
   }
 
-  /** What the last {@link COUNTERFACTUAL_WINDOW_MS} have shown. */
+  /** Returns the statistics of the last {@link COUNTERFACTUAL_WINDOW_MS}. */
   sample(share: number, nowMs: number): { counterfactual: Counterfactual; staleness: StalenessEstimate[] } {
     this.#window.at(nowMs);
     const tally = new CounterfactualTally();

@@ -1,6 +1,6 @@
 /**
- * What each level, and each home replica alone, would have answered to one read: an accumulator that is told each
- * replica's answer and when it came.
+ * Collects every replica's reply to a sampled read, and computes the latency and staleness that each consistency level
+ * and each single replica would have had.
  */
 import type { AcknowledgedWrite } from './acknowledged-writes.js';
 import { isMintedBelow, type Micros } from '../register/ballot.js';
@@ -8,12 +8,12 @@ import { LEVELS, requiredReplicas, type Level } from '../level.js';
 import { newestOf, stalenessOf, type HeldVersion, type Known, type Staleness } from './staleness.js';
 
 interface CounterfactualReadOptions {
-  /** The node that asks, one of the home replicas. */
+  /** The id of the coordinator, which is one of the key's replicas. */
   readonly self: string;
   readonly homes: readonly string[];
-  /** When the replicas are asked. */
+  /** The time at which the replicas were queried. */
   readonly begunAt: Micros;
-  /** The answer that the client was given; undefined where it was an error. */
+  /** The reply sent to the client; undefined if it was an error. */
   readonly actual: ActualAnswer | undefined;
 }
 
@@ -24,11 +24,11 @@ export interface ActualAnswer {
   readonly held: HeldVersion;
 }
 
-/** undefined in its place: it would have failed. */
+/** The result of a hypothetical read. Undefined is used for a read that would have failed. */
 export interface WouldAnswer {
   readonly latencyMs: number;
   readonly stale: Staleness | undefined;
-  /** Replicas disagreed: a consistent read takes another round, which is in the latency. */
+  /** True if replicas disagreed. `latencyMs` then includes a read repair round. */
   readonly repairs: boolean;
 }
 
@@ -36,7 +36,7 @@ export interface ReadObservation {
   readonly levels: Readonly<Record<Level, WouldAnswer | undefined>>;
   readonly replicas: readonly { readonly node: string; readonly answer: WouldAnswer | undefined }[];
   readonly actual: { readonly level: Level; readonly isStale: boolean } | undefined;
-  /** The last write acknowledged before the replicas were asked; undefined where none is known. */
+  /** The last write acknowledged before the replicas were queried, if known. */
   readonly lastWrite: { readonly msAgo: number; readonly writer: string } | undefined;
 }
 
@@ -47,7 +47,7 @@ interface Arrival {
 }
 
 export class CounterfactualRead {
-  /** Answers in the order in which they came. */
+  /** Replies in arrival order. */
   readonly #arrivals: Arrival[] = [];
   readonly #acknowledged: (AcknowledgedWrite & { readonly writer: string })[] = [];
   readonly #silent = new Set<string>();
@@ -59,22 +59,22 @@ export class CounterfactualRead {
     this.#arrivals.push({ node, held, latencyMs });
   }
 
-  /** Writes of the key that this home replica acknowledged as a coordinator, by this node's clock. */
+  /** Records the writes to the key that `node` acknowledged as coordinator. Times are on the local clock. */
   onAcknowledged(node: string, writes: readonly AcknowledgedWrite[]): void {
     for (const write of writes) this.#acknowledged.push({ ...write, writer: node });
   }
 
-  /** The replica cannot be reached, or refuses. */
+  /** Records that a replica was unreachable or refused the read. */
   onSilence(node: string): void {
     if (!this.#arrivals.some((arrival) => arrival.node === node)) this.#silent.add(node);
   }
 
-  /** How long each replica's answer took. */
+  /** The latency of each replica's reply. */
   get arrivals(): readonly { readonly node: string; readonly latencyMs: number }[] {
     return this.#arrivals;
   }
 
-  /** What is known by now; whoever has not answered yet has not answered in time. */
+  /** Evaluates the replies so far. Outstanding replicas count as timed out. */
   observe(): ReadObservation {
     const { homes, begunAt, actual } = this.options;
     const level = (asked: Level): WouldAnswer | undefined => this.#atLevel(requiredReplicas(asked, homes.length));
@@ -95,7 +95,7 @@ export class CounterfactualRead {
     };
   }
 
-  /** This node's own replica is always among those that a read at any level hears. */
+  /** Simulates a read of the local replica plus the fastest `required - 1` others. */
   #atLevel(required: number): WouldAnswer | undefined {
     const own = this.#arrivals.find(({ node }) => node === this.options.self);
     if (own === undefined) return undefined;

@@ -1,11 +1,11 @@
-/** Sums of sampled requests: what each level and each replica would have given. Tallies add up. */
+/** Mergeable counters of the latency and staleness of sampled requests, per level and per replica. */
 import type { ReadObservation, WouldAnswer } from './counterfactual-read.js';
 import { LatencyCounts } from './latency-counts.js';
 import { LEVELS, perLevel, type Level } from '../level.js';
 import type { Behind, CounterfactualReads, CounterfactualWrites, StalenessEstimate } from './live-sample.js';
 import { StalenessCalibration } from './bounded-staleness.js';
 
-/** When each level was reached, in milliseconds; undefined: never. */
+/** The milliseconds that a write took to reach each level; undefined if it never did. */
 export type WriteObservation = Readonly<Record<Level, number | undefined>>;
 
 class BehindSum {
@@ -118,7 +118,7 @@ interface LevelTally {
   readonly calibration: StalenessCalibration;
 }
 
-/** How likely the model holds a stale read at this level; undefined: it has nothing to go by. */
+/** Returns the predicted probability of a stale read at this level, or undefined without enough data. */
 export type Predict = (level: Level) => number | undefined;
 
 export class CounterfactualTally {
@@ -127,9 +127,9 @@ export class CounterfactualTally {
     writes: new WriteTally(),
     calibration: new StalenessCalibration(),
   }));
-  /** Tallies by replica: as many as there are nodes. */
+  /** Read counters by node id. */
   readonly replicas = new Map<string, ReadTally>();
-  /** Answers that clients were given, by the level they asked. */
+  /** Counts of the replies that clients actually received, by requested level. */
   readonly actual = perLevel(() => ({ fresh: 0, stale: 0 }));
   reads = 0;
   writes = 0;

@@ -1,6 +1,6 @@
 /**
- * How long messages took lately between the nodes: of this node's reads, and of its own and its peers' writes. What a
- * model of staleness draws from, each leg on its own.
+ * Recent message delays between nodes, for this node's reads and all nodes' writes. The staleness model draws random
+ * samples from them.
  */
 import { BoundedStaleness, type Delay, type Draw } from './bounded-staleness.js';
 
@@ -8,24 +8,24 @@ export interface NodeDelay extends Delay {
   readonly node: string;
 }
 
-/** How long one write took to each home replica. */
+/** The delay of one write at each replica. */
 export interface TimedWrite {
-  /** Acknowledgements before it was answered. */
+  /** The number of acknowledgements that the write waited for. */
   readonly required: number;
   readonly delays: readonly NodeDelay[];
 }
 
-/** Delays that are kept of each pair of nodes. */
+/** Samples kept per pair of nodes. */
 const DELAYS_KEPT = 128;
 const DRAWS = 400;
 /**
- * Models, one for each writer and set of home replicas, are made anew when they are older: at ten samples a second the
- * delays that are kept are others then, and each model takes milliseconds.
+ * How long a staleness model is cached per writer and replica set. Building one takes milliseconds, and at ten samples
+ * per second most of its inputs have been replaced after this time.
  */
 const MODEL_LIFETIME_MS = 10_000;
 const MODELS_MAX = 64;
 
-/** The last so many of something. */
+/** A ring buffer of the latest samples. */
 class Ring<T> {
   readonly #items: T[] = [];
   #added = 0;
@@ -35,7 +35,7 @@ class Ring<T> {
     this.#added += 1;
   }
 
-  /** One of them at random; there is one at least. */
+  /** Returns a random sample. The buffer must not be empty. */
   draw(unit: () => number): T {
     return this.#items[Math.floor(unit() * this.#items.length)]!;
   }
@@ -53,7 +53,7 @@ class Delays {
     }
   }
 
-  /** undefined where one of the nodes is not known. */
+  /** Returns each node's samples, or undefined if any node has none. */
   of(nodes: readonly string[]): readonly Ring<Delay>[] | undefined {
     const rings = nodes.map((node) => this.#nodes.get(node)).filter((ring) => ring !== undefined);
     return rings.length === nodes.length ? rings : undefined;
@@ -71,7 +71,7 @@ export class DelayBook {
     this.#reads.add(delays);
   }
 
-  /** `writer`: the node that coordinated it. There are as many as nodes. */
+  /** @param writer - the id of the write's coordinator */
   addWrite(writer: string, { required, delays }: TimedWrite): void {
     let writes = this.#writes.get(writer);
     if (writes === undefined) this.#writes.set(writer, (writes = new Delays()));
@@ -79,7 +79,7 @@ export class DelayBook {
     writes.add(delays);
   }
 
-  /** Predicts reads at the first of these home replicas of what this writer wrote; undefined: too little is known. */
+  /** Returns the staleness model for reads at `homes[0]` of writes by `writer`, or undefined without enough samples. */
   model(writer: string, homes: readonly string[], nowMs: number): BoundedStaleness | undefined {
     const name = [writer, ...homes].join(' ');
     const known = this.#models.get(name);

@@ -1,18 +1,16 @@
-/**
- * Histograms of latencies in log-linear buckets, as in HdrHistogram: a few integer operations find the one of a latency.
- */
+/** Latency histograms with log-linear buckets, as in HdrHistogram. Finding a bucket takes a few integer operations. */
 import type { Latency } from './live-sample.js';
 
-/** Each doubling is cut into 16, so that a bucket is at most a sixteenth wider than its least latency. */
+/** Each power of two is split into 16 buckets, so the relative error is at most 1/16. */
 const CUTS_BITS = 4;
 const CUTS = 1 << CUTS_BITS;
-/** Microseconds below 2 to this power, 67 s, have buckets of their own; longer ones share the last. */
+/** The histogram covers 2^26 µs (67 s). Longer latencies go in the last bucket. */
 const OCTAVES = 26;
 const MICROS_MAX = 2 ** OCTAVES - 1;
 
 export const LATENCY_BUCKETS = (OCTAVES - CUTS_BITS + 1) * CUTS;
 
-/** The bucket of a latency in milliseconds; below nothing counts as nothing. */
+/** Returns the bucket index of a latency. Negative values count as 0. */
 export function latencyBucket(latencyMs: number): number {
   const micros = Math.min(MICROS_MAX, Math.max(0, latencyMs * 1_000)) | 0;
   if (micros < CUTS) return micros;
@@ -20,14 +18,14 @@ export function latencyBucket(latencyMs: number): number {
   return shift * CUTS + (micros >>> shift);
 }
 
-/** What every latency in the bucket is below, in microseconds. */
+/** Returns the bucket's exclusive upper bound in microseconds. */
 function bucketEndMicros(bucket: number): number {
   if (bucket < CUTS) return bucket + 1;
   const shift = Math.floor(bucket / CUTS) - 1;
   return ((bucket % CUTS) + CUTS + 1) * 2 ** shift;
 }
 
-/** The end of the bucket, in milliseconds, that the share `q` of all `total` latencies does not exceed. */
+/** Returns the upper bound, in milliseconds, of the bucket that contains quantile `q`. */
 export function bucketQuantileMs(counts: ArrayLike<number>, total: number, q: number): number {
   let left = Math.max(1, Math.ceil(q * total));
   let bucket = 0;
@@ -35,7 +33,7 @@ export function bucketQuantileMs(counts: ArrayLike<number>, total: number, q: nu
   return bucketEndMicros(bucket) / 1_000;
 }
 
-/** Counts latencies in a fixed memory of about 3 KiB. */
+/** A latency histogram with a fixed size of about 3 KiB. */
 export class LatencyCounts {
   readonly #counts = new Float64Array(LATENCY_BUCKETS);
   #total = 0;
@@ -68,12 +66,12 @@ export class LatencyCounts {
     this.#sumMs = 0;
   }
 
-  /** undefined where nothing was recorded. Above the exact one by a sixteenth and a microsecond at most. */
+  /** Returns quantile `q`, overestimated by at most 1/16 plus 1 µs, or undefined if the histogram is empty. */
   quantileMs(q: number): number | undefined {
     return this.#total === 0 ? undefined : bucketQuantileMs(this.#counts, this.#total, q);
   }
 
-  /** The buckets that hold something. */
+  /** Returns the p50, the p99 and the non-empty buckets. */
   latency(): Latency {
     const belowMs: number[] = [];
     const counts: number[] = [];
@@ -87,8 +85,8 @@ export class LatencyCounts {
   }
 
   /**
-   * How many fall between each of these rising bounds and the one before it, and above the last: one more than there
-   * are bounds. A bucket that a bound cuts counts as above it.
+   * Regroups the counts by the given ascending upper bounds, plus an overflow bucket. A bucket that straddles a bound
+   * counts as above it.
    */
   between(boundsSeconds: readonly number[]): number[] {
     const found = new Array<number>(boundsSeconds.length + 1).fill(0);
@@ -102,7 +100,7 @@ export class LatencyCounts {
   }
 }
 
-/** Several distributions as one; exact, as all have the same buckets. */
+/** Merges histograms. No precision is lost, because all use the same buckets. */
 export function mergeLatencies(latencies: readonly Latency[]): Latency {
   const merged = new Map<number, number>();
   for (const { belowMs, counts } of latencies)

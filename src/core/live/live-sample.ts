@@ -1,10 +1,9 @@
 /**
- * One second in the life of one node, as it is told to whoever watches: `Admin.Watch` and the server-sent events of
- * `/live` carry exactly this, as messages and as JSON. Nothing in it grows with the number of keys or clients.
+ * One second of a node's statistics, as streamed by `Admin.Watch` and the `/live` server-sent events. Its size does not
+ * depend on the number of keys or clients.
  *
- * Counts of `levels` are those of this second and of requests that clients sent to this node, whoever carried them
- * out, so the samples of all nodes together count every request once. What is sampled (`counterfactual`, `staleness`)
- * covers the last `windowSeconds`, because one second of one per cent says little.
+ * `levels` counts a request at the node that received it from the client, so summing all nodes counts it once.
+ * `counterfactual` and `staleness` cover the last `windowSeconds`, because one second holds too few sampled requests.
  */
 import type { Level } from '../level.js';
 import type { Liveness } from '../peers/peer-liveness.js';
@@ -12,38 +11,38 @@ import type { PolicyStand } from '../policy.js';
 
 export interface LiveSample {
   readonly cluster: string;
-  /** The node that tells this. */
+  /** The id of the reporting node. */
   readonly node: string;
-  /** 64 random bits of its process, as 16 hexadecimal digits: a restart shows as another one. */
+  /** A random process id (16 hexadecimal digits) that changes on every restart. */
   readonly incarnation: string;
-  /** Rises by one each second while the process lives; a gap means that samples were not sent. */
+  /** Increases by one per second. A gap means that samples were skipped. */
   readonly sequence: number;
-  /** The end of the second, in Unix milliseconds by the node's clock. */
+  /** The end of the interval, in Unix milliseconds on the node's clock. */
   readonly atMs: number;
-  /** How long the second was. */
+  /** The actual length of the interval. */
   readonly seconds: number;
   readonly uptimeSeconds: number;
   /** Whether the node serves requests: it reaches a majority of the nodes and is not stopping. */
   readonly ready: boolean;
   readonly inFlightRequests: number;
   readonly policy: LivePolicy;
-  /** ONE, QUORUM and ALL, in this order, also where nothing happened. */
+  /** Always three entries: ONE, QUORUM and ALL. */
   readonly levels: readonly LevelSample[];
   readonly counterfactual: Counterfactual;
-  /** Estimates for each level, in the same order. */
+  /** Staleness estimates for ONE, QUORUM and ALL. */
   readonly staleness: readonly StalenessEstimate[];
-  /** This node's links to the others. */
+  /** This node's links to its peers. */
   readonly links: readonly LiveLink[];
-  /** Writes kept here, one entry for each node they are kept for; empty where there are none. */
+  /** Pending hinted handoff, with one entry per target node. */
   readonly hints: readonly LiveHints[];
   readonly repair: LiveRepair;
   readonly conflicts: LiveConflicts;
 }
 
 export interface LivePolicy extends PolicyStand {
-  /** Share of what has to be settled here for a stronger policy that is done, 0 to 1; 1 where nothing has to be. */
+  /** This node's progress in switching to a stronger policy, from 0 to 1. It is 1 if no switch is pending. */
   readonly settlingProgress: number;
-  /** The level of requests that name none. */
+  /** The level of requests that do not specify one. */
   readonly defaultLevel: Level;
 }
 
@@ -55,48 +54,48 @@ export interface LevelSample {
 }
 
 export interface Traffic {
-  /** Requests answered with success. */
+  /** The number of successful requests. */
   readonly count: number;
-  /** The same for each second. */
+  /** Successful requests per second. */
   readonly perSecond: number;
   readonly latency: Latency;
-  /** Requests answered with an error, by its code. A condition that failed is an answer, and is not among them. */
+  /** Failed requests by error code. CONDITION_FAILED counts as a success. */
   readonly errors: Readonly<Record<string, number>>;
-  /** Requests answered with success although the level could not be met, under PA. */
+  /** Requests that succeeded under a PA policy with fewer replicas than their level requires. */
   readonly degraded: number;
 }
 
 export interface ReadTraffic extends Traffic {
-  /** Reads answered at this level that were sampled and compared with all home replicas. */
+  /** Reads at this level that were sampled and compared with all replicas. */
   readonly checked: number;
-  /** Reads whose answer missed a write that had been acknowledged before they began. */
+  /** Checked reads that missed a write acknowledged before they started. */
   readonly stale: number;
 }
 
-/** How long it took, from the request's arrival at the node to its answer. */
+/** The distribution of the time from a request's arrival at the node to its reply. */
 export interface Latency {
-  /** Absent where there was nothing to measure. At most a sixteenth above the exact value, as all percentiles here. */
+  /** Absent if there were no requests. Percentiles are at most 1/16 above the exact value. */
   readonly p50Ms?: number | undefined;
   readonly p99Ms?: number | undefined;
-  /** The whole distribution: `counts[i]` took less than `belowMs[i]` and no less than the bound before it. */
+  /** Histogram bounds: `counts[i]` requests took at least `belowMs[i - 1]` and less than `belowMs[i]`. */
   readonly belowMs: readonly number[];
   readonly counts: readonly number[];
 }
 
 /**
- * What each choice would have given. For a sampled share of the requests that this node carries out, and after they
- * were answered, all home replicas are asked what they hold (reads), or their acknowledgements are timed (writes).
+ * The latency and staleness that requests would have had at each level. After replying to a sampled read, the
+ * coordinator queries all replicas. For a sampled write, it times every replica's acknowledgement.
  */
 export interface Counterfactual {
-  /** The share of requests that is sampled, 0 to 1; 0: switched off. */
+  /** The fraction of requests sampled, from 0 (disabled) to 1. */
   readonly share: number;
   readonly windowSeconds: number;
   /** Requests sampled in the window. */
   readonly reads: number;
   readonly writes: number;
-  /** For each level, in the order ONE, QUORUM, ALL. ONE: as this node's own replica would have answered. */
+  /** Results for ONE, QUORUM and ALL. ONE uses the local replica. */
   readonly levels: readonly CounterfactualLevel[];
-  /** ONE at each single replica, this node's own included, for reads of keys of which it is a home replica. */
+  /** Results of reading at ONE from each individual replica, including the local one. */
   readonly replicas: readonly CounterfactualReplica[];
 }
 
@@ -108,36 +107,36 @@ export interface CounterfactualLevel {
 
 export interface CounterfactualReplica {
   readonly node: string;
-  /** Latency: until its answer had come back here; for this node's own replica, until it was known to be on disk. */
+  /** Latency is the round trip to the replica or, for the local replica, the wait for durability. */
   readonly reads: CounterfactualReads;
 }
 
 export interface CounterfactualReads {
-  /** Sampled. */
+  /** The number of sampled reads. */
   readonly asked: number;
   /** Requests for which enough replicas answered in time; the others would have failed. */
   readonly answered: number;
   /** Answers that missed a write which had been acknowledged before. */
   readonly stale: number;
-  /** `stale` of `answered`; absent where nothing was answered. */
+  /** `stale / answered`; absent if `answered` is 0. */
   readonly staleShare?: number | undefined;
-  /** Acknowledged writes that a stale answer missed, at least. */
+  /** A lower bound on the number of acknowledged writes that a stale read missed. */
   readonly versionsBehind: Behind;
   /** How long a stale answer had been out of date. */
   readonly msBehind: Behind;
   readonly latency: Latency;
-  /** Answers for which replicas disagreed, so that a consistent read needs another round, which `latency` includes. */
+  /** Reads for which replicas disagreed. `latency` includes their read repair round. */
   readonly repairs: number;
 }
 
-/** Absent where nothing was stale. */
+/** How far behind stale reads were. Both fields are absent if no read was stale. */
 export interface Behind {
   readonly mean?: number | undefined;
   readonly max?: number | undefined;
 }
 
 export interface CounterfactualWrites {
-  /** Sampled. */
+  /** The number of sampled writes. */
   readonly asked: number;
   /** Writes for which enough replicas acknowledged in time to reach the level. */
   readonly answered: number;
@@ -146,31 +145,30 @@ export interface CounterfactualWrites {
 }
 
 /**
- * How often a read misses an acknowledged write: predicted by probabilistically bounded staleness (Bailis et al.
- * 2012: delays of messages drawn from those measured), beside what was measured on the same reads.
+ * The predicted and measured rate of stale reads. The prediction applies probabilistically bounded staleness (Bailis et
+ * al. 2012) to measured message delays.
  */
 export interface StalenessEstimate {
   readonly level: Level;
-  /** Sampled reads behind `measured`, and for which `predicted` was computed. */
+  /** The number of sampled reads on which `predicted` and `measured` are based. */
   readonly reads: number;
-  /** Shares of those reads, 0 to 1; absent where there are none, or no write was timed yet. */
+  /** The fraction of stale reads, from 0 to 1. Absent until a read and a write have been sampled. */
   readonly predicted?: number | undefined;
   readonly measured?: number | undefined;
   /**
-   * How far the prediction is off: the reads are put into classes by the time since the last acknowledged write of
-   * their key, and the differences between predicted and measured share are averaged over the classes, weighted by
-   * their reads (expected calibration error). 0: none; absent where the shares are.
+   * The expected calibration error: reads are bucketed by the age of their key's last write, and the gaps between
+   * predicted and measured staleness are averaged, weighted by reads. 0 is a perfect prediction.
    */
   readonly calibrationError?: number | undefined;
 }
 
-/** The link that this node opened to another one. */
+/** This node's outgoing link to a peer. */
 export interface LiveLink {
   readonly peer: string;
   readonly state: Liveness;
-  /** How surprising its silence is (phi-accrual); absent while the link is down. 8 and above counts as lost. */
+  /** The phi accrual suspicion level; the peer is suspected from 8. Absent while the link is down. */
   readonly phi?: number | undefined;
-  /** Time since the last answer; absent where there never was one. */
+  /** The time since the peer's last reply; absent if it has never replied. */
   readonly heardMsAgo?: number | undefined;
   /** Round trip of the last heartbeat that was answered. */
   readonly roundTripMs?: number | undefined;
@@ -188,20 +186,20 @@ export interface LiveHints {
 export interface LiveRepair {
   /** The peer with which Merkle trees are being compared; absent between comparisons. */
   readonly comparing?: string | undefined;
-  /** The share of the keys that is known to be the same there, 0 to 1; 1 between comparisons. */
+  /** The fraction of the key space compared with that peer, from 0 to 1. It is 1 between comparisons. */
   readonly progress: number;
-  /** Counts since the process started, as all here: whole comparisons, and keys mended by anti-entropy. */
+  /** Completed anti-entropy comparisons since startup. `mended` counts the keys that they repaired. */
   readonly comparisons: number;
   readonly mended: number;
   readonly hintsDelivered: number;
 }
 
-/** Acknowledged writes that lost against another one in a merge. */
+/** Counts of acknowledged writes that were discarded in favour of a concurrent write. */
 export interface LiveConflicts {
-  /** Entries in this node's ledger now. */
+  /** The current number of entries in this node's conflict ledger. */
   readonly kept: number;
-  /** Listed by this node since its process started. */
+  /** Conflicts recorded since startup. */
   readonly recorded: number;
-  /** Listed in this second. */
+  /** Conflicts recorded in this interval. */
   readonly recordedNow: number;
 }

@@ -1,7 +1,4 @@
-/**
- * What a node says of itself, once. From this are made the reply of Admin.Status, what /readyz and /metrics answer, and
- * the samples that watchers are told; what has the same name there has the same meaning.
- */
+/** A node's status and counters: the single source for Admin.Status, /readyz, /metrics and live samples. */
 import type { ErrorCode } from '../errors.js';
 import type { Level } from '../level.js';
 import type { Liveness } from '../peers/peer-liveness.js';
@@ -11,9 +8,9 @@ import type { OperationKind } from '../receipt.js';
 import type { CounterfactualTally } from './counterfactual-tally.js';
 import type { LiveLink, LivePolicy, LiveRepair, StalenessEstimate } from './live-sample.js';
 
-/** How a node stands now, and what its repair has done since the start. */
+/** A node's current status, and its repair counters since startup. */
 export interface NodeState {
-  /** Whether it serves requests: it takes part, reaches a majority of the nodes and is not stopping. */
+  /** Whether the node serves requests: it is a voter, reaches a majority of the nodes and is not stopping. */
   readonly ready: boolean;
   readonly standing: Standing;
   readonly members: MemberStats;
@@ -23,14 +20,14 @@ export interface NodeState {
   readonly repair: RepairStats;
 }
 
-/** Who is in the cluster, as the node knows it, and its part in a change. */
+/** The node's view of the membership, and its rebalance progress. */
 export interface MemberStats {
-  /** Epoch of the seats: rises with every change. */
+  /** The membership epoch, which increases with every change. */
   readonly epoch: number;
   readonly layout: Layout;
-  /** Nodes whose loss was accepted. */
+  /** Nodes whose data an operator has declared lost. */
   readonly lost: readonly string[];
-  /** Share of its part in the present step that the node has done, 0 to 1. */
+  /** This node's progress in the current rebalance step, from 0 to 1. */
   readonly moved: number;
 }
 
@@ -41,35 +38,35 @@ export interface LinkStats extends Omit<LiveLink, 'peer' | 'state'> {
   readonly reachable: boolean;
 }
 
-/** Another node, as this one sees it, and what this one has done for it. */
+/** The link, hinted handoff and anti-entropy status of one peer. */
 export interface PeerStats extends LinkStats {
-  /** Writes that this node keeps for it until it can be reached. */
+  /** The number of hints waiting for delivery to this peer. */
   readonly hints: number;
   readonly hintBytes: number;
-  /** Physical time of the last comparison with it that left nothing out; 0: none since the start. */
+  /** The wall-clock time of the last complete anti-entropy comparison with this peer; 0 if none since startup. */
   readonly comparedAtMs: number;
 }
 
-/** What repair is doing, and what it has done since the start. */
+/** Current repair activity, and counters since startup. */
 export interface RepairStats extends LiveRepair {
   /** Whether the Merkle trees are built; until then nothing is compared. */
   readonly treesComplete: boolean;
-  /** Keys read to build them. */
+  /** Keys read to build the Merkle trees. */
   readonly keysScanned: number;
-  /** Keys sent on, fetched, and settled by an identity round: `mended` is all of them. */
+  /** Keys repaired by pushing, by pulling and by a consensus round. `mended` is the sum of the three. */
   readonly pushed: number;
   readonly pulled: number;
   readonly settled: number;
   readonly hintsExpired: number;
   /** Entries made in the conflict ledger. */
   readonly conflicts: number;
-  /** Entries that the ledger holds now. */
+  /** The current number of entries in the conflict ledger. */
   readonly conflictsKept: number;
-  /** Deletions that were forgotten everywhere. */
+  /** Tombstones removed by garbage collection. */
   readonly tombstonesCollected: number;
 }
 
-/** The node's state, with all that is counted for metrics. */
+/** The node's status plus all metric counters. */
 export interface NodeStats extends NodeState {
   readonly requests: readonly RequestStats[];
   readonly live: LiveStats;
@@ -77,7 +74,7 @@ export interface NodeStats extends NodeState {
   readonly forwarded: number;
   readonly ownerRounds: number;
   readonly slowRounds: number;
-  /** Tombstones written for values that had expired and that nobody had read. */
+  /** Expired values that the background sweeper deleted. */
   readonly expiredSwept: number;
   readonly commits: number;
   readonly recordsCommitted: number;
@@ -99,17 +96,17 @@ export interface RequestStats {
   /** Requests whose level could not be met. */
   readonly degraded: number;
   readonly secondsSum: number;
-  /** Counts of the latencies, not cumulative; one longer than the bounds. */
+  /** Non-cumulative counts for each of LATENCY_BOUNDS_SECONDS, plus an overflow bucket. */
   readonly buckets: readonly number[];
 }
 
-/** What every choice would have given, and who looks on. */
+/** Results of request sampling, and subscriber counts. */
 export interface LiveStats {
   /** Share of the requests that is sampled, 0 to 1. */
   readonly share: number;
-  /** What was found since the start. */
+  /** Totals of the sampled requests since startup. */
   readonly counterfactual: CounterfactualTally;
-  /** Estimates from the last while. */
+  /** Staleness estimates for the current sampling window. */
   readonly staleness: readonly StalenessEstimate[];
   readonly watchers: number;
   readonly watchersDropped: number;

@@ -1,4 +1,4 @@
-/** Counts requests by operation, level and outcome: since the start for metrics, and for one second at a time for watchers. */
+/** Counts requests by operation, level and outcome: totals for metrics, and per-second counts for live statistics. */
 import type { ErrorCode } from '../errors.js';
 import { LEVELS, type Level } from '../level.js';
 import type { OperationKind } from '../receipt.js';
@@ -12,7 +12,7 @@ class Cell {
   #degraded = 0;
   #secondsSum = 0;
   readonly #buckets = new Array<number>(LATENCY_BOUNDS_SECONDS.length + 1).fill(0);
-  /** What clients asked this node in the present second. */
+  /** Client requests in the current second. */
   readonly now = { latency: new LatencyCounts(), degraded: 0 };
 
   constructor(
@@ -41,14 +41,14 @@ class Cell {
 }
 
 export class RequestLog {
-  /** Requests of clients since the start. */
+  /** Client requests since startup. */
   calls = 0;
   readonly #cells = new Map<string, Cell>();
   #last: Cell | undefined;
-  /** Reads that were answered in the present second, by level, and compared with all home replicas. */
+  /** Reads checked for staleness in the current second, by level. */
   #checked = noneChecked();
 
-  /** `isFromClient`: a client asked this node, and no peer; only these are in samples. */
+  /** @param isFromClient - false for requests forwarded by a peer, which live samples leave out */
   add(operation: OperationKind, level: Level, reply: Reply, seconds: number, isFromClient: boolean): void {
     if (isFromClient) this.calls += 1;
     const cell = this.#cell(operation, level, reply.kind === 'error' ? reply.error.code : 'ok');
@@ -64,7 +64,7 @@ export class RequestLog {
     return Array.from(this.#cells.values(), (cell) => cell.stats());
   }
 
-  /** What clients asked and were answered in the present second, which was so long. */
+  /** Returns the client traffic of the current interval, which lasted `seconds`. */
   second(seconds: number): LevelSample[] {
     return LEVELS.map((level) => {
       const cells = [...this.#cells.values()].filter((cell) => cell.level === level);
@@ -78,7 +78,7 @@ export class RequestLog {
     });
   }
 
-  /** Another second begins. */
+  /** Resets the per-second counters. */
   next(): void {
     this.#checked = noneChecked();
     for (const { now } of this.#cells.values()) {
@@ -98,7 +98,7 @@ export class RequestLog {
   }
 }
 
-/** A condition that failed is an answer. */
+/** Sums the cells' per-second counters. CONDITION_FAILED counts as a success. */
 function traffic(cells: readonly Cell[], seconds: number): Traffic {
   const latency = new LatencyCounts();
   const errors: Record<string, number> = {};

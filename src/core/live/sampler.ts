@@ -1,30 +1,30 @@
 import { COUNTERFACTUALS_PER_SECOND_MAX, REPLICAS_DEFAULT } from '../defaults.js';
 
-/** What each of so many nodes may sample in a second: their samples are added up, so a large cluster needs no more than a small one. */
+/** Returns the per-node sampling cap. It shrinks as the cluster grows, because the nodes' samples are combined. */
 export function samplesPerSecond(nodes: number): number {
   return Math.ceil(COUNTERFACTUALS_PER_SECOND_MAX * Math.min(1, REPLICAS_DEFAULT / nodes));
 }
 
 /**
- * Which requests are sampled: each with the same chance, and no more than a number each second. The distance to the
- * next one is drawn (it is geometrically distributed), so that all the others cost one subtraction.
+ * Samples requests uniformly at random, up to a cap per second. The gap to the next sample is drawn from a geometric
+ * distribution, so an unsampled request costs one subtraction.
  */
 export class Sampler {
   #left: number;
   #allowed: number;
 
   constructor(
-    /** 0 to 1; 0: none. */
+    /** The fraction of requests to sample, from 0 to 1. */
     readonly share: number,
     private readonly perSecondMax: () => number,
-    /** From 0 to 1, 1 excluded. */
+    /** Returns random numbers in [0, 1). */
     private readonly unit: () => number,
   ) {
     this.#left = share > 0 ? this.#distance() : Infinity;
     this.#allowed = perSecondMax();
   }
 
-  /** For each request. */
+  /** Returns whether to sample this request. Call once per request. */
   takes(): boolean {
     this.#left -= 1;
     if (this.#left > 0) return false;
@@ -34,7 +34,7 @@ export class Sampler {
     return true;
   }
 
-  /** Another second has begun. */
+  /** Resets the per-second cap. */
   second(): void {
     this.#allowed = this.perSecondMax();
   }

@@ -1,6 +1,6 @@
 /**
- * Whether an answer to a read is stale: it misses a write that had been acknowledged before the read began. Writes
- * are ordered by the ballots that created them, as everywhere (PROTOCOL.md).
+ * Detects stale reads: reads that miss a write acknowledged before they started. Writes are ordered by the ballots that
+ * created them.
  */
 import type { AcknowledgedWrite } from './acknowledged-writes.js';
 import { isMintedBelow, type BallotPlace, type Micros } from '../register/ballot.js';
@@ -8,44 +8,44 @@ import { ATTEMPT_TIMEOUT_MS } from '../defaults.js';
 import { majority } from '../level.js';
 import { sameVersion, type Version } from '../register/version.js';
 
-/** What an answer to a read holds. */
+/** The version that a read returned. */
 export interface HeldVersion {
-  /** The ballot under which it was accepted; where only the answer is known, the one that created it. */
+  /** The accepted ballot or, if that is unknown, the ballot that created the version. */
   readonly accepted: BallotPlace;
   readonly version: Version;
-  /** Descends from a latency write, whose ballot says when it was made. */
+  /** True if the value comes from a last-writer-wins write, whose ballot is its timestamp. */
   readonly weak: boolean;
-  /** The key has no value there: it was deleted, has expired, or was never written. */
+  /** True if the key was deleted, has expired or was never written. */
   readonly isAbsent: boolean;
 }
 
-/** What is known of a key besides one answer. */
+/** The evidence against which a read is checked for staleness. */
 export interface Known {
-  /** Home replicas of the key. */
+  /** The number of replicas of the key. */
   readonly replicas: number;
   /** When the read began. */
   readonly begunAt: Micros;
-  /** What all coordinators that could be asked have acknowledged. */
+  /** The writes acknowledged by the reachable coordinators. */
   readonly acknowledged: readonly AcknowledgedWrite[];
-  /** What all home replicas that answered hold. */
+  /** The versions on the replicas that replied. */
   readonly held: readonly HeldVersion[];
 }
 
 export interface Staleness {
-  /** Acknowledged writes that the answer misses, at least: only the last few of each key are remembered. */
+  /** The number of missed writes. A lower bound, because only the last few writes per key are recorded. */
   readonly versions: number;
-  /** Time since the first of those was acknowledged, in milliseconds; 0 where that is not known. */
+  /** Milliseconds since the first missed write was acknowledged; 0 if unknown. */
   readonly ms: number;
 }
 
-/** A write that nobody remembers to have acknowledged was answered one way or the other by then. */
+/** A write older than this counts as completed even if no coordinator has a record of acknowledging it. */
 const IN_FLIGHT_MICROS = ATTEMPT_TIMEOUT_MS * 1_000;
 
-/** undefined: fresh. */
+/** Returns how far behind the read is, or undefined if it is not stale. */
 export function stalenessOf(answer: HeldVersion, known: Known): Staleness | undefined {
   const { begunAt, acknowledged, held } = known;
   const newest = newestOf([answer, ...held]);
-  // The same value under a later ballot, or nothing in both.
+  // The read is current if the newest replica has the same version, or if neither has a value.
   if (sameVersion(newest.version, answer.version) || (newest.isAbsent && answer.isAbsent)) return undefined;
   const missed = acknowledged.filter(({ version, at }) => at <= begunAt && isMintedBelow(answer.accepted, version));
   if (missed.length > 0)

@@ -1,31 +1,33 @@
-/** Whoever watches a node: few, all told the same, and sent away when they do not keep up. */
+/** Broadcasts live statistics to a limited number of subscribers, and disconnects slow ones. */
 import { WATCH_MISSES_MAX, WATCHERS_MAX } from '../defaults.js';
 import type { LiveSample } from './live-sample.js';
 
 export interface LiveWatcher {
-  /** Whether it has taken everything it was told before. Until then it is told nothing more, so it holds one sample at most. */
+  /**
+   * Whether the subscriber has consumed the last sample. Samples are skipped until then, so at most one is buffered.
+   */
   isDrained(): boolean;
-  /** All watchers are given the same sample. */
+  /** Receives a sample. The object is shared by all subscribers. */
   onSample(sample: LiveSample): void;
-  /** No more will come: the node stops; or, with a notice for it, this watcher was too slow. */
+  /** Called when the node stops, or with a `notice` when the subscriber is dropped for being slow. */
   onEnd(notice?: string): void;
 }
 
-const DROPPED_NOTICE = `This watcher did not take ${WATCH_MISSES_MAX} samples in a row and was dropped. Read faster, or watch again.`;
-/** What one more watcher is told than there may be. */
-export const CROWDED_NOTICE = 'As many watch this node already as may at once; end one of them, or watch another node.';
+const DROPPED_NOTICE = `This watcher missed ${WATCH_MISSES_MAX} samples in a row and was dropped. Read faster, or watch again.`;
+export const CROWDED_NOTICE =
+  'This node has reached its limit of live watchers; close one of them, or watch another node.';
 
 export class Watchers {
-  /** How many samples each has missed in a row. */
+  /** Consecutive missed samples per subscriber. */
   readonly #missed = new Map<LiveWatcher, number>();
-  /** Watchers that were too slow. */
+  /** The number of subscribers dropped for being slow. */
   dropped = 0;
 
   get count(): number {
     return this.#missed.size;
   }
 
-  /** Returns what ends it; undefined: as many watch already as may. */
+  /** Returns an unsubscribe function, or undefined if the subscriber limit is reached. */
   watch(watcher: LiveWatcher): (() => void) | undefined {
     if (this.count >= WATCHERS_MAX) return undefined;
     this.#missed.set(watcher, 0);

@@ -1,10 +1,10 @@
 /**
- * One entry of a node's log:
+ * The format of a write-ahead log (WAL) entry, with sizes in bytes:
  *
- *   identity of the log 8 | checksum 4 | length 4 | position 8 | payload
+ *   WAL id 8 | checksum 4 | length 4 | position 8 | payload
  *
- * The checksum covers all that follows it. The identity tells an entry from whatever else a file may hold, and the
- * position an entry from the one that it was written over.
+ * The checksum covers everything after it. The id distinguishes entries from other bytes in the file, and the position
+ * distinguishes an entry from older ones in a reused segment.
  */
 import {
   INCARNATION_BYTES,
@@ -25,14 +25,14 @@ const POSITION_AT = LENGTH_AT + 4;
 export const ENTRY_HEAD_BYTES = POSITION_AT + 8;
 
 export interface LogEntry {
-  /** Counts the entries of this log from 1; never given twice. */
+  /** The entry's sequence number. Starts at 1 and is never reused. */
   readonly position: number;
   readonly payload: Uint8Array;
-  /** The place in its segment where the entry ends. */
+  /** The entry's end offset in its segment. */
   readonly end: number;
 }
 
-/** Makes `bytes`, which have room for the head, the entry of their payload. */
+/** Fills in the entry header. `bytes` holds the payload, preceded by space for the header. */
 export function sealEntry(bytes: Uint8Array, id: string, position: number, checksum: Checksum): void {
   putIncarnation(bytes, 0, id);
   writeUint32(bytes, LENGTH_AT, bytes.length);
@@ -40,7 +40,7 @@ export function sealEntry(bytes: Uint8Array, id: string, position: number, check
   writeUint32(bytes, CHECKSUM_AT, checksum(bytes.subarray(LENGTH_AT)));
 }
 
-/** Every entry of the log `id` that is whole, in the order of their places; older ones may follow newer ones. */
+/** Returns the intact entries of WAL `id` in file order. In a reused segment, older entries may follow newer ones. */
 export function entriesIn(segment: Uint8Array, id: string, checksum: Checksum): LogEntry[] {
   const entries: LogEntry[] = [];
   for (let at = 0; at >= 0;) {
@@ -64,22 +64,22 @@ function entryAt(segment: Uint8Array, at: number, id: string, checksum: Checksum
 }
 
 /**
- * Whether there may have been an entry of this position at `at`, where no whole one is: it was begun, is damaged, or was cut
- * off. Either half of its head is enough to tell, since the damage may be in the other; and a file that was not cut has room
- * ahead of its entries.
+ * Whether offset `at` may hold a partly written, corrupt or truncated entry with this position. A matching id or a
+ * matching position suffices, since the other may be damaged. Segments are preallocated, so one that ends here was
+ * truncated.
  */
 export function isTorn(segment: Uint8Array, at: number, id: string, position: number, checksum: Checksum): boolean {
   if (at + ENTRY_HEAD_BYTES > segment.length || readUint64(segment, at + POSITION_AT) === position) return true;
-  // A whole one is from an earlier use of the segment.
+  // An intact entry here is left over from an earlier use of the segment.
   return isIncarnationAt(segment, at, packedIncarnation(id)) && entryAt(segment, at, id, checksum) === undefined;
 }
 
-/** The place where the log's identity stands next; -1: nowhere. */
+/** Returns the offset of the next occurrence of the WAL id, or -1. */
 function nextHead(segment: Uint8Array, from: number, id: string): number {
   const identity = new Uint8Array(INCARNATION_BYTES);
   putIncarnation(identity, 0, id);
   const packed = packedIncarnation(id);
-  // Searched for by a byte that is not zero: most of a segment may be zeros.
+  // Search for a non-zero byte of the id, because most of a segment may be zeros.
   const mark = Math.max(
     0,
     identity.findIndex((byte) => byte !== 0),
@@ -93,16 +93,16 @@ function nextHead(segment: Uint8Array, from: number, id: string): number {
 }
 
 /**
- * The entries after the position `known`, in their order. Only the last one was never acknowledged, so that a crash may
- * have torn it; where an earlier one is missing, the disk has lost what it had synced, and the node may not vote as if
- * it had never promised it (PROTOCOL.md rules 2 and 3). Throws then.
+ * Returns the entries after position `known`, in order. A crash can tear only the last entry, which was never
+ * acknowledged. Throws if an earlier one is missing: the disk has lost synced data, so the node must not vote
+ * (docs/protocol.md rules 2 and 3).
  */
 export function unbroken(entries: readonly LogEntry[], known: number): LogEntry[] {
   const newer = entries.filter(({ position }) => position > known).sort((a, b) => a.position - b.position);
   newer.forEach(({ position }, index) => {
     const expected = known + 1 + index;
     if (position !== expected)
-      throw new Error(`corruption: entry ${expected} of the log is wrong or missing, and later ones are whole`);
+      throw new Error(`corruption: entry ${expected} of the log is wrong or missing, but later entries are intact`);
   });
   const isThere = newer.length > 0 || known === 0 || entries.some(({ position }) => position === known);
   if (!isThere) throw new Error(`corruption: the log ends before its entry ${known}, which was synced`);

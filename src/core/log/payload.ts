@@ -1,15 +1,15 @@
-/** What an entry says, as counts and blobs one behind another; a blob is its length and its bytes. */
+/** Encodes the payload of a write-ahead log entry as a sequence of 32-bit counts and length-prefixed blobs. */
 import { readUint32, writeUint32 } from '../register/packed-numbers.js';
 import { ENTRY_HEAD_BYTES } from './entry.js';
 
 const COUNT_BYTES = 4;
-/** Stands for a length where there is no blob. */
+/** The length value that encodes a null blob. */
 const NO_BLOB = 0xffff_ffff;
-/** Memory that is kept after a large entry; more is given back. */
+/** The buffer shrinks back to this size after a large entry. */
 const KEPT_BYTES = 1024 * 1024;
 const BYTES_PER_UNIT_MAX = 3;
 
-/** Builds one entry after the other in the same memory, so that each is good until the next is begun. */
+/** Builds payloads in a reused buffer. Each result is valid only until the next `begin`. */
 export class PayloadWriter {
   readonly #encoder = new TextEncoder();
   #bytes = new Uint8Array(KEPT_BYTES);
@@ -41,7 +41,7 @@ export class PayloadWriter {
     this.#at += COUNT_BYTES + written;
   }
 
-  /** The payload, with room for the entry's head before it. */
+  /** Returns the payload, preceded by space for the entry header. */
   end(): Uint8Array {
     return this.#bytes.subarray(0, this.#at);
   }
@@ -54,7 +54,7 @@ export class PayloadWriter {
   }
 }
 
-/** Reads what {@link PayloadWriter} wrote; its checksum was right. */
+/** Decodes the output of {@link PayloadWriter}. The caller must have verified the checksum. */
 export class PayloadReader {
   readonly #decoder = new TextDecoder();
   #at = 0;
@@ -66,7 +66,7 @@ export class PayloadReader {
     return readUint32(this.bytes, this.#at - COUNT_BYTES);
   }
 
-  /** A view of the entry. */
+  /** Returns the next blob without copying it. */
   blob(): Uint8Array | null {
     const length = this.count();
     if (length === NO_BLOB) return null;

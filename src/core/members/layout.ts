@@ -1,25 +1,26 @@
 /**
- * Which nodes keep keys, and how that changes: towards what operators have asked for, one seat of each key at a time
- * (PROTOCOL.md rule 18). Others copy first; then whoever gives keys up stops voting, until they have learnt the rest.
+ * Plans a rebalance for a join, a decommission or a new replication factor (docs/protocol.md rule 18). Each step
+ * changes one replica per key. New replicas first copy data in bulk; then outgoing replicas stop voting while the new
+ * ones catch up.
  */
 import { NODES_MAX, REPLICAS_DEFAULT, REPLICAS_MAX } from '../defaults.js';
 import { majority } from '../level.js';
 import { Ring, type Membership, type Move } from '../ring.js';
 
-/** The addresses at which a node is reached, host:port each. */
+/** A node's addresses, each as host:port. */
 export interface MemberAddress {
-  /** For the other nodes. */
+  /** The gRPC address that peers use. */
   readonly address: string;
-  /** For clients. */
+  /** The gRPC address that clients use. */
   readonly clients: string;
   /** The node's HTTP server. */
   readonly http: string;
 }
 
 export interface Layout extends Membership {
-  /** Addresses of every node of the cluster, those included that come or go. */
+  /** The addresses of all nodes, including joining and leaving ones. */
   readonly addresses: Readonly<{ [node: string]: MemberAddress }>;
-  /** What was asked for and is not reached yet; null: nothing. */
+  /** The target membership; null if no change is pending. */
   readonly goal: Membership | null;
   readonly move: Move | null;
 }
@@ -29,7 +30,7 @@ export type LayoutChange =
   | { readonly kind: 'remove'; readonly node: string }
   | { readonly kind: 'replicas'; readonly replicas: number };
 
-/** What these nodes remembered is gone for good, and the keys go on with what the others have (rule 18i). */
+/** Declares these nodes' data permanently lost, so that keys continue from the surviving replicas (rule 18i). */
 export interface AcceptedLoss {
   readonly kind: 'accept-loss';
   readonly lost: readonly string[];
@@ -38,8 +39,9 @@ export interface AcceptedLoss {
 export type MemberChange = LayoutChange | AcceptedLoss;
 
 /**
- * The layout that works towards what is asked for, or why that cannot be. Asked for again, it is the same. `lost`: nodes that
- * have no votes.
+ * Returns the layout with `change` applied to its target membership, or an error message. Idempotent.
+ *
+ * @param lost - nodes declared lost, which cannot vote
  */
 export function withChange(layout: Layout, change: LayoutChange, lost: readonly string[] = []): Layout | string {
   const wanted = layout.goal ?? layout;
@@ -52,7 +54,9 @@ export function withChange(layout: Layout, change: LayoutChange, lost: readonly 
   return problem ?? withGoal({ ...present, addresses }, goal);
 }
 
-/** False: no keys move, or it is the very step that is taken back. That one may wait for a node that never comes. */
+/**
+ * Whether a running rebalance step leads towards `goal`. Any other step is cancelled, as it may wait for a dead node.
+ */
 function isMovingTowards({ nodes, replicas, move }: Layout, goal: Membership): boolean {
   if (move === null) return false;
   const { to } = move;
@@ -62,8 +66,8 @@ function isMovingTowards({ nodes, replicas, move }: Layout, goal: Membership): b
 }
 
 /**
- * A node that is to go and does not answer goes first, where keys keep their majorities that way: every other step would
- * wait for it.
+ * Makes removing an unresponsive node the next step, because any other step would wait for that node. Returns the
+ * layout unchanged if a key would lose its majority.
  */
 export function withGoingFirst(layout: Layout, node: string, lost: readonly string[]): Layout {
   const { nodes, replicas, goal, move } = layout;
@@ -75,7 +79,7 @@ export function withGoingFirst(layout: Layout, node: string, lost: readonly stri
   return problem === undefined ? withGoal({ ...layout, move: { to, isSettling: false } }, goal) : layout;
 }
 
-/** The next step of what was asked for, or the end of it. */
+/** Advances the rebalance by one phase: start copying, start settling, or finish the step. */
 export function advanced(layout: Layout): Layout {
   const { move, goal } = layout;
   if (move === null) {
@@ -86,12 +90,12 @@ export function advanced(layout: Layout): Layout {
   return withGoal({ ...layout, ...move.to, move: null }, goal);
 }
 
-/** Rule 18f: those that were to give keys up keep them. What is still asked for is begun anew later. */
+/** Cancels the running step, so outgoing replicas keep their keys (rule 18f). The target stays and is retried later. */
 export function calledOff(layout: Layout): Layout {
   return { ...layout, move: null };
 }
 
-/** The same, where they begin anew at once: others copy again, and what they have copied stays. */
+/** Returns the running step to its copy phase. Data that was already copied is kept. */
 export function takenBack(layout: Layout): Layout {
   return { ...layout, move: layout.move && { ...layout.move, isSettling: false } };
 }
@@ -101,7 +105,7 @@ function goalOf({ nodes, replicas }: Membership, change: LayoutChange): Membersh
     case 'add': {
       if (nodes.includes(change.node)) return { nodes, replicas };
       if (nodes.length >= NODES_MAX) return `a cluster has at most ${NODES_MAX} nodes: remove one first`;
-      // Where every node has every key, another one is there for another copy, as far as that is usual.
+      // In a fully replicated cluster, a new node also raises the replication factor, up to the default.
       const isWhole = nodes.length === replicas && replicas < REPLICAS_DEFAULT;
       return { nodes: [...nodes, change.node], replicas: isWhole ? replicas + 1 : replicas };
     }
@@ -115,7 +119,7 @@ function goalOf({ nodes, replicas }: Membership, change: LayoutChange): Membersh
   }
 }
 
-/** Drops what is reached, and the addresses of those that have gone. */
+/** Sets the target membership, or clears it if reached, and drops the addresses of removed nodes. */
 function withGoal(layout: Layout, goal: Membership | null): Layout {
   const isReached = goal === null || nextOf(layout, goal) === undefined;
   const present = [...layout.nodes, ...(layout.move?.to.nodes ?? []), ...(goal?.nodes ?? [])];
@@ -123,7 +127,7 @@ function withGoal(layout: Layout, goal: Membership | null): Layout {
   return { ...layout, addresses, goal: isReached ? null : goal };
 }
 
-/** One node or one replica more or less; undefined: there is nothing left to do. */
+/** Returns the membership one node or one replica closer to `goal`, or undefined if `goal` is reached. */
 function nextOf({ nodes, replicas }: Membership, goal: Membership): Membership | undefined {
   const coming = goal.nodes.find((node) => !nodes.includes(node));
   if (coming !== undefined) {
@@ -136,7 +140,7 @@ function nextOf({ nodes, replicas }: Membership, goal: Membership): Membership |
   return { nodes, replicas: replicas + Math.sign(goal.replicas - replicas) };
 }
 
-/** Rule 18b: enough of those that vote for a key have to go on. */
+/** Returns an error message if any step towards `goal` would leave a key without a majority of voters (rule 18b). */
 function problemOnTheWay(layout: Membership, goal: Membership, lost: readonly string[]): string | undefined {
   let from = layout;
   for (let to = nextOf(from, goal); to !== undefined; to = nextOf(from, goal)) {
@@ -154,7 +158,7 @@ function withoutMajority({ nodes, replicas }: Membership, to: Membership): strin
   const copies = Math.min(nodes.length, replicas);
   return (
     `on the way from ${nodes.length} to ${to.nodes.length} nodes some keys would have no majority, since each has ` +
-    `${copies} ${copies === 1 ? 'replica' : 'replicas'}: with three or more, one at a time can move`
+    `${copies} ${copies === 1 ? 'replica' : 'replicas'}: moving a replica requires a replication factor of at least 3`
   );
 }
 

@@ -1,22 +1,22 @@
 /**
- * Up to where a node's log reaches (PROTOCOL.md rule 2). Whoever has heard of more than a node can show has counted on
- * promises that the node's disk no longer knows of: such a node may not vote.
+ * A position in a node's write-ahead log (docs/protocol.md rule 2). If a peer has seen a higher position than the node
+ * finds on disk at startup, the node has lost promises and must not vote.
  */
 export interface LogMark {
-  /** The random identity of the log. */
+  /** The random id of the WAL. */
   readonly log: string;
   /** Every entry up to this one is synced. */
   readonly position: number;
 }
 
-/** The log of another node, as one of its processes has told of it. */
+/** A peer's WAL position, and the incarnation that reported it. */
 export interface HeardLog extends LogMark {
   readonly incarnation: string;
 }
 
-/** What speaks against a log that a node has started with, by what `peer` has heard before; undefined: nothing. */
+/** Compares the WAL found at startup with the position that `peer` last saw. Returns a message if data was lost. */
 export function doubtOf(found: LogMark, peer: string, heard: LogMark): string | undefined {
-  if (found.log !== heard.log) return `node ${peer} knows another disk of it`;
+  if (found.log !== heard.log) return `node ${peer} last saw it with a different disk`;
   if (found.position >= heard.position) return undefined;
   return `its log ended at entry ${found.position} when it started, and node ${peer} had heard of entry ${heard.position}`;
 }

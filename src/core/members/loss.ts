@@ -1,11 +1,11 @@
-/** What is left of the keys once some nodes have lost what they remembered. */
+/** Estimates the fraction of keys affected if some nodes lose their data. */
 import { majority } from '../level.js';
 import { Ring, type Membership } from '../ring.js';
 
 interface Loss {
-  /** Of all keys, those of which too few copies are left for a majority, 0 to 1: they stand still. */
+  /** The fraction of keys that are unavailable because they have no majority left. */
   readonly still: number;
-  /** Of all keys, those without any copy, 0 to 1. */
+  /** The fraction of keys with no replica left. */
   readonly gone: number;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Who takes part in a cluster. Nodes that think differently of it would count different majorities, and could each have
- * one: a write that one of them acknowledged is then lost to the other.
+ * Compares memberships. Nodes that disagree on the membership could form disjoint majorities and lose acknowledged
+ * writes.
  */
 import type { Membership } from '../ring.js';
 
@@ -8,7 +8,7 @@ export function sameMembership(one: Membership, other: Membership): boolean {
   return describeMembership(one) === describeMembership(other);
 }
 
-/** The members in words, in whatever order they are given: `n1, n2, n3 with 3 replicas of each key`. */
+/** Formats a membership with sorted node ids: `n1, n2, n3 with 3 replicas of each key`. */
 export function describeMembership({ nodes, replicas }: Membership): string {
   return `${nodes.toSorted().join(', ')} with ${replicas} ${replicas === 1 ? 'replica' : 'replicas'} of each key`;
 }

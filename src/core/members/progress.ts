@@ -1,15 +1,10 @@
-/** How much is left of a change of members. */
+/** Estimates the remaining work of a rebalance. */
 import { advanced, type Layout } from './layout.js';
 
-/**
- * Share of the time that one node or one copy takes in which others copy; they learn the rest while the seat changes
- * hands.
- */
+/** The fraction of a rebalance step spent on the bulk copy. The rest is the final catch-up. */
 const COPYING = 0.9;
 
-/**
- * How much is left to do, in nodes and copies that come or go. `moved`: share of the present step that is done, 0 to 1.
- */
+/** Returns the remaining work in rebalance steps. `moved` is the progress of the current phase, from 0 to 1. */
 export function workLeft(layout: Layout, moved: number): number {
   let left = workOf(layout) * (1 - moved);
   for (let next = layout; next.goal !== null || next.move !== null;) {

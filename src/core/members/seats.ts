@@ -1,4 +1,7 @@
-/** Who votes (PROTOCOL.md rule 18): the nodes of the cluster, each from its log, but for one that is still learning. */
+/**
+ * The membership configuration and its transitions (docs/protocol.md rule 18). A voter is identified by its node id and
+ * WAL id. The configuration is stored as JSON, so its property names are part of the disk format.
+ */
 import {
   advanced,
   calledOff,
@@ -11,36 +14,38 @@ import {
 
 export interface Seat {
   readonly node: string;
-  /** The identity of its log. */
+  /** The id of the node's WAL. */
   readonly log: string;
 }
 
 export interface Seats {
-  /** Rises with every change, and the higher one holds. What nodes ask and answer belongs to one epoch. */
+  /** Increases with every change; the highest epoch wins. Peer requests and replies are valid in one epoch only. */
   readonly epoch: number;
-  /** It could not prove what it remembers, and votes once it has learnt it; null: all vote. */
+  /** The node that is recovering from possible data loss and cannot vote yet, if any. */
   readonly learner: Seat | null;
-  /** The logs that have taken the place of others. */
+  /** The current WAL id of each node whose original WAL was replaced. */
   readonly logs: Readonly<{ [node: string]: string }>;
-  /** null: as it was when the cluster was made. */
+  /** Null until the first change to the nodes or the replication factor. */
   readonly layout: Layout | null;
 }
 
-/** Of a cluster in which no log was ever replaced. */
+/** The membership configuration of a new cluster. */
 export const FIRST_SEATS: Seats = { epoch: 1, learner: null, logs: {}, layout: null };
 
-/** Stands for the log of a node whose memory was given up; none has this identity. */
+/** The placeholder WAL id of a node whose data was declared lost. */
 const GIVEN_UP = '0'.repeat(16);
 
-/** Nodes whose memory an operator has given up, and that have not learnt anew since. */
+/** Returns the nodes that were declared lost and have not recovered since. */
 export function lostIn({ logs }: Seats): readonly string[] {
   return Object.keys(logs).filter((node) => logs[node] === GIVEN_UP);
 }
 
 /**
- * Rule 18i: from here on what is left counts as all there is. Those that are given up learn from it like any node with a new
- * disk. `kept`: the node that is asked, whose own memory may be in doubt. `jump`: at random, so that no two such decisions
- * are ever taken for one, and far above what the lost nodes may have reached by themselves.
+ * Declares the data of the `lost` nodes gone (rule 18i). They recover from the survivors like nodes with new disks.
+ *
+ * @param kept - the node that handles the request, which is trusted even if it may have lost data
+ * @param jump - a large random epoch increment, so that the result differs from any concurrent declaration and exceeds
+ * any epoch that the lost nodes reached
  */
 export function withoutLost(seats: Seats, lost: readonly string[], kept: Seat, jump: number): Seats {
   const logs = { ...seats.logs, [kept.node]: kept.log, ...Object.fromEntries(lost.map((node) => [node, GIVEN_UP])) };
@@ -48,23 +53,23 @@ export function withoutLost(seats: Seats, lost: readonly string[], kept: Seat, j
   return { epoch: seats.epoch + jump, learner: null, logs, layout };
 }
 
-/** The seats while a node learns, or undefined: another one does, or this one is to leave and has no keys any more. */
+/** Makes a node the learner. Returns undefined if another node is the learner or this one stores no keys. */
 export function withLearner(seats: Seats, learner: Seat): Seats | undefined {
-  // Asked once more, or heard late: whoever is in doubt again comes with another log.
+  // Ignore a duplicate or delayed request. A node that loses data again comes back with a new WAL id.
   if (isLearning(seats, learner) || isSeated(seats, learner)) return seats;
   if (seats.learner !== null && seats.learner.node !== learner.node) return undefined;
   if (seats.layout !== null && !keepsKeys(seats.layout, learner.node)) return undefined;
-  // The one that learns comes first: keys that were moving stay where they are until it votes.
+  // Recovery takes priority: the rebalance is suspended until the learner votes.
   const layout = seats.layout && calledOff(seats.layout);
   return { ...seats, epoch: seats.epoch + 1, learner, layout };
 }
 
-/** Now, or once what was asked for is done. */
+/** Whether the node stores keys now or will after the pending changes. */
 function keepsKeys({ nodes, move, goal }: Layout, node: string): boolean {
   return [nodes, move?.to.nodes, goal?.nodes].some((those) => those?.includes(node) === true);
 }
 
-/** The seats once it votes, or undefined: it was not learning, and does not vote from this log. */
+/** Promotes the learner to voter. Returns undefined if this WAL belongs to neither the learner nor a voter. */
 export function withVoter(seats: Seats, { node, log }: Seat): Seats | undefined {
   if (isLearning(seats, { node, log }))
     return { ...seats, epoch: seats.epoch + 1, learner: null, logs: { ...seats.logs, [node]: log } };
@@ -72,12 +77,12 @@ export function withVoter(seats: Seats, { node, log }: Seat): Seats | undefined 
   return isMistaken(seats, { node, log }) ? { ...seats, epoch: seats.epoch + 1, learner: null } : seats;
 }
 
-/** This node votes, and an earlier process of it, which had asked to learn, was heard late: rule 18f calls that off. */
+/** Whether a delayed request from an earlier process made this voter a learner by mistake. Rule 18f undoes that. */
 export function isMistaken({ learner, logs }: Seats, { node, log }: Seat): boolean {
   return learner?.node === node && learner.log !== log && logs[node] === log;
 }
 
-/** It has learnt what it had to: the others have taken its new log for the one before. */
+/** Whether the node has finished recovery and votes with this replacement WAL. */
 export function isSeated({ logs }: Seats, { node, log }: Seat): boolean {
   return logs[node] === log;
 }
@@ -87,8 +92,10 @@ export function isLearning({ learner }: Seats, { node, log }: Seat): boolean {
 }
 
 /**
- * The seats on the way to other members, or why there cannot be such. `layout`: of a cluster that was never changed.
- * `answers`: whether a node takes part, as far as is known.
+ * Returns the configuration with a membership change requested, or an error message.
+ *
+ * @param layout - the initial layout, used if the membership has never changed
+ * @param answers - whether a node is currently responsive
  */
 export function withMembers(
   seats: Seats,
@@ -100,21 +107,22 @@ export function withMembers(
   const asked = withChange(present, change, lost);
   if (typeof asked === 'string') return asked;
   const going = change.kind === 'remove' ? change.node : undefined;
-  // Nobody else learns, and no keys move, while it does. If it lives and still keeps keys, it asks again.
+  // A learner blocks rebalancing and other recoveries, so clear it when it is removed. If it is alive and still stores
+  // keys, it asks to be the learner again.
   const learner = seats.learner?.node === going ? null : seats.learner;
   const next = going === undefined || learner !== null || answers(going) ? asked : withGoingFirst(asked, going, lost);
   if (next === present && learner === seats.learner) return seats;
   return { ...seats, epoch: seats.epoch + 1, learner, layout: next };
 }
 
-/** Once everybody has done the present step, or while there is none; undefined: nothing is to be done now. */
+/** Starts the next rebalance phase. Returns undefined if none is pending or a learner is recovering. */
 export function withNextStep(seats: Seats): Seats | undefined {
   const { layout, learner } = seats;
   if (layout === null || learner !== null || (layout.goal === null && layout.move === null)) return undefined;
   return { ...seats, epoch: seats.epoch + 1, layout: advanced(layout) };
 }
 
-/** Those who have given seats up vote again; undefined: nobody has. */
+/** Restores the votes of outgoing replicas. Returns undefined if none has stopped voting. */
 export function withSeatsBack(seats: Seats): Seats | undefined {
   if (seats.layout?.move?.isSettling !== true) return undefined;
   return { ...seats, epoch: seats.epoch + 1, layout: takenBack(seats.layout) };

@@ -1,24 +1,29 @@
 /**
- * What a node takes part in (PROTOCOL.md rules 2 and 18). `asking`: what others have heard of its log. `catching up` with
- * them. `in doubt`: it has forgotten something, and waits for enough others. `learning`: from them. `voting`: in everything.
+ * A node's phase on the way to voting (docs/protocol.md rules 2 and 18):
+ *
+ * - `asking`: checking its WAL position with its peers.
+ * - `catching up`: fetching the writes that it missed.
+ * - `in doubt`: it may have lost data, and waits for enough voters to recover from.
+ * - `learning`: recovering its data from the voters.
+ * - `voting`: fully in service.
  */
 export type MemberPhase = 'asking' | 'catching up' | 'in doubt' | 'learning' | 'voting';
 
 export interface Standing {
   readonly phase: MemberPhase;
-  /** Why it does not vote, for people; empty: it does. */
+  /** A human-readable reason why the node does not vote; empty for a voter. */
   readonly reason: string;
-  /** Share of what it has to compare with others before it votes that is done, 0 to 1. */
+  /** Catch-up progress, from 0 to 1. */
   readonly learnt: number;
 }
 
-/** What is behind a phase, as far as it matters for people. */
+/** The details used to explain why a node does not vote yet. */
 interface Obstacle {
   /** Nodes that have not answered yet. */
   readonly silent: readonly string[];
-  /** What speaks against its memory. */
+  /** The evidence that the node may have lost data. */
   readonly doubt: string;
-  /** Peers that it has compared its keys with; the one under way counts by its share. */
+  /** The number of peers compared so far, including a fraction for the running comparison. */
   readonly compared: number;
   readonly peers: number;
 }
@@ -28,19 +33,19 @@ export function standingOf(phase: MemberPhase, obstacle: Obstacle): Standing {
   return { phase, reason: reasonOf(phase, obstacle, learnt), learnt };
 }
 
-/** Why a node in this phase does not vote; empty: it does. */
+/** Explains why a node in this phase does not vote. Returns '' for a voter. */
 function reasonOf(phase: MemberPhase, { silent, doubt }: Obstacle, learnt: number): string {
   const names = silent.join(', ');
   switch (phase) {
     case 'voting':
       return '';
     case 'asking':
-      return `it asks ${names || 'the others'} what it may have missed`;
+      return `it is checking its write-ahead log position with ${names || 'its peers'}`;
     case 'catching up':
-      return 'it catches up with the others';
+      return 'it is catching up on missed writes';
     case 'in doubt':
-      return `its memory is in doubt (${doubt}), and too few others vote to say what it has to know; silent: ${names || 'none'}`;
+      return `it may have lost data (${doubt}), and too few voters are available to recover from; unreachable: ${names || 'none'}`;
     case 'learning':
-      return `its memory was in doubt (${doubt}), so it learns from the others: ${Math.floor(learnt * 100)} % compared`;
+      return `it may have lost data (${doubt}) and is recovering from its peers: ${Math.floor(learnt * 100)} % compared`;
   }
 }

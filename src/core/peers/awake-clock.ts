@@ -1,22 +1,21 @@
 /**
- * Time as a process that may be stopped lives it: what it slept through is left out, or it would take its own
- * pause (a stopped process, a collection, a busy core) for the silence of all its peers. It has answers to read
- * first.
+ * A clock that excludes time during which this process was paused (SIGSTOP, garbage collection, a busy core). The
+ * failure detector uses it so that a local pause does not make every peer look silent.
  */
 export class AwakeClock {
   #awakeMs = 0;
   #tickedAtMs: number | undefined;
 
-  /** `stepMaxMs`: time between two ticks counts up to here. */
+  /** @param stepMaxMs - the most that the clock advances between two ticks */
   constructor(private readonly stepMaxMs: number) {}
 
-  /** Called regularly, at least every `stepMaxMs` while all is well. */
+  /** Advances the clock. Call at least every `stepMaxMs`. */
   tick(nowMs: number): void {
     this.#awakeMs = this.at(nowMs);
     this.#tickedAtMs = nowMs;
   }
 
-  /** Milliseconds awake. */
+  /** Returns the elapsed milliseconds, excluding pauses. */
   at(nowMs: number): number {
     const sinceMs = nowMs - (this.#tickedAtMs ?? nowMs);
     return this.#awakeMs + Math.min(Math.max(0, sinceMs), this.stepMaxMs);

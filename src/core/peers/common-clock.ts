@@ -1,19 +1,19 @@
 /**
- * The time by which a node judges what has expired. A clock that jumps ahead for a moment would have it write tombstones
- * over values that live on for hours; so a node that is further ahead of most others than clocks may be apart (D of
- * PROTOCOL.md rule 1) goes by theirs. The others' clocks are known on the monotonic one, which does not jump.
+ * The clock used for expiry. A brief forward jump of the wall clock would delete values early, so a node that is more
+ * than the maximum skew (D in docs/protocol.md rule 1) ahead of the cluster's median uses the median instead. Peer
+ * clocks are tracked against the monotonic clock, which does not jump.
  */
 import type { Micros } from '../register/ballot.js';
 
 export class CommonClock {
-  /** The others' clocks minus this node's monotonic one. */
+  /** Each peer's wall clock minus the local monotonic clock. */
   readonly #offsets = new Map<string, Micros>();
   #median = Infinity;
 
-  /** `bound`: D. */
+  /** @param bound - the maximum clock skew */
   constructor(private readonly bound: Micros) {}
 
-  /** What a peer's clock showed at a moment of this node's two clocks. */
+  /** Records a peer's clock reading, with the local wall and monotonic times at that moment. */
   heard(peer: string, clock: Micros, physical: Micros, monotonicMs: number): void {
     this.#offsets.set(peer, clock - monotonicMs * 1_000);
     const offsets = [...this.#offsets.values(), physical - monotonicMs * 1_000].sort((a, b) => a - b);

@@ -1,9 +1,9 @@
 /**
- * Whether a peer counts as reachable: its link is up, it answers on it, and it has kept doing so.
+ * The failure detector for one peer.
  *
- * Only answers count, so a one-way cut is a cut: a peer that receives but cannot answer is not heard. A silence
- * is judged by phi (phi-accrual) and never lasts longer than a fixed limit. A link that comes and goes is
- * trusted again later each time, so that it does not change the verdict with every turn.
+ * Only replies count, so a one-way partition is detected too. A silent peer is suspected by phi accrual, or after a
+ * fixed timeout at the latest. A flapping link gets a longer probation after each failure, which keeps its status
+ * stable.
  */
 import {
   ARRIVAL_DEVIATION_MIN_MS,
@@ -18,7 +18,7 @@ import {
 } from '../defaults.js';
 import { ArrivalTimes, phi } from './phi-accrual.js';
 
-/** `alive`: reachable. `suspected`: not, or on probation. `dead`: not for so long that nothing more is sent to it. */
+/** `alive`: reachable. `suspected`: silent or on probation. `dead`: silent for so long that nothing is sent to it. */
 export type Liveness = 'alive' | 'suspected' | 'dead';
 
 type Link =
@@ -27,15 +27,15 @@ type Link =
       readonly kind: 'up';
       readonly lastHeardMs: number;
       readonly lastBeatMs: number | undefined;
-      /** Answers have come since then without a loss. */
+      /** The start of the current period without failures. */
       readonly goodSinceMs: number;
     };
 
-/** A silence shorter than this is no loss, however regular the answers were. */
+/** A shorter silence never counts as a failure, whatever phi is. */
 const SILENCE_MIN_MS = 5 * HEARTBEAT_MS;
-/** Silence that is a loss on probation, where less is forgiven. */
+/** A silence of this length restarts the probation period. */
 const PROBATION_GAP_MS = SUSPECT_AFTER_MS / 2;
-/** Arrivals from which on it is known what is usual. */
+/** The number of heartbeat intervals needed before phi is computed. */
 const ARRIVALS_MIN = 8;
 
 export class PeerLiveness {
@@ -43,33 +43,33 @@ export class PeerLiveness {
   #link: Link;
   #losses = 0;
 
-  /** All times are of one monotonic clock, best an AwakeClock. */
+  /** All times must come from one monotonic clock, preferably an AwakeClock. */
   constructor(nowMs: number) {
     this.#link = { kind: 'down', sinceMs: nowMs };
   }
 
-  /** Losses that are not forgiven yet. */
+  /** The number of recent failures, which determines the probation period. */
   get losses(): number {
     return this.#losses;
   }
 
-  /** The link was opened, which takes an answer. */
+  /** Records that the link opened. The handshake counts as a reply. */
   linkUp(nowMs: number): void {
     this.#noteSilence(nowMs);
     this.#arrivals = new ArrivalTimes();
     this.#link = { kind: 'up', lastHeardMs: nowMs, lastBeatMs: undefined, goodSinceMs: nowMs };
   }
 
-  /** The transport says that it is gone: not reachable from here on, and silent since it was last heard. */
+  /** Records that the link closed. The peer counts as silent since its last reply. */
   linkDown(): void {
     const link = this.#link;
     if (link.kind === 'down') return;
-    // A loss that was never noted counts once, whether the peer fell silent first or not.
+    // Count one failure, whether or not the peer fell silent before the link closed.
     this.#lost(link.goodSinceMs, link.lastHeardMs);
     this.#link = { kind: 'down', sinceMs: link.lastHeardMs };
   }
 
-  /** Any answer on the link. */
+  /** Records any reply from the peer. */
   heard(nowMs: number): void {
     const link = this.#link;
     if (link.kind === 'down') return;
@@ -77,13 +77,13 @@ export class PeerLiveness {
     this.#link = { ...link, lastHeardMs: Math.max(nowMs, link.lastHeardMs), goodSinceMs };
   }
 
-  /** The answer to a heartbeat: regular when nothing is wrong, so the usual time is learnt from these. */
+  /** Records a heartbeat reply. Only these are regular enough to estimate the normal interval. */
   heartbeat(nowMs: number): void {
     this.heard(nowMs);
     const link = this.#link;
     if (link.kind === 'down') return;
     const interval = link.lastBeatMs === undefined ? undefined : nowMs - link.lastBeatMs;
-    // A loss says nothing about what is usual.
+    // Leave outages out of the interval statistics.
     if (interval !== undefined && interval < SUSPECT_AFTER_MS) this.#arrivals.add(interval);
     this.#link = { ...link, lastBeatMs: nowMs };
   }
@@ -101,7 +101,7 @@ export class PeerLiveness {
     return nowMs - link.goodSinceMs >= probationMs(this.#losses) ? 'alive' : 'suspected';
   }
 
-  /** How surprising the peer's silence is, for status and metrics: 0 when just heard. */
+  /** Returns the phi accrual suspicion level for status and metrics. It is 0 just after a reply. */
   phi(nowMs: number): number {
     const link = this.#link;
     return link.kind === 'down' ? Infinity : this.#phi(nowMs - link.lastHeardMs);
@@ -117,7 +117,7 @@ export class PeerLiveness {
     return silentMs >= SILENCE_MIN_MS && this.#phi(silentMs) >= PHI_THRESHOLD;
   }
 
-  /** The peer is heard: what its silence until now meant. Since when the link is good. */
+  /** Counts the silence that just ended as a failure if it was too long. Returns the start of the healthy period. */
   #noteSilence(nowMs: number): number {
     const link = this.#link;
     if (link.kind === 'down') return nowMs;
@@ -139,25 +139,25 @@ interface Company {
   readonly peers: number;
   /** Every peer is reachable. */
   readonly isAllWell: boolean;
-  /** Nothing but heartbeats has come since the last one. */
+  /** True if there was no other traffic since the last heartbeat. */
   readonly isQuiet: boolean;
 }
 
 /**
- * Time until a node's next heartbeat. Links grow with the square of the nodes, so that a node with more than two peers asks
- * each of them less often: among nine, heartbeats would be more frames than all that a busy client asks for.
+ * Returns the delay until the next heartbeat. Links grow quadratically with cluster size, so larger clusters use a
+ * longer period: with nine nodes, heartbeats would otherwise outnumber a busy client's frames.
  */
 export function heartbeatPeriodMs({ peers, isAllWell, isQuiet }: Company): number {
   if (!isAllWell) return HEARTBEAT_MS;
   return isQuiet ? HEARTBEAT_QUIET_MS : Math.min(HEARTBEAT_QUIET_MS, HEARTBEAT_MS * Math.max(1, peers / 2));
 }
 
-/** Losses that count after one more, at the end of a good stretch. */
+/** Returns the failure count after a new failure, discounted for the preceding `goodMs` of healthy operation. */
 export function lossesAfter(losses: number, goodMs: number): number {
   return Math.max(0, losses - Math.floor(goodMs / LOSS_FORGIVEN_MS)) + 1;
 }
 
-/** How long a link must stay good before it is trusted, after so many losses. */
+/** Returns how long a link with this many recent failures must stay healthy before it is trusted. */
 export function probationMs(losses: number): number {
   return losses === 0 ? 0 : Math.min(PROBATION_MAX_MS, PROBATION_MIN_MS * 2 ** (losses - 1));
 }

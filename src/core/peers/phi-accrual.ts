@@ -1,9 +1,9 @@
 /**
- * How surprising a silence is (Hayashibara, Défago, Yared and Katayama, "The phi accrual failure detector", 2004):
- * phi = -log10 of the chance that an answer still comes after such a silence, judged by the answers before it.
+ * "The phi accrual failure detector" (Hayashibara, Défago, Yared and Katayama, 2004). Phi is -log10 of the probability
+ * that a heartbeat still arrives after the current silence, given the recent intervals.
  */
 
-/** The last arrivals, as the times between them: enough for a mean and a deviation. */
+/** A sliding window of heartbeat intervals, with their mean and standard deviation. */
 export class ArrivalTimes {
   readonly #intervals: Float64Array;
   #count = 0;
@@ -38,8 +38,8 @@ export class ArrivalTimes {
 }
 
 /**
- * Phi of a silence where the times between answers are normally distributed. The distribution function is
- * approximated as 1 / (1 + e^(-y (1.5976 + 0.070566 y²))), which is within 0.00014 (Bowling et al. 2009).
+ * Computes phi, assuming normally distributed intervals. The CDF is approximated as 1 / (1 + e^(-y (1.5976 + 0.070566
+ * y²))), which is accurate to 0.00014 (Bowling et al. 2009).
  */
 export function phi(silenceMs: number, meanMs: number, deviationMs: number): number {
   const y = (silenceMs - meanMs) / deviationMs;

@@ -1,17 +1,18 @@
-/** What a coordinator goes on from after a prepare round (PROTOCOL.md rules 7a and 16). */
+/** Chooses the state that a coordinator builds on after a prepare round (docs/protocol.md rules 7a and 16). */
 import { compareBallots, maxBallot, NO_BALLOT, type Ballot } from './ballot.js';
 import type { Promised } from './peer-message.js';
 import { State } from './state.js';
 
-/** A state known from elsewhere, under the ballot it was accepted with (rule 16). */
+/** A state supplied by repair, such as a hint, with its accepted ballot (rule 16). */
 export interface Seed {
   readonly ballot: Ballot;
   readonly state: State;
 }
 
 /**
- * The state with the highest ACCEPTED ballot, its floor raised where it was written blind. A seed takes part if it lies
- * above every F of the majority: below one, it may be what tombstone collection has forgotten (D5).
+ * Returns the state with the highest accepted ballot, raising its window floor if it was written without a prepare. A
+ * seed counts only if it is above every replica's ballot floor; otherwise it could resurrect a deleted value (scenario
+ * D5).
  */
 export function adopt(promises: readonly Promised[], seed?: Seed): { readonly accepted: Ballot; readonly base: State } {
   let best = promises[0]!;

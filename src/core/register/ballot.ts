@@ -1,15 +1,15 @@
 /**
- * Ballots order everything that happens to one key (PROTOCOL.md, "What there is").
+ * Ballots totally order the proposals for a key (docs/protocol.md, "Terms and symbols").
  *
- * A ballot is never packed into one number: two processes may mint at the same microsecond, and the
- * tie must be broken the same way everywhere.
+ * A ballot is never packed into one number: two processes may create ballots in the same microsecond, and every node
+ * must break the tie the same way.
  */
 import { packedIncarnation } from './packed-numbers.js';
 
 /** Integer microseconds of a hybrid logical clock. A safe integer until the year 2255. */
 export type Micros = number;
 
-/** One run of one process: its name and the random number it drew when it started. */
+/** Identifies one run of a process by its name and a random number drawn at startup. */
 export interface ProcessId {
   readonly node: string;
   /** 64 random bits as 16 lower-case hexadecimal digits. */
@@ -18,14 +18,14 @@ export interface ProcessId {
 
 export interface Ballot extends ProcessId {
   readonly time: Micros;
-  /** 0 for every prepared ballot; the owner of a key counts up from there. */
+  /** 0 for a prepared ballot. The key's owner increments it for each further write. */
   readonly sub: number;
 }
 
-/** Below every ballot: nothing was promised, or nothing was accepted. */
+/** The lowest ballot, meaning that nothing was promised or accepted. */
 export const NO_BALLOT: Ballot = Object.freeze({ time: 0, node: '', incarnation: '', sub: 0 });
 
-/** The largest time a replica takes from anybody: 2250-01-01, short of where integers stop being exact. */
+/** The largest valid ballot time: 2250-01-01, just below Number.MAX_SAFE_INTEGER. */
 export const BALLOT_TIME_MAX: Micros = 8_835_955_200_000_000;
 export const BALLOT_SUB_MAX = 0xffff_ffff;
 export const NODE_NAME_LENGTH_MAX = 64;
@@ -37,10 +37,10 @@ export function compareBallots(a: Ballot, b: Ballot): number {
   return a.sub - b.sub;
 }
 
-/** A ballot as far as a version tells it: the incarnation stands for the node. */
+/** The fields that ballots and versions have in common. */
 export type BallotPlace = Pick<Ballot, 'time' | 'incarnation' | 'sub'>;
 
-/** Two processes that mint in the same microsecond are left unordered. */
+/** Whether `a` is strictly earlier than `b`. Ballots of two processes from the same microsecond are unordered. */
 export function isMintedBelow(a: BallotPlace, b: BallotPlace): boolean {
   if (a.time !== b.time) return a.time < b.time;
   return a.incarnation === b.incarnation && a.sub < b.sub;
@@ -71,7 +71,7 @@ export function isIncarnation(text: unknown): text is string {
   return typeof text === 'string' && text.length === 16 && packedIncarnation(text).isWellFormed;
 }
 
-/** Whether a ballot that came from outside may be compared at all (rule 1: malformed or above the hard cap). */
+/** Validates a ballot received from the network (docs/protocol.md rule 1). */
 export function isWellFormed(ballot: Ballot): boolean {
   return (
     Number.isSafeInteger(ballot.time) &&

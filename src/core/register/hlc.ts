@@ -1,8 +1,7 @@
 /**
- * The node's clock and the only source of its ballots (PROTOCOL.md rule 1).
- *
- * A hybrid logical clock (Kulkarni et al., "Logical Physical Clocks", 2014) that never follows others:
- * ballots seen are tracked per key, so a fast peer cannot drag this clock along.
+ * Generates a node's ballots (docs/protocol.md rule 1) from a hybrid logical clock (Kulkarni et al., "Logical Physical
+ * Clocks", 2014). The clock never advances to match a peer: remote ballots are tracked per key, so a fast peer clock
+ * cannot affect other keys.
  */
 import type { Ballot, Micros, ProcessId } from './ballot.js';
 import { STEP_ABOVE } from './register.js';
@@ -10,10 +9,10 @@ import { STEP_ABOVE } from './register.js';
 export class HybridClock {
   #last: Micros = 0;
 
-  /** `bound`: how far this clock may run ahead of the physical one, in microseconds (D). */
+  /** @param bound - how far this clock may run ahead of the wall clock */
   constructor(private readonly bound: Micros) {}
 
-  /** A reading above every earlier one; undefined when the physical clock fell back by more than the bound. */
+  /** Returns a strictly increasing time, or undefined if the wall clock went back by more than the bound. */
   tick(physical: Micros): Micros | undefined {
     const next = Math.max(physical, this.#last + 1);
     if (next > physical + this.bound) return undefined;
@@ -21,14 +20,14 @@ export class HybridClock {
     return next;
   }
 
-  /** Forgets the past: only for whoever mints under a new incarnation from here on. */
+  /** Resets the clock. The caller must switch to a new incarnation, because times may repeat. */
   restart(physical: Micros): Micros {
     this.#last = physical;
     return physical;
   }
 }
 
-/** A stretch of ballots of one key that were minted ahead of the clock, because the key had seen such ballots. */
+/** A range of future times already used for a key's ballots, in order to exceed a ballot from a faster clock. */
 interface Ahead {
   first: Micros;
   last: Micros;
@@ -36,7 +35,7 @@ interface Ahead {
 
 const AHEAD_PRUNE_SIZE = 1024;
 
-/** Mints ballots that no process ever minted before, whatever the physical clock does. */
+/** Generates globally unique ballots, even if the wall clock jumps. */
 export class BallotMint {
   readonly #clock: HybridClock;
   readonly #bound: Micros;
@@ -55,13 +54,15 @@ export class BallotMint {
     this.#incarnation = self.incarnation;
   }
 
-  /** A ballot for a key above the clock and above `above`; not above what was minted far ahead of the clock (rule 1). */
+  /**
+   * Returns an unused ballot later than the clock and `above`. It may be below an earlier far-future ballot (rule 1).
+   */
   mint(key: string, physical: Micros, above: Micros = 0): Ballot {
     const clock = this.#tick(physical);
     const lowest = Math.max(clock, above + 1);
     let time = this.#notMinted(key, lowest);
     if (time > lowest + STEP_ABOVE) {
-      // Replicas would not follow such a step. Another incarnation has minted nothing yet.
+      // Replicas would reject a jump this large. Under a new incarnation, every time is unused.
       this.#beginAnew();
       time = lowest;
     }
@@ -69,7 +70,7 @@ export class BallotMint {
     return { time, node: this.#node, incarnation: this.#incarnation, sub: 0 };
   }
 
-  /** The first time from here on that no ballot of this key has. */
+  /** Returns the first time at or after `from` that this incarnation has not used for the key. */
   #notMinted(key: string, from: Micros): Micros {
     const ahead = this.#ahead.get(key) ?? [];
     let time = from;
@@ -85,13 +86,12 @@ export class BallotMint {
   #tick(physical: Micros): Micros {
     const time = this.#clock.tick(physical);
     if (time !== undefined) return time;
-    // The physical clock jumped back further than the bound: earlier times may have been minted already,
-    // so from here on ballots carry another incarnation.
+    // The wall clock jumped back by more than the bound. Times may repeat, so a new incarnation keeps ballots unique.
     this.#beginAnew();
     return this.#clock.restart(physical);
   }
 
-  /** Ranges apart stay apart: the clock jumps over one when it comes there, and must not land in the next. */
+  /** Records a future time as used. Distant ranges stay separate, so that skipping one does not jump far ahead. */
   #remember(key: string, time: Micros, clock: Micros): void {
     if (this.#ahead.size >= AHEAD_PRUNE_SIZE) {
       for (const [name, ranges] of this.#ahead) if (ranges.every(({ last }) => last < clock)) this.#ahead.delete(name);

@@ -1,6 +1,6 @@
 /**
- * Rule 11: a write that prepares nothing. One accept under the operation's own ballot to every home replica,
- * answered after as many durable copies as the level asks for; last writer wins.
+ * Counts the replies to a last-writer-wins (LWW) write (docs/protocol.md rule 11). The write skips the prepare round,
+ * uses the operation id as its ballot, and completes once enough replicas have synced it.
  */
 import { compareBallots, sameBallot, type Ballot } from './ballot.js';
 import { countBits } from '../level.js';
@@ -8,18 +8,18 @@ import type { ReplyOrSilence } from './peer-message.js';
 
 export type LatencyStep =
   | { readonly do: 'finish' }
-  /** Promises above the operation's ballot leave too few replicas: the slow path, with the same operation. */
+  /** Too many replicas have promised a higher ballot: retry the same operation on the slow path. */
   | { readonly do: 'prepare' }
   | { readonly do: 'fail' };
 
 export class LatencyWrite {
   #accepted = 0;
-  /** Holds a newer write: the level counts it, the receipt says so. */
+  /** A bitmask of the replicas that hold a newer write. They count towards the level. */
   #superseded = 0;
   #refused = 0;
-  /** Did not take it: overload, another epoch, a clock too far behind. */
+  /** A bitmask of the replicas that rejected the write because of overload, a stale epoch or clock skew. */
   #declined = 0;
-  /** Was sent it and did not answer: may have it. */
+  /** A bitmask of the replicas that did not reply and may have the write. */
   #silent = 0;
   #finished = false;
 
@@ -43,8 +43,8 @@ export class LatencyWrite {
   }
 
   /**
-   * Whether a copy may exist. Once it was sent to others there is no telling: a refusal is the answer to one copy of
-   * the message, a network may have delivered another one before, and a node that hints keeps one for later.
+   * Whether any replica may have the write. Always true once it was sent to a peer: a rejected message may have been a
+   * duplicate, and a hint may deliver it later.
    */
   get mayHaveApplied(): boolean {
     return this.replicas.length > 1 || (this.#accepted | this.#silent | this.#unanswered) !== 0;
@@ -67,7 +67,7 @@ export class LatencyWrite {
     return this.#decide();
   }
 
-  /** A promise came after it, and refuses a second copy. */
+  /** Whether the replica already accepted this write and rejects a duplicate only because of a later promise. */
   #isHeldBy(reply: ReplyOrSilence): boolean {
     return reply.kind === 'nack' && sameBallot(reply.accepted, this.ballot);
   }

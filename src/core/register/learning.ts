@@ -1,17 +1,17 @@
-/** How a replica that has missed or forgotten something takes over what others hold (PROTOCOL.md rules 2d and 18d). */
+/** Merges peers' records into a replica that missed writes or lost data (docs/protocol.md rules 2d and 18d). */
 import { compareBallots, isNone, sameBallot, type Ballot, type Micros } from './ballot.js';
 import { atFloor, type Record } from './register.js';
 import type { State } from './state.js';
 
-/** A record as another replica has it, without what was promised there. */
+/** A peer's record without its promised ballot. */
 export interface Learnt {
   readonly accepted: Ballot;
-  /** null exactly where accepted is none. */
+  /** Null if and only if nothing was accepted. */
   readonly state: State | null;
   readonly maxOpTime: Micros;
 }
 
-/** Rule 2d: a log that is whole has kept every promise, so that the record is only brought up to date, by rule 5. */
+/** Applies a peer's record as a normal accept (rule 2d). The local WAL is intact, so local promises still hold. */
 export function caughtUp(before: Record, { accepted, state, maxOpTime }: Learnt, floor: Ballot): Record {
   const record = atFloor(before, floor);
   const latest = Math.max(record.maxOpTime, maxOpTime);
@@ -22,8 +22,8 @@ export function caughtUp(before: Record, { accepted, state, maxOpTime }: Learnt,
 }
 
 /**
- * Rule 18d: what the voters have settled takes the place of what is here, unless that is above it. What was promised from
- * a log that is in doubt counts no more.
+ * Replaces a learner's record with the one that the voters agreed on, unless the learner's is newer (rule 18d). The
+ * learner's old promises are discarded.
  */
 export function exchanged(before: Record, { accepted, state, maxOpTime }: Learnt, floor: Ballot): Record {
   const latest = Math.max(before.maxOpTime, maxOpTime);
@@ -32,7 +32,7 @@ export function exchanged(before: Record, { accepted, state, maxOpTime }: Learnt
   return atFloor({ promised: kept.accepted, accepted: kept.accepted, state: kept.state, maxOpTime: latest }, floor);
 }
 
-/** Whether a record says more than the state in it: a higher promise, or a later operation. */
+/** Whether the record has a promise or a `maxOpTime` beyond its accepted state. Merkle trees show neither. */
 export function isAhead({ promised, accepted, state, maxOpTime }: Record): boolean {
   return !sameBallot(promised, accepted) || maxOpTime > (state?.opTimeMax ?? 0);
 }

@@ -1,4 +1,4 @@
-/** What operations do to a state: a pure function of the state and the operations (PROTOCOL.md rules 6b, 7b, 7c, 13). */
+/** Pure functions that apply operations to a key's state (docs/protocol.md rules 6b, 7b, 7c and 13). */
 import type { Ballot, Micros, ProcessId } from './ballot.js';
 import { expiryOf, isLookUp, KEEP_EXPIRY, type Mutation, type Operation } from './operation.js';
 import { State, type StateFields } from './state.js';
@@ -7,40 +7,40 @@ import { sameVersion, versionOf, type Version } from './version.js';
 
 export type Outcome =
   | {
-      /** `mismatch`: the condition did not hold; `version` is what was there. */
+      /** `mismatch` means that the condition failed; `version` is then the key's current version. */
       readonly kind: 'applied' | 'mismatch';
       readonly version: Version;
       /** Whether the key had a value before. */
       readonly existed: boolean;
-      /** Served on a weak state: vouches for `quorum` only (rule 12). */
+      /** True if the previous value came from an LWW write, which caps the guarantee at `quorum` (rule 12). */
       readonly weak: boolean;
-      /** Answered from the window: an earlier attempt had done it. */
+      /** True if this is an earlier attempt's outcome, found in the operation window. */
       readonly replayed: boolean;
-      /** A latency write that changed nothing, since a later operation had been applied. */
+      /** True for an LWW write that was skipped because a later operation was already applied. */
       readonly superseded?: boolean;
     }
-  /** The same operation id came with another payload. */
+  /** The operation id was already used with a different payload. */
   | { readonly kind: 'op-mismatch' }
-  /** Minted at or before what the window has forgotten. */
+  /** The operation predates the window, so it is unknown whether it was already applied. */
   | { readonly kind: 'too-old'; readonly floor: Micros };
 
-/** What an operation did, or found, once it was looked at. */
+/** The outcome of an operation that was applied or whose condition failed. */
 export type Decided = Extract<Outcome, { readonly kind: 'applied' | 'mismatch' }>;
 
 export interface ApplyContext {
   /** The ballot the new state will be proposed under. */
   readonly ballot: Ballot;
-  /** Who owns the key if anything changes. */
+  /** The key's owner in the new state. */
   readonly owner: ProcessId | null;
   /** The coordinator's clock: decides expiry and the age of window entries. */
   readonly now: Micros;
-  /** K. */
+  /** The maximum number of entries in the operation window. */
   readonly windowSize: number;
   readonly lifetime: Micros;
 }
 
 interface Applied {
-  /** The state to propose; the very base where nothing changed. */
+  /** The state to propose; the same object as `base` if nothing changed. */
   readonly state: State;
   /** One for each operation, in order. */
   readonly outcomes: readonly Outcome[];
@@ -48,7 +48,7 @@ interface Applied {
 
 type Draft = { -readonly [Field in keyof StateFields]: StateFields[Field] };
 
-/** Applies operations in order, each to the result of the one before, each looked up in the window first. */
+/** Applies operations in order. An operation already in the window returns its recorded outcome instead. */
 export function applyOperations(base: State, operations: readonly Operation[], context: ApplyContext): Applied {
   const draft = draftOf(base, context.owner);
   const outcomes = new Array<Outcome>(operations.length);
@@ -57,14 +57,16 @@ export function applyOperations(base: State, operations: readonly Operation[], c
     const op = operations[index]!;
     const known = recall(draft, op) ?? overtaken(draft, op, context.now);
     changed ||= known === undefined;
-    // A latency write has one version, whether it was prepared in the end or not.
+    // An LWW write keeps the same version even if it falls back to the slow path.
     const version = op.form === 'latency' ? versionOf(op.id, 0) : versionOf(context.ballot, index);
     outcomes[index] = known ?? applyOne(draft, op, version, context);
   }
   return { state: changed ? new State(draft) : base, outcomes };
 }
 
-/** The state of a latency write: a pure function of the operation (rule 11). */
+/**
+ * Builds the state of an LWW write. It depends only on the operation, so every retry sends the same state (rule 11).
+ */
 export function latencyState(op: Operation): State {
   const version = versionOf(op.id, 0);
   const { window } = OpWindow.EMPTY.append(
@@ -104,8 +106,9 @@ function recall(draft: Draft, op: Operation): Outcome | undefined {
 }
 
 /**
- * A latency write may have been acknowledged and lost since, which leaves no trace in the window: a late copy of it must not
- * undo what was written after it. Times above `now` are of a fast clock, and later only among those of their own process.
+ * Returns a superseded outcome if a later operation has been applied. An acknowledged LWW write can be lost without a
+ * trace in the window, and a delayed duplicate must not undo newer writes. A timestamp after `now` comes from a fast
+ * clock, so it counts as later only within the same process.
  */
 function overtaken({ window }: Draft, { form, id }: Operation, now: Micros): Outcome | undefined {
   if (form !== 'latency') return undefined;
@@ -164,7 +167,7 @@ function record(
   draft.windowFloor = Math.max(draft.windowFloor, forgotten);
 }
 
-/** Written out: this is made for every write at every replica, and a spread costs several times as much. */
+/** Copies field by field: this runs for every write on every replica, and a spread is several times slower. */
 function draftOf(base: State, owner: ProcessId | null): Draft {
   return {
     version: base.version,

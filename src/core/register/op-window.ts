@@ -1,14 +1,17 @@
 /**
- * The last K operations applied to a register, kept inside its state so that a retry is answered from the
- * record instead of being applied twice (PROTOCOL.md rules 7, 13 and 14).
+ * The operation window: a key's most recent operations and their outcomes, used to deduplicate retries
+ * (docs/protocol.md rules 7, 13 and 14).
  *
- * A window is the same bytes in memory, on disk and in a frame. It can outweigh a small value, and its operations come from
- * few clients and mostly follow each other under one owner: what they share is there once, in the order of its first use.
+ * The encoding is the same in memory, on disk and on the wire. A window can be larger than its value, so entries refer
+ * to two shared tables, ordered by first use: processes (which created the operation) and origins (the time and
+ * incarnation of a version). Sizes in bytes:
  *
- *   processes 1 | origins 1 | each process: incarnation 8 | each origin: time 8, incarnation 8 | entries, oldest first
+ *   window: process count 1 | origin count 1 | processes | origins | entries, oldest first
+ *   process: incarnation 8
+ *   origin: time 8 | incarnation 8
+ *   entry: opTime 8 | fingerprint 4 | flags 1 | process index 1 | origin index 1 | sub 4 | index 2
  *
- * An entry is: opTime 8 | fingerprint 4 | flags 1 | its process 1 | the origin of its version 1 | sub 4 | index 2.
- * Nothing at all is the empty window.
+ * The empty window is zero bytes long.
  */
 import type { Ballot, Micros } from './ballot.js';
 import {
@@ -27,17 +30,17 @@ import {
 import { slabAllocator } from './small-bytes.js';
 import { sameVersion, type Version } from './version.js';
 
-/** What an operation did when it was applied; the answer every retry gets. */
+/** The recorded outcome of an operation, which every retry returns. */
 export interface WindowEntry {
   readonly opTime: number;
   readonly opIncarnation: string;
   /** Hash of the payload: the same operation id with another payload is OP_MISMATCH. */
   readonly fingerprint: number;
-  /** False: a condition failed, and that too is an outcome that must not change on a retry. */
+  /** False if the condition failed. Failures are recorded so that a retry cannot succeed later. */
   readonly applied: boolean;
   /** Whether the key had a value before. */
   readonly existed: boolean;
-  /** Served on a weak state: its answer vouches for `quorum` only, on a retry too (rule 12). */
+  /** True if the outcome depends on an LWW write, which caps the guarantee at `quorum` (rule 12). */
   readonly weak: boolean;
   /** The version created, or the one that failed the comparison. */
   readonly version: Version;
@@ -45,7 +48,7 @@ export interface WindowEntry {
 
 interface Appended {
   readonly window: OpWindow;
-  /** The largest opTime that had to be forgotten, 0 if none was. */
+  /** The largest opTime among the evicted entries; 0 if none was evicted. */
   readonly forgotten: Micros;
 }
 
@@ -66,7 +69,7 @@ const EXISTED = 2;
 const WEAK = 4;
 const KNOWN_FLAGS = APPLIED | EXISTED | WEAK;
 
-/** Each entry may have a process and an origin of its own, and their places are bytes. */
+/** Table indexes take one byte, and every entry may add a row to both tables. */
 export const WINDOW_ENTRIES_MAX = 127;
 
 const allocateBytes = slabAllocator(2_048);
@@ -76,19 +79,19 @@ export class OpWindow {
     return EMPTY;
   }
 
-  /** A window from bytes that may come from anywhere; undefined if they are not one. */
+  /** Validates untrusted bytes. Returns undefined if they are not a well-formed window. */
   static fromBytes(bytes: Uint8Array): OpWindow | undefined {
     return isWindow(bytes) ? new OpWindow(bytes) : undefined;
   }
 
-  /** `bytes`: known to be a window, and not to be changed. */
+  /** @param bytes - a valid encoded window, which must not be modified afterwards */
   constructor(readonly bytes: Uint8Array) {}
 
   get size(): number {
     return (this.bytes.length - firstEntry(this.bytes)) / ENTRY_BYTES;
   }
 
-  /** What became of an operation, if it is still remembered. */
+  /** Returns the operation's entry, if it is still in the window. */
   find({ time, incarnation }: Pick<Ballot, 'time' | 'incarnation'>): WindowEntry | undefined {
     const { bytes } = this;
     const lastByte = time & 0xff;
@@ -100,7 +103,7 @@ export class OpWindow {
     return undefined;
   }
 
-  /** Whether a remembered operation created this version, or found it there. */
+  /** Whether an operation in the window created or observed this version. */
   names(version: Version): boolean {
     const { bytes } = this;
     for (let at = firstEntry(bytes); at < bytes.length; at += ENTRY_BYTES) {
@@ -111,7 +114,7 @@ export class OpWindow {
     return false;
   }
 
-  /** The largest time of a remembered operation, 0 if there is none. */
+  /** The largest opTime in the window; 0 if it is empty. */
   get latest(): Micros {
     const { bytes } = this;
     let latest = 0;
@@ -126,8 +129,8 @@ export class OpWindow {
   }
 
   /**
-   * This window with one more entry. Entries older than `expired` leave, then the oldest ones until at
-   * most `limit` are left; the caller raises its windowFloor to `forgotten`.
+   * Returns a new window with `entry` added. Evicts entries at or before `expired`, then the oldest ones until `limit`
+   * remain. The caller must raise its windowFloor to `forgotten`.
    *
    * @param limit - at most 127
    */
@@ -150,11 +153,11 @@ export class OpWindow {
 
 const EMPTY = new OpWindow(new Uint8Array(0));
 
-// What `append` works with, which every replica does for every write: where the entries begin that stay, and their times.
+// Scratch arrays for `append`, which runs on every write: the offsets and times of the retained entries.
 const staying = new Int32Array(WINDOW_ENTRIES_MAX);
 const times = new Float64Array(WINDOW_ENTRIES_MAX);
 
-/** Takes the oldest of so many out of those that stay, and gives its time. */
+/** Evicts the oldest of the first `count` retained entries and returns its time. */
 function dropOldest(count: number): Micros {
   let oldest = 0;
   for (let i = 1; i < count; i += 1) if (times[i]! < times[oldest]!) oldest = i;
@@ -166,19 +169,19 @@ function dropOldest(count: number): Micros {
   return time;
 }
 
-/** The processes, or the origins, of the window that is being made: those of the old one that are still used, then a new one. */
+/** Compacts the process or origin table while a new window is built, keeping only rows that are still referenced. */
 class Table {
-  /** Their places in the old window. */
+  /** The old index of each retained row. */
   readonly kept = new Uint8Array(WINDOW_ENTRIES_MAX);
   count = 0;
 
-  /** Whether each is where it was, so that entries name it as before. */
+  /** Whether all rows keep their index, so that entries need no renumbering. */
   get isInPlace(): boolean {
     for (let place = 0; place < this.count; place += 1) if (this.kept[place] !== place) return false;
     return true;
   }
 
-  /** The new place of what was at this one. */
+  /** Retains the row at index `old` and returns its new index. */
   keep(old: number): number {
     for (let place = 0; place < this.count; place += 1) if (this.kept[place] === old) return place;
     this.kept[this.count] = old;
@@ -189,7 +192,7 @@ class Table {
 const processes = new Table();
 const origins = new Table();
 
-/** The `count` entries of `old` that stay, and one more. */
+/** Encodes a window from the `count` retained entries of `old` plus `entry`. */
 function windowOf(old: Uint8Array, count: number, entry: WindowEntry): Uint8Array {
   processes.count = origins.count = 0;
   for (let i = 0; i < count && (processes.count < old[0]! || origins.count < old[1]!); i += 1) {
@@ -229,7 +232,7 @@ function placeOfOrigin(old: Uint8Array, { time, incarnation }: Version): number 
   return origins.count;
 }
 
-/** Mostly those stay that came last, which are copied as one. */
+/** Copies the retained entries. They are usually a suffix of the old window, which is copied in one call. */
 function copyEntries(old: Uint8Array, count: number, bytes: Uint8Array, first: number): void {
   const areLast = count > 2 && staying[0] === old.length - count * ENTRY_BYTES;
   if (areLast) bytes.set(old.subarray(staying[0]), first);
@@ -284,7 +287,7 @@ function versionAt(bytes: Uint8Array, at: number): Version {
   };
 }
 
-/** Whether no place leads out of its table, and every time is exact. */
+/** Checks the length, the flags, the table indexes, and that all times are safe integers. */
 function isWindow(bytes: Uint8Array): boolean {
   if (bytes.length === 0) return true;
   if (bytes.length < HEAD_BYTES) return false;

@@ -1,6 +1,6 @@
 /**
- * The identity of an operation as callers see it and hand it back: opaque texts. One is what a unary retry sends along;
- * the other, the handle, also says which key it was of, since another key knows nothing of it and would say so.
+ * Opaque string forms of an operation's identity. A unary retry sends the operation id. A handle, used by `resolve`,
+ * adds a hash of the key, because looking the operation up under another key would wrongly report "not applied".
  */
 import { isWellFormed, type Ballot } from './ballot.js';
 import { hashText } from '../hash.js';
@@ -19,7 +19,7 @@ export function formatOperationId({ id, form }: OperationIdentity): string {
   return `${id.time.toString(36)}.${FORM_LETTERS[form]}.${id.incarnation}.${encodeURIComponent(id.node)}`;
 }
 
-/** undefined: none that {@link formatOperationId} makes. */
+/** Parses the output of {@link formatOperationId}. Returns undefined if it is malformed. */
 export function parseOperationId(text: string): OperationIdentity | undefined {
   const match = /^([0-9a-z]{1,11})\.([cbl])\.([0-9a-f]{16})\.([^.].*)$/.exec(text);
   const [, time = '', letter, incarnation = '', node = ''] = match ?? [];
@@ -33,12 +33,12 @@ export function formatHandle(key: string, operation: OperationIdentity): string 
   return `${HANDLE_PREFIX}${checkOf(key, id).toString(16).padStart(8, '0')}.${id}`;
 }
 
-/** Whether a text is meant to be a handle, rather than a caller's own name for an operation. */
+/** Distinguishes an operation handle from a caller's idempotency key. */
 export function isHandle(text: string): boolean {
   return text.startsWith(HANDLE_PREFIX);
 }
 
-/** undefined: it is none, was changed, or was made for another key. */
+/** Returns undefined if the handle is malformed, was altered or belongs to another key. */
 export function parseHandle(key: string, text: string): OperationIdentity | undefined {
   const [, hash = '', rest = ''] = HANDLE.exec(text) ?? [];
   return parseInt(hash, 16) === checkOf(key, rest) ? parseOperationId(rest) : undefined;

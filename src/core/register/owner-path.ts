@@ -1,6 +1,6 @@
 /**
- * The owner's one round trip (PROTOCOL.md rule 6). What travels is the operation and the ballot that it follows: every home
- * replica that holds the same parent makes the same state of it by itself. Whoever does not is sent the state.
+ * The owner path: a consensus write in one round trip (docs/protocol.md rule 6). The owner sends the operation and its
+ * parent ballot, and each replica that holds the parent computes the new state. Other replicas are sent the full state.
  */
 import {
   BALLOT_SUB_MAX,
@@ -16,17 +16,20 @@ import type { Operation } from './operation.js';
 import { highest, type Record } from './register.js';
 import type { State } from './state.js';
 
-/** What the new state depends on beside its parent and the operation. Once a frame. */
+/** The inputs that replicas need to compute the same state as the owner. Sent once per frame. */
 export interface FollowContext {
   /** The coordinator's clock: decides expiry and the age of window entries. */
   readonly now: Micros;
-  /** K of rule 13. */
+  /** The maximum number of entries in the operation window (rule 13). */
   readonly windowSize: number;
   /** Lifetime of operations (rule 14). */
   readonly lifetime: Micros;
 }
 
-/** Asks a home replica to accept what the operation makes of the state under `parent`, under the ballot that follows it. */
+/**
+ * Asks a replica to apply the operation to the state accepted under `parent`, and accept the result under the next
+ * ballot.
+ */
 export interface FollowMessage {
   readonly kind: 'follow';
   readonly key: string;
@@ -42,24 +45,26 @@ export interface Followed {
 export interface OwnerTerms {
   readonly self: ProcessId;
   readonly operation: Operation;
-  /** What a caller's session has seen: a record below it is no base, since the new ballot would be below it, too. */
+  /**
+   * The ballot that the caller's session has seen. An older local record cannot be used, as the write must exceed it.
+   */
   readonly above?: Ballot | undefined;
 }
 
-/** Rule 6a, on the newest local record: the ballot under which this process may go on at once; undefined: it has to prepare. */
+/** Returns the ballot under which this process may skip the prepare round, or undefined if it may not (rule 6a). */
 export function ownerBallot(record: Record, { self, operation, above }: OwnerTerms): Ballot | undefined {
   const { state, accepted } = record;
   if (state === null || state.blind || state.owner === null || !sameProcess(state.owner, self)) return undefined;
   if (above !== undefined && compareBallots(accepted, above) < 0) return undefined;
   const ballot = nextBallot(record);
   if (ballot === undefined) return undefined;
-  // Whatever may be written under its own ballot must not be written below it, or it would take effect again.
+  // An operation that may also be sent as an LWW write must commit above its own id, or it could apply twice.
   return operation.form !== 'consensus' && compareBallots(ballot, operation.id) <= 0 ? undefined : ballot;
 }
 
 /**
- * Rules 5 and 6b: the record that follows. undefined where its ballot may not be accepted, and where the operation
- * changes nothing, because it was applied before or is too old to tell: that takes the path by itself.
+ * Applies an owner's operation to the record (rules 5 and 6b). Returns undefined if the next ballot cannot be accepted,
+ * or if the operation is a duplicate or too old; the caller must then handle it separately.
  */
 export function follow(record: Record, operation: Operation, context: FollowContext): Followed | undefined {
   const { state: base } = record;
@@ -74,7 +79,7 @@ export function follow(record: Record, operation: Operation, context: FollowCont
   return { record: { promised: ballot, accepted: ballot, state, maxOpTime }, outcome };
 }
 
-/** The successor of what is accepted, unless something above it was promised. */
+/** Returns the successor of the accepted ballot, or undefined if a higher ballot was promised. */
 function nextBallot(record: Record): Ballot | undefined {
   const { accepted } = record;
   if (accepted.sub >= BALLOT_SUB_MAX) return undefined;

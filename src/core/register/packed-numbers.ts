@@ -1,7 +1,4 @@
-/**
- * Fixed-width numbers in bytes, most significant byte first; an incarnation is one of 8 bytes, written as 16 hexadecimal
- * digits. Nothing is checked here.
- */
+/** Reads and writes big-endian integers and 8-byte incarnations, without bounds checks. */
 
 const WORD = 0x1_0000_0000;
 
@@ -40,16 +37,16 @@ export const INCARNATION_BYTES = 8;
 const WORD_DIGITS = 8;
 const DIGIT_NINE = '9'.charCodeAt(0);
 
-/** The two words of an incarnation. */
+/** An incarnation parsed into two 32-bit words. */
 interface PackedIncarnation {
   readonly high: number;
   readonly low: number;
   readonly text: string;
-  /** False: the text is no incarnation, and the words mean nothing. */
+  /** False if `text` is not 16 hexadecimal digits, in which case `high` and `low` are meaningless. */
   readonly isWellFormed: boolean;
 }
 
-/** Few processes write most states: a newcomer replaces whoever held its slot. */
+/** A direct-mapped cache of parsed incarnations. A few processes write most states, so it rarely misses. */
 const known = new Array<PackedIncarnation | undefined>(1_024).fill(undefined);
 
 export function packedIncarnation(text: string): PackedIncarnation {
@@ -74,7 +71,7 @@ export function incarnationAt(bytes: Uint8Array, at: number): string {
   return hexDigits(readUint32(bytes, at)) + hexDigits(readUint32(bytes, at + 4));
 }
 
-/** Digit by digit: parsing a slice costs several times as much. */
+/** Parses eight hexadecimal digits. Several times faster than parseInt on a slice. */
 function hexWord(digits: string, from: number): number {
   let word = 0;
   for (let i = from; i < from + WORD_DIGITS; i += 1) {

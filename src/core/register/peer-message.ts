@@ -1,4 +1,4 @@
-/** What home replicas ask each other about one key, and answer. */
+/** The per-key requests and replies that replicas exchange. */
 import type { Ballot, Micros } from './ballot.js';
 import type { Operation } from './operation.js';
 import type { Alarm, ClockSkew, Nack, Precedent } from './register.js';
@@ -19,42 +19,39 @@ export interface AcceptMessage {
   readonly ballot: Ballot;
   readonly state: State;
   readonly precedent?: Precedent | undefined;
-  /**
-   * For the conflict ledger, from the write's own coordinator: what that held when it took a latency write, or what the
-   * state was made of.
-   */
+  /** The ballot of the state that the coordinator based this write on. Used only to detect conflicts. */
   readonly base?: Ballot | undefined;
 }
 
-/** A latency write from its own coordinator: the replica makes its state of the operation (rule 11). */
+/** A last-writer-wins write. The replica derives the state from the operation (docs/protocol.md rule 11). */
 export interface WriteMessage {
   readonly kind: 'write';
   readonly key: string;
   readonly operation: Operation;
-  /** What the coordinator held when it took the write. For the conflict ledger. */
+  /** The coordinator's accepted ballot when it received the write. Used only to detect conflicts. */
   readonly base: Ballot;
 }
 
 export interface ReadMessage {
   readonly kind: 'read';
   readonly key: string;
-  /** What the coordinator has accepted: a replica that has the same answers so, without the value. */
+  /** The coordinator's accepted ballot. A replica with the same ballot replies `same` and omits the value. */
   readonly known: Ballot;
 }
 
 export type PeerReply = Promised | Accepted | Same | Found | Nack | ClockSkew | Alarm | Refused;
 
-/** An answer, or one that never came, because the replica cannot be reached. */
+/** A replica's reply, or a marker that the replica is unreachable. */
 export type ReplyOrSilence = PeerReply | { readonly kind: 'unreachable' };
 
-/** Rule 4: the record on which the promise was made. */
+/** A successful reply to a prepare, with the replica's accepted state (docs/protocol.md rule 4). */
 export interface Promised {
   readonly kind: 'promised';
   readonly accepted: Ballot;
   readonly state: State | null;
   readonly maxOpTime: Micros;
   readonly incarnation: string;
-  /** F, where accepted is none; otherwise none. */
+  /** The replica's ballot floor if it has no accepted state; otherwise NO_BALLOT. */
   readonly floor: Ballot;
 }
 
@@ -63,19 +60,19 @@ interface Accepted {
   readonly kind: 'accepted';
 }
 
-/** Durable here under exactly the ballot the coordinator named. */
+/** A read reply: the replica's durable ballot equals the coordinator's. */
 interface Same {
   readonly kind: 'same';
 }
 
-/** What is durable here instead. */
+/** A read reply: the replica's durable state, whose ballot differs from the coordinator's. */
 interface Found {
   readonly kind: 'found';
   readonly accepted: Ballot;
   readonly state: State | null;
 }
 
-/** A message that was not carried out, and changed nothing: overload, another epoch, or a node that is stopping. */
+/** The replica ignored the message because it is overloaded, in another epoch or stopping. */
 interface Refused {
   readonly kind: 'refused';
   readonly code: 'OVERLOADED' | 'STALE_EPOCH' | 'UNAVAILABLE';

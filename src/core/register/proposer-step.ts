@@ -1,4 +1,4 @@
-/** What a proposer is to carry out, and what it then tells its shell to do: effects as data, performed by node/requests/slow-path. */
+/** The proposer's inputs, and the actions that it returns for node/requests/slow-path to perform. */
 import type { Seed } from './adoption.js';
 import type { Ballot, Micros, ProcessId } from './ballot.js';
 import type { Operation } from './operation.js';
@@ -15,18 +15,18 @@ export interface ProposerOptions {
   readonly waitForAll: boolean;
   readonly windowSize: number;
   readonly lifetime: Micros;
-  /** D of rule 1. */
+  /** The maximum clock skew (D in docs/protocol.md rule 1). */
   readonly clockBound: Micros;
-  /** What an identity round of repair brings along. */
+  /** A state supplied by repair, which is adopted if it is newer than those of the replicas. */
   readonly seed?: Seed | undefined;
-  /** The replica whose record is being repaired: its promise must be among those that are adopted from (rule 16). */
+  /** The replica being repaired. The prepare round waits for its promise (rule 16). */
   readonly mustHear?: string | undefined;
-  /** Promises to adopt from; a majority unless told. All of them for the barrier of rule 19. */
+  /** The number of promises required. Defaults to a majority; a policy change requires all (rule 19). */
   readonly promises?: number | undefined;
 }
 
 export type Step =
-  /** Accept at every home replica, this one first. `base`: what was adopted; NO_BALLOT: nobody held anything. */
+  /** Send an accept to every replica, the local one first. `base` is the adopted ballot, or NO_BALLOT. */
   | {
       readonly do: 'accept';
       readonly ballot: Ballot;
@@ -34,9 +34,9 @@ export type Step =
       readonly above: Ballot;
       readonly base: Ballot;
     }
-  /** `above`: what the ballot goes above, which replicas may have to be told (rule 1). */
+  /** Send a prepare. `above` is the ballot being outbid, which justifies a ballot ahead of the clock (rule 1). */
   | { readonly do: 'prepare'; readonly ballot: Ballot; readonly above: Ballot }
-  /** The round failed: again with a fresh ballot after a random pause, unless the deadline has passed. */
+  /** The round failed. Retry with a new ballot after a random backoff, unless the deadline has passed. */
   | { readonly do: 'retry' }
   | { readonly do: 'finish' };
 

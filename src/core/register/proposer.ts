@@ -1,8 +1,9 @@
 /**
- * The coordinator's rules for the slow path of one key (PROTOCOL.md rules 7, 10 and 13), as a machine that
- * is told what happened and says what to do next. It performs nothing itself.
+ * The CASPaxos proposer: the prepare and accept rounds for one key (docs/protocol.md rules 7, 10 and 13). It is a state
+ * machine that takes replies and timeouts and returns the next action, without doing I/O.
  *
- * One proposer carries one batch of operations to its end; with no operations it is an identity round.
+ * Each proposer commits one batch of operations. With an empty batch it runs an identity round, which commits the
+ * current state again under a new ballot.
  */
 import {
   compareBallots,
@@ -28,21 +29,21 @@ export class Proposer {
   readonly #options: ProposerOptions;
   readonly #everyone: number;
   #phase: Phase = 'idle';
-  /** Replies are counted for one attempt only: a late one from an earlier ballot must not be. */
+  /** Numbers the rounds, so that late replies to earlier rounds are ignored. */
   #attempt = 0;
   #ballot: Ballot = NO_BALLOT;
   #state: State = State.absent(0);
-  /** What it was made of. */
+  /** The ballot of the adopted state from which `#state` was derived. */
   #base: Ballot = NO_BALLOT;
   #promises: (Promised | undefined)[] = [];
   #accepted = 0;
-  /** Replicas that hold a later state: acknowledgements for ALL, never for the majority (rule 6c, D6). */
+  /** Replicas that hold a later state. They count towards ALL but not towards the majority (rule 6c, scenario D6). */
   #superseded = 0;
   #refused = 0;
   #unreachable = 0;
   #unheard = 0;
   readonly #seen: SeenBallots;
-  /** What the ballot of this attempt goes above. */
+  /** The ballot that this attempt outbids. */
   #above: Ballot = NO_BALLOT;
   #outcomes: readonly Outcome[] = [];
   #sent: readonly boolean[];
@@ -61,7 +62,7 @@ export class Proposer {
     return this.#attempt;
   }
 
-  /** Nothing is to be sent any more, whatever was still being loaded. */
+  /** True once the proposer has ended. The caller must not send further messages for it. */
   get isFinished(): boolean {
     return this.#phase === 'finished';
   }
@@ -70,7 +71,7 @@ export class Proposer {
     return this.#phase === 'chosen';
   }
 
-  /** Level ALL, chosen, but a higher promise keeps some replica from accepting it: it has to be brought up (rule 10). */
+  /** True if a write at ALL was chosen but a higher promise blocks a replica, which then needs repair (rule 10). */
   get isBlocked(): boolean {
     return this.#isBlocked;
   }
@@ -79,12 +80,12 @@ export class Proposer {
     return this.#rounds;
   }
 
-  /** undefined: the batch was chosen, or nothing had to be; the outcomes hold. */
+  /** Why the proposer failed, or undefined if `outcomes` is valid. */
   get failure(): ProposerFailure | undefined {
     return this.#failure;
   }
 
-  /** Whether an accept in which this operation applied was ever sent: after that, failure means unknown (rule 7f). */
+  /** Whether an accept that applies this operation was sent. If so, a failure means an unknown outcome (rule 7f). */
   mayHaveApplied(operation: number): boolean {
     return this.#sent[operation] === true;
   }
@@ -93,12 +94,12 @@ export class Proposer {
     return this.#outcomes;
   }
 
-  /** What is chosen now, for reads that went through an identity round. */
+  /** The chosen ballot and state, for reads that ran an identity round. */
   get chosen(): { readonly ballot: Ballot; readonly state: State } {
     return { ballot: this.#ballot, state: this.#state };
   }
 
-  /** Of the latest operation that any of those who promised knows. */
+  /** The largest `maxOpTime` in the promises received. */
   get maxOpTime(): Micros {
     return this.#promises.reduce((latest, promise) => Math.max(latest, promise?.maxOpTime ?? 0), 0);
   }
@@ -113,22 +114,22 @@ export class Proposer {
     return this.#accepted | this.#superseded;
   }
 
-  /** The next ballot is minted above it (rule 1). */
+  /** The ballot that the next prepare must exceed (rule 1). */
   get above(): Ballot {
     return this.#seen.above;
   }
 
-  /** A refusal that left the last round without a majority, since the ballot was too far ahead of a replica's clock. */
+  /** The clock skew rejection that cost the last round its majority, if any. */
   get skew(): Skew | undefined {
     return this.#seen.skew;
   }
 
-  /** What this node's own record has seen: ballots below it would be refused here already. */
+  /** Notes the local record's highest ballot, so that the next prepare exceeds it. */
   observe(record: Record, now: Micros): void {
     this.#seen.see(highest(record), now);
   }
 
-  /** Rule 7a with a ballot freshly minted above {@link above} and every operation's time. */
+  /** Starts a prepare round (rule 7a). `ballot` must be new, and exceed {@link above} and every operation's time. */
   prepare(ballot: Ballot): Step {
     this.#above = this.above;
     this.#begin('preparing', ballot);
@@ -136,7 +137,7 @@ export class Proposer {
     return { do: 'prepare', ballot, above: this.#above };
   }
 
-  /** An answer to what was sent in `attempt`; `now` is this node's clock. */
+  /** Handles a reply to the messages of round `attempt`. `now` is the local clock. */
   onReply(attempt: number, from: string, reply: ReplyOrSilence, now: Micros): Step | undefined {
     const index = this.#options.replicas.indexOf(from);
     if (attempt !== this.#attempt || index < 0 || this.#phase === 'finished' || this.#phase === 'idle')
@@ -169,7 +170,7 @@ export class Proposer {
     return this.#phase === 'preparing' ? this.#afterPromise(now) : this.#afterAccept();
   }
 
-  /** The attempt has waited long enough for those that did not answer. */
+  /** Handles the timeout of the current round. */
   onAttemptTimeout(): Step | undefined {
     if (this.#phase === 'chosen') return this.#finish();
     if (this.#phase === 'finished' || this.#phase === 'idle') return undefined;
@@ -184,7 +185,7 @@ export class Proposer {
     return this.#fail(this.skew === undefined ? 'timeout' : 'skew');
   }
 
-  /** A second round of such refusals: time does not mend it. */
+  /** Fails after a second round of clock skew rejections, since further retries would not help. */
   giveUpSkewed(): Step {
     return this.#fail('skew');
   }
@@ -192,7 +193,7 @@ export class Proposer {
   #onNack(bit: number, nack: Nack, now: Micros): void {
     this.#seen.see(maxBallot(nack.promised, nack.accepted), now, bit);
     if (this.#phase === 'preparing') {
-      // A duplicate of this very prepare is nacked by its own ballot (rule 4).
+      // A duplicated prepare is rejected with our own ballot, which is not a refusal (rule 4).
       if (!sameBallot(nack.promised, this.#ballot)) this.#refused |= bit;
     } else if (compareBallots(nack.accepted, this.#ballot) > 0) this.#superseded |= bit;
     else this.#refused |= bit;
@@ -213,10 +214,11 @@ export class Proposer {
     this.#base = accepted;
     this.#apply(base, this.#ballot, this.#nextOwner(), now);
     const agreed = promises.every((promise) => sameBallot(promise.accepted, accepted));
-    // Some replica may hold the superseded write under its own ballot, which can be above that of the later one.
+    // A superseded LWW write still needs an accept round: a replica may hold it under a higher ballot than the
+    // winner's.
     const supersedes = this.#outcomes.some((outcome) => outcome.kind === 'applied' && outcome.superseded === true);
     if (this.#state !== base || !agreed || supersedes || this.#options.waitForAll) return this.#propose(this.#ballot);
-    // Rule 7d: nothing changes, nothing is recorded, and the whole majority holds the same.
+    // Skip the accept round: the state is unchanged and a majority already holds it (rule 7d).
     this.#accepted = this.#promises.reduce((mask, promise, index) => (promise ? mask | (2 ** index) : mask), 0);
     this.#ballot = accepted;
     return this.#finish();
@@ -231,14 +233,14 @@ export class Proposer {
     return this.#waitForTheRest();
   }
 
-  /** Rule 10. A replica that cannot be reached, or whose clock refuses the ballot, is not waited for. */
+  /** Waits for the remaining replicas at level ALL, except unreachable or clock-skewed ones (rule 10). */
   #waitForTheRest(): Step | undefined {
     const acknowledged = this.#accepted | this.#superseded;
     const absent = this.#unreachable | this.#seen.skewed;
     if ((acknowledged | absent) === this.#everyone) return this.#finish();
     const blocked = this.#refused & ~acknowledged & ~absent;
     if (blocked === 0) return undefined;
-    // An identity round is there to bring everybody up.
+    // An identity round at ALL exists to update every replica, so retry with a higher ballot.
     if (this.#options.operations.length === 0) return this.#retry(this.#unreachable);
     this.#isBlocked = true;
     return this.#finish();
@@ -271,7 +273,7 @@ export class Proposer {
     this.#outcomes = outcomes;
   }
 
-  /** Rule 7c: the key's primary under the incarnation it reported, or this process where it did not reply. */
+  /** Picks the key's primary as the next owner if it promised, and otherwise this process (rule 7c). */
   #nextOwner(): ProcessId {
     const { self, replicas } = this.#options;
     const primary = this.#promises[0];
@@ -287,7 +289,7 @@ export class Proposer {
     return this.#isMajorityLost(this.#unreachable) ? this.#fail('unavailable') : this.#retry(this.#unreachable);
   }
 
-  /** An identity round at ALL needs everyone, since it is there to bring them up. */
+  /** Records a failed round. An identity round at ALL needs every replica; other rounds need a majority. */
   #attemptFailed(absent: number): void {
     const needsAll = this.#options.waitForAll && this.#options.operations.length === 0;
     this.#seen.attemptFailed((lost) => needsAll || this.#isMajorityLost(absent | lost));

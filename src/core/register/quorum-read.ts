@@ -1,6 +1,6 @@
 /**
- * A coordinator's rules for reading one key from several home replicas (PROTOCOL.md rules 9 and 10): an
- * accumulator that is told each answer and says what to do next.
+ * The state machine for a read at QUORUM or ALL (docs/protocol.md rules 9 and 10). It takes the replicas' replies and
+ * returns the coordinator's next action.
  */
 import { compareBallots, NO_BALLOT, sameBallot, type Ballot } from './ballot.js';
 import { countBits, majority } from '../level.js';
@@ -12,16 +12,16 @@ interface QuorumReadOptions {
   readonly replicas: readonly string[];
   /** Replicas that must agree: a majority, or all. */
   readonly required: number;
-  /** True: rule 9, what is returned is chosen. False: the newest of the answers (last writer wins). */
+  /** If true, return only a state that a majority accepted (rule 9). If false, return the newest reply. */
   readonly consistent: boolean;
 }
 
 export type ReadStep =
-  /** Rule 9: bring all replicas to the highest accepted state; raises no promise. */
+  /** Read repair: send the highest accepted state to all replicas, without a prepare round (rule 9). */
   | { readonly do: 'repair'; readonly ballot: Ballot; readonly state: State }
   /** The repair was refused: prepare and accept the state again under a fresh ballot. */
   | { readonly do: 'identity' }
-  /** Too many of the replicas that were asked cannot answer: ask the others. */
+  /** A queried replica failed: query the remaining ones. */
   | { readonly do: 'spread' }
   | { readonly do: 'finish' }
   | { readonly do: 'fail' };
@@ -29,9 +29,9 @@ export type ReadStep =
 export interface ReadResult {
   readonly accepted: Ballot;
   readonly state: State | null;
-  /** Home replicas known to hold exactly this. */
+  /** A bitmask of the replicas known to hold this exact ballot. */
   readonly holding: number;
-  /** Home replicas whose answers the level counts: those, or all that answered, or that hold a later write. */
+  /** A bitmask of the replicas that count towards the level. */
   readonly answered: number;
 }
 
@@ -39,12 +39,12 @@ export class QuorumRead {
   #known: Ballot = NO_BALLOT;
   #best: Ballot = NO_BALLOT;
   #bestState: State | null = null;
-  /** Who reported exactly the best ballot, and who answered at all. */
+  /** A bitmask of the replicas that reported the highest ballot. */
   #agreeing = 0;
   #answered = 0;
-  /** Unreachable, or refused to answer. */
+  /** A bitmask of the replicas that were unreachable or refused. */
   #silent = 0;
-  /** During a repair: holds a later write, which acknowledges ALL but not the majority (rule 10). */
+  /** Replicas that answered read repair with a later write. They count towards ALL but not the majority (rule 10). */
   #superseded = 0;
   #asked = 0;
   #repairing = false;
@@ -69,12 +69,12 @@ export class QuorumRead {
     return { accepted: this.#best, state: this.#bestState, holding: this.#agreeing, answered: counted };
   }
 
-  /** Home replicas that were not asked yet. */
+  /** The replicas that have not been queried yet. */
   get unasked(): readonly string[] {
     return this.options.replicas.filter((_, index) => (this.#asked & (2 ** index)) === 0);
   }
 
-  /** This node's own record, durable; it counts as one answer. */
+  /** Starts the read with the local record as the first reply. The record must be durable. */
   begin(self: string, record: Record): void {
     const bit = this.#bit(self);
     this.#known = record.accepted;
@@ -85,13 +85,13 @@ export class QuorumRead {
     this.#asked = bit;
   }
 
-  /** Notes that these replicas are being asked. */
+  /** Marks these replicas as queried. */
   ask(replicas: readonly string[]): void {
     this.#rounds = 1;
     for (const replica of replicas) this.#asked |= this.#bit(replica);
   }
 
-  /** The answer of one replica to the read, or to the repair once that has begun. */
+  /** Handles a reply to the read or, once read repair has started, to the repair. */
   onReply(from: string, reply: ReplyOrSilence): ReadStep | undefined {
     const bit = this.#bit(from);
     if (this.#repairing) return this.#onRepairReply(bit, reply);
@@ -102,7 +102,7 @@ export class QuorumRead {
     return this.#decide();
   }
 
-  /** The repair has waited long enough for those that did not answer. */
+  /** Handles a read repair timeout by falling back to an identity round. */
   onRepairLate(): ReadStep | undefined {
     return this.#repairing ? { do: 'identity' } : undefined;
   }

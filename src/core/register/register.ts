@@ -1,6 +1,6 @@
 /**
- * One replica's rules for one key (PROTOCOL.md rules 1, 4 and 5). A record is never changed in place: each
- * function gives the record that follows, and what may be answered once that record is durable (rule 3).
+ * The CASPaxos acceptor for one key (docs/protocol.md rules 1, 4 and 5). Records are immutable: each function returns
+ * the next record, which the caller must sync to disk before replying (rule 3).
  */
 import {
   compareBallots,
@@ -17,34 +17,34 @@ import { sameState, type State } from './state.js';
 export interface Record {
   readonly promised: Ballot;
   readonly accepted: Ballot;
-  /** null exactly where accepted is none. */
+  /** Null if and only if nothing was accepted. */
   readonly state: State | null;
   /** The largest opTime or windowFloor of any state ever accepted here. */
   readonly maxOpTime: Micros;
 }
 
-/** What a replica judges by that is not in the record. */
+/** The acceptor's inputs other than the record. */
 export interface ReplicaContext {
-  /** This replica's physical clock; read only where it is needed. */
+  /** The replica's wall clock, which is read only when needed. */
   readonly now: Micros;
-  /** D of rule 1. */
+  /** The maximum clock skew (D in rule 1). */
   readonly clockBound: Micros;
-  /** F of the key's range: what tombstone collection has forgotten (rule 17). */
+  /** The ballot floor: an upper bound on all records removed by tombstone collection (F in rule 17). */
   readonly floor: Ballot;
 }
 
-/** How far above a ballot that is there the next ones may go, whatever the clocks say. */
+/** How far a new ballot may exceed an existing one without being checked against the clock. */
 export const STEP_ABOVE: Micros = 1_000;
 
 /**
- * Why a replica may follow a ballot that is far above its clock: a record of the key is there already, left by a clock
- * that was fast (rule 1). Without it such a key stands still as soon as those who never saw that record are needed for a
- * majority (D26).
+ * Justifies a ballot far ahead of a replica's clock: another replica already holds such a ballot (rule 1). Without
+ * this, a key once written with a fast clock would be unwritable whenever the majority needs a replica that missed that
+ * write (scenario D26).
  */
 export interface Precedent {
-  /** What a home replica has promised or accepted. */
+  /** A ballot that another replica has promised or accepted. */
   readonly above: Ballot;
-  /** The coordinator's clock: one that is fast itself is not followed. */
+  /** The coordinator's clock. The justification is ignored if this clock is itself too fast. */
   readonly clock: Micros;
 }
 
@@ -60,7 +60,7 @@ export interface ClockSkew {
   readonly clock: Micros;
 }
 
-/** The ballot cannot be compared, or one ballot came with two states: nothing was done, raise an alarm. */
+/** A protocol violation: a malformed ballot, or two states under one ballot. The record is unchanged. */
 export interface Alarm {
   readonly kind: 'alarm';
   readonly reason: string;
@@ -71,17 +71,17 @@ interface Changed {
   readonly record: Record;
 }
 
-/** The same accept came again: nothing to write, but the answer still waits for the first to be durable. */
+/** A duplicate accept. Nothing is written, but the reply must wait until the original is durable. */
 interface Unchanged {
   readonly kind: 'unchanged';
 }
 
-/** The record of a key that has none. */
+/** Returns the initial record of a key that is not stored. */
 export function emptyRecord(floor: Ballot): Record {
   return { promised: floor, accepted: NO_BALLOT, state: null, maxOpTime: floor.time };
 }
 
-/** What a record without a state says once its range has the floor F: nothing at or below it is accepted any more. */
+/** Raises a record with no accepted state to the ballot floor, so that it rejects older ballots. */
 export function atFloor(record: Record, floor: Ballot): Record {
   if (!isNone(record.accepted) || isNone(floor)) return record;
   return {
@@ -91,7 +91,7 @@ export function atFloor(record: Record, floor: Ballot): Record {
   };
 }
 
-/** Rule 4. The reply to a promise is the record it was made on. */
+/** Promises `ballot` if it is higher than every ballot in the record (rule 4). */
 export function prepare(
   before: Record,
   ballot: Ballot,
@@ -105,7 +105,7 @@ export function prepare(
   return { kind: 'changed', record: { ...record, promised: ballot } };
 }
 
-/** Rule 5. */
+/** Accepts `state` unless a higher ballot was promised or accepted (rule 5). */
 export function accept(
   before: Record,
   ballot: Ballot,
@@ -117,7 +117,7 @@ export function accept(
   if (record.state !== null && sameBallot(ballot, record.accepted)) {
     return sameState(record.state, state)
       ? { kind: 'unchanged' }
-      : { kind: 'alarm', reason: 'one ballot came with two states' };
+      : { kind: 'alarm', reason: 'two different states have the same ballot' };
   }
   const refusal = refuseBallot(record, ballot, context, precedent);
   if (refusal !== null) return refusal;
@@ -137,14 +137,14 @@ export function highest(record: Record): Ballot {
   return maxBallot(record.promised, record.accepted);
 }
 
-/** None where the ballot is not above the coordinator's clock: whoever follows that clock follows the ballot, too. */
+/** Returns the justification for outbidding `above`, or undefined if `above` is not in the future and needs none. */
 export function precedentOf(above: Ballot, clock: Micros): Precedent | undefined {
   return above.time > clock ? { above, clock } : undefined;
 }
 
 /**
- * Rule 1: a ballot too far ahead of this replica's clock. The bound is relative to what this record holds, or another
- * one that the coordinator names: a key once written by a fast clock could not be written until the others had caught up.
+ * Rejects a ballot that is malformed or too far ahead of the replica's clock (rule 1). A ballot just above an existing
+ * one is allowed; otherwise a key written with a fast clock would be unwritable until real time caught up.
  */
 function refuseBallot(
   record: Record,
@@ -159,7 +159,7 @@ function refuseBallot(
   return ballot.time <= latest || isPreceded(ballot, precedent, latest) ? null : { kind: 'skew', clock };
 }
 
-/** Whether a replica that follows clocks up to `latest` admits the ballot for its precedent. */
+/** Whether `precedent` justifies the ballot. `latest` is the replica's clock plus the maximum skew. */
 function isPreceded(ballot: Ballot, precedent: Precedent | undefined, latest: Micros): boolean {
   return precedent !== undefined && precedent.clock <= latest && ballot.time <= precedent.above.time + STEP_ABOVE;
 }

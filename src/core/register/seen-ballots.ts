@@ -1,6 +1,6 @@
 /**
- * What a coordinator makes of the ballots and clocks that it meets on one key, and so which ballot its next one goes above
- * (PROTOCOL.md rule 1): one beyond its own clock and bound is left alone until that leaves too few replicas.
+ * Tracks the ballots that a coordinator sees for a key and picks the one to outbid (docs/protocol.md rule 1). Ballots
+ * beyond the maximum clock skew are ignored unless they block a majority.
  */
 import { maxBallot, NO_BALLOT, type Ballot, type Micros } from './ballot.js';
 
@@ -13,15 +13,15 @@ export interface Skew {
 export class SeenBallots {
   #above: Ballot = NO_BALLOT;
   #highest: Ballot = NO_BALLOT;
-  /** Replicas, as bits, that refused this attempt for such a ballot, and those that refused it by their clock. */
+  /** Bitmasks of the replicas that rejected this attempt: for holding a far-future ballot, and for clock skew. */
   #beyond = 0;
   #skewed = 0;
   #skew: Skew | undefined;
 
-  /** `bound`: D, how far above this node's clock a ballot is followed at first. */
+  /** @param bound - the maximum clock skew */
   constructor(private readonly bound: Micros) {}
 
-  /** The next ballot is minted above this one. */
+  /** The ballot that the next attempt must exceed. */
   get above(): Ballot {
     return this.#above;
   }
@@ -30,7 +30,7 @@ export class SeenBallots {
     return this.#skewed;
   }
 
-  /** What left the last attempt without a majority. */
+  /** The clock skew rejection that cost the last attempt its majority, if any. */
   get skew(): Skew | undefined {
     return this.#skew;
   }
@@ -41,7 +41,7 @@ export class SeenBallots {
     this.#skew = undefined;
   }
 
-  /** `replica`: the bit of the one that refused for it. */
+  /** Records a ballot. `replica` is the bit of the replica whose rejection reported it. */
   see(ballot: Ballot, now: Micros, replica = 0): void {
     this.#highest = maxBallot(this.#highest, ballot);
     if (ballot.time > now + this.bound) this.#beyond |= replica;
@@ -57,7 +57,7 @@ export class SeenBallots {
     this.#above = maxBallot(this.#above, ballot);
   }
 
-  /** The attempt has failed. `isTooMany`: whether it could not do without these replicas. */
+  /** Records a failed attempt. `isTooMany` returns whether losing the given replicas prevents success. */
   attemptFailed(isTooMany: (replicas: number) => boolean): void {
     const isBlocked = isTooMany(this.#beyond | this.#skewed);
     if (this.#beyond !== 0 && isBlocked) this.goAbove(this.#highest);

@@ -1,14 +1,13 @@
 /**
- * Memory for packed states and records. An ArrayBuffer of its own costs about a microsecond and 200 bytes
- * of bookkeeping, more than a small state itself, so small ones share a slab. Whoever lives on keeps the
- * whole slab, so only what is short-lived does.
+ * A slab allocator for encoded states and records. A separate ArrayBuffer costs about 1 µs and 200 bytes, more than a
+ * small state. Use slabs only for short-lived data, because one live view retains the whole slab.
  */
 const SHARES = 8;
 
-/** States up to this size share slabs, and are copied to be kept; larger ones have memory of their own. */
+/** States up to this size are allocated from slabs, and must be copied for long-term storage. */
 export const SHARED_STATE_BYTES_MAX = 3_072;
 
-/** Gives out zeroed bytes that nobody else has or will be given; up to so many from slabs. */
+/** Returns an allocator of zeroed, never reused bytes. Requests up to `sharedBytesMax` come from a shared slab. */
 export function slabAllocator(sharedBytesMax: number): (length: number) => Uint8Array {
   const slabBytes = sharedBytesMax * SHARES;
   let slab = new ArrayBuffer(slabBytes);

@@ -1,35 +1,35 @@
-/** What a register holds under one accepted ballot (PROTOCOL.md, "state"). Never changed once made. */
+/** The immutable value and metadata of a key under one accepted ballot (docs/protocol.md, "Terms and symbols"). */
 import type { Micros, ProcessId } from './ballot.js';
 import { OpWindow } from './op-window.js';
 import { NO_VERSION, sameVersion, type Version } from './version.js';
 
-/** How the bytes of a value are to be read by a client; the cluster never looks inside. */
+/** Tells clients how to decode a value. Nodes treat values as opaque bytes. */
 export type ValueEncoding = 'bytes' | 'msgpack';
 
 export interface StateFields {
   readonly version: Version;
-  /** null: a tombstone. */
+  /** Null for a tombstone. */
   readonly value: Uint8Array | null;
   readonly encoding: ValueEncoding;
-  /** 0: never. */
+  /** 0 if the value never expires. */
   readonly expiresAt: Micros;
-  /** The process that may go on in one round trip (rule 6). */
+  /** The process that may write the key without a prepare round (rule 6). */
   readonly owner: ProcessId | null;
-  /** Written without a prepare round: whoever adopts it must raise the window's floor (rule 7a). */
+  /** True if written without a prepare round. A proposer that adopts the state must raise `windowFloor` (rule 7a). */
   readonly blind: boolean;
-  /** Descends from a latency write: operations served on it vouch for `quorum` only (rule 12). */
+  /** True if the value comes from a last-writer-wins write, which caps the guarantee at `quorum` (rule 12). */
   readonly weak: boolean;
   readonly window: OpWindow;
-  /** An operation minted at or before this may have been forgotten by the window. */
+  /** Operations at or before this time may have been evicted from the window. */
   readonly windowFloor: Micros;
 }
 
-/** The packed form of a state, and where its two blocks are in it. */
+/** An encoded state, with the offsets of its window and value. */
 interface PackedState {
   readonly bytes: Uint8Array;
   readonly windowAt: number;
   readonly windowEnd: number;
-  /** Place of the value, which is the last block; -1: a tombstone has none. */
+  /** The offset of the value, which extends to the end of `bytes`; -1 for a tombstone. */
   readonly valueAt: number;
 }
 
@@ -43,7 +43,7 @@ export class State implements StateFields {
   readonly blind: boolean;
   readonly weak: boolean;
   readonly windowFloor: Micros;
-  // Value and window as they were made, until there is a packed form: then views of that are made when somebody asks.
+  // Once the state is encoded, these two are released and the getters return views into the encoded bytes.
   #value: Uint8Array | null = null;
   #window: OpWindow | null = null;
   #packed: Uint8Array | null = null;
@@ -81,23 +81,23 @@ export class State implements StateFields {
     return this.#packed === null ? this.#value !== null : this.#valueAt >= 0;
   }
 
-  /** Length of the value in bytes; 0 where there is none. */
+  /** The value's length in bytes; 0 for a tombstone. */
   get valueLength(): number {
     if (this.#packed === null) return this.#value?.length ?? 0;
     return this.#valueAt < 0 ? 0 : this.#packed.length - this.#valueAt;
   }
 
-  /** What value and window take, in bytes. */
+  /** The combined size of the value and the window, in bytes. */
   get size(): number {
     return this.valueLength + (this.#window?.bytes.length ?? this.#windowEnd - this.#windowAt);
   }
 
-  /** A codec's memo of the encoded form, so that a state is encoded once whoever stores and sends it. */
+  /** The cached encoding, so that a state is encoded only once for both storage and the network. */
   get packed(): Uint8Array | null {
     return this.#packed;
   }
 
-  /** Takes the packed form, from which value and window are read from now on. */
+  /** Caches the encoding, which then backs `value` and `window`. */
   keepPacked({ bytes, windowAt, windowEnd, valueAt }: PackedState): void {
     this.#packed = bytes;
     this.#windowAt = windowAt;
@@ -107,13 +107,13 @@ export class State implements StateFields {
     this.#window = null;
   }
 
-  /** The same but for what is given. */
+  /** Returns a copy with the given fields replaced. */
   with(changes: Partial<StateFields>): State {
     const { version, value, encoding, expiresAt, owner, blind, weak, window, windowFloor } = this;
     return new State({ version, value, encoding, expiresAt, owner, blind, weak, window, windowFloor, ...changes });
   }
 
-  /** The state of a key nobody wrote, where everything up to `floor` may have been forgotten. */
+  /** Returns the state of a key with no record. Operations up to `floor` may have been garbage collected. */
   static absent(floor: Micros): State {
     return new State({
       version: NO_VERSION,
@@ -128,7 +128,7 @@ export class State implements StateFields {
     });
   }
 
-  /** The largest time of an operation this state knows of or has forgotten (`maxOpTime`). */
+  /** An upper bound on the time of every operation applied to this state, including evicted ones. */
   get opTimeMax(): Micros {
     return Math.max(this.windowFloor, this.window.latest);
   }
@@ -138,7 +138,7 @@ export class State implements StateFields {
   }
 }
 
-/** Rule 5: two states under one ballot must be this; anything else cannot happen. */
+/** Deep equality, used to check that one ballot never carries two states (rule 5). */
 export function sameState(a: State, b: State): boolean {
   return (
     a === b ||

@@ -1,8 +1,8 @@
 /**
- * A version names one value of one key: the ballot that created it and its index in that ballot's batch.
+ * A version identifies one value of a key: the ballot that created it and its index in that ballot's batch.
  *
- * The node's name is left out because the 64-bit incarnation already tells processes apart. Versions are
- * compared for equality only; ordering by version is a bug (PROTOCOL.md, "What there is", and D2).
+ * The node id is omitted because the incarnation already identifies the process. Compare versions for equality only:
+ * ordering by version breaks linearizability (docs/protocol.md scenario D2).
  */
 import { isIncarnation, type Ballot, type Micros } from './ballot.js';
 
@@ -24,19 +24,19 @@ export function sameVersion(a: Version, b: Version): boolean {
   return a.time === b.time && a.sub === b.sub && a.index === b.index && a.incarnation === b.incarnation;
 }
 
-/** The opaque string that callers see, and hand back to compare-and-set: `mf0x3k1q2w.0.0.9f3a…`. */
+/** Formats the opaque string that callers pass to compare-and-set, such as `mf0x3k1q2w.0.0.9f3a…`. */
 export function formatVersion(version: Version): string {
   return `${formatTime(version.time)}.${formatSmall(version.sub)}.${formatSmall(version.index)}.${version.incarnation}`;
 }
 
-/** Texts of small numbers, since most subs and indexes are small. */
+/** Precomputed base-36 strings, since `sub` and `index` are usually small. */
 const SMALL = Array.from({ length: 1024 }, (_, value) => value.toString(36));
 
 function formatSmall(value: number): string {
   return SMALL[value] ?? value.toString(36);
 }
 
-/** Five digits of base 36: a time of these decades has ten, and both its halves are small integers. */
+/** Current timestamps have ten base-36 digits. Splitting them in half keeps the arithmetic in small integers. */
 const LOW = 36 ** 5;
 
 function formatTime(time: Micros): string {
@@ -45,7 +45,7 @@ function formatTime(time: Micros): string {
   return high < LOW / 36 || high >= LOW ? time.toString(36) : fiveDigits(high) + fiveDigits(low);
 }
 
-/** Every answer has a version, and `toString` leaves JavaScript for a radix other than ten. */
+/** Formats five base-36 digits. This runs for every reply, and `toString(36)` needs a slow call into the V8 runtime. */
 function fiveDigits(n: number): string {
   return String.fromCharCode(digit(n / 36 ** 4), digit(n / 36 ** 3), digit(n / 36 ** 2), digit(n / 36), digit(n));
 }
@@ -54,7 +54,7 @@ function digit(value: number): number {
   return '0123456789abcdefghijklmnopqrstuvwxyz'.charCodeAt((value | 0) % 36);
 }
 
-/** The version behind a string made by {@link formatVersion}; undefined for any other string. */
+/** Parses the output of {@link formatVersion}. Returns undefined for any other string. */
 export function parseVersion(text: string): Version | undefined {
   const match = /^([0-9a-z]{1,11})\.([0-9a-z]{1,7})\.([0-9a-z]{1,4})\.([0-9a-f]{16})$/.exec(text);
   if (match === null) return undefined;

@@ -1,6 +1,6 @@
 /**
- * Tombstone collection (PROTOCOL.md rule 17): a deletion is forgotten once all home replicas hold it and nothing of the
- * key is younger than the grace period; what is left of it is F, the floor below which nothing is accepted any more.
+ * Tombstone garbage collection (docs/protocol.md rule 17). A tombstone is purged once all replicas hold it and the
+ * grace period has passed. Purging raises the node's ballot floor, so that a delayed write cannot resurrect the key.
  */
 import { BALLOT_SUB_MAX, isNone, maxBallot, sameBallot, type Ballot, type Micros } from '../register/ballot.js';
 import { highest, type Record } from '../register/register.js';
@@ -10,7 +10,7 @@ export function inspect({ promised, accepted, state, maxOpTime }: Record): Inspe
   return { promised, accepted, isTombstone: state?.hasValue === false, maxOpTime };
 }
 
-/** The ballot under which the records of these replicas may be removed; undefined: they may not. */
+/** Returns the ballot to purge if all `count` replicas hold the same tombstone and it is older than `before`. */
 export function collectable(replicas: readonly Inspection[], count: number, before: Micros): Ballot | undefined {
   const [first] = replicas;
   if (first === undefined || replicas.length < count) return undefined;
@@ -19,12 +19,13 @@ export function collectable(replicas: readonly Inspection[], count: number, befo
 }
 
 /**
- * What a replica does: F that takes the place of its record, or undefined where the record is not what was verified.
+ * Returns the ballot floor to persist when purging this tombstone, or undefined if the record has changed or is not yet
+ * eligible.
  */
 export function collect(record: Record, accepted: Ballot, before: Micros): Ballot | undefined {
   if (!sameBallot(record.accepted, accepted) || !isRemovable(inspect(record), before)) return undefined;
   const top = highest(record);
-  // F has to cover the times of operations too: D12.
+  // The floor must also cover operation times, or an old retry could be applied again (scenario D12).
   return record.maxOpTime > top.time ? { ...top, time: record.maxOpTime, sub: BALLOT_SUB_MAX } : top;
 }
 

@@ -1,4 +1,4 @@
-/** The entries of the conflict ledger: what is kept of a write that was discarded, for how long, and once only. */
+/** Entries of the conflict ledger, which records writes that were discarded in favour of a concurrent write. */
 import type { Ballot, Micros } from '../register/ballot.js';
 import type { Held } from './conflicts.js';
 import { CONFLICT_LIFETIME_MS, CONFLICT_VALUE_BYTES_MAX } from '../defaults.js';
@@ -10,9 +10,9 @@ export interface ConflictSide {
   readonly version: Version;
   readonly ballot: Ballot;
   readonly encoding: ValueEncoding;
-  /** The value's first bytes, or all of it; null: a delete. */
+  /** The value, truncated to CONFLICT_VALUE_BYTES_MAX; null for a delete. */
   readonly value: Uint8Array | null;
-  /** Length of the whole value. */
+  /** The value's length before truncation. */
   readonly valueBytes: number;
 }
 
@@ -20,11 +20,11 @@ export interface Conflict {
   readonly key: string;
   readonly discarded: ConflictSide;
   readonly winner: ConflictSide;
-  /** False: the winner may have been made knowing it (see conflicts). */
+  /** False if the winner may have been an ordinary overwrite of the discarded write. */
   readonly certain: boolean;
-  /** The nodes that held the discarded write: its side. */
+  /** The nodes that held the discarded write. */
   readonly heldBy: readonly string[];
-  /** The clock of the node that saw it first. */
+  /** When the conflict was first detected, on the detecting node's clock. */
   readonly seenAt: Micros;
 }
 
@@ -41,12 +41,12 @@ export function conflictOf({ key, loser, winner, certain, node, now }: Sighting)
   return { key, discarded: sideOf(loser), winner: sideOf(winner), certain, heldBy: [node], seenAt: now };
 }
 
-/** A discarded write has one entry, whoever saw it and however often. The names of one key begin with it. */
+/** Returns the ledger key of a discarded write. It is the same on every node, so duplicate reports can be merged. */
 export function conflictName(key: string, discarded: Version): string {
   return `${key}\n${formatVersion(discarded)}`;
 }
 
-/** Two entries of one name as one: the first sighting, every holder, and the surer judgement. */
+/** Merges two reports of one conflict, keeping the earlier time, all holders and the more certain verdict. */
 export function mergeConflicts(a: Conflict, b: Conflict): Conflict {
   const [first, second] = a.seenAt <= b.seenAt ? [a, b] : [b, a];
   const surer = second.certain && !first.certain ? second : first;

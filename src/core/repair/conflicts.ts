@@ -1,30 +1,25 @@
 /**
- * The rules of the conflict ledger: what became of the write that a replica holds when a state under a higher ballot
- * takes its place.
+ * Conflict detection: decides whether a replaced write (the loser) belongs in the conflict ledger.
  *
- * A write is superseded in order when the state that takes its place was made knowing it: by an operation applied to
- * it, or by a latency write whose coordinator held it. It is discarded when that state was made without it, as the two
- * sides of a partition do. A replica judges each write it held by what the two states say and by what it knows itself:
+ * There is no conflict if the winner's coordinator had seen the loser. There is one if the winner was written without
+ * it, as on the other side of a partition. A replica uses this evidence (rule numbers refer to docs/protocol.md):
  *
- * - A consensus lineage remembers its operations: one with opTime above `windowFloor` that is not in the window was
- *   never applied in it (rules 7 and 14). At or below the floor it may have been, and was forgotten.
- * - A blind state (rule 11) remembers only itself, because it is a pure function of its operation: of the state before
- *   it, nothing can be told from it. The accept may say what its coordinator held (`base`).
- * - A write made by consensus was acknowledged only if its ballot was chosen. Whatever is prepared above a chosen ballot
- *   descends from it, unless a blind state came between, and adopting a blind state raises the floor to its time. It was
- *   chosen under the ballot that made it or a later one (an identity round moves it up). So with a floor below the
- *   former there was no blind state, and nothing that was acknowledged is missing. One whose ballot was not chosen may
- *   still have been the only one to know a latency write, which its window then names; so it is with an attempt of an
- *   operation of which another attempt lasts.
- * - The ballots of one owner's chain (same process and time, rising `sub`) build on each other (rule 6).
- * - What every other home replica is known to have held (`settledUntil`) was known to whoever wrote later.
+ * - The operation window. An operation newer than the winner's `windowFloor` and absent from its window was never
+ *   applied in the winner's history (rules 7 and 14). An older one may have been evicted.
+ * - The `base` ballot. A last-writer-wins (LWW) state has no history (rule 11), but its message may say what its
+ *   coordinator held.
+ * - Consensus. A state prepared above a chosen ballot descends from it unless an LWW state intervened, and adopting
+ *   that state raises `windowFloor`. A floor below the loser's version thus proves that no acknowledged consensus
+ *   write was lost. A proposal that was never chosen may still be the only trace of an LWW write, so its window is
+ *   checked too.
+ * - Owner ballots. Ballots that differ only in `sub` build on each other (rule 6).
+ * - Repair watermarks. A write that all other replicas have held (`settledUntil`) was visible to later writers.
  *
- * Never missed: wherever none of these proves that the winner knows the write, it is listed. Two things are taken for
- * no loss although they might be one: a live latency write minted within CONCURRENT_WITHIN_MS of the other, which clocks
- * cannot order; and nothing else. False positives: `possible` says that the winner may have known the write (it was
- * forgotten, or nothing told). `certain` says that the winner did not; a replica cannot tell whether the caller was
- * told ok, so a write whose answer was OUTCOME_UNKNOWN is listed like one that was acknowledged, and so is one that a
- * later write of its own side, unknown here, had superseded.
+ * A write is listed unless this evidence clears it. The one exception is an LWW winner that comes directly from its
+ * coordinator and is within CONCURRENT_WITHIN_MS of the loser, since clocks cannot order the two.
+ *
+ * `possible` means that the winner may have seen the loser, and `certain` that it did not. Both may include writes that
+ * ended in OUTCOME_UNKNOWN, or that were already overwritten on their own side of the partition.
  */
 import { isMintedBelow, sameBallot, sameProcess, type Ballot, type Micros } from '../register/ballot.js';
 import { CONCURRENT_WITHIN_MS } from '../defaults.js';
@@ -32,36 +27,36 @@ import type { WindowEntry } from '../register/op-window.js';
 import type { State } from '../register/state.js';
 import { NO_VERSION, sameVersion } from '../register/version.js';
 
-/** What a replica holds, or is sent. */
+/** A state with its accepted ballot. */
 export interface Held {
   readonly ballot: Ballot;
   readonly state: State;
 }
 
 export interface Evidence {
-  /** A ballot at or below this time, if held here, was held by every other home replica too, or replaced (SettledMarks). */
+  /** The repair watermark: every local write up to this time has reached, or been replaced on, all other replicas. */
   readonly settledUntil: Micros;
-  /** What the winner's coordinator held when it took it, or made it of; NO_BALLOT: nothing; null: not known, as with repair. */
+  /** The ballot that the winner's coordinator held: NO_BALLOT if none, or null if unknown (as in repair). */
   readonly base: Ballot | null;
   /** The accept came from the coordinator of the operation, not from repair or a hint. */
   readonly isLive: boolean;
 }
 
-/** `superseded`: nothing to list. */
+/** `superseded` is an ordinary overwrite. The other two values are recorded as conflicts. */
 export type LoserFate = 'superseded' | 'certain' | 'possible';
 
 /**
- * Judges every accepted state that is replaced by one under a higher ballot; also a live latency write that arrives
- * below what is here already (as the loser, with `settledUntil` 0 and `base` null).
+ * Classifies a write that lost to a higher ballot. Also used for an LWW write that arrives after a newer one, with
+ * `settledUntil` 0 and `base` null.
  */
 export function fateOfLoser(loser: Held, winner: Held, evidence: Evidence): LoserFate {
   if (sameVersion(loser.state.version, NO_VERSION)) return 'superseded';
-  // The windows are looked into last: nearly every write is told by its ballots, and unpacking windows is dear.
+  // Check ballots first: they decide nearly every case, and decoding windows is expensive.
   if (isSuccessor(loser.ballot, winner.ballot) || loser.ballot.time <= evidence.settledUntil) return 'superseded';
   if (evidence.base !== null && isInChain(loser.ballot, evidence.base)) return 'superseded';
   const written = entryOf(loser.state);
   if (knows(winner.state, loser.state)) return 'superseded';
-  // Another attempt of it: that may have been made without what this one stands on.
+  // The winner includes another attempt of the same operation, but might lack an LWW write that this attempt built on.
   if (written !== undefined && remembers(winner.state, written) && !standsOnLost(loser.state, winner.state))
     return 'superseded';
   return winner.state.blind
@@ -75,12 +70,11 @@ function fateUnderBlind(
   written: WindowEntry | undefined,
   { base, isLive }: Evidence,
 ): LoserFate {
-  // The time at which it was minted counts, not the ballot under which it is held: an identity round makes no write
-  // younger.
+  // Use the write's creation time, because an identity round raises its ballot without making it newer.
   const minted = Math.max(loser.state.version.time, written?.opTime ?? 0);
   if (isLive && Math.abs(winner.ballot.time - minted) <= CONCURRENT_WITHIN_MS * 1_000) return 'superseded';
-  // What a replica holds under a ballot descends from lower ballots only. The ballot that made the version counts, not the
-  // one it is held under: an identity round moves a write to a higher ballot, and who held it before still knew it.
+  // If the coordinator's ballot predates the loser's version, it cannot have seen the loser. Compare with the version,
+  // because the coordinator may have seen the write before an identity round raised its ballot.
   return base !== null && isMintedBelow(base, loser.state.version) ? 'certain' : 'possible';
 }
 
@@ -92,27 +86,27 @@ function fateUnderLineage(loser: Held, winner: State, written: WindowEntry | und
   return written !== undefined && written.opTime > winner.windowFloor ? 'certain' : 'possible';
 }
 
-/** Whether it was applied to a latency write, as far back as its window tells, that the winner may not know. */
+/** Whether the state's window contains an LWW write that is missing from the winner's window. */
 function standsOnLost({ window }: State, winner: State): boolean {
   return window.entries().some((entry) => entry.applied && isOwnVersion(entry) && !remembers(winner, entry));
 }
 
-/** What the state's window says of the operation that wrote its value; undefined: it was forgotten. */
+/** Returns the window entry of the operation that wrote the current value, unless it was evicted. */
 function entryOf(state: State): WindowEntry | undefined {
   return state.window.entries().findLast(({ applied, version }) => applied && sameVersion(version, state.version));
 }
 
-/** Whether the version's value is in this state or was before it. */
+/** Whether the winner has this version as its current value or in its window. */
 function knows(winner: State, { version }: State): boolean {
   return sameVersion(winner.version, version) || winner.window.names(version);
 }
 
-/** Whether the state's window has this version, or this operation in another attempt. */
+/** Whether the state's window contains the entry's version or another attempt of its operation. */
 function remembers({ window }: State, { version, opTime, opIncarnation }: WindowEntry): boolean {
   return window.names(version) || window.find({ time: opTime, incarnation: opIncarnation }) !== undefined;
 }
 
-/** Whether the later one is the same, or its owner made it of the earlier one. */
+/** Whether `after` equals `before` or follows it on the owner path. */
 function isInChain(before: Ballot, after: Ballot): boolean {
   return sameBallot(before, after) || isSuccessor(before, after);
 }
@@ -121,13 +115,13 @@ function isSuccessor(before: Ballot, after: Ballot): boolean {
   return before.time === after.time && sameProcess(before, after) && before.sub < after.sub;
 }
 
-/** Whether its caller may have been told ok although no ballot of it was chosen: latency writes have their own version. */
+/** Whether the write may have been acknowledged without consensus, as an LWW write is. */
 function isAcknowledgedAlone(state: State, written: WindowEntry | undefined): boolean {
   if (state.blind || state.weak || written === undefined) return true;
   return isOwnVersion(written);
 }
 
-/** Written under the operation's own ballot, as latency writes are. */
+/** Whether the entry's version equals its operation id, which identifies an LWW write. */
 function isOwnVersion({ version, opTime, opIncarnation }: WindowEntry): boolean {
   return version.time === opTime && version.incarnation === opIncarnation;
 }

@@ -1,9 +1,9 @@
 /**
- * The book of one node's hints: writes it keeps for home replicas that could not be reached, until they can
- * (PROTOCOL.md rule 16). It decides what to keep, what to send next and what to forget; the states are on disk.
+ * The in-memory index for hinted handoff (docs/protocol.md rule 16). A hint is a write kept for an unreachable replica.
+ * The index decides which hints to store, send and expire; their values stay on disk.
  *
- * A hint is a state under a ballot, so of two for one key the one with the higher BALLOT is kept. There is never
- * a reason to refuse a write: what does not fit is left to anti-entropy.
+ * Only the highest ballot is kept per key and target. A full index never fails a write: anti-entropy repairs whatever
+ * does not fit.
  */
 import { compareBallots, sameBallot, type Ballot } from '../register/ballot.js';
 import { HINT_BYTES_MAX, HINT_BYTES_PER_SECOND, HINT_LIFETIME_MS, HINT_OVERHEAD_BYTES } from '../defaults.js';
@@ -15,7 +15,7 @@ export interface Hint {
   readonly ballot: Ballot;
   /** Size of the state. */
   readonly bytes: number;
-  /** Physical time, since hints outlive a restart. */
+  /** Wall-clock time, because hints survive restarts. */
   readonly storedAtMs: number;
 }
 
@@ -29,25 +29,25 @@ export interface KeptHint {
 }
 
 /**
- * `store`: write it to disk, in place of the one before. `known`: as new a one is there. `overflow`: it is not kept,
- * and an older one, if there was one, is to be removed from disk.
+ * `store`: write the hint to disk, replacing the previous one. `known`: an equal or newer hint exists. `overflow`: the
+ * hint does not fit; delete any older hint for the key from disk.
  */
 type Addition = 'store' | 'known' | 'overflow';
 
 /**
- * `delivered`: the target holds it or a later write. `failed`: it did not answer, or could not take it now. A promise
- * in the way is neither: an identity round by a home replica, seeded with the hint, then tells.
+ * `delivered`: the target holds this write or a later one. `failed`: the target did not reply or declined. If a promise
+ * blocks the hint, an identity round seeded with the hint determines the result.
  */
 type Delivery = 'delivered' | 'failed';
 
 interface Batch {
   readonly hints: readonly Hint[];
-  /** Time until more may be sent, in milliseconds; null: there is nothing more to send. */
+  /** Milliseconds until the rate limit allows more hints; null if none are left. */
   readonly waitMs: number | null;
 }
 
 interface Target {
-  /** The oldest first. */
+  /** Hints by key, oldest first. */
   readonly hints: Map<string, Hint>;
   readonly sending: Map<string, Ballot>;
   readonly allowance: TokenBucket;
@@ -57,7 +57,7 @@ interface Target {
 export class HintBook {
   readonly #targets = new Map<string, Target>();
 
-  /** Adds a hint; also those that are read from disk after a start. */
+  /** Adds a new hint, or one loaded from disk at startup. */
   add(target: string, hint: Hint): Addition {
     const book = this.#targetOf(target);
     const before = book.hints.get(hint.key);
@@ -69,7 +69,7 @@ export class HintBook {
     return 'store';
   }
 
-  /** What to send to this target now, the oldest first. `nowMs` is monotonic. */
+  /** Returns the oldest hints that the rate limit allows, and marks them as in flight. `nowMs` is monotonic. */
   next(target: string, nowMs: number): Batch {
     const book = this.#targetOf(target);
     const hints: Hint[] = [];
@@ -84,19 +84,19 @@ export class HintBook {
     return { hints, waitMs: null };
   }
 
-  /** What became of a hint that was sent; true: it is to be removed from disk. */
+  /** Records a delivery result. Returns true if the caller should delete the hint from disk. */
   ended(target: string, key: string, ballot: Ballot, delivery: Delivery): boolean {
     const book = this.#targetOf(target);
     const sent = book.sending.get(key);
     if (sent !== undefined && sameBallot(sent, ballot)) book.sending.delete(key);
     const hint = book.hints.get(key);
-    // A newer one may have taken its place meanwhile.
+    // A newer hint may have replaced this one while it was in flight.
     if (delivery === 'failed' || hint === undefined || !sameBallot(hint.ballot, ballot)) return false;
     this.#drop(book, hint);
     return true;
   }
 
-  /** Hints whose lifetime has passed, to be removed from disk. `nowMs` is physical. */
+  /** Removes and returns expired hints, which the caller must delete from disk. `nowMs` is wall-clock time. */
   expired(nowMs: number): { readonly target: string; readonly hint: Hint }[] {
     const expired: { target: string; hint: Hint }[] = [];
     for (const [target, book] of this.#targets) {
@@ -109,7 +109,7 @@ export class HintBook {
     return expired;
   }
 
-  /** A node has left the cluster, or its hints are dropped for a change of the policy (rule 19): removed from disk. */
+  /** Removes and returns a target's hints after a decommission or policy change. The caller deletes them from disk. */
   forget(target: string): Hint[] {
     const hints = [...this.#targetOf(target).hints.values()];
     this.#targets.delete(target);
@@ -144,7 +144,7 @@ export class HintBook {
   }
 }
 
-/** Keys count as they are held in memory, two bytes a code unit. */
+/** Returns a hint's size for the quota. Keys take two bytes per UTF-16 code unit. */
 function costOf(hint: Hint): number {
   return hint.bytes + hint.key.length * 2 + HINT_OVERHEAD_BYTES;
 }

@@ -1,9 +1,7 @@
 /**
- * Finds where two replicas differ, as a machine that is told the other's digests and says what to ask next.
- * Equal replicas cost one exchange; what differs costs its path through the tree and the list of its leaf.
- *
- * The trees may change while they are compared: a difference found then is looked at key by key, where a write
- * that was still on its way shows as one.
+ * The anti-entropy state machine: walks two replicas' Merkle trees to find the leaves that differ. Equal replicas need
+ * one exchange. Trees may change during the walk, which is harmless because differing leaves are then compared key by
+ * key.
  */
 import { compareBallots, isNone, NO_BALLOT, type Ballot, type Micros } from '../register/ballot.js';
 import type { Arc } from '../ring.js';
@@ -15,7 +13,7 @@ export type MerkleStep =
   /** List the keys of these leaves at both replicas and compare them ({@link compareLeaf}), then call `onListed`. */
   | { readonly do: 'list'; readonly group: string; readonly leaves: readonly number[] }
   | { readonly do: 'finish' }
-  /** The other's answer does not fit the question. */
+  /** The peer's reply does not match the request. */
   | { readonly do: 'fail'; readonly reason: string };
 
 export interface KeyBallot {
@@ -24,26 +22,26 @@ export interface KeyBallot {
 }
 
 export interface LeafDifference {
-  /** Ours is above theirs: send accept(ours). */
+  /** Keys that are newer locally and must be sent to the peer. */
   readonly push: readonly KeyBallot[];
-  /** Keys whose ballot is higher there: their record is read and accepted here. */
+  /** Keys that are newer on the peer and must be fetched. */
   readonly pull: readonly KeyBallot[];
 }
 
 export interface MerkleComparisonOptions {
-  /** Inner nodes in one question; the answer takes 128 bytes for each. */
+  /** Inner tree nodes per request (default 64). Each adds 128 bytes to the reply. */
   readonly nodesPerAsk?: number;
-  /** Leaves of the first list; 64. */
+  /** Leaves in the first list request (default 64). */
   readonly leavesPerList?: number;
-  /** Keys that a later list aims at, from what the one before held. */
+  /** The target number of keys per list request, used to size the requests after the first. */
   readonly keysPerList?: number;
-  /** Leaves of a list at most; as many as the first has. */
+  /** Maximum leaves per list request. Defaults to `leavesPerList`. */
   readonly leavesPerListMax?: number;
 }
 
 interface Nodes {
   readonly group: string;
-  /** DEPTH: leaves. */
+  /** 0 for the root, DEPTH for leaves. */
   readonly level: number;
   readonly nodes: readonly number[];
 }
@@ -55,13 +53,13 @@ export class MerkleComparison {
   readonly #keysPerList: number;
   readonly #leavesPerListMax: number;
   #leavesPerList: number;
-  /** Nodes that differ and have not been looked into. The deepest come first, so that few wait at a time. */
+  /** A stack of differing tree nodes still to visit. Depth-first order keeps it small. */
   readonly #open: Nodes[] = [];
   #asked: MerkleRequest | undefined;
   #listing = 0;
   #leavesDone = 0;
 
-  /** `isMeant`: which of the arcs that both replicas have trees of. */
+  /** @param isMeant - selects the arcs to compare; both replicas must have trees for them */
   constructor(forest: MerkleForest, isMeant: (arc: Arc) => boolean, options: MerkleComparisonOptions = {}) {
     this.#forest = forest;
     this.#groups = forest.groupsOf(isMeant);
@@ -71,7 +69,7 @@ export class MerkleComparison {
     this.#keysPerList = options.keysPerList ?? Infinity;
   }
 
-  /** The share of the key space that is known to be equal, or was listed: 0 to 1. */
+  /** The fraction of the key space compared so far, from 0 to 1. */
   get progress(): number {
     return this.#groups.length === 0 ? 1 : this.#leavesDone / (this.#groups.length * LEAVES);
   }
@@ -81,21 +79,21 @@ export class MerkleComparison {
     return this.#ask({ kind: 'roots', groups: this.#groups });
   }
 
-  /** The other's answer to what was asked last. */
+  /** Handles the peer's reply to the last `ask` step. */
   onDigests(theirs: Uint32Array): MerkleStep {
     const asked = this.#asked;
     this.#asked = undefined;
-    if (asked === undefined) return { do: 'fail', reason: 'digests that were not asked for' };
+    if (asked === undefined) return { do: 'fail', reason: 'received digests that were not requested' };
     const ours = this.#forest.answer(asked);
     if (ours?.length !== theirs.length)
-      return { do: 'fail', reason: `${theirs.length} words of digests where ${ours?.length ?? 0} were asked for` };
+      return { do: 'fail', reason: `received ${theirs.length} digest words, expected ${ours?.length ?? 0}` };
     const differing = indexesOfDifferences(ours, theirs);
     if (asked.kind === 'roots') this.#onRoots(asked.groups, differing);
     else this.#onChildren(asked.group, asked.level + 1, asked.nodes, differing);
     return this.#next();
   }
 
-  /** The leaves of the last `list` were compared key by key; `keys`: how many the fuller of the replicas has in them. */
+  /** Continues after a `list` step. `keys` is the larger of the two replicas' key counts in those leaves. */
   onListed(keys: number): MerkleStep {
     this.#leavesDone += this.#listing;
     this.#leavesPerList = this.#leavesThatFit(keys);
@@ -111,13 +109,15 @@ export class MerkleComparison {
   #onChildren(group: string, level: number, parents: readonly number[], differing: readonly number[]): void {
     this.#leavesDone += (parents.length * FAN_OUT - differing.length) * FAN_OUT ** (DEPTH - level);
     const nodes = differing.map((index) => parents[Math.floor(index / FAN_OUT)]! * FAN_OUT + (index % FAN_OUT));
-    // Leaves are cut into lists when their turn comes: only then is known how many fit into one.
+    // Leaves are batched later, once the batch size is known.
     const size = level === DEPTH ? Infinity : this.#nodesPerAsk;
     for (let at = 0; at < nodes.length; at += size)
       this.#open.push({ group, level, nodes: nodes.slice(at, at + size) });
   }
 
-  /** Keys spread evenly over leaves; a list at most doubles, since one that was nearly empty says little. */
+  /**
+   * Sizes the next batch from the last one's key density. It at most doubles, because a sparse batch is a poor sample.
+   */
   #leavesThatFit(keys: number): number {
     const fitting = Math.floor((this.#listing * this.#keysPerList) / Math.max(keys, 1));
     return Math.max(1, Math.min(fitting, 2 * this.#leavesPerList, this.#leavesPerListMax));
@@ -148,11 +148,11 @@ function indexesOfDifferences(ours: Uint32Array, theirs: Uint32Array): number[] 
 }
 
 /**
- * Compares the keys of leaves of two replicas, and says who has to send what (PROTOCOL.md rule 16).
+ * Compares two replicas' keys and returns those to push and to pull (docs/protocol.md rule 16).
  *
- * `youngFrom`: a ballot at or above this time is taken to be still on its way. Only a key for which we hold nothing
- * older is left out: whatever we hold below `youngFrom` is then known at the other replica, or replaced here, once
- * all pushes and pulls are done, and that is what the conflict ledger relies on (`settledUntil` in conflicts).
+ * Ballots at or after `youngFrom` are probably in flight and are skipped, unless the local ballot is older. After the
+ * repair, every local write older than `youngFrom` has therefore reached the peer or been replaced. Conflict detection
+ * relies on this (`settledUntil`).
  */
 export function compareLeaf(
   ours: readonly KeyBallot[],

@@ -1,9 +1,9 @@
 /**
- * The Merkle trees of one node: one for each set of home replicas it is in, learns to be in or is leaving, since two
- * replicas have in common only the keys that both keep.
+ * A node's Merkle trees for anti-entropy: one per replica set that it belongs to, joins or leaves, so that two nodes
+ * compare only the keys that they share.
  *
- * Trees live in memory. After a start they are built by one scan of the store while writes go on: each key is
- * entered once, by whichever comes first, the scan or a write.
+ * The trees are in memory, and are rebuilt at startup by a scan that runs alongside writes. Each key is added once, by
+ * the scan or by a write, whichever comes first.
  */
 import { NO_BALLOT, type Ballot } from '../register/ballot.js';
 import { groupAfter, keeps, type Arc } from '../ring.js';
@@ -21,21 +21,21 @@ export type MerkleRequest =
 
 export class MerkleForest {
   #trees = new Map<string, { readonly tree: MerkleTree; readonly arc: Arc }>();
-  /** An arc is one and the same object for all of its keys (Ring). */
+  /** A cache keyed by object identity: the ring returns the same Arc for all of its keys. */
   readonly #byArc = new Map<Arc, MerkleTree | null>();
-  /** The scan has passed every key up to here; null: it has ended. */
+  /** The last key of the startup scan so far; null once the scan is complete. */
   #scanned: string | null = '';
-  /** Keys above it that are in the trees already, because they were written meanwhile. */
+  /** Keys ahead of the scan that a write has already added. */
   readonly #early = new Set<string>();
 
   constructor(private readonly self: string) {}
 
-  /** Whether all keys were read: until then digests say nothing and must not be compared. */
+  /** Whether the startup scan is complete. Digests must not be compared before then. */
   get isComplete(): boolean {
     return this.#scanned === null;
   }
 
-  /** Gives each arc that this node has a part in a tree; those that there were are kept. */
+  /** Creates a tree for each arc that this node stores, reusing existing trees. */
   plant(arcs: readonly Arc[]): void {
     const before = this.#trees;
     this.#trees = new Map();
@@ -48,8 +48,8 @@ export class MerkleForest {
   }
 
   /**
-   * The same once keys have moved: those that have the same home replicas now share a tree. False: these arcs are not where
-   * the keys were moving to, and nothing was done.
+   * Merges the trees of arcs that have the same replicas after a rebalance step. Returns false and changes nothing if
+   * `arcs` is not the expected result of that step.
    */
   merge(arcs: readonly Arc[]): boolean {
     const expected = new Set(Array.from(this.#byArc.keys(), groupAfter));
@@ -63,7 +63,7 @@ export class MerkleForest {
     return true;
   }
 
-  /** Is told of every change of an accepted ballot here, in the turn in which it happens; none: there is no record. */
+  /** Must be called synchronously whenever a key's accepted ballot changes. NO_BALLOT means no record. */
   wrote(key: string, arc: Arc, before: Ballot, after: Ballot): void {
     const tree = this.#treeOf(arc);
     if (tree === null) return;
@@ -72,7 +72,7 @@ export class MerkleForest {
     tree.update(key, isEarly ? NO_BALLOT : before, after);
   }
 
-  /** The scan has come to this key, in the order in which stores list keys, and this is its newest record. */
+  /** Adds a key from the startup scan, with its latest ballot. Keys must arrive in store order. */
   scanned(key: string, arc: Arc, accepted: Ballot): void {
     this.#scanned = key;
     if (!this.#early.delete(key)) this.#treeOf(arc)?.update(key, NO_BALLOT, accepted);
@@ -83,7 +83,7 @@ export class MerkleForest {
     this.#early.clear();
   }
 
-  /** The trees of such arcs, in an order that all nodes know. */
+  /** Returns the sorted group names of the matching arcs. */
   groupsOf(isMeant: (arc: Arc) => boolean): string[] {
     return Array.from(this.#trees)
       .filter(([, { arc }]) => isMeant(arc))
@@ -95,7 +95,7 @@ export class MerkleForest {
     return this.#trees.get(group)?.tree;
   }
 
-  /** What a peer is told; undefined: not yet, or the members have changed for one of the two. */
+  /** Returns the digests that a peer requested, or undefined if the trees are incomplete or the memberships differ. */
   answer(request: MerkleRequest): Uint32Array | undefined {
     if (!this.isComplete) return undefined;
     if (request.kind === 'roots') {

@@ -1,9 +1,9 @@
 /**
- * A hash tree over the keys that share their home replicas (Merkle 1987; PROTOCOL.md rule 16), kept up to date
- * with every accepted write: five sums, whatever the number of keys. It takes 560 KB and holds no keys.
+ * A Merkle tree over the keys of one replica set (Merkle 1987; docs/protocol.md rule 16). It takes a fixed 560 KB,
+ * stores no keys, and each write updates five tree nodes.
  *
- * A digest is two 32-bit lanes; that of many keys is their sum in each lane. So it depends on no order, and a
- * record that is replaced is subtracted and added again. Two sets that differ have equal digests once in 2^64.
+ * A digest is two 32-bit sums of per-key hashes. It is therefore independent of order, and a write subtracts the old
+ * hash and adds the new one. Different key sets collide with probability 2^-64.
  */
 import { isNone, type Ballot } from '../register/ballot.js';
 import { hashText } from '../hash.js';
@@ -14,24 +14,24 @@ export const FAN_OUT = 16;
 export const DEPTH = 4;
 export const LEAVES = FAN_OUT ** DEPTH;
 
-/** Two seeds, neither of them that of the ring: the keys of one of its ranges spread over all leaves. */
+/** Both seeds differ from the ring's, so that the keys of one arc spread over all leaves. */
 const PLACE_SEED = 0x6d65726b;
 const SECOND_SEED = 0x6c652d32;
 
 const LEAF_SHIFT = 16;
 const HIGH = 2 ** 32;
 
-/** A digest is so many 32-bit words. */
+/** 32-bit words per digest. */
 export const DIGEST_WORDS = 2;
 
-/** Index of the first node of each level when all levels stand in one row. */
+/** The index of each level's first node in the flat array. */
 const FIRST = Array.from({ length: DEPTH + 1 }, (_, level) => (FAN_OUT ** level - 1) / (FAN_OUT - 1));
 const NODES = (FAN_OUT ** (DEPTH + 1) - 1) / (FAN_OUT - 1);
 
 export class MerkleTree {
   readonly #sums = new Uint32Array(NODES * DIGEST_WORDS);
 
-  /** The accepted ballot of a key was `before` and is `after` now; none: it has no record. */
+  /** Records a change of a key's accepted ballot. NO_BALLOT means no record. */
   update(key: string, before: Ballot, after: Ballot): void {
     const place = placeOf(key);
     const second = hashText(key, SECOND_SEED);
@@ -48,9 +48,9 @@ export class MerkleTree {
     this.#add(leafAt(place), first, other);
   }
 
-  /** These keys are in it, too; none of them was. */
+  /** Adds another tree's keys. The two key sets must be disjoint. */
   merge(other: MerkleTree): void {
-    // A node merges all of its trees in one turn: an iterator would make a pair for each of their 140,000 words.
+    // All trees are merged in one event loop iteration, so avoid an iterator that allocates for each of 140,000 words.
     const [sums, added] = [this.#sums, other.#sums];
     for (let at = 0; at < sums.length; at += 1) if (added[at] !== 0) sums[at] = sums[at]! + added[at]!;
   }
@@ -65,7 +65,7 @@ export class MerkleTree {
     return this.#sums[at] !== 0 || this.#sums[at + 1] !== 0;
   }
 
-  /** The digests of the children of these nodes of a level (0: the root), those of the first node first. */
+  /** Returns the concatenated child digests of the given nodes. Level 0 is the root. */
   children(level: number, nodes: readonly number[]): Uint32Array {
     const words = FAN_OUT * DIGEST_WORDS;
     const digests = new Uint32Array(nodes.length * words);
@@ -80,7 +80,7 @@ export class MerkleTree {
     let node = leaf;
     for (let level = DEPTH; level >= 0; level -= 1) {
       const at = (FIRST[level]! + node) * DIGEST_WORDS;
-      // Typed arrays of 32 bits wrap around, in sums as in differences.
+      // Uint32Array wraps around on overflow and underflow, so the sums are modulo 2^32.
       this.#sums[at] = this.#sums[at]! + first;
       this.#sums[at + 1] = this.#sums[at + 1]! + other;
       node = Math.floor(node / FAN_OUT);
@@ -88,13 +88,13 @@ export class MerkleTree {
   }
 }
 
-/** Whether these nodes may be asked for: what comes from a peer is not trusted to be in range. */
+/** Validates the level and node indexes in a peer's request. */
 export function areNodes(level: number, nodes: readonly number[]): boolean {
   if (!Number.isInteger(level) || level < 0 || level >= DEPTH) return false;
   return nodes.every((node) => Number.isInteger(node) && node >= 0 && node < FAN_OUT ** level);
 }
 
-/** 32 bits of the key, whatever the ring looks like; the upper 16 name its leaf. */
+/** Returns a 32-bit hash of the key, whose upper 16 bits select its leaf. */
 export function placeOf(key: string): number {
   return hashText(key, PLACE_SEED);
 }
@@ -103,7 +103,7 @@ export function leafAt(place: number): number {
   return place >>> LEAF_SHIFT;
 }
 
-/** Names of keys in the order of their leaves: an index under them lists the keys of a leaf without a scan. */
+/** Returns the key's name in the on-disk leaf index, which lists a leaf's keys without a full scan. */
 export function placeName(key: string): string {
   return hex(placeOf(key), 8) + key;
 }
@@ -112,17 +112,17 @@ export function keyOfPlaceName(name: string): string {
   return name.slice(8);
 }
 
-/** The text with which the names of the keys of a leaf begin, and no others. */
+/** Returns the prefix of a leaf's entries in the leaf index. */
 export function leafPrefix(leaf: number): string {
   return hex(leaf, 4);
 }
 
-/** The ballot's node is left out, as in a version: its incarnation already tells processes apart. */
+/** Hashes a key hash with a ballot. The node id is omitted because the incarnation identifies the process. */
 function lane(keyHash: number, { time, sub, incarnation }: Ballot): number {
   return hashText(incarnation, fold(fold(fold(keyHash, time | 0), Math.floor(time / HIGH)), sub));
 }
 
-/** The finalizer of MurmurHash3, over one more word. */
+/** Mixes one word into the hash with MurmurHash3's finalizer. */
 function fold(hash: number, word: number): number {
   let h = hash ^ Math.imul(word, 0x9e3779b1);
   h = Math.imul(h ^ (h >>> 16), 0x85ebca6b);

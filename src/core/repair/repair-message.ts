@@ -1,4 +1,7 @@
-/** What nodes ask each other in the background: for repair, tombstone collection, and changes of policy and members. */
+/**
+ * Background messages between nodes: repair, tombstone collection, and policy and membership changes. Rule numbers
+ * refer to docs/protocol.md.
+ */
 import type { AcknowledgedWrite } from '../live/acknowledged-writes.js';
 import type { Ballot, Micros } from '../register/ballot.js';
 import type { TimedWrite } from '../live/delay-book.js';
@@ -8,7 +11,7 @@ import type { Learnt } from '../register/learning.js';
 import type { State } from '../register/state.js';
 import type { Seat, Seats } from '../members/seats.js';
 
-/** What a replica's record of one key says, without its value (rule 17). */
+/** A record's metadata, without its value (rule 17). */
 export interface Inspection {
   readonly promised: Ballot;
   readonly accepted: Ballot;
@@ -18,9 +21,9 @@ export interface Inspection {
 
 export type RepairRequest =
   | { readonly kind: 'inspect'; readonly key: string }
-  /** Rule 17: remove the record, and raise F, if `accepted` is what is there and nothing in it is from `before` or later. */
+  /** Purge the record and raise the ballot floor, if it still has ballot `accepted` and predates `before` (rule 17). */
   | { readonly kind: 'collect'; readonly key: string; readonly accepted: Ballot; readonly before: Micros }
-  /** Keep this write for a home replica that cannot be reached. */
+  /** Store this write as a hint for the unreachable replica `target`. */
   | {
       readonly kind: 'hint';
       readonly target: string;
@@ -30,36 +33,36 @@ export type RepairRequest =
     }
   /** Rule 16: a home replica runs an identity round, seeded with this state. */
   | { readonly kind: 'settle'; readonly key: string; readonly ballot: Ballot; readonly state: State }
-  /** The digests of one's Merkle trees. */
+  /** Request the root digests of these Merkle trees. */
   | { readonly kind: 'roots'; readonly groups: readonly string[] }
   | { readonly kind: 'children'; readonly group: string; readonly level: number; readonly nodes: readonly number[] }
-  /** The keys in these leaves of a tree, with what is accepted under them. */
+  /** Request the keys and accepted ballots in these Merkle leaves. */
   | { readonly kind: 'leaves'; readonly group: string; readonly leaves: readonly number[] }
-  /** Settle every key whose copies differ, for this epoch; asked again until it is done (rule 19). */
+  /** Reconcile all divergent keys for this policy epoch. The sender polls until the work is done (rule 19). */
   | { readonly kind: 'barrier'; readonly epoch: number }
-  /** Where the change of the policy stands at this node, and what the asker holds. */
+  /** Send the sender's policy status and request the receiver's. */
   | { readonly kind: 'policy'; readonly stand: PolicyStand }
-  /** Which writes of this key it has acknowledged lately, as their coordinator. */
+  /** Request the recent writes to this key that the receiver acknowledged as coordinator. */
   | { readonly kind: 'acknowledged'; readonly key: string }
-  /** Who votes, as the asker knows it, and whether it does; what has been heard of its log (rule 2)? */
+  /** Exchange membership configurations, and ask whether the sender's WAL shows signs of data loss (rule 2). */
   | { readonly kind: 'seats'; readonly seats: Seats; readonly votes: boolean }
-  /** Let this node learn in the place of the one that it was, or vote again since it has learnt (rule 18). */
+  /** Make this node a learner or, if `hasLearnt`, promote it to voter (rule 18). */
   | { readonly kind: 'exchange'; readonly seat: Seat; readonly hasLearnt: boolean }
-  /** How far is it with what it has to learn or settle in this epoch, since keys move (rule 18c to e)? */
+  /** Request the receiver's rebalance progress in this membership epoch (rules 18c to 18e). */
   | { readonly kind: 'moved'; readonly epoch: number }
-  /** Keys, after this one, whose records say more than the states in them; asked for in this epoch of the seats. */
+  /** List the keys after `after` whose promise or `maxOpTime` exceeds their accepted state (rule 18h). */
   | { readonly kind: 'ahead'; readonly after: string; readonly epoch: number }
-  /** One record as a whole; `settled`: once enough voters hold it, and no promise is above it (rule 18c). */
+  /** Fetch a full record. With `settled`, a majority must first hold it with no higher promise (rule 18c). */
   | { readonly kind: 'record'; readonly key: string; readonly settled: boolean };
 
-/** What is answered by the present seats, or asked by a node that finds out what it has missed and whether it may vote. */
+/** The requests that concern membership and recovery, or whose replies depend on the membership epoch. */
 export type MemberRequest = Extract<
   RepairRequest,
   { readonly kind: 'seats' | 'exchange' | 'moved' | 'ahead' | 'record' | 'inspect' }
 >;
 
 export type RepairReply =
-  /** `epoch`: of the seats under which it was looked at. */
+  /** `epoch` is the membership epoch in which the record was read. */
   | ({ readonly kind: 'inspected'; readonly epoch: number } & Inspection)
   | { readonly kind: 'collected'; readonly removed: boolean }
   | { readonly kind: 'hinted'; readonly kept: boolean }
@@ -68,26 +71,23 @@ export type RepairReply =
   | { readonly kind: 'barrier'; readonly done: boolean; readonly permille: number; readonly keys: number }
   | { readonly kind: 'digests'; readonly digests: Uint32Array }
   | { readonly kind: 'keys'; readonly keys: readonly KeyBallot[] }
-  /** Those writes, and how long the last one took that the node has timed. */
+  /** The recently acknowledged writes, and the replica delays of the node's last sampled write. */
   | {
       readonly kind: 'acknowledged';
       readonly writes: readonly AcknowledgedWrite[];
       readonly timed: TimedWrite | null;
     }
-  /** `doubt`: what speaks against the asker's memory; empty: nothing. */
+  /** `doubt` describes evidence that the requester lost data; it is empty if there is none. */
   | { readonly kind: 'seats'; readonly seats: Seats; readonly votes: boolean; readonly doubt: string }
-  /** 1000: it is done. */
+  /** Rebalance progress, from 0 to 1000. */
   | { readonly kind: 'moved'; readonly permille: number }
-  /** Those keys, in order, and F of this node. */
+  /** A sorted page of keys, and the responder's ballot floor. */
   | { readonly kind: 'ahead'; readonly keys: readonly string[]; readonly more: boolean; readonly floor: Ballot }
   | ({ readonly kind: 'record' } & Learnt)
-  /** The node could not do it now. */
+  /** The node cannot serve the request at the moment. */
   | { readonly kind: 'declined'; readonly reason: string };
 
-/**
- * The epoch of a change that this node makes: above the present one, and never that of a change made by another node
- * at the same time.
- */
+/** Returns a higher epoch that is unique to this node, so that concurrent changes never share an epoch. */
 export function epochAfter(epoch: number, self: string, peers: readonly string[]): number {
   const nodes = [self, ...peers].sort();
   return (Math.floor(epoch / nodes.length) + 1) * nodes.length + nodes.indexOf(self);

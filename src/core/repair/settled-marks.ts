@@ -1,11 +1,9 @@
 /**
- * Up to which ballot time what this node holds is known to have been at the other home replicas as well: the proof
- * that spares the conflict ledger all the keys that went on while this node was away.
+ * Per-peer repair watermarks: every local write up to a peer's watermark has reached that peer or been replaced there.
+ * Conflict detection uses them to avoid reporting keys that were simply overwritten while this node was down.
  *
- * A comparison with a peer after which both hold the same, or the peer something later, settles everything that was
- * held here when it began and is older than `youngFrom` (compareLeaf). An older write that arrives afterwards was not
- * part of it and takes the mark back below itself. Whoever writes later at a settled replica held the write, or what
- * had taken its place there, which was judged there.
+ * A complete anti-entropy comparison advances the watermark to just below its `youngFrom`. An older write that arrives
+ * later was not compared, so it lowers the watermark again.
  */
 import type { Micros } from '../register/ballot.js';
 
@@ -14,19 +12,19 @@ export class SettledMarks {
   readonly #comparing = new Map<string, Micros>();
   #highest: Micros;
 
-  /** `marks`: as they were kept on disk, by peer. */
+  /** @param marks - the persisted watermarks, by peer id */
   constructor(marks: Readonly<Record<string, Micros>> = {}) {
     this.#marks = new Map(Object.entries(marks));
     this.#highest = Math.max(0, ...this.#marks.values());
   }
 
-  /** A comparison with this peer begins, in which ballots from `youngFrom` on may be left out. */
+  /** Records the start of a comparison that may skip ballots at or after `youngFrom`. */
   comparisonBegins(peer: string, youngFrom: Micros): void {
     this.#comparing.set(peer, youngFrom - 1);
     this.#highest = Math.max(this.#highest, youngFrom - 1);
   }
 
-  /** All that differed was pushed and pulled, and taken; `complete` false: something was not. */
+  /** Advances the peer's watermark if the comparison repaired every difference (`complete`). */
   comparisonEnds(peer: string, complete: boolean): void {
     const mark = this.#comparing.get(peer);
     this.#comparing.delete(peer);
@@ -34,8 +32,8 @@ export class SettledMarks {
   }
 
   /**
-   * A state was accepted here; `from`: by the repair of a peer, which holds it. True: the marks on disk have to be
-   * written again, in the batch of the record.
+   * Lowers the watermarks below a newly accepted ballot, except for the peer `from` that sent it as a repair. Returns
+   * true if they changed; the caller must then persist them in the same batch as the record.
    */
   accepted(time: Micros, from: string | null): boolean {
     if (time > this.#highest) return false;
@@ -44,14 +42,14 @@ export class SettledMarks {
     return lowered;
   }
 
-  /** For a key with these home replicas; 0: nothing is settled. */
+  /** Returns the lowest watermark among a key's other replicas; 0 if one of them was never compared. */
   until(homes: readonly string[], self: string): Micros {
     let until = Infinity;
     for (const home of homes) if (home !== self) until = Math.min(until, this.#marks.get(home) ?? 0);
     return until;
   }
 
-  /** The marks as they are kept on disk. */
+  /** Returns the watermarks in their stored form. */
   toJSON(): Record<string, Micros> {
     return Object.fromEntries(this.#marks);
   }

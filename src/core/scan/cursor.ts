@@ -1,8 +1,8 @@
 /**
- * What a cursor holds: a position in the order of keys, and what it was made for. Nothing of it belongs to a node, so
- * that it stays valid across nodes, restarts and changes of the cluster's members.
+ * The scan cursor format. A cursor holds the last key and identifies the query. It has no node-specific state, so it
+ * survives restarts and membership changes. Sizes in bytes:
  *
- *   version 1 | level and direction 1 | fingerprint of the range 4 | position, UTF-8 | MAC 16
+ *   version 1 | level and direction 1 | range fingerprint 4 | position, UTF-8 | MAC 16
  */
 import { hashText } from '../hash.js';
 import type { KeyRange } from './key-range.js';
@@ -16,14 +16,14 @@ const REVERSE = 4;
 
 export interface Cursor {
   readonly level: Level;
-  /** Fingerprint of the range that is paged through, as it was before the first page. */
+  /** The fingerprint of the scan's original range. */
   readonly fingerprint: number;
   readonly reverse: boolean;
-  /** The last key that was dealt with. */
+  /** The last key returned or skipped. */
   readonly position: string;
 }
 
-/** Everything but the MAC, which is made of this. */
+/** Encodes a cursor without its MAC. */
 export function encodeCursor({ level, fingerprint, reverse, position }: Cursor): Uint8Array {
   const text = new TextEncoder().encode(position);
   const bytes = new Uint8Array(HEAD_BYTES + text.length);
@@ -34,7 +34,7 @@ export function encodeCursor({ level, fingerprint, reverse, position }: Cursor):
   return bytes;
 }
 
-/** The two parts of a cursor's bytes; a text: what is wrong with them, for a sentence that begins with "the cursor". */
+/** Splits a cursor into payload and MAC. On failure, returns a message fragment that follows "the cursor". */
 export function openCursor(bytes: Uint8Array | undefined): Sealed | string {
   if (bytes === undefined || bytes.length === 0) return NOT_OURS;
   if (bytes[0]! > VERSION) {
@@ -44,9 +44,7 @@ export function openCursor(bytes: Uint8Array | undefined): Sealed | string {
   return bytes[0] !== VERSION || parts === undefined || parts.encoded.length <= HEAD_BYTES ? NOT_OURS : parts;
 }
 
-/**
- * Reads a cursor whose MAC was found right; undefined: it was sealed with the right secret but is none all the same.
- */
+/** Decodes a payload whose MAC has been verified. Returns undefined if it is malformed. */
 export function decodeCursor(encoded: Uint8Array): Cursor | undefined {
   const level = LEVELS[encoded[1]! & LEVEL_BITS];
   if (level === undefined || encoded[1]! > (LEVEL_BITS | REVERSE)) return undefined;
@@ -55,9 +53,9 @@ export function decodeCursor(encoded: Uint8Array): Cursor | undefined {
   return { level, fingerprint: view.getUint32(2), reverse: (encoded[1]! & REVERSE) !== 0, position };
 }
 
-/** Tells ranges apart whose cursors were mixed up; who makes cursors up is stopped by the MAC. */
+/** Hashes a range to detect a cursor passed to the wrong scan. Forgery is prevented by the MAC, not by this hash. */
 export function rangeFingerprint({ from, to, reverse }: KeyRange): number {
   return hashText(JSON.stringify([from, to, reverse]));
 }
 
-const NOT_OURS = 'is not one that this SDK gave out: pass nextCursor of the page before as it is, or begin without one';
+const NOT_OURS = "was not issued by this SDK: pass the previous page's nextCursor unchanged, or start without a cursor";

@@ -1,14 +1,14 @@
-/** Ranges of keys in byte order, and what one node says of its own keys in one. */
+/** Key ranges in UTF-8 byte order, and the pages in which a node lists them. */
 import type { Ballot } from '../register/ballot.js';
 import { RESERVED_PREFIX } from '../claim.js';
 import { KEY_BYTES_MAX } from '../defaults.js';
 import { utf8Length } from '../limits.js';
 
-/** The keys from `from` on, itself included, and before `to`; '' on either side: no bound. */
+/** The half-open range [`from`, `to`). An empty string means unbounded. */
 export interface KeyRange {
   readonly from: string;
   readonly to: string;
-  /** The greatest key comes first. */
+  /** True for descending order. */
   readonly reverse: boolean;
 }
 
@@ -18,51 +18,51 @@ export interface DeletedKey {
   readonly accepted: Ballot;
 }
 
-/** Some of the keys of one replica, in the order of the range. */
+/** One page of a replica's keys, in scan order. */
 export interface KeyPage {
   /** Keys that have a value. */
   readonly keys: readonly string[];
   readonly deleted: readonly DeletedKey[];
-  /** The last key that was looked at, whatever was found there; null: the range was looked at to its end. */
+  /** The last key examined, with or without a value; null at the end of the range. */
   readonly through: string | null;
-  /** Some of the keys may have no value: only a read tells. */
+  /** Set if some of `keys` may have no value, so that the caller must read them to find out. */
   readonly doubtful?: true | undefined;
 }
 
 export const NO_KEYS: KeyPage = { keys: [], deleted: [], through: null };
 
-/** The first key that is not the cluster's own. */
+/** The lowest key outside the reserved key space. */
 const FIRST_KEY = String.fromCharCode(RESERVED_PREFIX.charCodeAt(0) + 1);
 const LAST_CODE_POINT = 0x10_ffff;
 
-/** Nothing lies between a key and this. */
+/** Returns the immediate successor of a key in sort order. */
 export function keyAfter(key: string): string {
   return `${key}\u0000`;
 }
 
-/** The first text after all that begin with `prefix`; '': there is none. */
+/** Returns the exclusive upper bound of the keys with this prefix, or '' if there is none. */
 export function endOfPrefix(prefix: string): string {
   const points = Array.from(prefix, (character) => character.codePointAt(0)!);
   while (points.at(-1) === LAST_CODE_POINT) points.pop();
   const last = points.pop();
   if (last === undefined) return '';
-  // Halves of surrogate pairs are no characters.
+  // Skip the surrogate range, which contains no valid characters.
   points.push(last + 1 === 0xd800 ? 0xe000 : last + 1);
   return String.fromCodePoint(...points);
 }
 
-/** What is in both, in the order of the first. */
+/** Returns the intersection of two ranges, with the direction of the first. */
 export function narrowed(range: KeyRange, other: { readonly from: string; readonly to: string }): KeyRange {
   const from = compareKeys(range.from, other.from) < 0 ? other.from : range.from;
   return { from, to: lowerEnd(range.to, other.to), reverse: range.reverse };
 }
 
-/** What is left of a range once it was looked at through this key. */
+/** Returns the part of a range that remains after the key `through`. */
 export function restAfter(range: KeyRange, through: string): KeyRange {
   return range.reverse ? { ...range, to: through } : { ...range, from: keyAfter(through) };
 }
 
-/** The range without the keys that are the cluster's own; undefined: nothing is left. */
+/** Removes the reserved key space from a range. Returns undefined if the result is empty. */
 export function publicRange(range: KeyRange): KeyRange | undefined {
   const open = narrowed(range, { from: FIRST_KEY, to: '' });
   return open.to !== '' && compareKeys(open.from, open.to) >= 0 ? undefined : open;
@@ -73,11 +73,11 @@ export function compareIn({ reverse }: KeyRange, a: string, b: string): number {
   return reverse ? compareKeys(b, a) : compareKeys(a, b);
 }
 
-/** What is wrong with the bound of a range, or undefined. */
+/** Returns an error message if a range bound is invalid. */
 export function boundProblem(name: string, bound: unknown): string | undefined {
   if (typeof bound !== 'string') return `${name} must be a string, not ${typeof bound}`;
   if (!bound.isWellFormed()) return `${name} must be valid Unicode: this one holds half of a surrogate pair`;
-  // One more than a key: what follows the longest key is a bound, too.
+  // Allow one extra byte, because the successor of the longest key is a valid bound.
   const bytes = utf8Length(bound);
   return bytes > KEY_BYTES_MAX + 1
     ? `${name} is at most ${KEY_BYTES_MAX} bytes of UTF-8; this one is ${bytes}`
@@ -88,16 +88,13 @@ export function rangeProblem(range: KeyRange): string | undefined {
   return boundProblem('from', range.from) ?? boundProblem('to', range.to);
 }
 
-/** '' is above everything. */
+/** Returns the lower of two upper bounds; '' means unbounded. */
 function lowerEnd(a: string, b: string): string {
   if (a === '') return b;
   return b === '' || compareKeys(a, b) < 0 ? a : b;
 }
 
-/**
- * The order in which nodes list their keys: that of the bytes of their UTF-8. JavaScript's own comparison  of texts is another
- * one where surrogate pairs occur.
- */
+/** Compares keys in UTF-8 byte order, as stores do. JavaScript's string order differs for surrogate pairs. */
 export function compareKeys(a: string, b: string): number {
   const length = Math.min(a.length, b.length);
   for (let i = 0; i < length; i += 1) {
@@ -108,7 +105,7 @@ export function compareKeys(a: string, b: string): number {
   return a.length - b.length;
 }
 
-/** Halves of surrogate pairs stand for code points above all others. */
+/** Sorts surrogates last, since they encode the code points above U+FFFF. */
 function rank(unit: number): number {
   return unit >= 0xd800 && unit <= 0xdfff ? unit + 0x1_0000 : unit;
 }

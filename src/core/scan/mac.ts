@@ -1,15 +1,15 @@
-/** What keeps a text that callers carry around from being changed or made up: 16 bytes at its end. */
+/** The 16-byte message authentication code (MAC) that protects cursors and session tokens from tampering. */
 export const MAC_BYTES = 16;
 
-/** What was encoded, and the MAC that follows it. */
+/** A payload and its MAC. */
 export interface Sealed {
   readonly encoded: Uint8Array;
   readonly mac: Uint8Array;
 }
 
 /**
- * The key of a MAC. The cluster is always part of it: one that was restored from a backup has the callers of the old one,
- * and their secret, but not what they saw last.
+ * Derives the MAC key. It always includes the cluster's identity: a cluster restored from a backup may have the same
+ * clients and secret, but must reject their old tokens.
  */
 export function macKey(of: 'cursor' | 'watch' | 'session', cluster: string, secret: string | undefined): string {
   return secret === undefined ? `fulcrum ${of} of cluster ${cluster}` : `fulcrum ${of} of ${cluster} by ${secret}`;
@@ -22,13 +22,13 @@ export function joinMac(encoded: Uint8Array, mac: Uint8Array): Uint8Array {
   return bytes;
 }
 
-/** undefined: too short to have one. */
+/** Splits off the trailing MAC. Returns undefined if the input is too short. */
 export function splitMac(bytes: Uint8Array): Sealed | undefined {
   const end = bytes.length - MAC_BYTES;
   return end > 0 ? { encoded: bytes.subarray(0, end), mac: bytes.subarray(end) } : undefined;
 }
 
-/** Takes the same time wherever they differ. */
+/** Compares two MACs in constant time. */
 export function sameMac(given: Uint8Array, right: Uint8Array): boolean {
   let difference = 0;
   for (let i = 0; i < MAC_BYTES; i += 1) difference |= given[i]! ^ right[i]!;

@@ -1,12 +1,10 @@
 /**
- * The lists of many replicas as one, in order and each key once, as far as all of them have been read.
+ * Merges the replicas' sorted key listings into one sequence without duplicates.
  *
- * What is given out leaves out no key that has a value throughout. A value that a majority chose is in a record of
- * each of that majority from then on, under that ballot or a later one (PROTOCOL.md rule 5), so that whoever hears one
- * replica of each majority hears of the key: with its value, or, where a delete was accepted that may never be chosen,
- * with a tombstone. A tombstone that a majority of the key's home replicas holds under ONE ballot is different: it was
- * chosen, and chosen while the lists were made, since none of these replicas held anything later before it was asked.
- * Only such keys are passed over; the others are given out, and a read at the level asked decides.
+ * No key that has a value for the whole scan is missed. A chosen value leaves a record on a majority (docs/protocol.md
+ * rule 5), so any majority lists the key, if only as the tombstone of a delete that was never chosen. A key is skipped
+ * only if a majority lists the same tombstone ballot, which proves that it was deleted at some point during the scan.
+ * Every other key becomes a candidate, which a read at the requested level can confirm.
  */
 import { sameBallot, type Ballot } from '../register/ballot.js';
 import { compareIn, type KeyPage, type KeyRange } from './key-range.js';
@@ -14,30 +12,30 @@ import { majority, requiredReplicas, type Level } from '../level.js';
 
 export interface Candidate {
   readonly key: string;
-  /** A majority of its home replicas holds a value and none that answered a tombstone. */
+  /** True if a majority of the key's replicas listed a value and none listed a tombstone. */
   readonly sure: boolean;
 }
 
 export interface ScanMergeOptions {
-  /** Whether keys that were deleted for certain are given out too; false by default. */
+  /** Whether to include keys that are known to be deleted. Default false. */
   readonly deleted?: boolean | undefined;
 }
 
 interface Listed {
   readonly key: string;
-  /** The tombstone's; null: there is a value. */
+  /** The tombstone's ballot; null if the key has a value. */
   readonly deleted: Ballot | null;
 }
 
-/** What one replica has said. */
+/** One replica's current page and read position. */
 class List {
   entries: readonly Listed[] = [];
   next = 0;
-  /** The key up to which the replica was read; undefined: not at all, null: to the end. */
+  /** The last key examined on the replica; undefined before the first page, null at the end of the range. */
   through: string | null | undefined;
-  /** The node will say no more. */
+  /** True if the replica failed and will send no more pages. */
   isLost = false;
-  /** Its keys may have no value. */
+  /** True if the listed keys may have no value. */
   isDoubtful = false;
 
   get first(): Listed | undefined {
@@ -69,17 +67,17 @@ export class ScanMerge {
     this.#lists = new Map(nodes.map((node) => [node, new List()]));
   }
 
-  /** The key up to which everything was given out or passed over; undefined: nothing was yet. */
+  /** The last key returned or skipped, if any. */
   get through(): string | undefined {
     return this.#through;
   }
 
-  /** Everything there is was given out, or passed over. */
+  /** Whether the merge has reached the end of the range. */
   get isDone(): boolean {
     return this.hungry.length === 0 && this.#least() === undefined;
   }
 
-  /** The replicas whose next page must be known before there is more to give out. */
+  /** The replicas whose next page is needed before the merge can continue. */
   get hungry(): readonly string[] {
     const hungry: string[] = [];
     for (const [node, list] of this.#lists) {
@@ -88,7 +86,7 @@ export class ScanMerge {
     return hungry;
   }
 
-  /** The next page of a hungry replica, which begins after the key through which its last one went. */
+  /** Supplies a replica's next page, which must start after `throughOf(node)`. */
   add(node: string, page: KeyPage): void {
     const list = this.#lists.get(node)!;
     list.entries = this.#interleaved(page);
@@ -102,12 +100,12 @@ export class ScanMerge {
     return this.#lists.get(node)!.through ?? undefined;
   }
 
-  /** A replica gives no more; what it has said stays good. */
+  /** Marks a replica as failed. The keys that it has already listed are still used. */
   lose(node: string): void {
     this.#lists.get(node)!.isLost = true;
   }
 
-  /** The next candidate; undefined: none before a hungry replica is fed, or at all. */
+  /** Returns the next candidate, or undefined if the merge is done or needs another page. */
   next(): Candidate | undefined {
     const bound = this.#bound();
     for (let key = this.#least(); key !== undefined && this.#isWithin(key, bound); key = this.#least()) {
@@ -120,7 +118,7 @@ export class ScanMerge {
   }
 
   /**
-   * The key from which the first list must be read on; undefined: one was not begun, null: all were read to the end.
+   * Returns the key up to which all replicas are listed; undefined if one has not started, null if all have finished.
    */
   #bound(): string | null | undefined {
     let bound: string | null = null;
@@ -146,7 +144,7 @@ export class ScanMerge {
     return least;
   }
 
-  /** Takes a key off every list; undefined: it was deleted for certain. */
+  /** Consumes the key from every listing. Returns undefined if it is known to be deleted. */
   #take(key: string): Candidate | undefined {
     const homes = this.#homesOf(key);
     const needed = majority(homes.length);
@@ -182,15 +180,14 @@ export class ScanMerge {
   }
 }
 
-/** Whether this many tombstones are one and the same. */
+/** Whether at least `needed` tombstones have the same ballot. */
 function holdsMajority(tombstones: readonly Ballot[], needed: number): boolean {
   return tombstones.some((one) => tombstones.filter((other) => sameBallot(one, other)).length >= needed);
 }
 
 /**
- * Home replicas of which fewer answered than the level asks for, so that a key of theirs could be missing from the
- * lists of the others; undefined: there are none. At QUORUM one replica at least of every majority is heard. ONE asks
- * for one home replica of each key, and finds what has reached those that answered.
+ * Returns a replica set with fewer responsive nodes than the level requires, so that the scan could miss its keys.
+ * Returns undefined if every set is covered.
  */
 export function uncovered(
   homeSets: readonly (readonly string[])[],

@@ -1,9 +1,10 @@
 /**
- * What a session's token holds: for each key a hash of it and where the session stands. Keys themselves do not travel:
- * a token tells nobody what was read, and its size does not depend on theirs.
+ * The session token format: the last seen state of each key. Keys are stored as hashes, so a token neither contains
+ * them nor grows with their length. Sizes in bytes:
  *
- *   version 1 | processes: count 2, each name length 1, name UTF-8, incarnation 8
- *   | keys: count 4, each hash 8, time 8, process 2, sub 4, flags 1, where they say so: version 22 | MAC 16
+ *   token: format version 1 | process count 2 | processes | key count 4 | keys | MAC 16
+ *   process: name length 1 | name, UTF-8 | incarnation 8
+ *   key: hash 8 | time 8 | process index 2 | sub 4 | flags 1 | version 22, if flagged
  */
 import { isWellFormed, sameProcess, type Ballot, type ProcessId } from '../register/ballot.js';
 import type { SeenState } from './seen-state.js';
@@ -12,13 +13,13 @@ import { NO_VERSION, sameVersion, versionOf, type Version } from '../register/ve
 
 export const SESSION_TOKEN_VERSION = 1;
 
-/** Where a session stands with one key. */
+/** The state of a key as a session last saw it. */
 export interface KeyStanding extends SeenState {
-  /** What it saw there was that there is no value. */
+  /** True if the key had no value. */
   readonly absent: boolean;
 }
 
-/** Whole numbers that keys are told apart by. Two keys of one number wait for each other in vain, at the worst. */
+/** A 53-bit hash of a key. At worst, a collision causes a needless wait. */
 export type KeyHash = number;
 
 const ABSENT = 1;
@@ -33,7 +34,7 @@ export function hashOfKey(key: string): KeyHash {
   return hashText(key) * 2 ** 21 + (hashText(key, SECOND_SEED) >>> 11);
 }
 
-/** Everything but the MAC, which is made of this. */
+/** Encodes a session token without its MAC. */
 export function encodeStandings(standings: ReadonlyMap<KeyHash, KeyStanding>): Uint8Array {
   const processes: ProcessId[] = [];
   const places = [...standings.values()].map(({ accepted }) => placeOf(accepted, processes));
@@ -58,10 +59,7 @@ export function encodeStandings(standings: ReadonlyMap<KeyHash, KeyStanding>): U
   return bytes;
 }
 
-/**
- * Reads standings whose MAC was found right; undefined: they were sealed with the right secret but are none all the
- * same.
- */
+/** Decodes a token whose MAC has been verified. Returns undefined if it is malformed. */
 export function decodeStandings(encoded: Uint8Array): Map<KeyHash, KeyStanding> | undefined {
   try {
     const from = new Fields(encoded);
@@ -116,7 +114,7 @@ function readStanding(from: Fields, processes: readonly ProcessId[]): [KeyHash, 
   const { node, incarnation } = processes[from.takeUint16()] ?? { node: '', incarnation: '' };
   const accepted = { time, node, incarnation, sub: from.takeUint32() };
   const flags = from.takeUint8();
-  if ((flags & ~FLAGS) !== 0) throw new RangeError('flags of a later version');
+  if ((flags & ~FLAGS) !== 0) throw new RangeError('the session token has unknown flags');
   return [hash, { accepted, version: readVersion(from, flags, accepted), absent: (flags & ABSENT) !== 0 }];
 }
 
@@ -127,7 +125,7 @@ function readVersion(from: Fields, flags: number, accepted: Ballot): Version {
   return { time, incarnation: from.takeIncarnation(), sub: from.takeUint32(), index: from.takeUint16() };
 }
 
-/** Writes or reads one field after the other; reading past the end throws a RangeError. */
+/** A sequential binary reader and writer. Reading past the end throws a RangeError. */
 class Fields {
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
@@ -169,7 +167,7 @@ class Fields {
 
   take(length: number): Uint8Array {
     const at = this.#advance(length);
-    if (this.#at > this.#bytes.length) throw new RangeError('cut short');
+    if (this.#at > this.#bytes.length) throw new RangeError('the session token is truncated');
     return this.#bytes.subarray(at, this.#at);
   }
 

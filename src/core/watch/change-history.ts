@@ -1,36 +1,36 @@
-/** Which keys a node has taken in, in the order in which they became durable: of each key the newest change. */
+/** A node's bounded in-memory change log for watches: the latest change of each key, in commit order. */
 import { sameBallot, type Ballot } from '../register/ballot.js';
 
 export interface KeyChange {
   readonly key: string;
-  /** A read of what was accepted before that does not show this change. */
+  /** The ballot of the change. A read that returns a lower ballot does not include it. */
   readonly accepted: Ballot;
-  /** Whether the key has no value any more, as this node knows it. */
+  /** Whether the change deleted the key on this node. */
   readonly deleted: boolean;
 }
 
 interface Entry extends KeyChange {
-  /** Counts the changes from 1. */
+  /** The change's sequence number, starting at 1. */
   readonly position: number;
   isNewest: boolean;
 }
 
 export interface ChangesAfter {
   readonly changes: readonly KeyChange[];
-  /** The position up to which these are all of them. */
+  /** The position up to which `changes` is complete. */
   readonly position: number;
 }
 
 export class ChangeHistory {
-  /** Changes by position. Those that are not the newest of their key are left out now and then. */
+  /** Changes in position order. Superseded entries are compacted away periodically. */
   #entries: Entry[] = [];
-  /** The entries before this one are dropped. */
+  /** The index of the first entry that has not been evicted. */
   #first = 0;
   readonly #newest = new Map<string, Entry>();
   #begin = 0;
   #end = 0;
 
-  /** @param keysMax - different keys that are remembered; of others it is forgotten that they changed */
+  /** @param keysMax - the number of distinct keys to keep; the oldest changes are evicted beyond it */
   constructor(private readonly keysMax: number) {}
 
   /** The position of the last change. */
@@ -38,12 +38,12 @@ export class ChangeHistory {
     return this.#end;
   }
 
-  /** Whether all that has changed after this position is known. */
+  /** Whether the history still has every change after this position. */
   reaches(position: number): boolean {
     return position >= this.#begin && position <= this.#end;
   }
 
-  /** False: it is the change that was added last for this key. */
+  /** Appends a change. Returns false if it duplicates the key's latest change. */
   add(key: string, accepted: Ballot, deleted = false): boolean {
     const before = this.#newest.get(key);
     if (before !== undefined) {
@@ -59,7 +59,7 @@ export class ChangeHistory {
     return true;
   }
 
-  /** What has changed after this position among the keys that are asked for, `limit` of them at most. */
+  /** Returns up to `limit` changes after `position` whose keys match `isAsked`. */
   after(position: number, limit: number, isAsked: (key: string) => boolean): ChangesAfter {
     const changes: KeyChange[] = [];
     for (let at = this.#indexAfter(position); at < this.#entries.length; at += 1) {
@@ -83,7 +83,7 @@ export class ChangeHistory {
     this.#first = 0;
   }
 
-  /** Finds the first entry that is later, by halves. */
+  /** Binary search for the first entry after `position`. */
   #indexAfter(position: number): number {
     let low = this.#first;
     let high = this.#entries.length;

@@ -1,26 +1,25 @@
 /**
- * How far a watcher has followed the log of each node, and whether that leaves a gap.
+ * Tracks a watcher's position in each node's change log, and detects whether it may have missed a write.
  *
- * A write that a majority of its home replicas acknowledged is in the logs of all of these. Whoever has followed so many
- * logs without a break that every majority has one of them among it hears of every such write. A log that was followed
- * with a break (its node was started again, or has forgotten what is asked for) counts again once the others have been
- * read up to a moment after that break: what it took in during the break is known from them by then.
+ * A write acknowledged by a majority appears in those nodes' logs, so a watcher misses nothing while its gap-free logs
+ * intersect every majority. A log with a gap (after a restart or eviction) counts again once the other logs have been
+ * read past the time of the gap.
  */
 import { majority } from '../level.js';
 
-/** A place in one node's log. */
+/** A position in one node's change log. */
 export interface LogPlace {
-  /** Names the log: a node that was started again has another one. */
+  /** The change log's id, which changes when the node restarts. */
   readonly log: string;
   readonly position: number;
 }
 
-/** The log of one process. */
+/** Returns the id of a process's change log. */
 export function logOf(node: string, incarnation: string): string {
   return `${node}/${incarnation}`;
 }
 
-/** Whether a log is that of this node: behind one address there may be several. */
+/** Whether the log belongs to this node. One address, such as a load balancer's, may lead to several nodes. */
 export function isLogOf({ log }: LogPlace, node: string): boolean {
   return log.startsWith(logOf(node, ''));
 }
@@ -32,16 +31,16 @@ export function nodeOfLog({ log }: LogPlace): string {
 export type Places = ReadonlyMap<string, LogPlace>;
 
 class FollowedLog {
-  /** The place up to which everything has arrived; undefined: it was not followed yet. */
+  /** The position up to which changes were received; undefined before the first subscription. */
   place: LogPlace | undefined;
-  /** Counted in openings: when it was followed last after a break. */
+  /** The logical time (`#opening`) at which the log was last resumed after a gap. */
   brokenAt = 0;
-  /** Whether nothing is missing up to its place. */
+  /** Whether no change up to `place` is missing. */
   isCovered = false;
-  /** The opening at which it was asked how far its log reaches, and the answer. */
+  /** The logical time of the latest subscription, and (`end`) the end position that the node then reported. */
   askedAt = 0;
   end = 0;
-  /** Everything that it had at this opening has arrived. */
+  /** All changes that the log held at this logical time have been received. */
   readUntil = 0;
 }
 
@@ -50,26 +49,26 @@ export class Coverage {
   #opening = 0;
   #hasBegun: boolean;
 
-  /** @param known - the places of an earlier watcher; undefined: what changes from now on is what counts */
+  /** @param known - the positions to resume from; omit to watch only future changes */
   constructor(known?: Places) {
     this.#hasBegun = known !== undefined;
     for (const [node, place] of known ?? []) Object.assign(this.#log(node), { place, isCovered: true });
   }
 
-  /** The place from which this node is to be followed; undefined: from now on. */
+  /** Returns the position at which to resume a node's log, or undefined to start at its end. */
   placeOf(node: string): LogPlace | undefined {
     return this.#logs.get(node)?.place;
   }
 
-  /** This node is about to be asked. */
+  /** Records that a subscription request is about to be sent to the node. */
   asks(node: string): void {
     this.#opening += 1;
     this.#log(node).askedAt = this.#opening;
   }
 
   /**
-   * A node begins to tell at this place, and its log reaches to `end` now. True: that is not where it was left, so that
-   * the others must be asked again how far theirs reach.
+   * Records that a node's stream starts at `place` and its log currently ends at `end`. Returns true if this leaves a
+   * gap; the caller must then request the other logs' end positions again.
    */
   opened(node: string, place: LogPlace, end: number): boolean {
     const log = this.#log(node);
@@ -85,7 +84,7 @@ export class Coverage {
     return isBreak && this.#hasBegun;
   }
 
-  /** Everything up to this position has arrived from it. */
+  /** Records that the node's changes up to `position` have been received. */
   reached(node: string, position: number): void {
     const log = this.#log(node);
     log.place = { log: log.place!.log, position };
@@ -93,8 +92,8 @@ export class Coverage {
   }
 
   /**
-   * `whole`: no write that a majority has acknowledged is missing, or will be. `waiting`: too few nodes have been heard yet
-   * to begin. `broken`: some may be missing for good, and only a look at what there is now can tell.
+   * Returns `whole` if no majority-acknowledged write can be missed, `waiting` if too few nodes have responded to
+   * start, or `broken` if writes may have been missed and the watcher must rescan.
    */
   judge(homeSets: readonly (readonly string[])[]): 'whole' | 'waiting' | 'broken' {
     this.#mend(homeSets);
@@ -104,14 +103,14 @@ export class Coverage {
     return 'whole';
   }
 
-  /** Whether no log is followed that does not count. */
+  /** Whether the watch has started and no log has an uncovered gap. */
   get isComplete(): boolean {
     return this.#hasBegun && [...this.#logs.values()].every(({ isCovered }) => isCovered);
   }
 
   /**
-   * Whether every write has arrived that a majority had acknowledged when the logs were asked how far they reach: one log
-   * of each majority has been read so far. A node that is away does not hold that up.
+   * Whether the watcher has received every write that a majority had acknowledged when it subscribed. One log from
+   * every majority is enough, so a node that is down does not delay this.
    */
   isRead(homeSets: readonly (readonly string[])[]): boolean {
     return meetsMajorities(homeSets, (node) => {
@@ -120,13 +119,13 @@ export class Coverage {
     });
   }
 
-  /** The places from which a later watcher may go on. */
+  /** The positions from which a later watcher can resume. */
   get places(): Places {
     const covered = [...this.#logs].filter(([, { isCovered }]) => isCovered);
     return new Map(covered.map(([node, { place }]) => [node, place!]));
   }
 
-  /** Logs count again whose breaks the others have made up for. */
+  /** Marks a log as covered once the other logs have been read past its gap. */
   #mend(homeSets: readonly (readonly string[])[]): void {
     for (const [node, log] of this.#logs) {
       if (log.isCovered || log.place === undefined) continue;
@@ -150,7 +149,7 @@ export class Coverage {
 
 const UNKNOWN = new FollowedLog();
 
-/** Whether every majority of each set has one of these nodes among it. */
+/** Whether the nodes that match `has` intersect every majority of every replica set. */
 export function meetsMajorities(homeSets: readonly (readonly string[])[], has: (node: string) => boolean): boolean {
   return homeSets.every((homes) => homes.filter((home) => !has(home)).length < majority(homes.length));
 }
