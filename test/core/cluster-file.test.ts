@@ -57,12 +57,12 @@ test('every problem is told at once, with its line and what belongs there', (t) 
 
 for (const [what, text, expected] of [
   ['an empty file', '', /^line 1: the text ends too early/],
-  ['a missing comma', '{\n  "name": "a"\n  "nodes": []\n}', /^line 2: a comma or a } is missing at its end/],
-  ['a comma too many', '{\n  "name": "a",\n}', /^line 2: no comma may stand before a }/],
+  ['a missing comma', '{\n  "name": "a"\n  "nodes": []\n}', /^line 2: expected a comma or } at the end of the line/],
+  ['a comma too many', '{\n  "name": "a",\n}', /^line 2: a trailing comma is not allowed before }/],
   ['a comment', '{\n  // ours\n  "name": "a" }', /^line 2: JSON has no comments/],
-  ['single quotes', "{\n 'name': 1 }", /^line 2: texts stand in double quotes/],
-  ['a name without quotes', '{\n\n name: 1 }', /^line 3: here belongs the name of a field in double quotes/],
-  ['a text without quotes', '{ "name": shop }', /^line 1: shop is no JSON: texts stand in double quotes/],
+  ['single quotes', "{\n 'name': 1 }", /^line 2: strings need double quotes/],
+  ['a name without quotes', '{\n\n name: 1 }', /^line 3: expected a field name in double quotes/],
+  ['a text without quotes', '{ "name": shop }', /^line 1: shop is not valid JSON: strings need double quotes/],
   ['a missing colon', '{ "name" "a" }', /^line 1: a colon is missing after "name"/],
   ['a field given twice', '{ "name": "a",\n "name": "b" }', /^line 2: "name" is given twice/],
   ['a file that was cut short', '{ "name": "a",\n "nodes": [\n', /^line 3: the text ends too early/],

@@ -68,9 +68,9 @@ test('what is decided about users is read again as it was written, and nothing e
 test('a user needs a name that can be typed, a right, and prefixes that are not of the cluster itself', (t) => {
   t.is(userProblem('ada@example', { ...NONE, read: [''] }), undefined);
   t.regex(userProblem('a b', { ...NONE, read: [''] })!, /letters/);
-  t.regex(userProblem('root', { ...NONE, read: [''] })!, /always there/);
-  t.regex(userProblem('ada', NONE)!, /without any right/);
-  t.regex(userProblem('ada', { ...NONE, admin: ['\u0000users'] })!, /cluster's own/);
+  t.regex(userProblem('root', { ...NONE, read: [''] })!, /built-in user/);
+  t.regex(userProblem('ada', NONE)!, /at least one permission/);
+  t.regex(userProblem('ada', { ...NONE, admin: ['\u0000users'] })!, /reserved character/);
 });
 
 test('a key that only looks as if it had the prefix is not covered', (t) => {

@@ -47,7 +47,9 @@ test.serial('a lost disk comes and goes: the node starts without its data, and i
   await (await cluster.connect()).put('kept', 'by the others', { level: 'ALL' });
   await comesAndGoes(t, cluster, loseDisk(cluster, 'n3'));
   const log = join(cluster.nodes[2]!.folder, 'node.log');
-  t.true(await waitUntil(async () => (await readFile(log, 'utf8')).includes('knows another disk of it'), WAIT_MS));
+  t.true(
+    await waitUntil(async () => (await readFile(log, 'utf8')).includes('last saw it with a different disk'), WAIT_MS),
+  );
   await t.throwsAsync(loseDisk(cluster, 'n9').inject(), { message: /no node "n9", only n1, n2, n3/ });
 });
 

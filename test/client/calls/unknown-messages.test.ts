@@ -12,7 +12,7 @@ const REFUSALS: readonly (readonly [cause: string, error: ErrorDetails])[] = [
   ['n2, n3', refusals.unavailable({ level: 'QUORUM', required: 2, received: 1, missing: ['n2', 'n3'] }).error],
   ['no time left', refusals.timeout('the request arrived with no time left and nothing was done').error],
   ['older than', refusals.tooOld(1).error],
-  ['could not be claimed', refusals.notClaimed('id', undefined).error],
+  ['could not be registered', refusals.notClaimed('id', undefined).error],
   ['before the deadline)', refusals.notClaimed('id', refusals.late(false).error).error],
   ['is stopping', closedFailure()],
   ['circuit breakers', failures.circuitOpen(CALL, { broken: ['n1'], required: 2, received: 1, retryAfterMs: 5 })],

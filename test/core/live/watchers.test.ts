@@ -24,7 +24,7 @@ test('a watcher that has taken everything is sent more, one that has not is left
   t.deepEqual([state.told, watchers.count, watchers.dropped], [1, 1, 0]);
   tell();
   t.deepEqual([state.told, watchers.count, watchers.dropped], [1, 0, 1]);
-  t.regex(state.notices.join(), /did not take 5 samples/);
+  t.regex(state.notices.join(), /missed 5 samples/);
 });
 
 test('a watcher that catches up in time is a good one again', (t) => {

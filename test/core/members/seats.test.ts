@@ -59,5 +59,5 @@ test('a log that is another one, or shorter than what was heard of it, is doubte
   t.is(doubtOf({ log: N3.log, position: 7 }, 'n1', heard), undefined);
   t.is(doubtOf({ log: N3.log, position: 9 }, 'n1', heard), undefined);
   t.regex(doubtOf({ log: N3.log, position: 6 }, 'n1', heard)!, /ended at entry 6 .* node n1 had heard of entry 7/);
-  t.regex(doubtOf({ log: N2.log, position: 9 }, 'n1', heard)!, /node n1 knows another disk/);
+  t.regex(doubtOf({ log: N2.log, position: 9 }, 'n1', heard)!, /node n1 last saw it with a different disk/);
 });

@@ -33,7 +33,7 @@ test('a cursor of a later version says so, whatever follows', (t) => {
 
 test('what is too short, empty, or of no version is none', (t) => {
   for (const bytes of [undefined, new Uint8Array(0), new Uint8Array(100), new Uint8Array(22).fill(1)]) {
-    t.regex(openCursor(bytes) as string, /is not one that this SDK gave out/);
+    t.regex(openCursor(bytes) as string, /was not issued by this SDK/);
   }
 });
 

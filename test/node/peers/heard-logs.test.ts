@@ -62,10 +62,14 @@ test('a log that new seats name is written with them, before they count', (t) =>
   heard.met(end('1', 9));
   heard.unwritten();
   heard.expect(new Map([['n2', NEW_LOG]]));
-  t.regex(heard.doubt(end('2', 8, NEW_LOG))!, /knows another disk/, 'this process still goes by the older ones');
+  t.regex(
+    heard.doubt(end('2', 8, NEW_LOG))!,
+    /last saw it with a different disk/,
+    'this process still goes by the older ones',
+  );
   const afterCrash = new HeardLogs('n1', heard.unwritten()!);
   t.is(afterCrash.doubt(end('2', 8, NEW_LOG)), undefined);
-  t.regex(afterCrash.doubt(end('2', 9))!, /knows another disk/);
+  t.regex(afterCrash.doubt(end('2', 9))!, /last saw it with a different disk/);
 });
 
 test('seats that name the log that is known take nothing from what was heard of it', (t) => {
