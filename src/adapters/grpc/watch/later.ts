@@ -1,12 +1,15 @@
 /** Loads what watches need with the first of them: the protos take longer than a client takes to connect. */
 import type { ChangeTransport } from '../../../ports/changes.js';
 import type { Credentials } from '../../../ports/tls.js';
+import { paced } from './paced-transport.js';
 
 export function changesLater(credentials?: Credentials): ChangeTransport {
   let loading: Promise<ChangeTransport> | undefined;
   return {
     follow: (address, range, since, listener, node) => {
-      loading ??= import('./watch-client.js').then(({ GrpcChangeTransport }) => new GrpcChangeTransport(credentials));
+      loading ??= import('./watch-client.js').then(({ GrpcChangeTransport }) =>
+        paced(new GrpcChangeTransport(credentials)),
+      );
       let isOver = false;
       let end = (): void => undefined;
       void loading

@@ -1,0 +1,53 @@
+/** Limits how many change streams are being opened at once: a burst of thousands blocks the event loop until keepalives fail. */
+import type { ChangeListener, ChangeTransport } from '../../../ports/changes.js';
+
+/** Per node, so that an unresponsive node does not delay the others. */
+const OPENING_MAX = 64;
+
+interface Queue {
+  readonly waiting: Set<() => void>;
+  readonly opening: Set<() => void>;
+}
+
+export function paced(transport: ChangeTransport): ChangeTransport {
+  const queues = new Map<string, Queue>();
+  return {
+    follow: (address, range, since, listener, node) => {
+      const name = `${address} ${node ?? ''}`;
+      const queue: Queue = queues.get(name) ?? { waiting: new Set(), opening: new Set() };
+      queues.set(name, queue);
+      let close = (): void => undefined;
+      const open = (): void => void (close = transport.follow(address, range, since, releasing, node));
+      const release = (): void => {
+        // Deferred, so that closing many streams in a row does not open each queued one first.
+        if (queue.opening.delete(open)) queueMicrotask(() => drain(queue));
+      };
+      const releasing: ChangeListener = {
+        page: (page) => {
+          release();
+          listener.page(page);
+        },
+        ended: (reason) => {
+          release();
+          listener.ended(reason);
+        },
+      };
+      queue.waiting.add(open);
+      drain(queue);
+      return () => {
+        queue.waiting.delete(open);
+        release();
+        close();
+      };
+    },
+  };
+}
+
+function drain({ waiting, opening }: Queue): void {
+  for (const open of waiting) {
+    if (opening.size >= OPENING_MAX) return;
+    waiting.delete(open);
+    opening.add(open);
+    open();
+  }
+}
