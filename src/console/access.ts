@@ -1,10 +1,11 @@
 /**
- * Who may do what through the console.
+ * Access control for the console.
  *
- * Anybody who can open a connection may look, from this machine. Whatever changes the cluster needs the token that was
- * printed at start, in a header that no form and no image of another page can set; it must come from the console's own
- * page (Origin), under a name that is this machine's (Host: a foreign name that was pointed here is refused, also for
- * looking), as JSON, and from this machine unless the console was started for others.
+ * Local clients may read without credentials. Remote clients need `--console-host` and the token printed at startup.
+ * Every request must name this machine in its Host header, which blocks DNS rebinding.
+ *
+ * To prevent cross-site request forgery, a request that changes the cluster must also be same-origin JSON and carry the
+ * token in a custom header, which forms and images cannot set.
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
@@ -14,28 +15,27 @@ export const TOKEN_HEADER = 'x-fulcrum-token';
 
 export interface AccessRules {
   readonly token: string;
-  /** What Host may say, each host:port. */
+  /** Accepted values of the Host header, as host:port. */
   readonly hosts: readonly string[];
-  /** Whether it was started for other machines as well. */
+  /** Whether the console accepts connections from other machines. */
   readonly isOpen: boolean;
-  /** Whether the console speaks HTTPS as well. */
+  /** Whether the console also serves HTTPS. */
   readonly isSecured?: boolean | undefined;
 }
 
 interface Asker {
   readonly headers: IncomingHttpHeaders;
-  /** The other end of the connection. */
   readonly remoteAddress: string | undefined;
 }
 
-/** `reason`: what happened, and what to do. */
+/** A rejected request. `reason` states the cause and the remedy. */
 export interface HttpRefusal {
   readonly status: 401 | 403 | 415 | 421;
   readonly code: 'wrong_host' | 'wrong_origin' | 'not_loopback' | 'not_json' | 'no_token';
   readonly reason: string;
 }
 
-/** What everybody must pass, for looking as well. */
+/** Checks read access, which every request needs. Returns undefined if access is allowed. */
 export function refusalToLook(rules: AccessRules, { headers, remoteAddress }: Asker): HttpRefusal | undefined {
   if (!rules.isOpen && !isLoopback(remoteAddress)) return NOT_LOOPBACK;
   const host = headers.host?.toLowerCase();
@@ -43,11 +43,11 @@ export function refusalToLook(rules: AccessRules, { headers, remoteAddress }: As
   return {
     status: 421,
     code: 'wrong_host',
-    reason: `This console answers only as ${rules.hosts.join(' or ')}. Open the address that was printed at start.`,
+    reason: `This console is served only at ${rules.hosts.join(' or ')}. Open the URL printed at startup.`,
   };
 }
 
-/** From other machines the token is needed for looking, too: browsers ask for it as a password. */
+/** Requires the token from remote clients, even for reads. Browsers send it as the Basic auth password. */
 function strangerRefusal(
   { token }: AccessRules,
   headers: IncomingHttpHeaders,
@@ -58,12 +58,12 @@ function strangerRefusal(
   return typeof given === 'string' && sameSecret(given, token) ? undefined : NO_TOKEN;
 }
 
-/** What a call that changes something must pass. */
+/** Checks a request that changes the cluster. Returns undefined if the request is allowed. */
 export function refusalToChange(rules: AccessRules, asker: Asker): HttpRefusal | undefined {
   return refusalToLook(rules, asker) ?? originRefusal(rules, asker.headers) ?? contentRefusal(rules, asker.headers);
 }
 
-/** Browsers send Origin with every POST, programs such as curl do not: those have the token to show. */
+/** Rejects cross-origin requests. A missing Origin (as from curl) is allowed, because the token is still required. */
 function originRefusal(rules: AccessRules, headers: IncomingHttpHeaders): HttpRefusal | undefined {
   const { origin } = headers;
   const site = headers['sec-fetch-site'];
@@ -73,7 +73,7 @@ function originRefusal(rules: AccessRules, headers: IncomingHttpHeaders): HttpRe
   return {
     status: 403,
     code: 'wrong_origin',
-    reason: 'This call came from another page. Only the console itself may change the cluster.',
+    reason: 'Cross-origin request rejected. Only the console page may change the cluster.',
   };
 }
 
@@ -94,21 +94,21 @@ const NO_TOKEN: HttpRefusal = {
   status: 401,
   code: 'no_token',
   reason:
-    'The token is missing or wrong. Open the address that was printed at start: it carries the token, which from another ' +
-    'machine is the password, too.',
+    'The token is missing or wrong. Open the URL printed at startup, which contains it. From another machine, also ' +
+    'enter the token as the password.',
 };
 
 const NOT_LOOPBACK: HttpRefusal = {
   status: 403,
   code: 'not_loopback',
-  reason: 'This console serves its own machine only. Start it with --console-host to serve others.',
+  reason: 'This console accepts only local connections. Start it with --console-host to allow remote access.',
 };
 
 function isLoopback(address: string | undefined): boolean {
   return address !== undefined && /^(?:::ffff:)?127\.|^::1$/.test(address);
 }
 
-/** Compares two secrets in the same time whatever they share: digests have one length. */
+/** Compares two secrets in constant time. Hashing makes their lengths equal. */
 function sameSecret(a: string, b: string): boolean {
   const digest = (text: string): Buffer => createHash('sha256').update(text).digest();
   return timingSafeEqual(digest(a), digest(b));

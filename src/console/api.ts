@@ -1,12 +1,15 @@
-/** What the console's server and its page tell each other. Types only: the page imports this file too. */
+/** Types of the JSON API between the console server and its page. The browser code imports this file too. */
 import type { ErrorCode } from '../core/errors.js';
 import type { Level } from '../core/level.js';
 import type { Policy } from '../core/policy.js';
 import type { Guarantee } from '../core/receipt.js';
 
 /**
- * `silent`: the process runs but does not answer. `starting`: it was told to start, or catches up, and is not ready yet.
- * `learning`: what it remembers was in doubt. `joining`: it gets its first keys.
+ * A node's state as displayed.
+ * - `silent`: the process is running but does not respond.
+ * - `starting`: the node is starting or catching up, and is not ready yet.
+ * - `learning`: the node is recovering from possible data loss.
+ * - `joining`: the node is new and is receiving its first keys.
  */
 export type ShownState = 'up' | 'not-ready' | 'learning' | 'joining' | 'paused' | 'silent' | 'down' | 'starting';
 
@@ -15,97 +18,99 @@ export interface NodeView {
   readonly address: string;
   readonly pid: number | null;
   readonly state: ShownState;
-  /** Why it is not ready, in its own words; absent where it is, or does not answer. */
+  /** The node's reported reason for not being ready. Absent if the node is ready or does not respond. */
   readonly reason?: string | undefined;
-  /** Milliseconds added to each of its links, 0 where none are. */
+  /** Latency injected into every link of the node, or 0. */
   readonly slowMs: number;
-  /** What is wrong with its clock or its disk. */
+  /** Description of the node's injected clock or disk faults. */
   readonly inside?: string | undefined;
 }
 
-/** `cut` and `hurt` are done on purpose; `lost`: the two do not hear each other for whatever reason. */
+/**
+ * `cut` and `hurt` (degraded) are injected faults. `lost` means that heartbeats fail without an injected link fault.
+ */
 export type LinkState = 'up' | 'cut' | 'hurt' | 'lost';
 
 export interface LinkView {
   readonly a: string;
   readonly b: string;
   readonly state: LinkState;
-  /** The last heartbeat's, in milliseconds; absent where none came. */
+  /** Round-trip time of the last heartbeat, if there was one. */
   readonly roundTripMs?: number | undefined;
-  /** What is done to it, in a few words. */
+  /** Short description of the link's injected faults. */
   readonly fault?: string | undefined;
 }
 
 export interface FaultView {
   readonly id: number;
-  /** `policy`: no fault but a change, which ends when it has settled. */
+  /** `policy` marks a policy change, which lasts until the new policy has settled. */
   readonly kind: 'fault' | 'policy';
   readonly label: string;
-  /** Milliseconds since 1970. */
+  /** Start time, in Unix milliseconds. */
   readonly fromMs: number;
-  /** Absent while it lasts. */
+  /** End time. Absent while the fault is active. */
   readonly toMs?: number | undefined;
 }
 
 export interface LoadSettings {
   readonly running: boolean;
-  /** Operations a second, all callers together. */
+  /** Operations per second, summed over all clients. */
   readonly ratePerSecond: number;
   /** Share of reads, 0 to 1; the rest are writes. */
   readonly readShare: number;
-  /** `EACH`: every level in turn. */
+  /** `EACH` cycles through the consistency levels. */
   readonly level: Level | 'EACH';
 }
 
-/** Answered and refused calls at one level in some stretch of time; latencies are the callers'. */
+/** Request statistics for one consistency level over a time window, measured at the clients. */
 export interface LevelFigures {
   readonly answered: number;
   readonly failed: number;
-  /** Answered, with a receipt that says `degraded`. */
+  /** Successful requests whose receipt is marked `degraded`. */
   readonly degraded: number;
-  /** Answered on keys that were last written at ONE, and so not vouched for as linearizable. */
+  /** Successful requests that were not linearizable because the key was last written at ONE. */
   readonly afterLatencyWrites: number;
   readonly reads: number;
-  /** Reads that did not show the newest write acknowledged before they began. */
+  /** Reads that missed a write acknowledged before the read started. */
   readonly stale: number;
-  /** Mean over the stale reads: how many versions, and for how many milliseconds, a newer one had been there. */
+  /** Mean lag of the stale reads, in versions and in milliseconds. */
   readonly staleVersions?: number | undefined;
   readonly staleMs?: number | undefined;
-  /** Milliseconds; absent where nothing was answered. */
+  /** Latency percentiles in milliseconds. Absent if no request succeeded. */
   readonly p50?: number | undefined;
   readonly p90?: number | undefined;
   readonly p99?: number | undefined;
   readonly errors: Readonly<Partial<Record<ErrorCode, number>>>;
-  /** How many answers vouched for what. */
+  /** Number of receipts per guarantee. */
   readonly guarantees: Readonly<Partial<Record<Guarantee, number>>>;
 }
 
 export type PerLevel<T> = Readonly<Record<Level, T>>;
 
-/** One second of the charts. */
+/** Chart data for one second. */
 export interface SecondView {
-  /** When the second ended, in milliseconds since 1970. */
+  /** End of the second, in Unix milliseconds. */
   readonly atMs: number;
   readonly levels: PerLevel<LevelFigures>;
 }
 
-/** What the receipts of a level vouch for while nothing is wrong, and why some of the last ten seconds said less. */
+/** A level's guarantee in a healthy cluster, and the reasons why recent requests fell short of it. */
 export interface LevelPromise {
   readonly guarantee: Guarantee;
-  /** Sentences for a person; none where everything was as promised. */
+  /** Human-readable explanations. Empty if every request met the guarantee. */
   readonly reasons: readonly string[];
 }
 
-/** What a level would have given the reads that nodes sampled lately, whatever they were asked at. */
+/** Counterfactual statistics: the results that recently sampled reads would have had at one consistency level. */
 export interface WouldHave {
-  /** Reads that were sampled. */
+  /** Number of sampled reads. */
   readonly asked: number;
-  /** Milliseconds, from the coordinator's side; absent where nothing was sampled, like the shares. */
+  /** Latency at the coordinator, in milliseconds. Latencies and shares are undefined if no read was sampled. */
   readonly p50: number | undefined;
   readonly p99: number | undefined;
   readonly staleShare: number | undefined;
   readonly answeredShare: number | undefined;
-  /** Predicted from the delays of messages (probabilistically bounded staleness), and how far that was off. */
+  /** Share of stale reads predicted from message delays (probabilistically bounded staleness). */
   readonly predictedStaleShare: number | undefined;
   readonly calibrationError: number | undefined;
 }
@@ -115,36 +120,35 @@ export interface HappeningView {
   readonly atMs: number;
   readonly kind: 'answer' | 'weak' | 'stale' | 'error' | 'operator';
   readonly level?: Level | undefined;
-  /** A sentence for a person. */
   readonly text: string;
-  /** How many in a row said the same. */
+  /** Number of identical events merged into this entry. */
   readonly times: number;
 }
 
 export interface ConflictView {
   readonly key: string;
   readonly atMs: number;
-  /** `certain`: the winner did not know the write. `possible`: it may have. */
+  /** `certain` if the winning write had not seen the losing write; `possible` if it may have. */
   readonly certainty: 'certain' | 'possible';
   readonly lost: string;
   readonly kept: string;
 }
 
-/** `idle`: nothing to judge yet. */
+/** Result of the linearizability check. `idle` means that there are no operations to check yet. */
 export type CanaryVerdict = 'valid' | 'invalid' | 'undecided' | 'idle';
 
 export interface CanaryView {
-  /** What the receipts called linearizable, judged as such. */
+  /** Verdict for the operations whose receipts claimed linearizability. */
   readonly claims: CanaryVerdict;
-  /** Every answer judged as if it had been called linearizable. */
+  /** Verdict for all operations, checked as if every receipt had claimed linearizability. */
   readonly plain: CanaryVerdict;
-  /** Operations judged, of those vouched for as linearizable, and refused or unanswered ones. */
+  /** Total number of operations. `vouched` counts those claimed linearizable, `failed` those that returned an error. */
   readonly operations: number;
   readonly vouched: number;
   readonly failed: number;
-  /** The stretch of time that was judged, in seconds. */
+  /** Duration of the checked history. */
   readonly seconds: number;
-  /** The first thing that no order explains. */
+  /** Description of the first linearizability violation. */
   readonly explanation?: string | undefined;
 }
 
@@ -152,26 +156,26 @@ export interface ShownCluster {
   readonly name: string;
   readonly replicas: number;
   readonly policy: Policy;
-  /** While a stronger policy is being settled, nothing is called linearizable. */
+  /** True during a change to a stronger policy, when no receipt claims linearizability. */
   readonly settling: boolean;
-  /** Whether links pass proxies and can be cut and slowed. */
+  /** Whether links run through fault-injection proxies, so that they can be cut and delayed. */
   readonly canCut: boolean;
 }
 
-/** The whole picture, sent every second and at every change. */
+/** The complete console state, sent to the page every second and after every change. */
 export interface ConsoleView {
-  /** Milliseconds since 1970, by the server's clock. */
+  /** Server time, in Unix milliseconds. */
   readonly nowMs: number;
   readonly cluster: ShownCluster;
   readonly nodes: readonly NodeView[];
   readonly links: readonly LinkView[];
-  /** Who reaches whom: one side where there is no partition. */
+  /** Groups of connected nodes. Without a partition there is one group. */
   readonly sides: readonly (readonly string[])[];
-  /** The nodes to be drawn apart from the others; empty where there is no partition. */
+  /** Nodes to draw as isolated. Empty if there is no partition. */
   readonly apart: readonly string[];
   readonly faults: readonly FaultView[];
   readonly load: LoadSettings;
-  /** The last ten seconds, or as many of them as were measured. */
+  /** Number of seconds that `levels` covers, at most ten. */
   readonly measuredSeconds: number;
   readonly levels: PerLevel<LevelFigures>;
   readonly promises: PerLevel<LevelPromise>;
@@ -185,16 +189,16 @@ export interface ConsoleView {
 
 export interface TourView {
   readonly steps: readonly { readonly title: string; readonly lead: string }[];
-  /** The step that was begun last, from 0; absent before the first. */
+  /** Zero-based index of the most recently started step. Absent before the tour starts. */
   readonly step?: number | undefined;
   readonly isBusy: boolean;
-  /** What really happened in it. */
+  /** Results observed during the step. */
   readonly facts: readonly { readonly text: string; readonly isWarning: boolean }[];
-  /** Why it could not be finished, or what could not be put back. */
+  /** Error message if the step failed or its changes could not be undone. */
   readonly problem?: string | undefined;
 }
 
-/** What the page may ask for: the body of POST /api/control. */
+/** An operator action: the body of POST /api/control. */
 export type Control =
   | { readonly do: 'cut' | 'mend'; readonly a: string; readonly b: string }
   | { readonly do: 'slow'; readonly node: string; readonly ms: number }
@@ -204,8 +208,8 @@ export type Control =
   | { readonly do: 'policy'; readonly policy: Policy }
   | { readonly do: 'load'; readonly settings: LoadSettings }
   | { readonly do: 'tour'; readonly step: number; readonly page: string }
-  /** Somebody looks at the tour still, or no longer: it ends with the last one, also with one that falls silent. */
+  /** Tour heartbeat and exit. The tour ends when its last page leaves or stops sending heartbeats. */
   | { readonly do: 'tour-stay' | 'tour-leave'; readonly page: string };
 
-/** The names of the server-sent events. `notice`: the last thing a watcher hears that was too slow. */
+/** Names of the server-sent events. `notice` is sent just before a slow page is disconnected. */
 export type EventName = 'view' | 'seconds' | 'notice';

@@ -1,19 +1,20 @@
 /**
- * The canary: a few callers who read and write one key at QUORUM all the time, and a checker who judges what they were
- * told. Judged twice: what the receipts called linearizable must be so; and, to show what a weaker policy gives up,
- * every answer as if it had been called so.
+ * Live linearizability check: one client per node continuously reads and writes a single key at QUORUM.
  *
- * A history is judged from the key's first operation on, so that nothing has to be assumed of what was there before.
- * After a while the callers move to a new key and the finished history is judged a last time.
+ * The history is checked twice: against the guarantees that the receipts claimed, and as if every receipt had claimed
+ * linearizability. The second check shows what a weaker policy sacrifices.
+ *
+ * Each history starts with an unused key, so its initial state is known. The clients switch keys periodically to bound
+ * the history's size.
  */
 import type { CanaryVerdict, CanaryView } from './api.js';
 import { KEY_PREFIX, KEY_TTL_MS } from './load-generator.js';
 import { failureOf } from './plain-words.js';
 import type { NodeCaller, CanaryEvent, ConsoleClock, Judge, Judgement } from './ports.js';
 
-/** Each caller's pause between two operations. */
+/** Mean pause between two operations of a client. */
 const PAUSE_MS = 120;
-/** One key's history: at most this long and this many events. */
+/** Maximum duration of one key's history. */
 const EPOCH_MS = 60_000;
 const EVENTS_MAX = 3_000;
 
@@ -53,7 +54,7 @@ export class Canary {
     if (this.#isOn) return;
     this.#isOn = true;
     this.#round += 1;
-    // A new history: while nobody looked nothing was recorded.
+    // Start a new history, because no operations were recorded while the canary was stopped.
     this.#epoch = this.#newEpoch();
     this.#finished = this.#running = undefined;
     for (const caller of this.parts.callers) void this.#call(caller, this.#round);
@@ -63,7 +64,7 @@ export class Canary {
     this.#isOn = false;
   }
 
-  /** Judges what there is now. Costs up to a few tens of milliseconds; called every other second. */
+  /** Checks the current history and switches keys if it is full. Takes up to tens of milliseconds. */
   judge(): void {
     const { events, beganMs } = this.#epoch;
     if (events.length === 0) return;
@@ -108,7 +109,7 @@ export class Canary {
     };
   }
 
-  /** One caller's operations, one after the other, each recorded in the epoch in which it began. */
+  /** Runs one client's request loop. Each operation is recorded in the epoch in which it started. */
   async #call(caller: NodeCaller, round: number): Promise<void> {
     const { clock, random } = this.parts;
     for (let number = 1; this.#isOn && this.#round === round; number += 1) {
@@ -118,7 +119,7 @@ export class Canary {
       const value = `${caller.node}-${round}-${number}`;
       events.push({ type: 'invoke', time: clock.monotonicMs(), ...common, ...(kind === 'put' ? { value } : {}) });
       const end = await this.#perform(caller, key, kind, value);
-      // `events` may have been judged for the last time meanwhile: then this end is not missed.
+      // If the epoch has ended meanwhile, its final check has already treated this operation as incomplete.
       events.push({ time: clock.monotonicMs(), ...common, ...end });
       await new Promise((resolve) => setTimeout(resolve, PAUSE_MS * (0.5 + random())).unref());
     }

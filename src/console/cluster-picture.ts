@@ -1,6 +1,6 @@
 /**
- * The cluster as its nodes, processes and proxies say it is. No fault is remembered here: whoever made one or took it
- * back, through this console, another one or the command, the picture shows it.
+ * Builds the cluster view by polling nodes, processes and proxies. Polling also detects faults that were injected or
+ * removed by another console or by the CLI.
  */
 import type { Policy } from '../core/policy.js';
 import type { ConflictView, ConsoleView, LinkView, NodeView } from './api.js';
@@ -10,12 +10,12 @@ import type { ConsoleClock, ConsoleCluster, LinkFault, NodeObservation, PolicySt
 
 const CONFLICTS_SHOWN = 20;
 
-/** What was asked for here and is not done yet. */
+/** Operator actions that this console has in progress. */
 export interface UnderWay {
-  /** Nodes that were told to start. */
+  /** Nodes that are being started. */
   readonly starting: ReadonlySet<string>;
   readonly policyWanted: Policy | undefined;
-  /** The nodes that were drawn apart last: the picture keeps them there while they are cut off from the others. */
+  /** The nodes that the operator last isolated. The page draws them apart for as long as the partition lasts. */
   readonly drawn: readonly string[];
 }
 
@@ -45,7 +45,7 @@ export class ClusterPicture {
     this.#timeline = new FaultTimeline(clock);
   }
 
-  /** Asks for what changes at once: nodes and links. */
+  /** Polls the fast-changing state: nodes and links. */
   async look(): Promise<void> {
     const { observer, links } = this.cluster;
     await Promise.all([
@@ -55,7 +55,7 @@ export class ClusterPicture {
     this.#timeline.observe(this.#faults());
   }
 
-  /** Asks the nodes for the rest: policy, conflict ledger, clocks and disks. */
+  /** Polls the slow-changing state: policy, conflict ledger, and clock and disk faults. */
   async inquire(): Promise<void> {
     const { operator } = this.cluster;
     const before = this.#policy.value?.policy;
@@ -66,7 +66,7 @@ export class ClusterPicture {
     ]);
     const after = this.#policy.value?.policy;
     const isNews = before !== undefined && after !== before && this.underWay.policyWanted === undefined;
-    // Changed by somebody else, and settled already: a moment on the charts.
+    // Mark a policy change made outside this console on the charts, even if it has already settled.
     this.#timeline.observe([...this.#faults(), ...(isNews ? [policyChange(after!)] : [])]);
   }
 
@@ -102,13 +102,13 @@ export class ClusterPicture {
     return [
       ...new LinkPicture(this.#ids, this.#linkFaults.value).labels().map(fault),
       ...processes.map(({ id, state }) => fault(`${id} ${state}`)),
-      // A clock that drifts says something else each time.
+      // A drifting clock changes the label on every poll, so `about` provides a stable identity.
       ...[...this.#insides.value].map(([id, text]) => ({ ...fault(`${id}: ${text}`), about: `inside ${id}` })),
       ...(this.#isSettling ? [policyChange(policyWanted ?? this.#policy.value!.policy)] : []),
     ];
   }
 
-  /** Nodes that are known not to answer are not asked. */
+  /** Fetches clock and disk faults, skipping nodes that are known to be unresponsive. */
   async #lookInside(): Promise<ReadonlyMap<string, string>> {
     const away = this.#nodes.value
       .filter(({ state }) => ['down', 'paused', 'silent'].includes(state))
@@ -144,17 +144,14 @@ function policyChange(policy: Policy): SeenFault {
   return { kind: 'policy', label: `policy → ${policy}` };
 }
 
-/** The newest answer to a question that is asked again and again, also before it was answered. */
+/** Holds the latest result of a repeated query whose calls may overlap. */
 class Newest<T> {
   #asked = 0;
   #shown = 0;
 
-  /** `value`: what is known before anybody has answered. */
   constructor(public value: T) {}
 
-  /**
-   * Asks once more. Where nobody answers, the last known stays; what was asked earlier and answered later is dropped.
-   */
+  /** Runs the query. Keeps the previous value if the query fails or a later call has already finished. */
   async ask(question: () => Promise<T>): Promise<void> {
     const turn = (this.#asked += 1);
     const answer = await question().then(

@@ -1,4 +1,4 @@
-/** The console's HTTP side: the page, the picture, and the calls that change the cluster. */
+/** The console's HTTP server: static files, cluster state, the event stream and the control endpoint. */
 import { readdir, readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
@@ -14,28 +14,28 @@ import { parseControl } from './control-request.js';
 import { failureOf } from './plain-words.js';
 import { WatchingPages } from './watching-pages.js';
 
-/** A console, and the nodes that there are. */
+/** A console and the ids of its cluster's nodes. */
 export interface ShownConsole {
   readonly console: Console;
   readonly nodes: readonly string[];
 }
 
 interface ConsoleServerOptions extends ShownConsole {
-  /** What a call that changes something has to show. */
+  /** The secret required by requests that change the cluster. */
   readonly token: string;
-  /** Where to listen; by default this machine only. Anything else serves other machines too. */
+  /** Bind address, loopback by default. Any other address allows remote access. */
   readonly host?: string | undefined;
-  /** 0: any free one. */
+  /** 0 selects a free port. */
   readonly port: number;
-  /** Undefined: it speaks plain HTTP. */
+  /** Omit to serve only plain HTTP. */
   readonly tls?: Tls | undefined;
 }
 
 interface ConsoleServer {
-  /** The console's address with the token in its fragment, which browsers send to nobody. */
+  /** The console's URL. The token is in the fragment, which browsers never send in requests. */
   readonly url: string;
   readonly port: number;
-  /** Other nodes are there now: pages are told by this console from now on. The one before is the caller's to close. */
+  /** Switches to a new console after a membership change. The caller must close the previous console. */
   show(shown: ShownConsole): void;
   close(): Promise<void>;
 }
@@ -44,7 +44,7 @@ const LOOPBACK = '127.0.0.1';
 const BODY_BYTES_MAX = 16 * 1024;
 const REQUEST_TIMEOUT_MS = 10_000;
 
-/** Resolves once it listens; rejects with the error of the socket, such as EADDRINUSE. */
+/** Starts the console server. Rejects with the socket error, such as EADDRINUSE, if it cannot listen. */
 export async function startConsoleServer(options: ConsoleServerOptions): Promise<ConsoleServer> {
   const { host = LOOPBACK, token } = options;
   const files = await readStaticFiles();
@@ -67,7 +67,7 @@ export async function startConsoleServer(options: ConsoleServerOptions): Promise
     port,
     show: (shown) => {
       site.shown = shown;
-      // Pages ask again by themselves.
+      // Disconnected pages reconnect automatically and then subscribe to the new console.
       watchers.close();
     },
     close: async () => {
@@ -109,12 +109,11 @@ class Site {
     if (path === '/api/state') return sendJson(response, 200, await this.shown.console.freshView());
     if (path === '/api/events') {
       if (this.watchers.add(response, PAGE_HEADERS)) return;
-      const message = 'Too many pages are watching. Close one of them.';
+      const message = 'Too many console pages are open. Close one of them.';
       return sendJson(response, 503, { error: { code: 'too_many', message } });
     }
     const file = this.files.get(path);
-    if (file === undefined)
-      return sendJson(response, 404, { error: { code: 'not_found', message: 'Nothing is here.' } });
+    if (file === undefined) return sendJson(response, 404, { error: { code: 'not_found', message: 'Not found.' } });
     send(response, 200, { ...PAGE_HEADERS, 'content-type': file.type }, file.body);
   }
 
@@ -140,7 +139,7 @@ function hostsOf(host: string, port: number): string[] {
   return own.includes(given) ? own : [...own, given];
 }
 
-/** undefined where it is too long. */
+/** Reads the request body. Returns undefined if it exceeds the size limit. */
 async function bodyOf(request: IncomingMessage): Promise<string | undefined> {
   const parts: Buffer[] = [];
   let bytes = 0;
@@ -162,11 +161,11 @@ function parseJson(text: string): unknown {
 const NOT_SECURE: HttpRefusal = {
   status: 403,
   code: 'not_loopback',
-  reason: 'From another machine this console answers over HTTPS only.',
+  reason: 'Remote access to this console requires HTTPS.',
 };
 
 function refuse(response: ServerResponse, { status, code, reason }: HttpRefusal): void {
-  // The page says by itself that a change needs the token: a browser would hold the call back, and ask for a password.
+  // Challenge only GET requests. On a POST, the browser's password prompt would hide the page's own error message.
   if (status === 401 && response.req.method === 'GET')
     response.setHeader('www-authenticate', 'Basic realm="fulcrum console"');
   sendJson(response, status, { error: { code, message: reason } });
@@ -186,9 +185,9 @@ interface StaticFile {
   readonly body: Buffer;
 }
 
-/** Written by hand and shipped as they are; this file runs from dist/src/console. */
+/** Directory of the uncompiled assets (HTML, CSS, icon). This module runs from dist/src/console. */
 const SOURCES = fileURLToPath(new URL('../../../src/console/page/', import.meta.url));
-/** What the compiler made of the page's modules. */
+/** Directory of the compiled browser modules. */
 const BUILT = fileURLToPath(new URL('./page/', import.meta.url));
 
 const HTML = 'text/html; charset=utf-8';
@@ -196,7 +195,7 @@ const CSS = 'text/css; charset=utf-8';
 const SCRIPT = 'text/javascript; charset=utf-8';
 const SVG = 'image/svg+xml';
 
-/** The files of the page: a fixed list, read once. Nothing else on the disk can be asked for. */
+/** Loads the page's files once, from a fixed list, so that a request can never reach another file. */
 async function readStaticFiles(): Promise<ReadonlyMap<string, StaticFile>> {
   const uplot = dirname(createRequire(import.meta.url).resolve('uplot'));
   const modules = (await readdir(BUILT)).filter((name) => name.endsWith('.js'));
@@ -212,7 +211,7 @@ async function readStaticFiles(): Promise<ReadonlyMap<string, StaticFile>> {
   return new Map(await Promise.all(read));
 }
 
-/** Nothing from elsewhere, nothing inline, in nobody's frame. */
+/** Security headers: no external resources, no inline scripts or styles, and no framing. */
 const PAGE_HEADERS: Readonly<Record<string, string>> = {
   'content-security-policy':
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +

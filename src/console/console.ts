@@ -1,4 +1,4 @@
-/** The console without its HTTP side: watches the cluster, keeps the picture, carries out what the operator asks. */
+/** The console's logic, independent of HTTP: polls the cluster, publishes its state and runs operator actions. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ConsoleView, Control, SecondView } from './api.js';
 import { Canary } from './canary.js';
@@ -14,12 +14,12 @@ import type { TourStage } from './tour/stage.js';
 import { Tour } from './tour/tour.js';
 
 const LOOK_EVERY_MS = 400;
-/** Time between two looks while something is being done to the cluster. */
+/** Polling interval while an operator action is running. */
 const LOOK_OFTEN_MS = 100;
 const SECOND_MS = 1_000;
-/** How often nodes are asked for their policy, ledger, clocks and disks, and the canary judged. */
+/** Interval for polling the policy, conflict ledger, clocks and disks, and for checking the canary. */
 const INQUIRE_EVERY_MS = 2_000;
-/** Who stops the console waits no longer than this for a tour to be put back. */
+/** Maximum time that `close` waits for the tour's changes to be undone. */
 const END_WITHIN_MS = 10_000;
 
 export interface ConsoleParts {
@@ -35,7 +35,7 @@ interface ConsoleListener {
   second(second: SecondView): void;
 }
 
-/** Works only while somebody listens: nobody pays for a picture that nobody sees. */
+/** Polls the cluster and generates load only while there is at least one listener. */
 export class Console {
   readonly #happenings: Happenings;
   readonly #stats = new LevelStats();
@@ -46,7 +46,7 @@ export class Console {
   readonly #tour: Tour;
   readonly #listeners = new Set<ConsoleListener>();
   readonly #timers: NodeJS.Timeout[] = [];
-  /** What the operator asks is done one after the other. */
+  /** Tail of the promise chain that serializes operator actions. */
   #lastControl: Promise<void> = Promise.resolve();
 
   constructor(private readonly parts: ConsoleParts) {
@@ -65,7 +65,7 @@ export class Console {
     });
   }
 
-  /** Returns what ends it. */
+  /** Subscribes to updates and returns an unsubscribe function. */
   listen(listener: ConsoleListener): () => void {
     this.#listeners.add(listener);
     if (this.#listeners.size === 1) this.#start();
@@ -99,15 +99,15 @@ export class Console {
     };
   }
 
-  /** The view as it is now, also where nobody listens. */
+  /** Returns an up-to-date view, polling first if background polling is stopped. */
   async freshView(): Promise<ConsoleView> {
     if (this.#listeners.size === 0) await this.#lookAtAll();
     return this.view();
   }
 
   /**
-   * Carries it out after what was asked before, a heal at once, and resolves when the picture shows it. Rejects with a
-   * FulcrumError.
+   * Runs an operator action and resolves when the view reflects it. Actions run in order, except that `heal` skips the
+   * queue. Rejects with a FulcrumError.
    */
   async control(control: Control): Promise<void> {
     switch (control.do) {
@@ -116,21 +116,21 @@ export class Console {
       case 'tour-leave':
         return this.#tour.leave(control.page);
       case 'tour':
-        // A tour cuts links: where that cannot be done it does not begin.
+        // The tour cuts links, so fail early if the cluster has no fault-injection proxies.
         this.#controls.needLinks();
         this.#tour.stay(control.page);
         return this.#inTurn(() => this.#tour.perform(control.step));
       case 'load':
         return this.#inTurn(async () => void (this.#load.settings = control.settings));
       case 'heal':
-        // What was asked before may wait for what only a heal can bring, such as a majority.
+        // Skip the queue: an earlier action may be waiting for a majority that only healing can restore.
         return this.#inTurn(() => this.#controls.heal(), Promise.resolve());
       default:
         return this.#inTurn(() => this.#controls.perform(control));
     }
   }
 
-  /** Resolves once nothing is under way any more and what the tour changed is put back, if that can be done in time. */
+  /** Stops background work and undoes the tour's changes. Emits a warning if that fails or times out. */
   async close(): Promise<void> {
     this.#listeners.clear();
     this.#stop();
@@ -189,7 +189,7 @@ export class Console {
     this.#publish();
   }
 
-  /** Tells the listeners at once where anything but the speed of links is different. */
+  /** Polls nodes and links, and publishes immediately if anything except round-trip times has changed. */
   async #look(): Promise<void> {
     const shape = (): string => {
       const { links, ...rest } = this.#picture.view();
@@ -200,7 +200,7 @@ export class Console {
     if (shape() !== before) this.#publish();
   }
 
-  /** The tour acts as the operator would, so that the picture shows what it does. */
+  /** Routes the tour's actions through the operator controls, so that they appear in the view. */
   #stage(callers: readonly NodeCaller[]): TourStage {
     const { nodes, operator } = this.parts.cluster;
     return {

@@ -1,4 +1,4 @@
-/** The body of a control call, checked field by field. */
+/** Validates the body of POST /api/control. */
 import { invalidArgument } from '../core/errors.js';
 import { isLevel } from '../core/level.js';
 import { isPolicy, POLICIES } from '../core/policy.js';
@@ -6,11 +6,11 @@ import type { Control, LoadSettings } from './api.js';
 import { RATE_MAX } from './load-generator.js';
 import { TOUR_STEPS } from './tour/steps.js';
 
-/** The longest delay that can be asked for: more than a request may take anyway says nothing further. */
+/** Maximum injected latency. Requests would time out with any longer delay anyway. */
 const SLOW_MS_MAX = 5_000;
 const PAGE_NAME_MAX = 64;
 
-/** Throws INVALID_ARGUMENT, saying what is wrong. `nodes`: the names there are. */
+/** Parses an operator action, given the valid node ids. Throws INVALID_ARGUMENT if the body is invalid. */
 export function parseControl(body: unknown, nodes: readonly string[]): Control {
   if (typeof body !== 'object' || body === null) return refuse('the body must be a JSON object with "do"');
   const fields = body as Readonly<Record<string, unknown>>;
@@ -37,7 +37,7 @@ export function parseControl(body: unknown, nodes: readonly string[]): Control {
       return { do: fields['do'], page: pageName(fields['page']) };
     default:
       if (isProcessControl(fields['do'])) return { do: fields['do'], node: node('node') };
-      return refuse(`"do" is not understood: ${show(fields['do'])}`);
+      return refuse(`"do" is not a known action: ${show(fields['do'])}`);
   }
 }
 
@@ -72,7 +72,7 @@ function stepNumber(value: unknown): number {
 
 function pageName(value: unknown): string {
   if (typeof value === 'string' && value.length > 0 && value.length <= PAGE_NAME_MAX) return value;
-  return refuse(`"page" must be a name of 1 to ${PAGE_NAME_MAX} characters that the page has given itself`);
+  return refuse(`"page" must be an id of 1 to ${PAGE_NAME_MAX} characters`);
 }
 
 function amount(value: unknown, name: string, least: number, most: number): number {

@@ -1,4 +1,4 @@
-/** What the operator asks, carried out on the cluster and written down. What comes of it the picture shows by itself. */
+/** Applies operator actions to the cluster and records them in the event feed. */
 import { invalidArgument } from '../core/errors.js';
 import type { Policy } from '../core/policy.js';
 import type { Control } from './api.js';
@@ -9,11 +9,11 @@ import type { ConsoleCluster, LinkFaults } from './ports.js';
 interface ControlsParts {
   readonly cluster: ConsoleCluster;
   readonly happenings: Happenings;
-  /** Looks at the cluster again. */
+  /** Refreshes the cluster view. */
   readonly look: () => Promise<void>;
 }
 
-/** Every method resolves once it is so, and rejects with a FulcrumError. */
+/** Each action resolves once it has taken effect, or rejects with a FulcrumError. */
 export class Controls implements UnderWay {
   readonly starting = new Set<string>();
   policyWanted: Policy | undefined;
@@ -28,7 +28,7 @@ export class Controls implements UnderWay {
         return this.#done(`${control.a}—${control.b} cut`);
       case 'mend':
         await this.needLinks().mend(control.a, control.b);
-        return this.#done(`${control.a}—${control.b} mended`);
+        return this.#done(`${control.a}—${control.b} restored`);
       case 'slow':
         await this.needLinks().slow(control.node, control.ms);
         return this.#done(`every link of ${control.node} ${control.ms > 0 ? `+${control.ms} ms` : 'at full speed'}`);
@@ -48,20 +48,20 @@ export class Controls implements UnderWay {
 
   async drawApart(apart: readonly string[]): Promise<void> {
     const { nodes } = this.parts.cluster;
-    // Nobody is left for all nodes to be apart from: that is no partition.
+    // Isolating all nodes together leaves no other side, so treat it as no partition.
     this.drawn = apart.length === nodes.length ? [] : apart;
     await this.needLinks().drawApart(this.drawn);
     const rest = nodes.map(({ id }) => id).filter((id) => !this.drawn.includes(id));
     this.#done(this.drawn.length === 0 ? 'no link is cut' : `partition: ${this.drawn.join(' ')} | ${rest.join(' ')}`);
   }
 
-  /** Everything, whoever hurt it. */
+  /** Removes all faults, including those injected outside this console. */
   async heal(): Promise<void> {
     const { cluster } = this.parts;
     const nodes = await cluster.observer.observe();
     const down = nodes.filter(({ id, state }) => state === 'down' && !this.starting.has(id)).map(({ id }) => id);
     await this.#whileStarting(down, () => cluster.heal());
-    this.#done('everything healed');
+    this.#done('all faults removed');
   }
 
   async changePolicy(policy: Policy): Promise<void> {
@@ -70,25 +70,23 @@ export class Controls implements UnderWay {
     try {
       await cluster.operator.changePolicy(policy);
       await look();
-      this.#done(`the policy is ${policy} now`);
+      this.#done(`policy changed to ${policy}`);
     } finally {
       this.policyWanted = undefined;
     }
   }
 
-  /** Throws INVALID_ARGUMENT where links are direct. */
+  /** Returns the link controls. Throws INVALID_ARGUMENT if the cluster has no fault-injection proxies. */
   needLinks(): LinkFaults {
     const { links } = this.parts.cluster;
     if (links !== undefined) return links;
-    throw invalidArgument(
-      'The links of this cluster are direct and cannot be touched. Start it with: fulcrum up --chaos',
-    );
+    throw invalidArgument('Link faults are not enabled for this cluster. Start it with: fulcrum up --chaos');
   }
 
   async #performOnProcess(what: 'kill' | 'pause' | 'resume' | 'restart', node: string): Promise<void> {
     const { processes } = this.parts.cluster;
     await this.#whileStarting(what === 'restart' ? [node] : [], () => processes[what](node));
-    this.#done(`${node} ${{ kill: 'killed', pause: 'paused', resume: 'goes on', restart: 'started again' }[what]}`);
+    this.#done(`${node} ${{ kill: 'killed', pause: 'paused', resume: 'resumed', restart: 'restarted' }[what]}`);
   }
 
   async #whileStarting(nodes: readonly string[], run: () => Promise<void>): Promise<void> {

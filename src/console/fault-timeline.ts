@@ -1,13 +1,13 @@
-/** Which faults were in force when, to be drawn over the charts. */
+/** Records when each fault started and ended, for the chart overlay. */
 import type { FaultView } from './api.js';
 import type { ConsoleClock } from './ports.js';
 
 const KEPT_MAX = 100;
-/** Many proxies are changed one after the other: what was seen for less was something else on its way. */
+/** Shorter faults are discarded: they are intermediate states seen while proxies are updated one by one. */
 const BLINK_MS = 500;
 
 export interface SeenFault extends Pick<FaultView, 'kind' | 'label'> {
-  /** Tells it from others where its label may change while it lasts; by default the label. */
+  /** Stable identity for a fault whose label can change. Defaults to the label. */
   readonly about?: string;
 }
 
@@ -19,7 +19,7 @@ export class FaultTimeline {
 
   constructor(private readonly clock: ConsoleClock) {}
 
-  /** Notes all faults that are in force now: what was not before begins, and what is no longer ends. */
+  /** Takes the currently active faults, opens an interval for each new one and closes those that have ended. */
   observe(seen: readonly SeenFault[]): void {
     const nowMs = this.clock.wallMs();
     const going = new Map(seen.map((one) => [nameOf(one), one]));
@@ -34,7 +34,7 @@ export class FaultTimeline {
     this.#faults = [...known, ...begun].slice(-KEPT_MAX);
   }
 
-  /** Oldest first. */
+  /** Returns the faults, oldest first. */
   view(): readonly FaultView[] {
     return this.#faults;
   }

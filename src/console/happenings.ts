@@ -1,4 +1,4 @@
-/** The latest answers and errors in words. What repeats is counted instead of listed, so that the list can be read. */
+/** Feed of recent responses, errors and operator actions. Repeated events are merged and counted. */
 import type { FulcrumError } from '../core/errors.js';
 import type { Level } from '../core/level.js';
 import type { OperationKind, Receipt } from '../core/receipt.js';
@@ -8,20 +8,20 @@ import { errorInWords, receiptInWords, staleInWords } from './plain-words.js';
 import type { ConsoleClock } from './ports.js';
 
 const KEPT_MAX = 40;
-/** What said the same within this time is the same line. */
+/** Identical events within this interval are merged. */
 const SAME_WITHIN_MS = 10_000;
 
 type Kind = HappeningView['kind'];
 
 export class Happenings {
-  /** Happenings by what they say, in the order in which each came first. */
+  /** Events by deduplication key, least recently updated first. */
   readonly #lines = new Map<string, HappeningView>();
   #lastId = 0;
 
   constructor(private readonly clock: ConsoleClock) {}
 
   answered(node: string, receipt: Receipt, lag?: Lag): void {
-    // How far behind differs from read to read: one line for all of a node and level, telling of the last.
+    // The lag varies between reads, so merge stale reads per node and level and show the latest lag.
     if (lag !== undefined) {
       return this.#add('stale', receipt.level, staleInWords(receipt, lag), `stale ${node} ${receipt.level}`);
     }
@@ -33,12 +33,12 @@ export class Happenings {
     this.#add('error', level, errorInWords(node, operation, level, error));
   }
 
-  /** What somebody did through the console. */
+  /** Records an operator action. */
   done(text: string): void {
     this.#add('operator', undefined, text);
   }
 
-  /** Newest first: warnings before ordinary answers of the same moment. */
+  /** Returns the events, newest first. Within one second, warnings precede successful responses. */
   recent(): HappeningView[] {
     return [...this.#lines.values()].sort(
       (a, b) => Math.floor(b.atMs / 1_000) - Math.floor(a.atMs / 1_000) || rank(b) - rank(a) || b.id - a.id,
@@ -49,7 +49,7 @@ export class Happenings {
     const nowMs = this.clock.wallMs();
     const known = this.#lines.get(name);
     const isFresh = known !== undefined && nowMs - known.atMs <= SAME_WITHIN_MS;
-    // Taken out and put back: the oldest line is always the first one.
+    // Reinsert the entry so that the map stays ordered by recency.
     if (known !== undefined) this.#lines.delete(name);
     this.#lines.set(name, {
       id: isFresh ? known.id : (this.#lastId += 1),

@@ -1,10 +1,10 @@
 /**
- * What the callers know of their own writes: by it a read is found to be stale. Each key has at most one write under
- * way, so that the numbers written into the values are the order of the writes.
+ * Detects stale reads by tracking the load generator's acknowledged writes. Each key has at most one write in flight,
+ * so the sequence numbers stored in its values reflect the write order.
  */
 import type { Lag } from './level-stats.js';
 
-/** Acknowledged writes of a key whose time is remembered. */
+/** Maximum number of acknowledged writes tracked per key. */
 const REMEMBERED_MAX = 64;
 
 interface Acknowledged {
@@ -15,14 +15,14 @@ interface Acknowledged {
 interface Page {
   lastNumber: number;
   isBeingWritten: boolean;
-  /** Rising; the last is the newest. */
+  /** Ordered by sequence number, oldest first. */
   readonly acknowledged: Acknowledged[];
 }
 
 export class KeyBook {
   readonly #pages = new Map<string, Page>();
 
-  /** The number of a new write; undefined where one of this key is under way. */
+  /** Returns the next sequence number, or undefined if a write to the key is already in flight. */
   beginWrite(key: string): number | undefined {
     const page = this.#page(key);
     if (page.isBeingWritten) return undefined;
@@ -31,7 +31,7 @@ export class KeyBook {
     return page.lastNumber;
   }
 
-  /** `isAcknowledged`: false where it failed or nobody knows. */
+  /** Records the end of a write. `isAcknowledged` is false if the write failed or its outcome is unknown. */
   endWrite(key: string, number: number, isAcknowledged: boolean, nowMs: number): void {
     const page = this.#page(key);
     page.isBeingWritten = false;
@@ -40,12 +40,15 @@ export class KeyBook {
     if (page.acknowledged.length > REMEMBERED_MAX) page.acknowledged.shift();
   }
 
-  /** The newest write acknowledged so far: what a read that begins now must show at least. 0: none. */
+  /** Returns the highest acknowledged sequence number, or 0. A later read that returns less is stale. */
   newest(key: string): number {
     return this.#pages.get(key)?.acknowledged.at(-1)?.number ?? 0;
   }
 
-  /** How far behind a read was that began when `newest` had been acknowledged; undefined where it was fresh. */
+  /**
+   * Returns the lag of a read that returned write `shown` after `newest` was acknowledged, or undefined if it was
+   * fresh.
+   */
   lagOf(key: string, shown: number, newest: number, beganMs: number): Lag | undefined {
     if (shown >= newest) return undefined;
     const missed = this.#page(key).acknowledged.filter(({ number }) => number > shown && number <= newest);

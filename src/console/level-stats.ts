@@ -1,14 +1,14 @@
-/** What the callers saw at each level: second by second for the charts, and over the last seconds for the summary. */
+/** Client-side statistics per consistency level: per second for the charts, and over ten seconds for the summary. */
 import type { ClusterLive } from '../core/live/cluster-live.js';
 import { LEVELS, perLevel, type Level } from '../core/level.js';
 import type { PerLevel, WouldHave, LevelFigures, SecondView } from './api.js';
 import type { ErrorCode } from '../core/errors.js';
 import type { Guarantee, Receipt } from '../core/receipt.js';
 
-/** How much of the past the charts show, and the summary sums up. */
+/** Length of the history kept for the charts. */
 const HISTORY_SECONDS = 180;
 const SUMMARY_SECONDS = 10;
-/** Latencies kept of one level in one second: beyond it, every further one takes the place of an older one. */
+/** Latency samples kept per level and second. Further samples overwrite the oldest. */
 const SAMPLES_MAX = 512;
 
 /** How far behind a stale read was. */
@@ -54,9 +54,9 @@ export class LevelStats {
     return this.#past.map(viewOf);
   }
 
-  /** Figures of the last ten seconds, or as many of them as were measured. */
+  /** Aggregates up to the last ten seconds. */
   summary(nowMs: number): { readonly seconds: number; readonly levels: PerLevel<LevelFigures> } {
-    // The second that ended ten seconds ago, give or take the tardiness of a timer.
+    // The extra 500 ms allows for late timers.
     const recent = this.#past
       .slice(-SUMMARY_SECONDS)
       .filter(({ atMs }) => nowMs - atMs < SUMMARY_SECONDS * 1_000 + 500);
@@ -121,16 +121,16 @@ function counted<K extends string>(counts: readonly Partial<Record<K, number>>[]
   return total;
 }
 
-/** The value below which the share `q` of them lies, nearest rank. */
+/** Returns the `q` quantile (0 to 1) by the nearest-rank method. */
 export function percentile(sorted: readonly number[], q: number): number | undefined {
   const value = sorted[Math.max(0, Math.ceil(q * sorted.length) - 1)];
   return value === undefined ? undefined : round(value);
 }
 
-/** Sent every second: hundredths are enough. */
+/** Rounds to two decimals to keep the JSON updates small. */
 const round = (value: number): number => Math.round(value * 100) / 100;
 
-/** What each level would have given the reads that nodes sampled lately, whatever they were asked at. */
+/** Summarizes the results that recently sampled reads would have had at each consistency level. */
 export function wouldHaveOf({ counterfactual, staleness }: ClusterLive): PerLevel<WouldHave> {
   return perLevel((level) => {
     const index = LEVELS.indexOf(level);

@@ -1,8 +1,8 @@
-/** What the faults of all links come to: the sides of a partition, and each fault once, in a person's words. */
+/** Derives the sides of a partition, and readable fault labels, from the faults on individual links. */
 import type { LinkFault } from './ports.js';
 
 export class LinkPicture {
-  /** Who reaches whom, over others too, in the order of the nodes. */
+  /** Groups of directly or indirectly connected nodes, in node order. */
   readonly sides: readonly (readonly string[])[];
 
   constructor(
@@ -12,11 +12,11 @@ export class LinkPicture {
     this.sides = this.#sides();
   }
 
-  /** What is done to the link between the two; undefined: nothing. */
+  /** Describes the faults on the link between two nodes. Returns undefined if there are none. */
   between(a: string, b: string): { readonly isCut: boolean; readonly text: string } | undefined {
     const [there, back] = [this.#along(a, b), this.#along(b, a)];
     const isCut = [...there, ...back].some((fault) => fault.isCut);
-    // What is slow and cut is cut.
+    // A cut hides the link's other faults, such as latency.
     const said = (faults: readonly LinkFault[]): string =>
       [...new Set(faults.filter((one) => one.isCut || !isCut).map(({ text }) => text))].join(', ');
     const [one, other] = [said(there), said(back)];
@@ -26,14 +26,14 @@ export class LinkPicture {
     return { isCut, text: ways.filter((way) => way !== '').join(', ') };
   }
 
-  /** By how much every link of the node is slowed, in both directions. */
+  /** Returns the injected latency that all links of the node share in both directions. */
   slowMsOf(node: string): number {
     const others = this.nodes.filter((other) => other !== node);
     const ways = others.flatMap((other) => [this.#along(node, other), this.#along(other, node)]);
     return ways.length === 0 ? 0 : Math.min(...ways.map((way) => Math.max(0, ...way.map(({ slowMs }) => slowMs))));
   }
 
-  /** The nodes to be shown apart: those that somebody drew apart here, if that is what it is; else the smaller sides. */
+  /** Returns the nodes to draw as isolated: `drawn` if it matches the partition, otherwise all but the largest side. */
   apart(drawn: readonly string[]): readonly string[] {
     if (this.sides.length < 2) return [];
     const isWhole = this.sides.every((side) => new Set(side.map((node) => drawn.includes(node))).size === 1);
@@ -43,7 +43,7 @@ export class LinkPicture {
     return this.sides.filter((side) => side !== rest).flat();
   }
 
-  /** `n1 | n2 n3` for a partition; then everything that it does not explain, links that suffer the same together. */
+  /** Returns a label for the partition (`n1 | n2 n3`), then one for each group of other links with the same fault. */
   labels(): string[] {
     const parties = [...new Set([...this.nodes, ...this.faults.flatMap(({ from, to }) => [from, to])])];
     const byText = new Map<string, (readonly [string, string])[]>();
@@ -59,7 +59,7 @@ export class LinkPicture {
   }
 
   #label(text: string, links: readonly (readonly [string, string])[]): string {
-    // One direction names its parties itself.
+    // The text of a one-way fault already names its endpoints.
     if (text.includes('>')) return text;
     const node = this.nodes.find((one) => links.every((link) => link.includes(one)));
     if (links.length > 1 && links.length === this.nodes.length - 1 && node !== undefined) return `${node} ${text}`;
@@ -83,7 +83,7 @@ export class LinkPicture {
     for (const first of this.nodes) {
       if (!left.delete(first)) continue;
       const side = [first];
-      // Grows while it is gone through: whoever is reached from one of the side belongs to it.
+      // Breadth-first search: `side` grows during the iteration.
       for (const one of side) {
         for (const other of left) {
           if (isCut(one, other) && isCut(other, one)) continue;

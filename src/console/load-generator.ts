@@ -1,4 +1,4 @@
-/** Calls on the cluster so that there is something to see: a caller beside every node, each asking that node alone. */
+/** Generates the traffic that the console displays, with one client pinned to each node. */
 import { LEVELS, type Level } from '../core/level.js';
 import type { LoadSettings } from './api.js';
 import { failureOf } from './plain-words.js';
@@ -8,16 +8,14 @@ import type { NodeCaller, ConsoleClock } from './ports.js';
 import type { Happenings } from './happenings.js';
 
 export const RATE_MAX = 2_000;
-/** Keys of the load, and of everything else the console writes, begin with this; they expire by themselves. */
+/** Prefix of every key that the console writes. All these keys have a TTL. */
 export const KEY_PREFIX = 'console/';
 export const KEY_TTL_MS = 600_000;
 const KEYS = 24;
 const TICK_MS = 20;
-/** Calls under way; while there are as many, no further ones are made. */
+/** Maximum number of requests in flight. Requests beyond the limit are skipped. */
 const IN_FLIGHT_MAX = 256;
-/**
- * Time for which calls are made up for after a stall: not all that should have been made meanwhile are made at once.
- */
+/** After a stall, catch up on at most this much missed time, to avoid a burst. */
 const CATCH_UP_MS = 100;
 
 const LOAD_DEFAULT: LoadSettings = { running: true, ratePerSecond: 60, readShare: 0.6, level: 'EACH' };
@@ -27,14 +25,14 @@ interface LoadParts {
   readonly stats: LevelStats;
   readonly happenings: Happenings;
   readonly clock: ConsoleClock;
-  /** 0 to 1, below 1. */
+  /** Returns a uniform random number in [0, 1). */
   readonly random: () => number;
 }
 
 export class LoadGenerator {
   settings = LOAD_DEFAULT;
   readonly #book = new KeyBook();
-  /** Values of an earlier run of this program may still be there; their numbers say nothing. */
+  /** Random run id, used to ignore the sequence numbers in values left by an earlier run. */
   readonly #run: string;
   #timer: NodeJS.Timeout | undefined;
   #owed = 0;
@@ -46,7 +44,7 @@ export class LoadGenerator {
     this.#run = Math.floor(parts.random() * 2 ** 32).toString(36);
   }
 
-  /** Makes calls, while the settings say so, until {@link stop}. */
+  /** Sends requests whenever `settings.running` is true, until {@link stop} is called. */
   start(): void {
     if (this.#timer !== undefined) return;
     this.#lastMs = this.parts.clock.monotonicMs();
@@ -69,7 +67,7 @@ export class LoadGenerator {
     for (; this.#owed >= 1; this.#owed -= 1) if (this.#inFlight < IN_FLIGHT_MAX) this.#call();
   }
 
-  /** Levels and callers take turns, so that each level is asked at each node of each kind. */
+  /** Sends one request, cycling through levels and clients so that every node receives every level. */
   #call(): void {
     const { callers, random } = this.parts;
     const { level: wanted, readShare } = this.settings;

@@ -1,4 +1,4 @@
-/** Receipts and errors as sentences for a person. */
+/** Formats receipts and errors for the event feed. */
 import { FulcrumError, messageOf } from '../core/errors.js';
 import type { Level } from '../core/level.js';
 import type { Guarantee, OperationKind, Receipt } from '../core/receipt.js';
@@ -7,15 +7,15 @@ import type { Lag } from './level-stats.js';
 const VOUCHES: Readonly<Record<Guarantee, string>> = {
   linearizable: 'linearizable',
   quorum: 'overlapping quorums, last writer wins',
-  eventual: 'eventual: may be old, or be overwritten',
+  eventual: 'eventual: may be stale or overwritten',
 };
 
-/** `put at n1, QUORUM: linearizable; 2 of 2 copies (n1, n3), 1 round`. Without times, so that equal answers say the same. */
+/** Formats a receipt. Timings are omitted so that equivalent receipts produce the same text and can be merged. */
 export function receiptInWords(receipt: Receipt): string {
   const { operation, level, guarantee, acks, required, replicas, rounds, coordinator } = receipt;
   const parts = [
     `${operation} at ${coordinator}, ${level}: ${VOUCHES[guarantee]}`,
-    `${acks} of ${required} needed (${replicas.join(', ')})`,
+    `${acks} of ${required} acks (${replicas.join(', ')})`,
     ...(receipt.degraded ? ['degraded, the level could not be met'] : []),
     ...(receipt.missing.length > 0 ? [`missing ${receipt.missing.join(', ')}`] : []),
     ...(receipt.afterLatencyWrite ? ['last written at ONE, linearizable again after a write at QUORUM'] : []),
@@ -27,12 +27,12 @@ export function receiptInWords(receipt: Receipt): string {
 
 export function staleInWords(receipt: Receipt, { versions, ms }: Lag): string {
   const behind = `${versions} ${versions === 1 ? 'version' : 'versions'} and ${Math.round(ms)} ms`;
-  return `stale get at ${receipt.coordinator}, ${receipt.level}: ${behind} behind what was acknowledged`;
+  return `stale get at ${receipt.coordinator}, ${receipt.level}: ${behind} behind the last acknowledged write`;
 }
 
-/** What it means for the data goes first: that is what the caller has to know. */
+/** Formats an error, stating the effect on the data before the cause. */
 export function errorInWords(node: string, operation: OperationKind, level: Level, error: FulcrumError): string {
-  const meaning = operation === 'get' ? 'not answered' : error.definite ? 'refused, not written' : 'outcome unknown';
+  const meaning = operation === 'get' ? 'failed' : error.definite ? 'refused, not written' : 'outcome unknown';
   return `${operation} at ${node}, ${level}: ${meaning} (${error.code})${causeOf(error)}`;
 }
 
@@ -41,7 +41,7 @@ function causeOf({ missing, required, received }: FulcrumError): string {
   return missing === undefined || missing.length === 0 ? counted : `${counted}; cannot reach ${missing.join(', ')}`;
 }
 
-/** Whatever was thrown, as the one class of errors. */
+/** Converts any thrown value to a FulcrumError. */
 export function failureOf(error: unknown): FulcrumError {
   if (error instanceof FulcrumError) return error;
   const message = messageOf(error);

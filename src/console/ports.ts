@@ -1,4 +1,4 @@
-/** What the console needs of the cluster it shows. Whoever starts it wires these to the real thing. */
+/** Interfaces through which the console reaches a cluster. They are implemented in src/bin/console. */
 import type { ClusterLive } from '../core/live/cluster-live.js';
 import type { Level } from '../core/level.js';
 import type { Policy } from '../core/policy.js';
@@ -7,22 +7,19 @@ import type { CanaryVerdict, ConflictView, ShownState } from './api.js';
 
 export interface ConsoleCluster {
   readonly name: string;
-  /** Home replicas of a key. */
+  /** Replication factor. */
   readonly replicas: number;
   readonly nodes: readonly { readonly id: string; readonly address: string }[];
   readonly observer: Observer;
   readonly processes: ProcessFaults;
-  /** Undefined where links are direct: then only processes can be hurt. */
+  /** Undefined if the cluster has no fault-injection proxies. Only process faults are available then. */
   readonly links: LinkFaults | undefined;
   readonly operator: Operator;
-  /**
-   * Takes back every fault, whoever made it: of links, processes, clocks and disks. Resolves once every node reaches
-   * every other one.
-   */
+  /** Removes all link, process, clock and disk faults. Resolves once all nodes can reach each other. */
   heal(): Promise<void>;
-  /** What the nodes tell of themselves each second, put together. */
+  /** Returns the merged live statistics that the nodes report every second. */
   live(): ClusterLive;
-  /** A caller beside this node, who asks no other one. */
+  /** Returns a client pinned to this node. */
   caller(node: string): NodeCaller;
 }
 
@@ -30,9 +27,9 @@ export interface NodeObservation {
   readonly id: string;
   readonly pid: number | null;
   readonly state: ShownState;
-  /** Why it is not ready, in its own words. */
+  /** The node's reported reason for not being ready. */
   readonly reason?: string | undefined;
-  /** The other nodes, as this one hears them; empty where it does not answer. */
+  /** The node's view of its peers. Empty if the node does not respond. */
   readonly peers: readonly {
     readonly id: string;
     readonly reachable: boolean;
@@ -42,11 +39,11 @@ export interface NodeObservation {
 
 export interface Observer {
   observe(): Promise<readonly NodeObservation[]>;
-  /** What is wrong with the clock or the disk of this node, in words; undefined: nothing. */
+  /** Describes the node's injected clock or disk faults. Returns undefined if there are none. */
   inside(node: string): Promise<string | undefined>;
 }
 
-/** Each call resolves once it is so. */
+/** Controls node processes. Each method resolves once the action has taken effect. */
 export interface ProcessFaults {
   kill(node: string): Promise<void>;
   pause(node: string): Promise<void>;
@@ -54,55 +51,55 @@ export interface ProcessFaults {
   restart(node: string): Promise<void>;
 }
 
-/** What is done on purpose to data on its way from one to the other, whoever did it. */
+/** A fault injected into one direction of a link. */
 export interface LinkFault {
-  /** A node, or `clients`. */
+  /** A node id, or `clients`. */
   readonly from: string;
   readonly to: string;
   readonly isCut: boolean;
-  /** Milliseconds by which it is delayed, 0 where it is not. */
+  /** Injected latency, or 0. */
   readonly slowMs: number;
-  /** What is done, as a person reads it: `cut`, `+200 ms`. */
+  /** Display label, such as `cut` or `+200 ms`. */
   readonly text: string;
 }
 
-/** Links between nodes, in both directions. What changes them resolves once it is so. */
+/** Injects faults into both directions of links. Each method resolves once the change has taken effect. */
 export interface LinkFaults {
-  /** What is done to the links now. */
+  /** Returns the active link faults. */
   observe(): Promise<readonly LinkFault[]>;
   cut(a: string, b: string): Promise<void>;
-  /** Takes back all that is done to this link. */
+  /** Removes all faults from the link. */
   mend(a: string, b: string): Promise<void>;
-  /** Adds this delay to each direction of every link of the node, instead of what was added before. */
+  /** Sets the delay in each direction of every link of the node, replacing any previous delay. */
   slow(node: string, ms: number): Promise<void>;
-  /** Cuts these nodes off from the others, and nobody else from anybody; none: takes every cut back. */
+  /** Replaces all cuts with a partition between these nodes and the rest. An empty list removes all cuts. */
   drawApart(nodes: readonly string[]): Promise<void>;
 }
 
 export interface PolicyStatus {
   readonly policy: Policy;
-  /** Whether receipts claim what it promises. */
+  /** Whether the policy change is complete, so that receipts claim the policy's full guarantees. */
   readonly isSettled: boolean;
 }
 
-/** What operators ask of nodes. Each rejects where none can be asked. */
+/** Administrative calls. Each rejects if no node is reachable. */
 export interface Operator {
   policy(): Promise<PolicyStatus>;
   /** Resolves once the whole cluster has the new policy and it has settled. */
   changePolicy(policy: Policy): Promise<void>;
-  /** The newest entries of the conflict ledger, over all nodes, and how many there are. */
+  /** Returns the newest conflict ledger entries across all nodes, and the total count. */
   conflicts(limit: number): Promise<{ readonly conflicts: readonly ConflictView[]; readonly count: number }>;
 }
 
-/** Remembers beyond the end of this process which policy has to be put back. */
+/** Persists the policy to restore after the tour, in case this process crashes. */
 export interface PolicyNote {
   write(policy: Policy): Promise<void>;
-  /** Nothing has to be put back any more. */
+  /** Deletes the saved policy once it has been restored. */
   clear(): Promise<void>;
 }
 
 export interface Read {
-  /** Undefined where the key has no value. */
+  /** Undefined if the key has no value. */
   readonly value: unknown;
   readonly version: string | undefined;
   readonly receipt: Receipt;
@@ -113,18 +110,18 @@ interface Written {
   readonly receipt: Receipt;
 }
 
-/** Rejects with a FulcrumError. */
+/** A client pinned to one node. Its methods reject with a FulcrumError. */
 export interface NodeCaller {
   readonly node: string;
   get(key: string, options: { readonly level?: Level; readonly allowStale?: boolean }): Promise<Read>;
   put(key: string, value: unknown, options: { readonly level?: Level; readonly ttlMs?: number }): Promise<Written>;
 }
 
-/** One operation of the canary, or its end, as the harness records histories. */
+/** The invocation or completion of a canary operation, in the chaos harness's history format. */
 export interface CanaryEvent {
   readonly type: 'invoke' | 'ok' | 'fail' | 'unknown';
   readonly process: string;
-  /** Milliseconds, monotonic. */
+  /** Monotonic time in milliseconds. */
   readonly time: number;
   readonly key: string;
   readonly kind: 'get' | 'put';
@@ -136,17 +133,16 @@ export interface CanaryEvent {
 
 export interface Judgement {
   readonly verdict: Exclude<CanaryVerdict, 'idle'>;
-  /** Operations that constrained it. */
+  /** Number of operations on which the verdict is based. */
   readonly checked: number;
   readonly explanation?: string;
 }
 
-/** Judges a history of one key, from its first operation on, as a linearizable register. */
+/** Checks the complete history of one key for linearizability. */
 export type Judge = (events: readonly CanaryEvent[]) => Judgement;
 
-/** Time, passed in. */
 export interface ConsoleClock {
-  /** Milliseconds since 1970. */
+  /** Returns Unix time in milliseconds. */
   wallMs(): number;
   monotonicMs(): number;
 }

@@ -1,17 +1,17 @@
-/** Why a level did not give all that it promises, in short sentences for whoever sees the share. */
+/** Explains why requests at a consistency level failed or received a weaker guarantee than usual. */
 import type { ErrorCode } from '../core/errors.js';
 import type { Level } from '../core/level.js';
 import { prefersConsistency, type Policy } from '../core/policy.js';
 import type { Guarantee } from '../core/receipt.js';
 import type { ShownCluster, LevelFigures } from './api.js';
 
-/** What receipts of this level vouch for while nothing is wrong. */
+/** Returns the guarantee that the level provides in a healthy cluster. */
 export function promiseOf(level: Level, policy: Policy): Guarantee {
   if (level === 'ONE') return 'eventual';
   return prefersConsistency(policy) ? 'linearizable' : 'quorum';
 }
 
-/** None where the level gave what it promises, or nothing was asked. */
+/** Returns one sentence per cause, or an empty list if no request fell short of the level's guarantee. */
 export function reasonsOf(
   level: Level,
   figures: LevelFigures,
@@ -22,30 +22,30 @@ export function reasonsOf(
   const refused = Object.keys(errors) as ErrorCode[];
   const weaker = [
     ...(degraded > 0
-      ? ['Where the level cannot be met, the nodes in reach answer: maybe with old data, as the receipt says.']
+      ? ['Too few replicas were reachable, so some responses are marked degraded and may be stale.']
       : []),
-    ...(settling && !isFull ? ['Nothing is called linearizable until the new policy is settled.'] : []),
+    ...(settling && !isFull ? ['No receipt claims linearizability until the policy change is complete.'] : []),
   ];
   const isOdd = level !== 'ONE' && weaker.length === 0;
   return [
     ...new Set(refused.map(failureReason)),
     ...weaker,
     ...(isOdd && !isFull
-      ? ['A key that was last written at ONE is called “quorum” until it is settled at QUORUM.']
+      ? ['A key last written at ONE gets the weaker “quorum” guarantee until it is written at QUORUM.']
       : []),
-    ...(isOdd && stale > 0 ? ['A stale read missed a write at ONE that had not reached the copies it asked.'] : []),
+    ...(isOdd && stale > 0 ? ['Some reads missed a write at ONE that had not yet reached the queried replicas.'] : []),
   ];
 }
 
 function failureReason(code: ErrorCode): string {
   switch (code) {
     case 'UNAVAILABLE':
-      return 'A node that cannot reach enough copies refuses, and nothing is written.';
+      return 'A node that cannot reach enough replicas rejects requests without writing.';
     case 'TIMEOUT':
     case 'OUTCOME_UNKNOWN':
-      return 'Some answers did not come in time: those writes may have happened or not.';
+      return 'Some requests timed out. Those writes may or may not have been applied.';
     case 'LEVEL_NOT_MET':
-      return 'Some writes happened, but on fewer copies than were asked for.';
+      return 'Some writes were applied on fewer replicas than requested.';
     default:
       return `Some calls failed with ${code}.`;
   }

@@ -1,20 +1,20 @@
-/** Pages that watch, by server-sent events. A bounded number of them; one that does not keep up is let go. */
+/** Streams updates to a limited number of pages as server-sent events, and disconnects pages that fall behind. */
 import type { ServerResponse } from 'node:http';
 import type { ConsoleView, EventName, SecondView } from './api.js';
 import type { Console } from './console.js';
 
 export const PAGES_MAX = 16;
-/** What may wait to be sent to one watcher. */
+/** Maximum number of unsent bytes per page. */
 const BACKLOG_BYTES_MAX = 2 * 1024 * 1024;
 const LAST_WORD_MS = 5_000;
 
 export class WatchingPages {
   readonly #responses = new Set<ServerResponse>();
 
-  /** `present`: what pages that come now are told by. */
+  /** `present` returns the console to which new pages subscribe. */
   constructor(private readonly present: () => Console) {}
 
-  /** False where there are too many already: nothing has been written then. */
+  /** Starts an event stream. Returns false, without writing a response, if the page limit is reached. */
   add(response: ServerResponse, headers: Readonly<Record<string, string>>): boolean {
     if (this.#responses.size >= PAGES_MAX) return false;
     this.#responses.add(response);
@@ -41,9 +41,9 @@ export class WatchingPages {
   #send(response: ServerResponse, name: EventName, data: unknown): void {
     if (response.destroyed || response.writableEnded) return;
     if (response.writableLength > BACKLOG_BYTES_MAX) {
-      const text = 'This page did not keep up with what it was told, so it was let go. Reload it.';
+      const text = 'This page did not keep up with updates and was disconnected. Reload it.';
       response.end(event('notice', { text }));
-      // One that takes nothing any more would be waited for as long as its connection is thought to live.
+      // A client that has stopped reading would otherwise hold the connection open indefinitely.
       return void setTimeout(() => response.destroy(), LAST_WORD_MS).unref();
     }
     response.write(event(name, data));

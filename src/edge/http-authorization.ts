@@ -1,7 +1,7 @@
-/** Who calls over HTTP: by `Bearer NAME:SECRET`, or by what browsers and curl ask for, a name and a password. */
+/** Parses the Authorization header: `Bearer NAME:SECRET` or Basic authentication. */
 import type { IncomingHttpHeaders } from 'node:http';
 
-/** The token, as nodes take it; undefined: nobody is named. */
+/** Returns the `NAME:SECRET` token, or undefined if the request has no credentials. */
 export function tokenIn({ authorization = '' }: IncomingHttpHeaders): string | undefined {
   const [, scheme = '', value = ''] = /^(bearer|basic) +(\S+)$/i.exec(authorization) ?? [];
   if (value === '') return undefined;

@@ -1,6 +1,6 @@
 /**
- * A port that speaks HTTPS where there are certificates. Plain HTTP is understood there as well, for this machine and for
- * what is no secret: whoever answers looks at its {@link Way}.
+ * Serves HTTP and, if certificates are configured, HTTPS on the same port. Handlers use {@link Way} to restrict plain
+ * HTTP to local clients and public routes.
  */
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerOptions } from 'node:http';
 import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
@@ -13,11 +13,11 @@ import { certificateOf, handOver, renewing } from './tls-front.js';
 
 export interface HttpPort {
   readonly port: number;
-  /** Takes no more, and cuts what is open after this time. */
+  /** Stops accepting connections, and closes the remaining ones after `graceMs`. */
   close(graceMs?: number): Promise<void>;
 }
 
-/** Resolves once it listens; rejects with the error of the socket, such as EADDRINUSE. */
+/** Starts listening. Rejects with the socket error, such as EADDRINUSE. */
 export async function openHttpPort(
   where: { readonly host: string; readonly port: number; readonly tls?: Tls | undefined },
   options: ServerOptions,
@@ -42,9 +42,9 @@ export async function openHttpPort(
   };
 }
 
-/** How a request has come. */
+/** Security properties of a request's connection. */
 export interface Way {
-  /** Whether it comes from this machine. */
+  /** Whether the client has a loopback address. */
   readonly isLocal: boolean;
   readonly isEncrypted: boolean;
 }

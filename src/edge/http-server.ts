@@ -1,11 +1,11 @@
-/** What every server of ours does alike: listen, answer, and close with what is open. */
+/** Shared server helpers for listening, responding and shutting down. */
 import type { Server, ServerResponse } from 'node:http';
 import type { AddressInfo, Server as TcpServer } from 'node:net';
 import { pipeline } from 'node:stream/promises';
 
 export const JSON_TYPE = 'application/json; charset=utf-8';
 
-/** Resolves with the port once it listens; rejects with the error of the socket, such as EADDRINUSE. */
+/** Starts listening and resolves with the port. Rejects with the socket error, such as EADDRINUSE. */
 export function listen(server: TcpServer, port: number, host: string): Promise<number> {
   return new Promise((resolve, reject) => {
     server.once('error', reject);
@@ -16,7 +16,7 @@ export function listen(server: TcpServer, port: number, host: string): Promise<n
   });
 }
 
-/** Takes no more, ends idle connections, and cuts the others once `graceMs` have passed; at once by default. */
+/** Stops accepting connections and closes idle ones. Closes the rest after `graceMs`. */
 export function close(server: Server, graceMs = 0): Promise<void> {
   return new Promise((resolve) => {
     const timer = setTimeout(() => server.closeAllConnections(), graceMs);
@@ -27,20 +27,20 @@ export function close(server: Server, graceMs = 0): Promise<void> {
   });
 }
 
-/** Node itself leaves out the body of an answer to a HEAD; the length is told all the same. */
+/** Sends a response. For HEAD requests, Node.js omits the body but keeps Content-Length. */
 export function send(
   response: ServerResponse,
   status: number,
   headers: Readonly<Record<string, string>>,
   body: string | Uint8Array,
 ): void {
-  // A 304 has no length: it would be that of the answer which is not sent.
+  // On a 304, Content-Length would have to describe the omitted body, so leave it out.
   const length = status === 304 ? {} : { 'content-length': Buffer.byteLength(body) };
   response.writeHead(status, { ...headers, ...length });
   response.end(body);
 }
 
-/** Sends what comes, no faster than it is read, until it ends or the reader has gone. */
+/** Streams a response with backpressure, until the source ends or the client disconnects. */
 export async function sendPieces(
   response: ServerResponse,
   status: number,

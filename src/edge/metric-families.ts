@@ -1,4 +1,4 @@
-/** Short forms of metric families. */
+/** Helpers that construct metric families. */
 import type { Labels, MetricFamily, Sample } from '../ports/metrics.js';
 
 export function gauge(name: string, help: string, value: number): MetricFamily {

@@ -1,13 +1,13 @@
-/** One port for those who speak TLS and those who do not, told apart by the first byte that they send. */
+/** Serves TLS and plaintext on one port by inspecting the first byte of each connection. */
 import type { Server, Socket } from 'node:net';
 import type { Server as TlsServer } from 'node:tls';
 import type { Tls } from '../ports/tls.js';
 
-/** The first byte that somebody sends who speaks TLS. */
+/** The first byte of a TLS handshake record. */
 const TLS_HANDSHAKE = 0x16;
 const LOOK_MS = 1_000;
 
-/** Hands a connection to whoever understands its first byte, which is to come in time. */
+/** Routes a connection to the TLS or plaintext server. Destroys it if no data arrives within `patienceMs`. */
 export function handOver(socket: Socket, plain: Server, secure: Server, patienceMs: number): void {
   const gone = (): void => void socket.destroy();
   socket.once('error', gone);
@@ -25,7 +25,7 @@ export function certificateOf({ cert, key }: Tls): { cert: Buffer; key: Buffer }
   return { cert: Buffer.from(cert), key: Buffer.from(key) };
 }
 
-/** Shows the certificate that the files hold now. */
+/** Polls the certificate files and installs a renewed certificate without a restart. */
 export function renewing(secure: TlsServer, tls: Tls): NodeJS.Timeout {
   let shown = tls.cert;
   const look = (): void => {

@@ -1,8 +1,8 @@
-/** A real Chromium, where one is installed. */
+/** Launches headless Chromium, if it is installed. */
 import { existsSync } from 'node:fs';
 import { chromium, type Browser } from 'playwright-core';
 
-/** Debian's package `chromium`, or whatever CHROMIUM names. */
+/** The CHROMIUM environment variable, or the path of Debian's package. */
 const EXECUTABLE = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
 const FLAGS = [
   '--headless',

@@ -9,7 +9,7 @@ import { receiptOf } from './scripted-cluster.js';
 const WAIT_MS = 60_000;
 const clock = { wallMs: () => Date.now(), monotonicMs: () => performance.now() };
 
-/** Callers of one register, or of one each, whose answers say this guarantee. */
+/** Creates a canary whose clients use one shared register or separate ones, with receipts claiming `guarantee`. */
 function canaryOver(isShared: boolean, guarantee: Guarantee): Canary {
   const shared = { value: undefined as unknown };
   const caller = (node: string): NodeCaller => {
@@ -40,19 +40,19 @@ async function judgedBy(canary: Canary, holds: () => boolean): Promise<boolean> 
   return isSo;
 }
 
-test('one register is found linearizable', async (t) => {
+test('the canary reports a shared register as linearizable', async (t) => {
   const canary = canaryOver(true, 'linearizable');
   t.true(await judgedBy(canary, () => canary.view().vouched >= 20));
   t.like(canary.view(), { claims: 'valid', plain: 'valid', failed: 0 });
 });
 
-test('two registers that are called linearizable are found out', async (t) => {
+test('the canary detects diverging replicas that claim linearizability', async (t) => {
   const canary = canaryOver(false, 'linearizable');
   t.true(await judgedBy(canary, () => canary.view().claims === 'invalid'));
   t.truthy(canary.view().explanation);
 });
 
-test('two registers that are called eventual keep their word, and are shown not to be one', async (t) => {
+test('diverging replicas that claim eventual consistency fail only the full-history check', async (t) => {
   const canary = canaryOver(false, 'eventual');
   t.true(await judgedBy(canary, () => canary.view().plain === 'invalid'));
   t.is(canary.view().claims, 'idle');

@@ -1,4 +1,4 @@
-/** A console on a real cluster whose links can be cut, for tests that look at it through a browser. */
+/** Starts a console on a real cluster with fault-injection proxies. */
 import { startChaosCluster, type ChaosCluster } from '../../chaos/chaos-cluster.js';
 import { readClusterFile } from '../../src/adapters/cluster-file/cluster-file.js';
 import { startConsole } from '../../src/bin/console/start-console.js';

@@ -32,7 +32,7 @@ async function serve(t: ExecutionContext, cluster = new ScriptedCluster()) {
   return { server, port, cluster, ask, control };
 }
 
-/** With the headers as they are given: browsers and fetch would not let a test choose Host and Origin. */
+/** Sends a request with arbitrary headers. `fetch` does not allow setting Host. */
 function send(
   port: number,
   path: string,
@@ -50,19 +50,19 @@ function send(
   });
 }
 
-test('the address holds the token where browsers send it to nobody', async (t) => {
+test('the console URL carries the token in its fragment', async (t) => {
   const { server, port } = await serve(t);
   t.is(server.url, `http://127.0.0.1:${port}/#token=${TOKEN}`);
 });
 
-test('the page and all it needs come from here, under a policy that forbids the rest', async (t) => {
+test('all page assets are served locally under a strict content security policy', async (t) => {
   const { ask } = await serve(t);
   const page = await ask('/');
   t.is(page.status, 200);
   const csp = String(page.headers['content-security-policy']);
   t.regex(csp, /default-src 'none'.*script-src 'self'/);
   t.notRegex(csp, /unsafe/);
-  t.notRegex(page.body, /<script(?![^>]*\bsrc=)|\son\w+=|\sstyle=|https?:/, 'nothing inline, nothing from elsewhere');
+  t.notRegex(page.body, /<script(?![^>]*\bsrc=)|\son\w+=|\sstyle=|https?:/, 'no inline code or external URLs');
   const named = [...page.body.matchAll(/(?:src|href)="(\/[^"]+)"/g)].map(([, path]) => path!);
   t.true(named.length >= 5);
   for (const path of named) t.is((await ask(path)).status, 200, path);
@@ -83,7 +83,7 @@ test('every module that the page loads is served', async (t) => {
   t.true(seen.size > 5);
 });
 
-test('nothing else on the disk can be asked for', async (t) => {
+test('files outside the asset list are not served', async (t) => {
   const { ask } = await serve(t);
   for (const path of [
     '/page/../console.js',
@@ -96,12 +96,12 @@ test('nothing else on the disk can be asked for', async (t) => {
   }
 });
 
-test('the token is told by no answer', async (t) => {
+test('responses never contain the token', async (t) => {
   const { ask } = await serve(t);
   for (const path of ['/', '/api/state', '/page/main.js']) t.false((await ask(path)).body.includes(TOKEN), path);
 });
 
-test('a call with the token is carried out and answered with the new picture', async (t) => {
+test('an authorized control request is applied and returns the updated view', async (t) => {
   const { control, cluster } = await serve(t);
   const { status, body } = await control({ do: 'cut', a: 'n1', b: 'n2' });
   t.is(status, 200);
@@ -112,15 +112,15 @@ test('a call with the token is carried out and answered with the new picture', a
 
 const REFUSED: readonly (readonly [why: string, status: number, headers: Readonly<Record<string, string>>])[] = [
   ['no token', 401, { [TOKEN_HEADER]: '' }],
-  ['another token', 401, { [TOKEN_HEADER]: 'guess' }],
-  ['another page', 403, { origin: 'http://evil.example' }],
-  ['another site, by what the browser says', 403, { 'sec-fetch-site': 'cross-site' }],
-  ['a foreign name', 421, { host: 'evil.example' }],
-  ['a form', 415, { 'content-type': 'application/x-www-form-urlencoded' }],
+  ['a wrong token', 401, { [TOKEN_HEADER]: 'guess' }],
+  ['a foreign Origin', 403, { origin: 'http://evil.example' }],
+  ['a cross-site Sec-Fetch-Site header', 403, { 'sec-fetch-site': 'cross-site' }],
+  ['an unknown Host', 421, { host: 'evil.example' }],
+  ['a form content type', 415, { 'content-type': 'application/x-www-form-urlencoded' }],
 ];
 
 for (const [why, expected, headers] of REFUSED) {
-  test(`refused, and nothing done: ${why}`, async (t) => {
+  test(`a control request with ${why} is rejected without effect`, async (t) => {
     const { control, cluster } = await serve(t);
     const { status, body, headers: said } = await control({ do: 'kill', node: 'n1' }, headers);
     t.is(status, expected);
@@ -130,7 +130,7 @@ for (const [why, expected, headers] of REFUSED) {
   });
 }
 
-test('a preflight of another page gets no permission', async (t) => {
+test('a CORS preflight request is denied', async (t) => {
   const { ask, cluster } = await serve(t);
   const headers = { origin: 'http://evil.example', 'access-control-request-method': 'POST' };
   const { status, headers: said } = await ask('/api/control', headers, 'OPTIONS');
@@ -139,14 +139,14 @@ test('a preflight of another page gets no permission', async (t) => {
   t.deepEqual(cluster.asked, []);
 });
 
-test('state is changed by POST alone', async (t) => {
+test('/api/control accepts only POST, and /api/state rejects it', async (t) => {
   const { ask, cluster } = await serve(t);
   for (const method of ['GET', 'PUT', 'DELETE']) t.is((await ask('/api/control', {}, method)).status, 405);
   t.is((await ask('/api/state', {}, 'POST')).status, 405);
   t.deepEqual(cluster.asked, []);
 });
 
-test('what cannot be understood is refused with a reason, and nothing is done', async (t) => {
+test('invalid control requests are rejected with a reason and have no effect', async (t) => {
   const { control, cluster, ask } = await serve(t);
   const bodies = [
     null,
@@ -172,14 +172,14 @@ test('what cannot be understood is refused with a reason, and nothing is done', 
   t.deepEqual(cluster.asked, []);
 });
 
-test('where links are direct they cannot be cut, and the answer says how to start', async (t) => {
+test('cutting a link without proxies fails with a hint to use --chaos', async (t) => {
   const { control } = await serve(t, new ScriptedCluster({ canCut: false }));
   const { status, body } = await control({ do: 'partition', apart: ['n1'] });
   t.is(status, 400);
   t.regex(body, /--chaos/);
 });
 
-test('a bounded number of pages may watch, and one that leaves makes room', async (t) => {
+test('the number of event streams is limited, and closing one frees a slot', async (t) => {
   const { port, ask } = await serve(t);
   const open = (): Promise<{ status: number; leave: () => void }> =>
     new Promise((resolve, reject) => {

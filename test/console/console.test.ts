@@ -23,14 +23,14 @@ function inForce({ faults }: ConsoleView): string[] {
     .sort();
 }
 
-test('nodes drawn apart lose their links to the others and keep those between themselves', async (t) => {
+test('a partition cuts only the links between its sides', async (t) => {
   const { console } = started(t);
   await console.control({ do: 'partition', apart: ['n1'] });
   t.deepEqual(linkStates(console.view()), { 'n1-n2': 'cut', 'n1-n3': 'cut', 'n2-n3': 'up' });
   t.like(console.view(), { sides: [['n1'], ['n2', 'n3']], apart: ['n1'] });
 });
 
-test('a drawn partition is moved on, and joined again', async (t) => {
+test('a partition can be changed and removed', async (t) => {
   const { console } = started(t);
   await console.control({ do: 'partition', apart: ['n1'] });
   await console.control({ do: 'partition', apart: ['n2', 'n3'] });
@@ -39,13 +39,13 @@ test('a drawn partition is moved on, and joined again', async (t) => {
   t.deepEqual(linkStates(console.view()), { 'n1-n2': 'up', 'n1-n3': 'up', 'n2-n3': 'up' });
 });
 
-test('all nodes drawn apart from nobody are no partition', async (t) => {
+test('isolating all nodes together creates no partition', async (t) => {
   const { console } = started(t);
   await console.control({ do: 'partition', apart: ['n1', 'n2', 'n3'] });
   t.deepEqual(console.view().apart, []);
 });
 
-test('what somebody else does to the cluster is shown like what is done here, and ends when it is over', async (t) => {
+test('faults injected outside the console are shown until they end', async (t) => {
   const { console, cluster } = started(t);
   cluster.hurt('n2', 'n3', '100 KB/s');
   cluster.states.set('n1', 'paused');
@@ -59,7 +59,7 @@ test('what somebody else does to the cluster is shown like what is done here, an
   t.deepEqual(inForce(await console.freshView()), []);
 });
 
-test('a heal takes back everything, whoever did it', async (t) => {
+test('healing removes all faults, including those injected outside the console', async (t) => {
   const { console, cluster } = started(t);
   await console.control({ do: 'partition', apart: ['n1'] });
   await console.control({ do: 'pause', node: 'n2' });
@@ -76,7 +76,7 @@ test('a heal takes back everything, whoever did it', async (t) => {
   t.like(console.view(), { apart: [], nodes: NODES.map((id) => ({ id, state: 'up' })) });
 });
 
-test('a fault that fails is reported, and not shown as if it were there', async (t) => {
+test('a failed fault injection is reported and not shown as active', async (t) => {
   const cluster = new ScriptedCluster();
   cluster.links!.cut = () => Promise.reject(new Error('no proxy'));
   const { console } = started(t, cluster);
@@ -84,7 +84,7 @@ test('a fault that fails is reported, and not shown as if it were there', async 
   t.deepEqual(inForce(console.view()), []);
 });
 
-test('while somebody watches the callers ask, and every level is summed up', async (t) => {
+test('with a listener, the load runs and produces statistics for every level', async (t) => {
   const { console } = started(t);
   const leave = console.listen({ view: () => undefined, second: () => undefined });
   const isSeen = await waitUntil(() => {
@@ -104,7 +104,7 @@ test('the policy and its change are shown', async (t) => {
   t.is(console.view().faults.at(-1)?.label, 'policy → PA/EL');
 });
 
-test('a policy that somebody else changed is marked on the charts for a moment', async (t) => {
+test('a policy change made outside the console is marked on the charts', async (t) => {
   const { console, cluster } = started(t);
   await console.freshView();
   cluster.policyNow = 'PA/EC';

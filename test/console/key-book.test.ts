@@ -1,21 +1,21 @@
 import test from 'ava';
 import { KeyBook } from '../../src/console/key-book.js';
 
-test('a read that shows the newest acknowledged write is fresh', (t) => {
+test('a read that returns the newest acknowledged write is fresh', (t) => {
   const book = new KeyBook();
   const number = book.beginWrite('k')!;
   book.endWrite('k', number, true, 100);
   t.is(book.lagOf('k', number, book.newest('k'), 150), undefined);
 });
 
-test('a stale read is behind by the acknowledged writes that it missed, since the first of them', (t) => {
+test('the lag of a stale read is the number of missed writes and the age of the oldest', (t) => {
   const book = new KeyBook();
   for (const atMs of [100, 200, 300]) book.endWrite('k', book.beginWrite('k')!, true, atMs);
   t.deepEqual(book.lagOf('k', 1, book.newest('k'), 350), { versions: 2, ms: 150 });
   t.deepEqual(book.lagOf('k', 0, book.newest('k'), 350), { versions: 3, ms: 250 });
 });
 
-test('what was acknowledged after the read began is not held against it', (t) => {
+test('a write acknowledged after a read started does not make that read stale', (t) => {
   const book = new KeyBook();
   book.endWrite('k', book.beginWrite('k')!, true, 100);
   const newest = book.newest('k');
@@ -23,15 +23,15 @@ test('what was acknowledged after the read began is not held against it', (t) =>
   t.is(book.lagOf('k', 1, newest, 150), undefined);
 });
 
-test('a write that failed or whose outcome is unknown need not be shown', (t) => {
+test('a read may miss an unacknowledged write without being stale', (t) => {
   const book = new KeyBook();
   book.endWrite('k', book.beginWrite('k')!, true, 100);
   book.endWrite('k', book.beginWrite('k')!, false, 200);
   t.is(book.newest('k'), 1);
-  t.is(book.lagOf('k', 2, 1, 300), undefined, 'but it may be');
+  t.is(book.lagOf('k', 2, 1, 300), undefined, 'a read may also return the unacknowledged write');
 });
 
-test('a key has one write under way at most', (t) => {
+test('a key has at most one write in flight', (t) => {
   const book = new KeyBook();
   const number = book.beginWrite('k')!;
   t.is(book.beginWrite('k'), undefined);

@@ -1,4 +1,4 @@
-/** What the console says of real nodes that do not vote yet. */
+/** Tests how the console displays recovering and joining nodes of a real cluster. */
 import test, { type ExecutionContext } from 'ava';
 import { loseDisk } from '../../chaos/index.js';
 import type { ConsoleView, NodeView } from '../../src/console/api.js';
@@ -20,7 +20,7 @@ async function start(t: ExecutionContext) {
 test.serial('a node whose disk was lost is shown as learning, with the reason, until it votes', async (t) => {
   const { cluster, shown, shows } = await start(t);
   await (await cluster.connect()).put('key', 'value', { level: 'ALL' });
-  // Without n2 it cannot finish.
+  // Kill n2 so that n3 cannot finish recovering.
   const lost = loseDisk(cluster, 'n3');
   await Promise.all([cluster.kill('n2'), lost.inject()]);
   await lost.heal();
@@ -33,7 +33,7 @@ test.serial('a node whose disk was lost is shown as learning, with the reason, u
 
 test.serial('a new node is shown as joining until it has its keys', async (t) => {
   const { cluster, shown, shows } = await start(t);
-  // Without n2 no key moves.
+  // Kill n2 so that the rebalance cannot proceed.
   await cluster.kill('n2');
   const adding = cluster.add();
   await shows('n4', 'joining');

@@ -2,7 +2,7 @@ import test from 'ava';
 import { LevelStats } from '../../src/console/level-stats.js';
 import { receiptOf } from './scripted-cluster.js';
 
-test('what was measured before nobody watched is not taken for the last ten seconds', (t) => {
+test('the ten-second summary excludes samples from before a long pause', (t) => {
   const stats = new LevelStats();
   stats.answered('QUORUM', receiptOf(), 500);
   stats.closeSecond(1_000);

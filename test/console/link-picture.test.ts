@@ -4,7 +4,7 @@ import type { LinkFault } from '../../src/console/ports.js';
 
 const NODES = ['n1', 'n2', 'n3', 'n4'];
 
-/** `n1 > n2 cut`, or `n1 | n2 cut` for both directions. */
+/** Parses faults written as `n1 > n2 cut` (one direction) or `n1 | n2 cut` (both). */
 function pictured(...faults: readonly string[]): LinkPicture {
   const parsed = faults.flatMap((fault): LinkFault[] => {
     const [, a = '', way, b = '', text = ''] = /^(\S+) ([>|]) (\S+) (.*)$/.exec(fault)!;
@@ -14,7 +14,7 @@ function pictured(...faults: readonly string[]): LinkPicture {
   return new LinkPicture(NODES, parsed);
 }
 
-test('nothing is wrong where nothing was done', (t) => {
+test('a cluster without link faults has one side and no labels', (t) => {
   const picture = pictured();
   t.deepEqual(picture.sides, [NODES]);
   t.deepEqual(picture.labels(), []);
@@ -22,7 +22,7 @@ test('nothing is wrong where nothing was done', (t) => {
   t.is(picture.between('n1', 'n2'), undefined);
 });
 
-test('a partition is who still reaches whom, over others too', (t) => {
+test('indirectly connected nodes are on the same side of a partition', (t) => {
   const ring = pictured('n1 | n3 cut', 'n2 | n4 cut');
   t.deepEqual(ring.sides, [NODES]);
   t.deepEqual(ring.labels(), ['n1—n3, n2—n4 cut']);
@@ -30,20 +30,20 @@ test('a partition is who still reaches whom, over others too', (t) => {
   t.deepEqual(split.labels(), ['n1 n2 | n3 n4', 'n1—n2 +20 ms']);
 });
 
-test('the nodes that somebody drew apart are the ones shown apart; else the smaller sides', (t) => {
+test('the nodes chosen by the operator are drawn as isolated, or otherwise the smaller sides', (t) => {
   const alone = pictured('n2 | n1 cut', 'n2 | n3 cut', 'n2 | n4 cut');
   t.deepEqual(alone.apart([]), ['n2']);
   t.deepEqual(alone.apart(['n1', 'n3', 'n4']), ['n1', 'n3', 'n4']);
-  t.deepEqual(alone.apart(['n1']), ['n2'], 'it was healed and cut elsewhere meanwhile');
+  t.deepEqual(alone.apart(['n1']), ['n2'], 'an outdated choice is ignored');
 });
 
-test('one direction is told from both, and what is cut is not called slow', (t) => {
+test('one-way faults show their direction, and a cut hides latency', (t) => {
   t.deepEqual(pictured('n1 > n2 cut').between('n2', 'n1'), { isCut: true, text: 'n1 > n2 cut' });
   t.deepEqual(pictured('n1 | n2 +5 ms', 'n1 | n2 cut').between('n1', 'n2'), { isCut: true, text: 'cut' });
   t.deepEqual(pictured('n1 > n2 cut').labels(), ['n1 > n2 cut']);
 });
 
-test('links that suffer the same are named together: a node, every link, clients', (t) => {
+test('links with the same fault share one label', (t) => {
   const slow = ['n1 | n2 +200 ms', 'n1 | n3 +200 ms', 'n1 | n4 +200 ms'];
   t.deepEqual(pictured(...slow).labels(), ['n1 +200 ms']);
   const all = [...slow, 'n2 | n3 +200 ms', 'n2 | n4 +200 ms', 'n3 | n4 +200 ms'];
@@ -51,7 +51,7 @@ test('links that suffer the same are named together: a node, every link, clients
   t.deepEqual(pictured('clients | n2 cut').labels(), ['n2—clients cut']);
 });
 
-test('a node is slow where each of its links is, both ways: by the least of them', (t) => {
+test('the delay of a node is the minimum over its links in both directions', (t) => {
   const picture = pictured('n1 | n2 +300 ms', 'n1 | n3 +100 ms', 'n1 | n4 +100 ms');
   t.is(picture.slowMsOf('n1'), 100);
   t.is(picture.slowMsOf('n2'), 0);

@@ -1,6 +1,6 @@
 /**
- * The console in a real Chromium, on a real cluster whose links can be cut. What is seen is written to
- * dist/screenshots for a person to look at. Where there is no browser, each of these is reported as skipped.
+ * Tests the console in Chromium against a real cluster, and saves screenshots to dist/screenshots. The tests are
+ * skipped if Chromium is not installed.
  */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -13,16 +13,16 @@ import { hasBrowser, launchBrowser } from './browser.js';
 import { startChaosConsole, type ChaosConsole } from './chaos-console.js';
 
 const SCREENSHOTS = fileURLToPath(new URL('../../screenshots/', import.meta.url));
-/** What must happen at all, on however busy a machine. */
+/** Generous timeout, to allow for slow machines. */
 const WAIT_MS = 60_000;
 const MINUTES_5 = 300_000;
 const SEEN_WITHIN_MS = 2_000;
-/** A machine that is busy with something else may miss it now and then. */
+/** The timing check is retried, because a busy machine can miss the limit. */
 const ATTEMPTS = 5;
 
 type Body = (t: ExecutionContext) => Promise<void>;
 
-/** Skipped by its name where there is no browser. */
+/** Declares a serial test that is skipped if no browser is installed. */
 function withBrowser(title: string, body: Body): void {
   const declare = hasBrowser ? test.serial : test.serial.skip;
   declare(title, (t) => {
@@ -46,7 +46,7 @@ test.after.always(async () => {
   await Promise.allSettled([browser.close(), running.stop()]);
 });
 
-/** A new page of the console that has been told the state of the cluster, and what went wrong in it. */
+/** Opens the console and waits for the cluster state. `problems` collects browser errors. */
 async function open(
   options: {
     readonly width?: number;
@@ -66,7 +66,7 @@ async function open(
   page.on('pageerror', (error) => problems.push(error.message));
   page.on('requestfailed', (request) => problems.push(`${request.url()} failed`));
   page.on('request', (request) => {
-    if (new URL(request.url()).hostname !== '127.0.0.1') problems.push(`${request.url()} is not from here`);
+    if (new URL(request.url()).hostname !== '127.0.0.1') problems.push(`${request.url()} is an external URL`);
   });
   await page.goto(token ? running.url : running.url.replace(/#.*/, ''));
   await page.locator('.node.up').nth(2).waitFor();
@@ -82,7 +82,7 @@ async function heal(page: Page): Promise<void> {
   await page.locator('#health.good').waitFor();
 }
 
-/** Clicks and tells, by the clock of the page, how long it took until there is something there. */
+/** Clicks an element and returns the milliseconds until `appears` matches, measured in the page. */
 function clickAndWait(page: Page, click: string, appears: string): Promise<number> {
   return page.evaluate(`new Promise((resolve) => {
     const before = performance.now();
@@ -94,13 +94,13 @@ function clickAndWait(page: Page, click: string, appears: string): Promise<numbe
   })`);
 }
 
-/** Waits until the expression is true in the page. Asked from here: the page's own policy forbids it to evaluate text. */
+/** Polls an expression from the test process, because the page's content security policy forbids eval. */
 async function holds(page: Page, expression: string): Promise<void> {
   const isSo = await waitUntil(async () => page.evaluate<boolean>(expression), WAIT_MS);
-  if (!isSo) throw new Error(`It never held in the page: ${expression}`);
+  if (!isSo) throw new Error(`Timed out waiting for: ${expression}`);
 }
 
-withBrowser('the page loads without errors, from here alone, and the token leaves the address', async (t) => {
+withBrowser('the page loads without errors or external requests, and removes the token from the URL', async (t) => {
   const { page, problems, close } = await open();
   t.is(await page.title(), 'Fulcrum console');
   t.notRegex(page.url(), /token/);
@@ -108,13 +108,13 @@ withBrowser('the page loads without errors, from here alone, and the token leave
   t.is(await page.locator('.link').count(), 3);
   await page.locator('[data-level=QUORUM] .meter.latency b', { hasText: 'ms' }).waitFor();
   await page.locator('#canary .valid').waitFor();
-  await page.locator('[data-level=ALL] .would', { hasText: 'would' }).first().waitFor();
+  await page.locator('[data-level=ALL] .would', { hasText: 'est.' }).first().waitFor();
   await shoot(page, 'healthy-light');
   t.deepEqual(problems, []);
   await close();
 });
 
-withBrowser('the charts move', async (t) => {
+withBrowser('the charts update continuously', async (t) => {
   const { page, close } = await open();
   const drawn = 'document.querySelector("#chart-latency canvas").toDataURL()';
   const before = await page.evaluate<string>(drawn);
@@ -125,28 +125,25 @@ withBrowser('the charts move', async (t) => {
   t.pass();
 });
 
-withBrowser(
-  'cutting a link by clicking it changes the picture within two seconds, and so does mending it',
-  async (t) => {
-    const { page, problems, close } = await open();
-    const took: number[] = [];
-    for (let attempt = 0; attempt < ATTEMPTS && !took.some((ms) => ms < SEEN_WITHIN_MS); attempt += 1) {
-      await heal(page);
-      took.push(await clickAndWait(page, '[data-link=n1-n2] .touch', '[data-link=n1-n2].cut'));
-    }
-    t.log(`cut after ${took.map(Math.round).join(', ')} ms`);
-    t.true(took.some((ms) => ms < SEEN_WITHIN_MS));
-    await page.locator('.fault:not(.over)').waitFor({ state: 'attached' });
-    await page.locator('#health', { hasText: 'cut' }).waitFor();
-    await shoot(page, 'link-cut');
-    await clickAndWait(page, '[data-link=n1-n2] .touch', '[data-link=n1-n2]:not(.cut)');
-    await page.locator('#health.good').waitFor();
-    t.deepEqual(problems, []);
-    await close();
-  },
-);
+withBrowser('clicking a link cuts it within two seconds, and a second click restores it', async (t) => {
+  const { page, problems, close } = await open();
+  const took: number[] = [];
+  for (let attempt = 0; attempt < ATTEMPTS && !took.some((ms) => ms < SEEN_WITHIN_MS); attempt += 1) {
+    await heal(page);
+    took.push(await clickAndWait(page, '[data-link=n1-n2] .touch', '[data-link=n1-n2].cut'));
+  }
+  t.log(`cut after ${took.map(Math.round).join(', ')} ms`);
+  t.true(took.some((ms) => ms < SEEN_WITHIN_MS));
+  await page.locator('.fault:not(.over)').waitFor({ state: 'attached' });
+  await page.locator('#health', { hasText: 'cut' }).waitFor();
+  await shoot(page, 'link-cut');
+  await clickAndWait(page, '[data-link=n1-n2] .touch', '[data-link=n1-n2]:not(.cut)');
+  await page.locator('#health.good').waitFor();
+  t.deepEqual(problems, []);
+  await close();
+});
 
-withBrowser('a node dragged out is a partition, its callers are refused under PC, and a heal clears it', async (t) => {
+withBrowser('dragging a node out isolates it, and its requests fail under PC until healed', async (t) => {
   const { page, problems, close } = await open();
   const box = (await page.locator('[data-node=n1] .body').boundingBox())!;
   const [x, y] = [box.x + box.width / 2, box.y + box.height / 2];
@@ -177,21 +174,21 @@ withBrowser('the policy switch works, both ways', async (t) => {
   await close();
 });
 
-withBrowser('a node is paused and let go on by the keyboard alone', async (t) => {
+withBrowser('a node can be paused and resumed with the keyboard', async (t) => {
   const { page, close } = await open();
   await page.locator('[data-node=n3]').focus();
   await page.keyboard.press('Enter');
   await page.getByRole('button', { name: 'Pause' }).focus();
   await page.keyboard.press('Enter');
   await page.locator('[data-node=n3].paused').waitFor();
-  await page.getByRole('button', { name: 'Go on' }).press('Enter');
+  await page.getByRole('button', { name: 'Resume' }).press('Enter');
   await page.locator('[data-node=n3].up').waitFor();
   await page.locator('#health.good').waitFor();
   await close();
   t.pass();
 });
 
-withBrowser('a node that has lost its disk is seen to learn, and says why', async (t) => {
+withBrowser('a node that lost its disk is shown as learning, with the reason', async (t) => {
   const { page, close } = await open();
   const { cluster } = running;
   const lost = loseDisk(cluster, 'n3');
@@ -206,20 +203,20 @@ withBrowser('a node that has lost its disk is seen to learn, and says why', asyn
   await close();
 });
 
-withBrowser('the load is stopped and started, and its level chosen', async (t) => {
+withBrowser('the load form stops and starts the load and sets its level', async (t) => {
   const { page, close } = await open();
   await page.locator('#load-level').selectOption('ONE');
   await holds(page, `fetch('/api/state').then((answer) => answer.json()).then(({ load }) => load.level === 'ONE')`);
   await page.locator('#load-level').selectOption('EACH');
   await page.locator('#load-running').uncheck();
-  await page.locator('#levels-note', { hasText: 'nothing asks' }).waitFor();
+  await page.locator('#levels-note', { hasText: 'no traffic' }).waitFor();
   await page.locator('#load-running').check();
   await page.locator('#levels-note', { hasText: 'ten seconds' }).waitFor();
   await close();
   t.pass();
 });
 
-withBrowser('a page without the token may look but not touch, and is told why', async (t) => {
+withBrowser('a page without the token is read-only and explains why', async (t) => {
   const { page, close } = await open({ token: false });
   await page.locator('#toast', { hasText: 'with its token' }).waitFor();
   await page.locator('[data-link=n1-n2] .touch').dispatchEvent('click');
@@ -229,7 +226,7 @@ withBrowser('a page without the token may look but not touch, and is told why', 
   await close();
 });
 
-withBrowser('everything that can be pressed has a name and can be reached with the Tab key', async (t) => {
+withBrowser('controls have accessible names and are reachable with the Tab key', async (t) => {
   const { page, close } = await open();
   const nameless = await page.evaluate<string[]>(`[...document.querySelectorAll('button, [role=button], input, select')]
     .filter((one) => one.checkVisibility())
@@ -258,10 +255,10 @@ for (const [name, width, height, dark] of [
   ['phone', 390, 844, false],
   ['phone-dark', 390, 844, true],
 ] as const) {
-  withBrowser(`nothing sticks out sideways, and no figure is cut short: ${name}`, async (t) => {
+  withBrowser(`the layout has no horizontal overflow or clipped text: ${name}`, async (t) => {
     const { page, problems, close } = await open({ width, height, dark });
     await page.locator('#canary .verdict').waitFor();
-    await page.locator('[data-level=ALL] .would', { hasText: 'would' }).first().waitFor();
+    await page.locator('[data-level=ALL] .would', { hasText: 'est.' }).first().waitFor();
     t.true((await page.evaluate<number>('document.documentElement.scrollWidth - innerWidth')) <= 0);
     const cutShort = await page.evaluate<
       string[]
@@ -280,7 +277,7 @@ for (const [name, width, height, dark] of [
   });
 }
 
-withBrowser('what is done to the cluster elsewhere is shown here, and healed here', async (t) => {
+withBrowser('the page shows and heals faults injected outside the console', async (t) => {
   const { page, close } = await open();
   await running.cluster.partition('n2 | n1 n3');
   await running.cluster.latency('n1', 'n3', 30);
@@ -289,18 +286,18 @@ withBrowser('what is done to the cluster elsewhere is shown here, and healed her
   await heal(page);
   t.deepEqual(await running.cluster.toxics(), []);
   await page.locator('[data-node=n2]').click();
-  await page.getByRole('button', { name: 'Set apart' }).click();
+  await page.getByRole('button', { name: 'Isolate' }).click();
   await page.locator('#health', { hasText: 'Partition' }).waitFor();
   await running.cluster.heal();
   await page.locator('#health.good').waitFor();
   await close();
 });
 
-withBrowser('a browser that is closed in the middle of the tour leaves no broken cluster behind', async (t) => {
+withBrowser('closing the browser during the tour restores the cluster', async (t) => {
   const { page, close } = await open();
   await page.locator('#tour-open').click();
   await page.getByRole('button', { name: '4. The same cut under PA' }).click();
-  await page.getByRole('button', { name: 'Do it' }).click();
+  await page.getByRole('button', { name: 'Run step' }).click();
   await page.locator('.tour .facts li').first().waitFor();
   t.is((await running.cluster.toxics()).length, 4);
   await close();
@@ -311,11 +308,11 @@ withBrowser('a browser that is closed in the middle of the tour leaves no broken
   await after.close();
 });
 
-withBrowser('the guided tour takes its six steps on the real cluster', async (t) => {
+withBrowser('the guided tour runs all six steps on a real cluster', async (t) => {
   const { page, problems, close } = await open();
   await page.locator('#tour-open').click();
   for (let step = 1; step <= 6; step += 1) {
-    await page.getByRole('button', { name: 'Do it' }).click();
+    await page.getByRole('button', { name: 'Run step' }).click();
     await page.locator('.tour .facts li').first().waitFor();
     await page.locator('.tour .button.strong', { hasText: step < 6 ? 'Next' : 'Done' }).waitFor();
     await shoot(page, `tour-${step}`);

@@ -15,7 +15,7 @@ function figures(receipts: readonly Partial<Receipt>[], errors: readonly ErrorCo
   return stats.closeSecond(0).levels.QUORUM;
 }
 
-test('what a level promises needs no reason', (t) => {
+test('no explanation is shown if a level meets its usual guarantee', (t) => {
   t.deepEqual(reasonsOf('QUORUM', figures([]), SETTLED), []);
   t.deepEqual(reasonsOf('QUORUM', figures([{}, {}]), SETTLED), []);
   t.deepEqual(reasonsOf('ONE', figures([{ guarantee: 'eventual' }]), SETTLED), []);
@@ -23,17 +23,23 @@ test('what a level promises needs no reason', (t) => {
   t.is(promiseOf('ALL', 'PC/EL'), 'quorum');
 });
 
-test('a share of linearizable answers below all is explained where it is seen', (t) => {
+test('non-linearizable QUORUM responses are attributed to earlier writes at ONE', (t) => {
   const [reason, ...more] = reasonsOf('QUORUM', figures([{}, {}, { guarantee: 'quorum' }]), SETTLED);
   t.regex(reason ?? '', /last written at ONE/);
   t.deepEqual(more, []);
 });
 
-test('the cause that is known is named: a partition, a policy that is being settled, refusals', (t) => {
+test('degraded responses, policy changes and errors each have an explanation', (t) => {
   const degraded = figures([{ guarantee: 'eventual', degraded: true }]);
-  t.regex(reasonsOf('QUORUM', degraded, { policy: 'PA/EC', settling: false }).join(), /^Where the level cannot be met/);
+  t.regex(
+    reasonsOf('QUORUM', degraded, { policy: 'PA/EC', settling: false }).join(),
+    /^Too few replicas were reachable/,
+  );
   const weak = figures([{ guarantee: 'quorum' }]);
-  t.regex(reasonsOf('QUORUM', weak, { policy: 'PC/EC', settling: true }).join(), /^Nothing .* until the new policy/);
+  t.regex(
+    reasonsOf('QUORUM', weak, { policy: 'PC/EC', settling: true }).join(),
+    /^No receipt .* until the policy change/,
+  );
   t.regex(reasonsOf('QUORUM', figures([{}], ['UNAVAILABLE']), SETTLED).join(), /^A node that cannot reach enough/);
   t.is(reasonsOf('QUORUM', figures([{}], ['TIMEOUT', 'OUTCOME_UNKNOWN']), SETTLED).length, 1);
 });

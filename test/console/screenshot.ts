@@ -1,4 +1,4 @@
-/** `npm run screenshot`: docs/console.png, the console a while after one node was drawn apart under PA. */
+/** `npm run screenshot`: regenerates docs/console.png, showing one isolated node under PA/EC. */
 import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -7,7 +7,7 @@ import { startChaosConsole } from './chaos-console.js';
 
 const TARGET = fileURLToPath(new URL('../../../docs/console.png', import.meta.url));
 const VIEWPORT = { width: 1400, height: 860 };
-/** How long each part of the story is let run, so that the charts tell it. */
+/** Durations of the healthy and partitioned phases, long enough to be visible in the charts. */
 const HEALTHY_MS = 30_000;
 const CUT_MS = 25_000;
 
@@ -20,7 +20,7 @@ try {
   await page.locator('[data-policy="PA/EC"]').click();
   await page.locator('[data-policy="PA/EC"][aria-checked=true]').waitFor();
   await page.locator('[data-node=n1]').click();
-  await page.getByRole('button', { name: 'Set apart' }).click();
+  await page.getByRole('button', { name: 'Isolate' }).click();
   await page.waitForTimeout(CUT_MS);
   await mkdir(dirname(TARGET), { recursive: true });
   await page.screenshot({ path: TARGET });

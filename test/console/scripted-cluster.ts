@@ -1,4 +1,4 @@
-/** A cluster made of this test's own answers, and the clock and chance that go with it. */
+/** An in-memory fake cluster and the other dependencies for console tests. */
 import type { ConsoleParts } from '../../src/console/console.js';
 import type {
   NodeCaller,
@@ -20,7 +20,7 @@ export class ScriptedCluster implements ConsoleCluster {
   readonly name = 'scripted';
   readonly replicas = 3;
   readonly nodes = NODES.map((id, index) => ({ id, address: `127.0.0.1:${7401 + index}` }));
-  /** What was asked of it, in order. */
+  /** The actions received, in order. */
   readonly asked: string[] = [];
   readonly states = new Map<string, NodeObservation['state']>(NODES.map((id) => [id, 'up']));
   policyNow: Policy = 'PC/EC';
@@ -32,7 +32,7 @@ export class ScriptedCluster implements ConsoleCluster {
     this.links = options.canCut ? this.#scriptedLinks() : undefined;
   }
 
-  /** From now on, whoever did it. */
+  /** Injects a one-way link fault directly, bypassing the console. */
   hurt(from: string, to: string, text: string): void {
     this.mend(from, to);
     const slowMs = Number(/^\+(\d+) ms$/.exec(text)?.[1] ?? 0);
@@ -118,7 +118,7 @@ export class ScriptedCluster implements ConsoleCluster {
     };
   }
 
-  /** A node that is cut off from all others refuses under PC, and serves under PA. */
+  /** An isolated node rejects requests under PC and serves them degraded under PA. */
   #answer(operation: 'get' | 'put', coordinator: string): Receipt {
     const reachesNobody = NODES.every(
       (id) =>

@@ -6,21 +6,21 @@ import { receiptOf } from './scripted-cluster.js';
 
 const p50 = (figures: LevelFigures): number | undefined => figures.p50;
 
-/** A second that ended then, with one answer at QUORUM of so many milliseconds; undefined: none. */
+/** Builds one second of statistics, with a single QUORUM response if `latencyMs` is given. */
 function second(atMs: number, latencyMs?: number): SecondView {
   const stats = new LevelStats();
   if (latencyMs !== undefined) stats.answered('QUORUM', receiptOf(), latencyMs);
   return stats.closeSecond(atMs);
 }
 
-test('while nobody measured, nothing is drawn', (t) => {
+test('a pause in measurement leaves a gap in the chart', (t) => {
   const seconds = [second(1_000, 5), second(2_100, 6), second(60_000, 7), second(61_000, 8)];
   const { times, columns } = columnsOf(seconds, ['QUORUM'], [p50]);
   t.deepEqual(times, [1, 2.1, 2.101, 60, 61]);
   t.deepEqual(columns, [[5, 6, null, 7, 8]]);
 });
 
-test('a second without an answer at a level has no figure there', (t) => {
+test('a second without responses at a level has a null value', (t) => {
   const seconds = [second(1_000, 5), second(2_000), second(3_000, 6)];
   t.deepEqual(columnsOf(seconds, ['ONE', 'QUORUM'], [p50]).columns, [
     [null, null, null],
@@ -28,7 +28,7 @@ test('a second without an answer at a level has no figure there', (t) => {
   ]);
 });
 
-test('figures to which no line leads are drawn as points', (t) => {
+test('values without neighbours are drawn as points', (t) => {
   t.deepEqual(loneAt([5, null, 6, 7, null, 8]), [0, 5]);
   t.deepEqual(loneAt([]), []);
 });

@@ -1,4 +1,4 @@
-/** Wherever the tour ends, the cluster is as it was: whole, and under the policy that it had. */
+/** Tests that the network and the policy are restored however the tour ends. */
 import { once } from 'node:events';
 import test, { type ExecutionContext } from 'ava';
 import { waitUntil } from '../../cluster/processes/wait.js';
@@ -8,7 +8,7 @@ import { SILENCE_MAX_MS } from '../../src/console/tour/tour.js';
 import { partsFor, ScriptedCluster } from './scripted-cluster.js';
 
 const WAIT_MS = 20_000;
-/** Steps by their numbers in requests: the cut under PC, and under PA. */
+/** Indexes of the two tour steps that partition the cluster. */
 const [CUT_UNDER_PC, CUT_UNDER_PA] = [2, 3];
 
 function started(t: ExecutionContext) {
@@ -31,19 +31,19 @@ function started(t: ExecutionContext) {
   return { console, cluster, take, isBack, letPass, noted };
 }
 
-test('who closes the tour half-way finds the cluster as it was', async (t) => {
+test('closing the tour halfway restores the cluster', async (t) => {
   const { console, cluster, take, isBack, noted } = started(t);
   await take(CUT_UNDER_PA);
   t.is(console.view().tour.problem, undefined);
   t.like(cluster, { policyNow: 'PA/EC', linkFaults: { length: 4 } });
-  t.deepEqual(noted, ['PA/EL'], 'written down in case that this process ends');
+  t.deepEqual(noted, ['PA/EL'], 'the original policy is saved in case of a crash');
   await console.control({ do: 'tour-leave', page: 'mine' });
   t.true(isBack());
   t.is(noted.at(-1), undefined);
   t.is(console.view().tour.step, undefined);
 });
 
-test('of two pages that take the tour, the last one ends it', async (t) => {
+test('the tour ends only when the last page leaves it', async (t) => {
   const { console, take, isBack } = started(t);
   await take(CUT_UNDER_PA);
   await console.control({ do: 'tour-stay', page: 'other' });
@@ -53,7 +53,7 @@ test('of two pages that take the tour, the last one ends it', async (t) => {
   t.true(isBack());
 });
 
-test('a page that falls silent has left, whoever else watches', async (t) => {
+test('the tour ends when its heartbeats stop, even if the console has other listeners', async (t) => {
   const { console, take, isBack, letPass } = started(t);
   t.teardown(console.listen({ view: () => undefined, second: () => undefined }));
   await take(CUT_UNDER_PA);
@@ -65,19 +65,19 @@ test('a page that falls silent has left, whoever else watches', async (t) => {
   t.true(await waitUntil(isBack, WAIT_MS));
 });
 
-test('a step that waits is broken off', async (t) => {
+test('leaving the tour aborts a waiting step', async (t) => {
   const { console, cluster, take, isBack } = started(t);
   cluster.policyNow = 'PA/EC';
-  // Under PA nobody refuses: the step waits for what does not come.
+  // The step waits for a rejection, which never happens under PA.
   const step = take(CUT_UNDER_PC);
   t.true(await waitUntil(() => cluster.linkFaults.length > 0, WAIT_MS));
   await console.control({ do: 'tour-leave', page: 'mine' });
   await step;
   t.deepEqual(cluster.linkFaults, []);
-  t.false(isBack(), 'the policy was not the tour’s');
+  t.false(isBack(), 'a policy that the tour did not set is kept');
 });
 
-test('where a step fails, all is put back at once, and the view says so', async (t) => {
+test('a failed step restores the cluster and reports the error', async (t) => {
   const { console, cluster, take, isBack } = started(t);
   const links = cluster.links!;
   const real = links.drawApart.bind(links);
@@ -90,7 +90,7 @@ test('where a step fails, all is put back at once, and the view says so', async 
   t.regex(console.view().tour.problem ?? '', /The proxies said no\. .*healed.*policy/);
 });
 
-test('what could not be put back is tried again', async (t) => {
+test('a failed restore is retried', async (t) => {
   const { console, cluster, take, isBack } = started(t);
   await take(CUT_UNDER_PA);
   const real = cluster.heal.bind(cluster);
@@ -104,14 +104,14 @@ test('what could not be put back is tried again', async (t) => {
   t.true(await waitUntil(isBack, WAIT_MS));
 });
 
-test('the console that is stopped puts back what its tour changed', async (t) => {
+test('closing the console undoes the changes of its tour', async (t) => {
   const { console, take, isBack } = started(t);
   await take(CUT_UNDER_PA);
   await console.close();
   t.true(isBack());
 });
 
-test('a policy that somebody chose during the tour stays, and so do faults that are not the tour’s', async (t) => {
+test('ending the tour keeps a policy and faults that the operator set', async (t) => {
   const { console, cluster, take } = started(t);
   await take(1);
   await console.control({ do: 'cut', a: 'n1', b: 'n2' });

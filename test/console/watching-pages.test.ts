@@ -8,15 +8,15 @@ import { partsFor, ScriptedCluster } from './scripted-cluster.js';
 
 const WAIT_MS = 30_000;
 
-/** The way to a page behind a connection that is thought to live and carries nothing. */
+/** A response stream that stays open but never drains. */
 class DeadEnd extends Writable {
   override _write(): void {
-    // Never called back: nothing is ever taken.
+    // Never invoke the callback, so that writes accumulate.
   }
   writeHead(): void {}
 }
 
-test('a page that takes nothing any more is let go, though its connection never ends', async (t) => {
+test('a page that stops reading its event stream is disconnected', async (t) => {
   const cluster = new ScriptedCluster();
   const long = 'x'.repeat(3_000_000);
   cluster.operator.conflicts = async () => ({

@@ -2,12 +2,12 @@ import test from 'ava';
 import { wouldHaveOf } from '../../src/console/level-stats.js';
 import { clusterLive } from '../../src/core/live/cluster-live.js';
 
-test('a cluster that has told nothing yet would have given nothing', (t) => {
+test('counterfactual statistics are empty before any read is sampled', (t) => {
   const { ONE, QUORUM, ALL } = wouldHaveOf(clusterLive([]));
   for (const level of [ONE, QUORUM, ALL]) t.like(level, { asked: 0, p50: undefined, staleShare: undefined });
 });
 
-test('shares are of what was asked and of what would have been answered', (t) => {
+test('counterfactual statistics report latency, staleness and success rate per level', (t) => {
   const live = clusterLive([]);
   const reads = {
     asked: 10,

@@ -8,9 +8,7 @@ import { CHECKOUT } from './code-blocks.js';
 
 test('every command of Redis is in one of the tables, and in the right one', (t) => {
   const page = readFileSync(join(CHECKOUT, 'docs', 'redis.md'), 'utf8');
-  const [here = '', absent = ''] = page
-    .slice(page.indexOf('## Every command'), page.indexOf('## What is atomic'))
-    .split('| absent ');
+  const [here = '', absent = ''] = page.slice(page.indexOf('## Supported commands')).split('## Unsupported commands');
   const namesIn = (text: string): Set<string> =>
     new Set([...text.matchAll(/`([A-Z_]+)(?: [a-z ]+)?`/g)].map(([, name = '']) => name));
   const told = namesIn(here);

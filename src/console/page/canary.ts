@@ -1,19 +1,19 @@
-/** The verdict on one key that is used all the time. */
+/** Panel that shows the result of the live linearizability check. */
 import type { CanaryVerdict, ConsoleView } from '../api.js';
 import { byId, el } from './dom.js';
 import { plural } from './format.js';
 
 const CLAIMS: Readonly<Record<CanaryVerdict, readonly [mark: string, text: string]>> = {
-  valid: ['✓', 'Every “linearizable” receipt holds.'],
-  invalid: ['✕', 'A receipt claimed too much: this is a bug.'],
-  undecided: ['?', 'Too hard to decide in time.'],
-  idle: ['–', 'No receipt says “linearizable” now.'],
+  valid: ['✓', 'All “linearizable” receipts verified.'],
+  invalid: ['✕', 'A “linearizable” receipt was violated. This is a bug.'],
+  undecided: ['?', 'The check timed out.'],
+  idle: ['–', 'No receipt currently claims linearizability.'],
 };
 const PLAIN: Readonly<Record<CanaryVerdict, string>> = {
-  valid: 'All answers together look like one single copy.',
-  invalid: 'All answers together do not look like one copy; no receipt claimed that they do.',
-  undecided: 'Whether all answers together look like one copy could not be decided.',
-  idle: 'Nothing was answered yet.',
+  valid: 'The full history is linearizable.',
+  invalid: 'The full history, including weaker guarantees, is not linearizable.',
+  undecided: 'The check of the full history was inconclusive.',
+  idle: 'No responses yet.',
 };
 
 export class CanaryPanel {
@@ -28,7 +28,7 @@ export class CanaryPanel {
       el(
         'p',
         { class: 'hint' },
-        `${plural(operations, 'operation')} in ${seconds} s, ${vouched} vouched for, ${failed} failed`,
+        `${plural(operations, 'operation')} in ${seconds} s, ${vouched} claimed linearizable, ${failed} failed`,
       ),
       ...(explanation === undefined ? [] : [el('p', { class: 'hint mono' }, explanation)]),
     );

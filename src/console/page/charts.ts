@@ -1,4 +1,4 @@
-/** The last two minutes by level, with the faults drawn behind the lines and named above them. */
+/** Charts of the last two minutes per consistency level, with faults shaded and labelled. */
 import type uPlotType from 'uplot';
 import type { Level } from '../../core/level.js';
 import type { ConsoleView, FaultView, LevelFigures, SecondView } from '../api.js';
@@ -6,13 +6,13 @@ import { byId, el } from './dom.js';
 import { milliseconds, share } from './format.js';
 import { columnsOf, loneAt } from './seconds.js';
 
-/** Loaded by a script of its own. */
+/** Global defined by the /uplot.js script. */
 declare const uPlot: typeof uPlotType;
 
 const LEVELS: readonly Level[] = ['ONE', 'QUORUM', 'ALL'];
 const DASHES: Readonly<Record<Level, number[]>> = { ONE: [2, 3], QUORUM: [], ALL: [9, 4] };
 const SHOWN_SECONDS = 120;
-/** Seconds ago. */
+/** Ticks of the time axis, in seconds ago. */
 const MOMENTS = [120, 90, 60, 30, 0];
 const AXIS_WIDTH = 56;
 const RIGHT = 16;
@@ -68,7 +68,7 @@ export class Charts {
   #faults: readonly FaultView[] = [];
   #plots: uPlotType[] = [];
   readonly #timeline = byId('timeline');
-  /** The server's clock minus this one's, so that charts move between two seconds and machines may differ. */
+  /** Server time minus browser time. Lets the charts scroll between updates, even if the clocks differ. */
   #offsetMs = 0;
 
   constructor() {
@@ -79,7 +79,7 @@ export class Charts {
     new ResizeObserver(() => this.#resize()).observe(byId('chart-latency'));
   }
 
-  /** Colours are those of the style sheet, which differ between light and dark. */
+  /** Rebuilds the charts with the current theme's colours. */
   restyle(): void {
     for (const plot of this.#plots) plot.destroy();
     this.#make();
@@ -193,7 +193,7 @@ export class Charts {
     ctx.restore();
   }
 
-  /** Names that would cover each other go into further rows. */
+  /** Draws the fault labels, moving overlapping labels to additional rows. */
   #drawTimeline(): void {
     const [from, to] = this.#range();
     const shown = this.#faults.filter(({ toMs }) => toMs === undefined || toMs / 1_000 > from);

@@ -1,11 +1,11 @@
-/** Making and finding elements, without markup in strings: what comes from the cluster is only ever text. */
+/** DOM helpers. None parses HTML strings, so cluster data is always rendered as text. */
 
 type Attributes = Readonly<Record<string, string | number | boolean | undefined>>;
 type Child = Node | string | undefined;
 
 const SVG = 'http://www.w3.org/2000/svg';
 
-/** The element of this id, which must be of this kind; an HTML element where none is named. */
+/** Returns the element with this id. Throws unless it is an instance of `kind` (HTMLElement by default). */
 export function byId(id: string): HTMLElement;
 export function byId<T extends Element>(id: string, kind: new () => T): T;
 export function byId(id: string, kind: new () => Element = HTMLElement): Element {
@@ -37,7 +37,7 @@ export function set(element: Element, attributes: Attributes): void {
   }
 }
 
-/** Writes only what differs, so that selections and screen readers are left alone. */
+/** Sets the text only if it changed, to avoid disturbing selections and screen readers. */
 export function say(element: Element, text: string): void {
   if (element.textContent !== text) element.textContent = text;
 }
@@ -48,7 +48,7 @@ export function button(label: string, act: () => void, attributes: Attributes = 
   return made;
 }
 
-/** Enter and Space, as on a button, for what SVG has no element for. */
+/** Makes an SVG element respond to click, Enter and Space like a button. */
 export function pressable(element: SVGElement, act: () => void): void {
   element.addEventListener('click', act);
   element.addEventListener('keydown', (event) => {

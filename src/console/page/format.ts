@@ -1,4 +1,4 @@
-/** Numbers as people read them. */
+/** Number formatting for display. */
 
 export function milliseconds(value: number | undefined): string {
   if (value === undefined) return '–';
@@ -6,7 +6,7 @@ export function milliseconds(value: number | undefined): string {
   return `${value >= 100 ? value.toFixed(0) : value >= 10 ? value.toFixed(1) : value.toFixed(2)} ms`;
 }
 
-/** A share in per cent: never 100 % for less than all, nor 0 % for more than nothing. */
+/** Formats a fraction as a percentage. Only exactly 0 and 1 are shown as 0 % and 100 %. */
 export function percent(share: number | undefined): string {
   if (share === undefined) return '–';
   if (share === 0 || share === 1) return `${share * 100} %`;

@@ -1,4 +1,4 @@
-/** The state of the cluster in one sentence, and whether there is anything to heal. */
+/** Page header: a one-line health summary and the heal button. */
 import type { ConsoleView, NodeView } from '../api.js';
 import { byId, say, set } from './dom.js';
 
@@ -10,7 +10,7 @@ export class Headline {
 
   show(view: ConsoleView): void {
     const { cluster, nodes } = view;
-    say(this.#where, `${cluster.name} · ${nodes.length} nodes · ${cluster.replicas} copies of each key`);
+    say(this.#where, `${cluster.name} · ${nodes.length} nodes · ${cluster.replicas} replicas per key`);
     this.#say(problemOf(view));
     set(this.#heal, { hidden: faultsNow(view).length === 0 });
   }
@@ -21,16 +21,16 @@ export class Headline {
   }
 
   #say(problem: string | undefined): void {
-    say(this.#health, this.#isConnected ? (problem ?? 'Healthy') : 'The console does not answer. Trying again …');
+    say(this.#health, this.#isConnected ? (problem ?? 'Healthy') : 'Disconnected from the console. Reconnecting …');
     set(this.#health, { class: `health ${this.#isConnected && problem === undefined ? 'good' : 'bad'}` });
   }
 }
 
-/** What is done on purpose first, then what is wrong without anybody's doing. */
+/** Summarizes the current problems, injected faults first. Returns undefined if the cluster is healthy. */
 function problemOf(view: ConsoleView): string | undefined {
   const { nodes, links, sides } = view;
   const partition = sides.length > 1 ? sides.map((side) => side.join(' ')).join(' | ') : undefined;
-  // It goes without saying that a node apart from the others has no majority, and does not hear them.
+  // During a partition, unready nodes and lost links are expected, so they are not listed.
   const isInTrouble = ({ state }: NodeView): boolean =>
     ['silent', 'starting', 'learning', 'joining'].includes(state) || (state === 'not-ready' && partition === undefined);
   const isUp = (id: string): boolean => nodes.some((node) => node.id === id && node.state === 'up');
@@ -38,7 +38,7 @@ function problemOf(view: ConsoleView): string | undefined {
   const parts = [
     ...faultsNow(view).map((label) => (label === partition ? `Partition: ${label}` : label)),
     ...nodes.filter(isInTrouble).map(({ id, state }) => `${id} is ${state.replace('-', ' ')}`),
-    ...(partition === undefined ? lost.map(({ a, b }) => `${a}—${b} do not hear each other`) : []),
+    ...(partition === undefined ? lost.map(({ a, b }) => `${a}—${b} cannot reach each other`) : []),
   ];
   if (parts.length === 0) return undefined;
   return parts.slice(0, 3).join(' · ') + (parts.length > 3 ? ` and ${parts.length - 3} more` : '');

@@ -1,4 +1,4 @@
-/** One row for each level: what it costs in latency, in staleness and in answers, on axes that all rows share. */
+/** Table that compares the consistency levels by latency, staleness and success rate, on shared axes. */
 import type { Level } from '../../core/level.js';
 import type { ConsoleView, LevelFigures, LevelPromise, PerLevel, WouldHave } from '../api.js';
 import { byId, el, say, set } from './dom.js';
@@ -10,7 +10,7 @@ const AXIS_FROM_MS = 0.2;
 const AXIS_TO_MS = 2_000;
 const TICKS_MS = [1, 10, 100, 1_000];
 
-const CAPTIONS = ['latency', 'stale reads', 'answered', 'vouched linearizable'] as const;
+const CAPTIONS = ['latency', 'stale reads', 'success rate', 'linearizable'] as const;
 
 export class Levels {
   readonly #rows: readonly Row[];
@@ -33,10 +33,10 @@ export class Levels {
     for (const row of this.#rows) row.show(view);
     this.#explain(view.promises);
     const isQuiet = LEVELS.every((level) => levels[level].answered + levels[level].failed === 0);
-    const quiet = load.running ? '' : 'nothing asks: start the load';
+    const quiet = load.running ? '' : 'no traffic: turn on the load';
     const sampled = wouldHave.QUORUM.asked;
-    const hollow = sampled > 0 ? `; hollow: what ${plural(sampled, 'sampled read')} would have got` : '';
-    say(this.#note, isQuiet ? quiet : `the last ten seconds, as callers saw them${hollow}`);
+    const hollow = sampled > 0 ? `; outlines: estimates from ${plural(sampled, 'sampled read')}` : '';
+    say(this.#note, isQuiet ? quiet : `last ten seconds, measured at the clients${hollow}`);
   }
 
   #explain(promises: PerLevel<LevelPromise>): void {
@@ -50,7 +50,7 @@ export class Levels {
   }
 }
 
-/** Each reason once, with the levels that it is about. */
+/** Maps each distinct reason to the levels that it applies to. */
 function reasonsIn(promises: PerLevel<LevelPromise>): Map<string, Level[]> {
   const levelsOf = new Map<string, Level[]>();
   for (const level of LEVELS) {
@@ -84,36 +84,36 @@ class Row {
     const { guarantee, reasons } = promises[this.level];
     const { answered, failed, stale, reads, p50, p99, staleVersions, staleMs, guarantees } = figures;
     const needed = { ONE: 1, QUORUM: Math.floor(replicas / 2) + 1, ALL: replicas }[this.level];
-    say(this.#waits, `${needed} of ${replicas} copies`);
+    say(this.#waits, `${needed} of ${replicas} replicas`);
     this.#latency.range(place(p50), place(p99), milliseconds(p50), p99 === undefined ? '' : `p99 ${milliseconds(p99)}`);
     const behind =
       staleVersions === undefined ? '' : `${plural(Math.round(staleVersions), 'version')}, ${milliseconds(staleMs)}`;
     this.#stale.fill(share(stale, reads), behind);
     this.#answered.fill(
       share(answered, answered + failed),
-      failed > 0 ? mainError(figures) : `${Math.round((answered + failed) / Math.max(1, measuredSeconds))} a second`,
+      failed > 0 ? mainError(figures) : `${Math.round((answered + failed) / Math.max(1, measuredSeconds))} ops/s`,
     );
     this.#showWould(wouldHave[this.level]);
     const isAsPromised = guarantee !== 'linearizable' && reasons.length === 0 && answered > 0;
-    const said = isAsPromised ? `${guarantee}, as promised` : restOf(figures);
+    const said = isAsPromised ? `${guarantee}, as expected` : restOf(figures);
     this.#vouched.fill(share(guarantees.linearizable ?? 0, answered), said);
   }
 
   #showWould(would: WouldHave): void {
-    this.#latency.ghost(place(would.p50), place(would.p99), `would ${milliseconds(would.p50)}`);
-    this.#stale.ghost(0, would.staleShare, `would ${percent(would.staleShare)}${predicted(would)}`);
-    this.#answered.ghost(0, would.answeredShare, `would ${percent(would.answeredShare)}`);
+    this.#latency.ghost(place(would.p50), place(would.p99), `est. ${milliseconds(would.p50)}`);
+    this.#stale.ghost(0, would.staleShare, `est. ${percent(would.staleShare)}${predicted(would)}`);
+    this.#answered.ghost(0, would.answeredShare, `est. ${percent(would.answeredShare)}`);
   }
 }
 
-/** What probabilistically bounded staleness predicts, give or take its calibration error. */
+/** Formats the probabilistically bounded staleness prediction with its calibration error. */
 function predicted({ predictedStaleShare, calibrationError }: WouldHave): string {
   if (predictedStaleShare === undefined) return '';
   const off = calibrationError === undefined ? '' : `\u00a0±\u00a0${percent(calibrationError).replace(' %', '')}`;
   return `, predicted ${percent(predictedStaleShare).replace(' %', '')}${off}\u00a0%`;
 }
 
-/** A track with a bar on it, the number, and a remark. */
+/** A table cell with a bar, a number and a remark. */
 class Meter {
   readonly #bar = el('i', { class: 'bar' });
   readonly #mark = el('i', { class: 'mark' });
@@ -123,7 +123,7 @@ class Meter {
   readonly #remark = el('small');
   readonly root;
 
-  /** `caption`: shown where there is no room for a head above the columns. */
+  /** `caption` replaces the column header on narrow screens. */
   constructor(kind: 'latency' | 'share', caption: string) {
     const track = el(
       'span',
@@ -154,7 +154,7 @@ class Meter {
     say(this.#remark, remark);
   }
 
-  /** Drawn hollow over the bar: what would have been. */
+  /** Draws the counterfactual estimate as an outline over the bar. */
   ghost(from: number | undefined, to: number | undefined, text: string): void {
     const isKnown = from !== undefined && to !== undefined;
     set(this.#ghost, { hidden: !isKnown || to === 0 });
@@ -183,12 +183,12 @@ function mainError({ errors, failed }: LevelFigures): string {
   return first === undefined ? '' : `${failed} ${first[0].toLowerCase().replaceAll('_', ' ')}`;
 }
 
-/** What the other receipts said. */
+/** Describes the receipts that were not linearizable. */
 function restOf({ answered, degraded, afterLatencyWrites, guarantees }: LevelFigures): string {
   if (degraded > 0) return `${Math.round((100 * degraded) / answered)} % degraded`;
-  if (afterLatencyWrites > 0) return 'else quorum: keys last written at ONE';
+  if (afterLatencyWrites > 0) return 'others: quorum (last written at ONE)';
   const others = (['quorum', 'eventual'] as const).filter((name) => (guarantees[name] ?? 0) > 0);
-  return others.length === 0 ? '' : `else ${others.join(', ')}`;
+  return others.length === 0 ? '' : `others: ${others.join(', ')}`;
 }
 
 function latencyScale(): HTMLElement {

@@ -1,4 +1,4 @@
-/** The latest answers and errors, and the writes that lost in a merge. */
+/** Panels for the event feed and the conflict ledger. */
 import type { ConflictView, ConsoleView, HappeningView } from '../api.js';
 import { byId, el, say } from './dom.js';
 import { ago, plural } from './format.js';
@@ -18,16 +18,14 @@ export class Lists {
   readonly #count = byId('ledger-count');
 
   show({ recent, conflicts, conflictCount, nowMs }: ConsoleView): void {
-    // Whoever reads or selects in the list is not disturbed.
+    // Freeze the list while it has the pointer or the focus, so that the user can read and select text.
     if (!this.#recent.matches(':hover, :focus-within')) {
       const lines = recent.slice(0, RECENT_SHOWN).map((one) => happening(one, nowMs));
-      this.#recent.replaceChildren(
-        ...(lines.length > 0 ? lines : [el('li', { class: 'hint' }, 'Nothing was asked yet.')]),
-      );
+      this.#recent.replaceChildren(...(lines.length > 0 ? lines : [el('li', { class: 'hint' }, 'No requests yet.')]));
     }
     say(this.#count, conflictCount === 0 ? '' : plural(conflictCount, 'entry').replace('entrys', 'entries'));
     const entries = conflicts.map((one) => conflict(one, nowMs));
-    const empty = el('li', { class: 'hint' }, 'Empty: no acknowledged write was lost in a merge.');
+    const empty = el('li', { class: 'hint' }, 'No acknowledged write has been lost in a conflict.');
     this.#ledger.replaceChildren(...(entries.length > 0 ? entries : [empty]));
   }
 }
@@ -50,6 +48,6 @@ function conflict({ key, lost, kept, certainty, atMs }: ConflictView, nowMs: num
     {},
     el('strong', {}, key),
     el('span', {}, el('s', {}, lost), ' lost to ', el('b', {}, kept)),
-    el('small', {}, `${certainty === 'certain' ? 'certain' : 'possibly known to the winner'}, ${ago(nowMs - atMs)}`),
+    el('small', {}, `${certainty} conflict, ${ago(nowMs - atMs)}`),
   );
 }

@@ -1,14 +1,14 @@
-/** How much the built-in callers ask, of what, and at which level. */
+/** Form for the load generator's rate, read share and consistency level. */
 import type { ConsoleView, LoadSettings } from '../api.js';
 import { byId, el, say } from './dom.js';
 
 const LEVELS: readonly (readonly [value: LoadSettings['level'], label: string])[] = [
-  ['EACH', 'each level in turn'],
+  ['EACH', 'all three levels'],
   ['ONE', 'ONE'],
   ['QUORUM', 'QUORUM'],
   ['ALL', 'ALL'],
 ];
-/** The rate goes from 5 to 2000 calls a second, in even steps for the eye. */
+/** The rate slider is logarithmic, from 5 to 2000 requests per second. */
 const RATE_LEAST = 5;
 const RATE_MOST = 2_000;
 const STEPS = 100;
@@ -25,10 +25,10 @@ export class LoadForm {
   readonly #rateText = el('output', { for: 'load-rate' });
   readonly #readsText = el('output', { for: 'load-reads' });
   readonly #root = byId('load', HTMLFormElement);
-  /** Changes that the server has not answered yet. */
+  /** Number of settings updates in flight. */
   #changes = 0;
 
-  /** `change` resolves once the server has answered. */
+  /** `change` sends new settings and resolves when the server responds. */
   constructor(change: (settings: LoadSettings) => Promise<void>) {
     this.#root.append(
       el('label', { class: 'switch' }, this.#running, 'on'),
@@ -45,7 +45,7 @@ export class LoadForm {
   }
 
   show({ load }: ConsoleView): void {
-    // Nothing is shown while somebody turns the knobs, nor while the view may be older than what they say.
+    // Do not overwrite the form while the user is editing it or an update is in flight.
     if (this.#changes > 0) return;
     if (this.#root.contains(document.activeElement) && document.activeElement !== this.#running) return;
     this.#running.checked = load.running;
@@ -65,7 +65,7 @@ export class LoadForm {
   }
 
   #label({ ratePerSecond, readShare }: LoadSettings): void {
-    say(this.#rateText, `${ratePerSecond} a second`);
+    say(this.#rateText, `${ratePerSecond} ops/s`);
     say(this.#readsText, `${Math.round(readShare * 100)} %`);
   }
 }

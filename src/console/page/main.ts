@@ -1,4 +1,4 @@
-/** The page: hears the picture, hands it to its parts, and sends on what the person at it does. */
+/** Browser entry point: renders server updates in the panels and sends user actions to the server. */
 import { byId, say, set } from './dom.js';
 import type { ConsoleView, Control, LinkView } from '../api.js';
 import { CanaryPanel } from './canary.js';
@@ -33,7 +33,7 @@ class Page {
   readonly #tour = new TourPanel({
     perform: (step, page) => this.#do({ do: 'tour', step, page }),
     leave: (page) => this.#do({ do: 'tour-leave', page }),
-    // The headline says so where this is not heard.
+    // Ignore failed heartbeats: the header already reports a lost connection.
     stay: (page) => void control({ do: 'tour-stay', page }).catch(() => undefined),
   });
   #view: ConsoleView | undefined;
@@ -50,8 +50,7 @@ class Page {
       connected: (isConnected) => this.#headline.connected(isConnected),
       notice: (text) => this.#toast(text),
     });
-    if (!hasToken())
-      this.#toast('You can look but not touch: open the address that was printed at start, with its token.');
+    if (!hasToken()) this.#toast('Read-only mode. To make changes, open the URL printed at startup, with its token.');
   }
 
   #show(view: ConsoleView): void {
@@ -81,7 +80,7 @@ class Page {
     void this.#ask(what);
   }
 
-  /** Resolves once the server has answered, whatever it says. */
+  /** Sends an action to the server and shows any error as a toast. Never rejects. */
   #ask(what: Control): Promise<void> {
     set(document.body, { 'aria-busy': 'true' });
     return control(what)
@@ -98,7 +97,7 @@ class Page {
   }
 }
 
-/** Light or dark: as the system says until the button is pressed. */
+/** Follows the system's light or dark theme until the user picks one. */
 function startTheme(changed: () => void): void {
   const kept = localStorage.getItem(THEME_KEPT_AS);
   const system = matchMedia('(prefers-color-scheme: dark)');

@@ -1,4 +1,4 @@
-/** What can be done to the chosen node. */
+/** Panel with the details and actions of the selected node. */
 import type { ConsoleView, Control, NodeView } from '../api.js';
 import { button, byId, el } from './dom.js';
 
@@ -16,7 +16,7 @@ export class Picked {
   show(view: ConsoleView, picked: string | undefined): void {
     const node = view.nodes.find(({ id }) => id === picked);
     const apart = view.apart;
-    // Buttons that have the focus are left alone while nothing is different.
+    // Skip unchanged renders, so that buttons keep the focus.
     const shown = JSON.stringify([node, apart, view.cluster.canCut]);
     if (shown === this.#shown) return;
     const active = document.activeElement;
@@ -30,8 +30,8 @@ export class Picked {
 
   #hint({ cluster }: ConsoleView): HTMLElement[] {
     const text = cluster.canCut
-      ? 'Press a link to cut it, a node for more. Drag nodes apart to partition them.'
-      : 'Press a node to pause or kill it. Links are direct here and cannot be cut: start with npm start, or fulcrum up --chaos.';
+      ? 'Click a link to cut it, or a node for more actions. Drag a node outwards to isolate it.'
+      : 'Click a node to pause or kill it. To cut links, start the cluster with npm start or fulcrum up --chaos.';
     return [el('p', { class: 'hint' }, text)];
   }
 
@@ -46,10 +46,10 @@ export class Picked {
         ...this.#processButtons(node),
         ...(cluster.canCut
           ? [
-              button(slowMs > 0 ? 'Full speed' : `Slow by ${SLOW_MS} ms`, () =>
+              button(slowMs > 0 ? 'Remove delay' : `Delay ${SLOW_MS} ms`, () =>
                 this.#do({ do: 'slow', node: id, ms: slowMs > 0 ? 0 : SLOW_MS }),
               ),
-              button(apart.includes(id) ? 'Join again' : 'Set apart', () =>
+              button(apart.includes(id) ? 'Reconnect' : 'Isolate', () =>
                 this.#do({ do: 'partition', apart: toggled(apart, id) }),
               ),
             ]
@@ -63,11 +63,11 @@ export class Picked {
       button(label, () => this.#do({ do: what, node: id }), { class: `button ${kind}` });
     switch (state) {
       case 'down':
-        return [act('Start again', 'restart', 'strong')];
+        return [act('Restart', 'restart', 'strong')];
       case 'starting':
         return [el('span', { class: 'hint' }, 'starting …')];
       case 'paused':
-        return [act('Go on', 'resume', 'strong'), act('Kill', 'kill', 'danger')];
+        return [act('Resume', 'resume', 'strong'), act('Kill', 'kill', 'danger')];
       default:
         return [act('Pause', 'pause'), act('Kill', 'kill', 'danger')];
     }

@@ -1,13 +1,13 @@
-/** PACELC as a square: what the cluster does in a partition, and what it prefers otherwise. */
+/** Policy selector: the four PACELC policies in a 2×2 grid. */
 import type { Policy } from '../../core/policy.js';
 import type { ConsoleView } from '../api.js';
 import { button, byId, el, say, set } from './dom.js';
 
-/** The square in reading order: the rows are P, the columns E. */
+/** Rows choose the behaviour during a partition (PC or PA), columns the behaviour otherwise (EL or EC). */
 const COLUMNS = ['latency', 'consistency'] as const;
 const ROWS: readonly { readonly side: string; readonly policies: readonly [Policy, Policy] }[] = [
-  { side: 'In a partition, a side without a majority refuses', policies: ['PC/EL', 'PC/EC'] },
-  { side: 'In a partition, every side serves', policies: ['PA/EL', 'PA/EC'] },
+  { side: 'In a partition, the minority side rejects requests', policies: ['PC/EL', 'PC/EC'] },
+  { side: 'In a partition, every side accepts requests', policies: ['PA/EL', 'PA/EC'] },
 ];
 
 export class Quadrant {
@@ -34,10 +34,10 @@ export class Quadrant {
       const isChosen = policy === cluster.policy;
       set(cell, { 'aria-checked': String(isChosen), tabindex: isChosen ? 0 : -1 });
     }
-    say(this.#note, cluster.settling ? 'settling: nothing is called linearizable yet' : '');
+    say(this.#note, cluster.settling ? 'changing: not linearizable yet' : '');
   }
 
-  /** The arrow keys move the focus; Enter and Space choose, because a change of policy is work for the cluster. */
+  /** Arrow keys only move the focus. Selecting needs Enter or Space, because a policy change is expensive. */
   #move(event: KeyboardEvent): void {
     const cells = [...this.#choices.values()];
     const at = cells.indexOf(document.activeElement as HTMLButtonElement);

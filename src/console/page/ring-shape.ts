@@ -1,4 +1,4 @@
-/** Where nodes and links are drawn, and where the wall of a partition runs. */
+/** Geometry of the cluster diagram: positions of nodes, links and the partition line. */
 
 export interface Point {
   readonly x: number;
@@ -8,15 +8,15 @@ export interface Point {
 export const CENTRE: Point = { x: 220, y: 190 };
 export const NODE_RADIUS = 32;
 export const RING_RADIUS = 108;
-/** Distance from the middle at which a node rests that was drawn apart. */
+/** Distance of an isolated node from the centre. */
 const APART_RADIUS = 150;
-/** Distance from the middle beyond which a dragged node is apart. */
+/** Dragging a node farther than this from the centre isolates it. */
 const APART_FROM = 136;
 
 export function restOf(index: number, count: number, isApart: boolean): Point {
   const angle = (index / count) * 2 * Math.PI - Math.PI / 2;
   const radius = isApart ? APART_RADIUS : RING_RADIUS;
-  // Sideways there is more room.
+  // Stretch horizontally, because the diagram is wider than it is tall.
   return { x: CENTRE.x + radius * 1.12 * Math.cos(angle), y: CENTRE.y + radius * Math.sin(angle) };
 }
 
@@ -31,7 +31,7 @@ export function linkEnds(a: Point, b: Point): { readonly from: Point; readonly t
   return { from: { x: a.x + step.x, y: a.y + step.y }, to: { x: b.x - step.x, y: b.y - step.y } };
 }
 
-/** Across the way between the two groups, through the middle. */
+/** Returns the partition line: the perpendicular bisector between the centres of the two groups. */
 export function wallBetween(apart: readonly Point[], others: readonly Point[]): { from: Point; to: Point } | undefined {
   if (apart.length === 0 || others.length === 0) return undefined;
   const [one, other] = [middle(apart), middle(others)];

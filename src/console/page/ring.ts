@@ -1,4 +1,4 @@
-/** The nodes and their links: click a link to cut it, a node to choose it, drag nodes out to draw them apart. */
+/** Interactive cluster diagram. Click a link to cut it, click a node to select it, or drag a node out to isolate it. */
 import type { ConsoleView, LinkView, NodeView } from '../api.js';
 import { byId, pressable, say, set, svg } from './dom.js';
 import { milliseconds } from './format.js';
@@ -16,16 +16,16 @@ import {
 interface RingActions {
   pick(node: string): void;
   toggleLink(link: LinkView): void;
-  /** Resolves once it is answered. */
+  /** Isolates the nodes. Resolves when the server responds. */
   drawApart(nodes: readonly string[]): Promise<void>;
 }
 
-/** A hand that trembles is not dragging. */
+/** Minimum pointer movement that counts as a drag. */
 const DRAG_FROM = 8;
 
 const STATES: Readonly<Record<NodeView['state'], string>> = {
   up: 'up',
-  'not-ready': 'cut off',
+  'not-ready': 'not ready',
   learning: 'learning',
   joining: 'joining',
   paused: 'paused',
@@ -40,7 +40,7 @@ export class RingPicture {
   readonly #links = new Map<string, LinkMark>();
   readonly #wall = svg('line', { class: 'wall' });
   #view: ConsoleView | undefined;
-  /** Drawn apart here, and not answered yet: the picture does not jump back meanwhile. */
+  /** The requested partition, shown until the server responds so that dragged nodes do not jump back. */
   #wanted: readonly string[] | undefined;
   #dragged: { readonly node: string; at: Point; hasMoved: boolean; readonly from: Point } | undefined;
 
@@ -79,7 +79,7 @@ export class RingPicture {
     if (mark === undefined) {
       mark = new LinkMark();
       this.#links.set(name, mark);
-      // A link is drawn above the wall, whose middle is where the links' labels are, and below the nodes.
+      // Draw links below the nodes but above the partition line, which would otherwise cover their labels.
       this.#wall.after(mark.root);
       pressable(mark.root, () => {
         const link = this.#view?.links.find((one) => one.a === a && one.b === b);
@@ -107,7 +107,7 @@ export class RingPicture {
     return restOf(index, view.nodes.length, apart.has(id));
   }
 
-  /** The nodes that would be apart if the dragged one were let go here. */
+  /** Returns the nodes that would be isolated if the drag ended now. */
   #apartNow(view: ConsoleView): Set<string> {
     const apart = new Set(this.#wanted ?? view.apart);
     if (this.#dragged?.hasMoved !== true) return apart;
@@ -128,7 +128,7 @@ export class RingPicture {
     dragged.at = this.#pointOf(event);
     if (Math.hypot(dragged.at.x - dragged.from.x, dragged.at.y - dragged.from.y) > DRAG_FROM && !dragged.hasMoved) {
       dragged.hasMoved = true;
-      // The picture hears of all moves from now on, also of those outside.
+      // Capture the pointer to keep receiving moves outside the diagram.
       this.#root.setPointerCapture(event.pointerId);
     }
     if (dragged.hasMoved) this.#place();
@@ -179,7 +179,7 @@ class NodeMark {
     set(this.root, {
       class: `node ${state}${isPicked ? ' picked' : ''}${isApart ? ' apart' : ''}`,
       'aria-pressed': String(isPicked),
-      'aria-label': `Node ${id}: ${STATES[state]}${isApart ? ', apart from the others' : ''}`,
+      'aria-label': `Node ${id}: ${STATES[state]}${isApart ? ', isolated' : ''}`,
     });
     set(this.#name, { y: said === '' ? 5 : -1 });
     say(this.#state, said);
@@ -197,12 +197,12 @@ class LinkMark {
   readonly root = svg('g', { class: 'link', role: 'button', tabindex: 0 }, this.#line, this.#touch, this.#label);
 
   show({ a, b, state, roundTripMs, fault = '' }: LinkView, canCut: boolean): void {
-    const said = { up: milliseconds(roundTripMs), cut: `✕ ${fault}`, hurt: fault, lost: 'not heard' }[state];
+    const said = { up: milliseconds(roundTripMs), cut: `✕ ${fault}`, hurt: fault, lost: 'unreachable' }[state];
     set(this.root, {
       class: `link ${state}`,
       'data-link': `${a}-${b}`,
       'aria-pressed': String(fault !== ''),
-      'aria-label': `Link ${a} to ${b}: ${said}. ${fault === '' ? 'Cut it' : 'Mend it'}`,
+      'aria-label': `Link ${a} to ${b}: ${said}. ${fault === '' ? 'Cut link' : 'Restore link'}`,
       'aria-disabled': canCut ? undefined : 'true',
     });
     say(this.#label, said);
@@ -219,7 +219,7 @@ function nameOf({ a, b }: Pick<LinkView, 'a' | 'b'>): string {
   return `${a}-${b}`;
 }
 
-/** Nodes may have left. */
+/** Removes the elements of nodes or links that are no longer in the cluster. */
 function forgetOthers(marks: Map<string, { readonly root: SVGElement }>, present: ReadonlySet<string>): void {
   for (const [name, { root }] of marks) {
     if (present.has(name)) continue;

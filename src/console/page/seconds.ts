@@ -1,13 +1,13 @@
-/** The measured seconds as columns to draw, with nothing drawn where nothing was measured. */
+/** Converts per-second statistics to chart series, leaving gaps for unmeasured periods. */
 import type { Level } from '../../core/level.js';
 import type { LevelFigures, SecondView } from '../api.js';
 
-/** Seconds follow each other by one, or a little more on a busy machine. Beyond it nobody was measuring. */
+/** Samples are about one second apart. An interval longer than this means that measurement was paused. */
 const GAP_FROM_MS = 2_500;
 
 type Column = (number | null)[];
 
-/** The times, in seconds since 1970, and for each level each of its figures: null where there is none. */
+/** Returns timestamps in Unix seconds, and one column per level and metric. Missing values are null. */
 export function columnsOf(
   seconds: readonly SecondView[],
   levels: readonly Level[],
@@ -15,7 +15,7 @@ export function columnsOf(
 ): { readonly times: number[]; readonly columns: Column[] } {
   const rows = seconds.flatMap((second, index) => {
     const before = seconds[index - 1];
-    // A moment without figures interrupts the line.
+    // Insert an empty sample to break the line at a gap.
     const isAfterGap = before !== undefined && second.atMs - before.atMs > GAP_FROM_MS;
     return isAfterGap ? [{ atMs: before.atMs + 1, levels: undefined }, second] : [second];
   });
@@ -27,7 +27,7 @@ export function columnsOf(
   };
 }
 
-/** Places where a figure stands alone: no line leads to it, so that it needs a point to be seen. */
+/** Returns the indexes of values without neighbours. No line reaches them, so they are drawn as points. */
 export function loneAt(column: ArrayLike<number | null | undefined>): number[] {
   const isThere = (index: number): boolean => typeof column[index] === 'number';
   return Array.from(column, (_, index) => index).filter(

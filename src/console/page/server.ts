@@ -1,4 +1,4 @@
-/** What the page hears from its server and asks of it. */
+/** Browser client for the console's HTTP API. */
 import type { ConsoleView, Control, SecondView } from '../api.js';
 
 const TOKEN_HEADER = 'x-fulcrum-token';
@@ -7,12 +7,12 @@ const TOKEN_KEPT_AS = 'fulcrum-token';
 interface Listener {
   view(view: ConsoleView): void;
   seconds(seconds: readonly SecondView[]): void;
-  /** Whether the server is heard. */
+  /** Called when the event stream connects or disconnects. */
   connected(isConnected: boolean): void;
   notice(text: string): void;
 }
 
-/** Reconnects by itself, as event sources do, unless the server let this page go. */
+/** Subscribes to the event stream. Reconnects automatically, unless the server dropped this page for being slow. */
 export function hearConsole(listener: Listener): void {
   const source = new EventSource('/api/events');
   const on = (name: string, use: (data: unknown) => void): void => {
@@ -28,7 +28,7 @@ export function hearConsole(listener: Listener): void {
   source.addEventListener('error', () => listener.connected(false));
 }
 
-/** The token came in the fragment of the address; it is kept for this tab and taken out of sight. */
+/** Moves the token from the URL fragment to session storage, which hides it from the address bar. */
 export function takeToken(): void {
   const given = /^#token=([\w-]+)$/.exec(location.hash)?.[1];
   if (given === undefined) return;
@@ -40,13 +40,13 @@ export function hasToken(): boolean {
   return sessionStorage.getItem(TOKEN_KEPT_AS) !== null;
 }
 
-/** Rejects with a message for a person. */
+/** Sends an operator action. Rejects with a message suitable for display. */
 export async function control(what: Control): Promise<void> {
   const answer = await fetch('/api/control', {
     method: 'POST',
     headers: { 'content-type': 'application/json', [TOKEN_HEADER]: sessionStorage.getItem(TOKEN_KEPT_AS) ?? '' },
     body: JSON.stringify(what),
-    // What is asked while the page is closed arrives too.
+    // Deliver the request even if the page is closing.
     keepalive: true,
   });
   if (answer.ok) return;

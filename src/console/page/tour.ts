@@ -1,11 +1,11 @@
-/** The guided tour: one step at a time, each performed on the real cluster when its button is pressed. */
+/** Panel for the guided tour. Each step runs on the real cluster when the user clicks its button. */
 import type { ConsoleView, TourView } from '../api.js';
 import { button, byId, el, set } from './dom.js';
 
-/** A tour goes on while a page that shows it says so; the server gives up on one that is silent for a while. */
+/** Heartbeat interval. The server ends a tour when its pages stop sending heartbeats. */
 const STAY_EVERY_MS = 3_000;
 
-/** `page`: what this page calls itself. */
+/** Tour requests to the server. `page` is this page's random id. */
 interface TourActions {
   perform(step: number, page: string): void;
   stay(page: string): void;
@@ -35,7 +35,7 @@ export class TourPanel {
     if (view.tour.isBusy && view.tour.step !== undefined) this.#step = view.tour.step;
     if (this.#root.hidden) return;
     this.#draw();
-    // Said when the server is heard, not by a timer: browsers hold back those of pages in the background.
+    // Send heartbeats on server updates, because browsers throttle timers in background tabs.
     if (!isGoing(view) || Date.now() - this.#saidMs < STAY_EVERY_MS) return;
     this.#saidMs = Date.now();
     this.actions.stay(this.#page);
@@ -77,8 +77,7 @@ export class TourPanel {
 
   #story({ steps }: TourView): HTMLElement {
     const { title, lead } = steps[this.#step]!;
-    const hint =
-      'All of it happens in this cluster. When you close the tour, its cuts are healed and the policy is what it was.';
+    const hint = 'Every step runs on this cluster. Closing the tour heals the network and restores the policy.';
     return el(
       'div',
       { class: 'story' },
@@ -90,8 +89,7 @@ export class TourPanel {
 
   #facts(tour: TourView, canCut: boolean): HTMLElement {
     if (!canCut) {
-      const text =
-        'The tour cuts links, and those of this cluster are direct. Start it with npm start, or with fulcrum up --chaos.';
+      const text = 'The tour needs to cut links. Start the cluster with npm start or fulcrum up --chaos.';
       return el('div', { class: 'facts' }, el('p', { class: 'hint' }, text));
     }
     const isDone = tour.step === this.#step && !tour.isBusy && tour.problem === undefined;
@@ -107,8 +105,9 @@ export class TourPanel {
   }
 
   #button({ isBusy, steps }: TourView, isDone: boolean): HTMLElement {
-    if (isBusy) return button('It is happening …', () => undefined, { class: 'button strong', disabled: true });
-    if (!isDone) return button('Do it', () => this.actions.perform(this.#step, this.#page), { class: 'button strong' });
+    if (isBusy) return button('Running …', () => undefined, { class: 'button strong', disabled: true });
+    if (!isDone)
+      return button('Run step', () => this.actions.perform(this.#step, this.#page), { class: 'button strong' });
     if (this.#step === steps.length - 1) return button('Done', () => this.#toggle(), { class: 'button strong' });
     return button(`Next: ${steps[this.#step + 1]!.title}`, () => this.#goTo(this.#step + 1), {
       class: 'button strong',

@@ -1,11 +1,11 @@
-/** What the tour changed in the cluster, so that it can be put back wherever the tour ends. */
+/** Tracks the tour's changes to the cluster, so that they can be undone after any step. */
 import { refusedForGood } from '../../core/errors.js';
 import type { Policy } from '../../core/policy.js';
 import type { PolicyNote } from '../ports.js';
 import type { TourStage } from './stage.js';
 
 export class TourChanges {
-  /** The same cluster, for the steps: what they do to it is written down here. */
+  /** Wrapper around the cluster that records the changes made by the steps. */
   readonly stage: TourStage;
   #isCut = false;
   #policy: { readonly before: Policy; readonly now: Policy } | undefined;
@@ -36,12 +36,12 @@ export class TourChanges {
     };
   }
 
-  /** Whatever the step that is under way wants to do next fails. */
+  /** Aborts the running step by making its next cluster call throw. */
   breakOff(): void {
     this.#isOver = true;
   }
 
-  /** Rejects where it could not be done; then it may be tried again. A policy that somebody else chose meanwhile stays. */
+  /** Undoes the tour's changes, but keeps a policy that an operator set meanwhile. Safe to retry after a failure. */
   async putBack(): Promise<void> {
     if (this.#isCut) await this.cluster.heal();
     this.#isCut = false;
@@ -56,7 +56,7 @@ export class TourChanges {
   async #changePolicy(policy: Policy): Promise<void> {
     const cluster = this.#unlessOver();
     const before = this.#policy?.before ?? (await cluster.operator.policy()).policy;
-    // Noted before the change: nothing may end this process between the two.
+    // Save the original policy first, in case the process exits right after the change.
     await this.note.write(before);
     this.#policy = { before, now: policy };
     await cluster.changePolicy(policy);
@@ -64,6 +64,6 @@ export class TourChanges {
 
   #unlessOver(): TourStage {
     if (!this.#isOver) return this.cluster;
-    throw refusedForGood('UNAVAILABLE', 'The tour was left.');
+    throw refusedForGood('UNAVAILABLE', 'The tour was closed.');
   }
 }

@@ -1,4 +1,4 @@
-/** Small measurements that the steps of the tour share. */
+/** Measurement, polling and formatting helpers for the tour steps. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FulcrumError, refusedForNow } from '../../core/errors.js';
 import type { Level } from '../../core/level.js';
@@ -10,16 +10,16 @@ import type { Read } from '../ports.js';
 import type { TourFact, TourNotes, TourStage } from './stage.js';
 
 const POLL_MS = 50;
-/** A node suspects another one after a second of silence; a laden machine may take longer for everything. */
+/** Polling timeout. Failure detection takes about a second, but much longer on a loaded machine. */
 const PATIENCE_MS = 30_000;
 const CALLS = 24;
-/** Keys tried until one is found whose home replicas include the node that will be cut off. */
+/** Maximum number of keys to try when searching for one that is replicated on a given node. */
 const KEYS_MAX = 64;
 
 interface Costs {
   readonly putMs: number;
   readonly getMs: number;
-  /** What the receipts vouched for, each once. */
+  /** The distinct guarantees in the receipts. */
   readonly guarantees: readonly string[];
 }
 
@@ -40,7 +40,7 @@ export async function timed<T>(
   return { ms: rounded(clock.monotonicMs() - before), value };
 }
 
-/** Median times of writes and reads at this level, at every node in turn, one after the other. */
+/** Measures median write and read latency at a level, sending sequential requests to the nodes in rotation. */
 export async function costsOf(stage: TourStage, level: Level): Promise<Costs> {
   const puts: number[] = [];
   const gets: number[] = [];
@@ -59,35 +59,35 @@ export async function costsOf(stage: TourStage, level: Level): Promise<Costs> {
   return { putMs: medianOf(puts), getMs: medianOf(gets), guarantees: [...guarantees].sort() };
 }
 
-/** Resolves once the condition holds; rejects with TIMEOUT, saying what did not happen. */
+/** Polls until the condition holds. Rejects with a TIMEOUT error that quotes `what`. */
 export async function until(stage: TourStage, what: string, holds: () => Promise<boolean>): Promise<void> {
   const deadline = stage.clock.monotonicMs() + PATIENCE_MS;
   while (!(await holds())) {
     if (stage.clock.monotonicMs() > deadline) {
-      throw refusedForNow('TIMEOUT', `The tour waited ${PATIENCE_MS / 1_000} s in vain until ${what}.`);
+      throw refusedForNow('TIMEOUT', `The tour timed out after ${PATIENCE_MS / 1_000} s waiting until ${what}.`);
     }
     await sleep(POLL_MS);
   }
 }
 
-/** A key of this tour of which `node` holds a copy. */
+/** Returns a tour key that is replicated on `node`, creating it on first use. */
 export async function keyHeldBy(stage: TourStage, node: string, notes: TourNotes): Promise<string> {
   if (notes.key !== undefined) return notes.key;
   const run = Math.floor(stage.clock.monotonicMs() * 1_000).toString(36);
   for (let i = 0; i < KEYS_MAX; i += 1) {
     const key = `${KEY_PREFIX}tour/${run}-${i}`;
-    const { receipt } = await stage.caller(node).put(key, 'written by everybody', { level: 'ALL', ttlMs: KEY_TTL_MS });
+    const { receipt } = await stage.caller(node).put(key, 'initial value', { level: 'ALL', ttlMs: KEY_TTL_MS });
     if (!receipt.replicas.includes(node)) continue;
     notes.key = key;
     return key;
   }
-  throw refusedForNow('NOT_FOUND', `No key of ${KEYS_MAX} has a copy at ${node}.`);
+  throw refusedForNow('NOT_FOUND', `None of the ${KEYS_MAX} keys tried has a replica on ${node}.`);
 }
 
-/** Every node reads at ALL: the cluster is whole. */
+/** Waits until a read at ALL succeeds on every node and returns the same version. */
 export async function untilWhole(stage: TourStage, key: string): Promise<Read[]> {
   let reads: Read[] = [];
-  await until(stage, 'every node reaches every other one', async () => {
+  await until(stage, 'all nodes can reach each other', async () => {
     const asked = await Promise.all(stage.nodes.map((node) => attempt(stage.caller(node).get(key, { level: 'ALL' }))));
     reads = asked.flatMap((one) => (one instanceof FulcrumError ? [] : [one]));
     return reads.length === stage.nodes.length && new Set(reads.map(({ version }) => version)).size === 1;

@@ -1,10 +1,10 @@
-/** What the tour needs: a real cluster whose links can be cut. */
+/** Types for the tour's steps and the cluster that they run on. */
 import type { Policy } from '../../core/policy.js';
 import type { NodeCaller, Operator } from '../ports.js';
 
 export interface TourStage {
   readonly nodes: readonly string[];
-  /** A caller beside this node, who asks no other one. */
+  /** Returns a client pinned to this node. */
   caller(node: string): NodeCaller;
   /** Cuts every link between these nodes and the others. */
   drawApart(nodes: readonly string[]): Promise<void>;
@@ -14,25 +14,25 @@ export interface TourStage {
   readonly clock: { monotonicMs(): number };
 }
 
-/** One thing that really happened, for a person and for a program. */
+/** An observed result, as text and as machine-readable figures. */
 export interface TourFact {
   readonly text: string;
-  /** Whether a caller has to be warned of this. */
+  /** Whether to display the result as a warning. */
   readonly isWarning: boolean;
   readonly figures: Readonly<Record<string, string | number | boolean | null>>;
 }
 
 export interface TourStep {
   readonly title: string;
-  /** What is done and why, in a few sentences. */
+  /** Introductory text that explains the step. */
   readonly lead: string;
   perform(stage: TourStage, notes: TourNotes): Promise<TourFact[]>;
 }
 
-/** What one step leaves to the next ones. */
+/** State passed from one step to later steps. */
 export interface TourNotes {
-  /** A key that the node which is cut off holds a copy of. */
+  /** A key that is replicated on the isolated node. */
   key?: string;
-  /** What was written on the two sides. */
+  /** The values written on the two sides of the partition. */
   sides?: { readonly alone: string; readonly others: string };
 }

@@ -1,4 +1,4 @@
-/** The guided tour: six steps, each performed on the real cluster. What it says beyond the leads is what happened. */
+/** The six steps of the guided tour, shared by the console and `fulcrum tour`. Each reports measured results. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FulcrumError } from '../../core/errors.js';
 import { LEVELS } from '../../core/level.js';
@@ -7,10 +7,10 @@ import { KEY_TTL_MS } from '../load-generator.js';
 import { attempt, costsOf, fact, keyHeldBy, timeText, quoted, timed, until, untilWhole, warning } from './measuring.js';
 import type { TourFact, TourNotes, TourStage, TourStep } from './stage.js';
 
-/** Time between the writes of the two sides. */
+/** Delay between the conflicting writes on the two sides of the partition. */
 const BETWEEN_SIDES_MS = 600;
 
-/** The node that is cut off, and one on the other side. */
+/** Picks the node to isolate and a node on the majority side. */
 function sidesOf({ nodes }: TourStage): { readonly alone: string; readonly other: string; readonly others: string } {
   const [alone, other, ...rest] = nodes as [string, string, ...string[]];
   return { alone, other, others: [other, ...rest].join(', ') };
@@ -22,7 +22,7 @@ function write(stage: TourStage, node: string, key: string, value: string) {
 
 const healthy: TourStep = {
   title: 'A healthy cluster',
-  lead: 'Every key has its copies on several nodes. Under PC/EC a call at QUORUM waits until a majority of them agrees, and its receipt says so. Any node can be asked.',
+  lead: 'Every key is replicated on several nodes, and any node accepts requests. Under PC/EC, a QUORUM request waits for a majority of the replicas. Its receipt states the guarantee that it received.',
   async perform(stage, notes) {
     await stage.heal();
     if ((await stage.operator.policy()).policy !== 'PC/EC') await stage.changePolicy('PC/EC');
@@ -35,15 +35,15 @@ const healthy: TourStep = {
         putMs,
         getMs,
       }),
-      fact(`Every receipt says: ${guarantees.join(', ')}.`, { guarantees: guarantees.join(',') }),
-      fact(`${stage.nodes.at(-1)!} shows ${quoted(read.value)}: ${agreement(read.receipt)}.`),
+      fact(`Guarantee in the receipts: ${guarantees.join(', ')}.`, { guarantees: guarantees.join(',') }),
+      fact(`${stage.nodes.at(-1)!} returns ${quoted(read.value)}: ${agreement(read.receipt)}.`),
     ];
   },
 };
 
 const less: TourStep = {
-  title: 'Ask for less',
-  lead: 'A caller may ask for less, and pays less: ONE is content with one durable copy. ALL waits for the slowest. The receipt never claims more than was paid for.',
+  title: 'Compare consistency levels',
+  lead: 'Each request can trade consistency for latency. ONE waits for a single durable copy, and ALL waits for the slowest replica. The receipt reports only the guarantee that was achieved.',
   async perform(stage) {
     const facts: TourFact[] = [];
     for (const level of LEVELS) {
@@ -57,12 +57,12 @@ const less: TourStep = {
 
 const cutUnderPc: TourStep = {
   title: 'Cut the network under PC',
-  lead: 'One node is cut off from the others. Under PC, consistency comes first: the side without a majority refuses at once, for certain, and says who is missing. The other side goes on.',
+  lead: 'One node is isolated. PC puts consistency first: the minority side rejects requests immediately, applies nothing and names the unreachable nodes. The majority side keeps working.',
   async perform(stage, notes) {
     const { alone, other, others } = sidesOf(stage);
     const key = await keyHeldBy(stage, alone, notes);
     await stage.drawApart([alone]);
-    await until(stage, `${alone} notices that it is alone`, async () => {
+    await until(stage, `${alone} detects the partition`, async () => {
       const read = await attempt(stage.caller(alone).get(key, { level: 'QUORUM' }));
       return read instanceof FulcrumError && read.code === 'UNAVAILABLE';
     });
@@ -70,14 +70,14 @@ const cutUnderPc: TourStep = {
     const served = await write(stage, other, key, `from ${others}, the majority`);
     const stale = await attempt(stage.caller(alone).get(key, { level: 'ONE', allowStale: true }));
     return [
-      fact(`${alone} | ${others}: nothing passes between them.`),
+      fact(`The network is partitioned: ${alone} | ${others}.`),
       outcomeOf(`A write at ${alone}`, refused.value, refused.ms),
       outcomeOf(`A write at ${other}`, served.value, served.ms),
       ...(stale instanceof FulcrumError
-        ? [outcomeOf(`A read at ${alone} that allows stale answers`, stale, 0)]
+        ? [outcomeOf(`A read at ${alone} with allowStale`, stale, 0)]
         : [
             warning(
-              `A read at ${alone} that says allowStale is shown ${quoted(stale.value)}, and told: ${stale.receipt.guarantee}.`,
+              `A read at ${alone} with allowStale returns ${quoted(stale.value)}; guarantee: ${stale.receipt.guarantee}.`,
               { value: String(stale.value), guarantee: stale.receipt.guarantee },
             ),
           ]),
@@ -87,7 +87,7 @@ const cutUnderPc: TourStep = {
 
 const cutUnderPa: TourStep = {
   title: 'The same cut under PA',
-  lead: 'Now the policy is PA/EC: availability comes first. Both sides serve. The side that cannot meet the level says degraded and eventual, because the other side may be writing too. It is.',
+  lead: 'PA/EC puts availability first, so both sides accept requests. The side that cannot meet the level marks its receipts as degraded and eventual. In this step, both sides write the same key.',
   async perform(stage, notes) {
     const { alone, other, others } = sidesOf(stage);
     const key = await keyHeldBy(stage, alone, notes);
@@ -95,13 +95,13 @@ const cutUnderPa: TourStep = {
     await untilWhole(stage, key);
     await stage.changePolicy('PA/EC');
     await stage.drawApart([alone]);
-    await until(stage, `${alone} serves alone`, async () => {
+    await until(stage, `${alone} serves degraded reads`, async () => {
       const read = await attempt(stage.caller(alone).get(key, { level: 'QUORUM' }));
       return !(read instanceof FulcrumError) && read.receipt.degraded;
     });
     const sides = { alone: `written at ${alone}`, others: `written at ${other}` };
     const first = await write(stage, alone, key, sides.alone);
-    // Further apart than clocks may be: the later one is the newer one by every clock.
+    // Wait longer than the maximum clock skew, so that the second write has the higher timestamp.
     await sleep(BETWEEN_SIDES_MS);
     const second = await write(stage, other, key, sides.others);
     notes.sides = sides;
@@ -109,10 +109,10 @@ const cutUnderPa: TourStep = {
       [alone, other].map((node) => attempt(stage.caller(node).get(key, { level: 'QUORUM' }))),
     );
     return [
-      fact(`${alone} | ${others}: nothing passes between them. The policy is PA/EC.`),
+      fact(`The network is partitioned: ${alone} | ${others}. The policy is PA/EC.`),
       outcomeOf(`A write at ${alone}`, first.value, first.ms),
       outcomeOf(`A write at ${other}`, second.value, second.ms),
-      warning(`Asked for the same key, ${alone} says ${valueOf(here)} and ${other} says ${valueOf(there)}.`, {
+      warning(`For the same key, ${alone} returns ${valueOf(here)} and ${other} returns ${valueOf(there)}.`, {
         alone: valueOf(here),
         other: valueOf(there),
       }),
@@ -122,7 +122,7 @@ const cutUnderPa: TourStep = {
 
 const heal: TourStep = {
   title: 'Heal the network',
-  lead: 'The links are mended. The nodes compare what they hold and settle every key on the newest write, without being told to.',
+  lead: 'The links are restored. The replicas compare their data automatically and converge on the newest write of each key.',
   async perform(stage, notes) {
     const key = await keyHeldBy(stage, sidesOf(stage).alone, notes);
     const { ms, value: reads } = await timed(stage, async () => {
@@ -130,19 +130,19 @@ const heal: TourStep = {
       return untilWhole(stage, key);
     });
     const value = quoted(reads[0]?.value);
-    return [fact(`After ${timeText(ms)} every node says ${value}.`, { ms, value })];
+    return [fact(`After ${timeText(ms)} every node returns ${value}.`, { ms, value })];
   },
 };
 
 const ledger: TourStep = {
   title: 'Read the ledger',
-  lead: 'One of the two acknowledged writes had to lose. It is not lost without a trace: the conflict ledger lists it, with what took its place. Then the cluster goes back to PC/EC, behind a barrier that every node must pass.',
+  lead: 'Only one of the two acknowledged writes can survive. The conflict ledger records the losing write and the winner. The cluster then returns to PC/EC, which every node must confirm.',
   async perform(stage, notes) {
     const facts = await listedConflicts(stage, notes);
     const { ms } = await timed(stage, () => stage.changePolicy('PC/EC'));
     const { alone } = sidesOf(stage);
     const key = await keyHeldBy(stage, alone, notes);
-    await stage.caller(alone).put(key, 'written by everybody again', { level: 'QUORUM', ttlMs: KEY_TTL_MS });
+    await stage.caller(alone).put(key, 'final value', { level: 'QUORUM', ttlMs: KEY_TTL_MS });
     const { receipt } = await stage.caller(stage.nodes.at(-1)!).get(key, { level: 'QUORUM' });
     return [
       ...facts,
@@ -159,11 +159,10 @@ export const TOUR_STEPS: readonly TourStep[] = [healthy, less, cutUnderPc, cutUn
 const LEDGER_LIMIT = 1_000;
 
 async function listedConflicts(stage: TourStage, { key, sides }: TourNotes): Promise<TourFact[]> {
-  if (sides === undefined)
-    return [fact('Nothing was written on two sides, so nothing is listed. Take the steps in order.')];
+  if (sides === undefined) return [fact('There are no conflicting writes to list yet. Run the steps in order.')];
   const find = async () => (await stage.operator.conflicts(LEDGER_LIMIT)).conflicts.find((one) => one.key === key);
   let found = await find();
-  await until(stage, 'the write that lost is in the ledger', async () => (found = await find()) !== undefined);
+  await until(stage, 'the losing write is in the ledger', async () => (found = await find()) !== undefined);
   const { lost, kept, certainty } = found!;
   return [warning(`${key!}: ${lost} lost to ${kept} (${certainty}).`, { key: key!, lost, kept, certainty })];
 }
@@ -171,18 +170,18 @@ async function listedConflicts(stage: TourStage, { key, sides }: TourNotes): Pro
 function outcomeOf(what: string, outcome: { readonly receipt: Receipt } | FulcrumError, ms: number): TourFact {
   if (outcome instanceof FulcrumError) {
     const { code, definite, missing = [] } = outcome;
-    const meaning = definite ? 'certainly not done' : 'it may or may not have been done';
+    const meaning = definite ? 'definitely not applied' : 'outcome unknown';
     const who = missing.length > 0 ? `; missing: ${missing.join(', ')}` : '';
     return warning(`${what} is refused after ${timeText(ms)}: ${code}, ${meaning}${who}.`, { code, definite, ms });
   }
   const { guarantee, degraded } = outcome.receipt;
-  const text = `${what} is answered after ${timeText(ms)}: ${agreement(outcome.receipt)}.`;
+  const text = `${what} succeeds after ${timeText(ms)}: ${agreement(outcome.receipt)}.`;
   return fact(text, { guarantee, degraded, ms }, degraded);
 }
 
 function agreement({ guarantee, acks, required, degraded, replicas }: Receipt): string {
   const weak = degraded ? ', degraded' : '';
-  return `${guarantee}${weak}, ${acks} of ${required} needed copies (${replicas.join(', ')})`;
+  return `${guarantee}${weak}, ${acks} of ${required} required replicas (${replicas.join(', ')})`;
 }
 
 function valueOf(read: { readonly value: unknown } | FulcrumError | undefined): string {

@@ -1,6 +1,6 @@
 /**
- * The tour as it is going: which step, what happened in it, and who takes it. What it changed in the cluster is put
- * back when the last page that takes it leaves or falls silent, and when a step fails.
+ * Runs the guided tour and tracks the pages that have it open. The tour's changes are undone when a step fails, or when
+ * the last page leaves or stops sending heartbeats.
  */
 import type { TourView } from '../api.js';
 import { failureOf } from '../plain-words.js';
@@ -9,22 +9,22 @@ import { TourChanges } from './changes.js';
 import type { TourNotes, TourStage } from './stage.js';
 import { TOUR_STEPS } from './steps.js';
 
-/** Pages say every few seconds that they are there. */
+/** A page that sends no heartbeat for this long is considered closed. */
 export const SILENCE_MAX_MS = 15_000;
 const LOOK_EVERY_MS = 1_000;
-const PUT_BACK = 'The network is healed and the policy is what it was before the tour.';
+const PUT_BACK = 'The network was healed and the original policy restored.';
 
 interface TourParts {
   readonly stage: TourStage;
   readonly note: PolicyNote;
   /** Called when a step begins. */
   readonly changed: () => void;
-  /** Does this once what was asked of the cluster before is done. */
+  /** Queues work behind earlier operator actions. */
   readonly inTurn: (work: () => Promise<void>) => Promise<void>;
 }
 
 export class Tour {
-  /** When each page was last heard, in monotonic milliseconds. */
+  /** Time of each page's last heartbeat, in monotonic milliseconds. */
   readonly #pages = new Map<string, number>();
   #changes: TourChanges | undefined;
   #notes: TourNotes = {};
@@ -38,12 +38,12 @@ export class Tour {
     return { steps: TOUR_STEPS.map(({ title, lead }) => ({ title, lead })), ...this.#now };
   }
 
-  /** This page is going to take a step, or looks at the tour still. */
+  /** Records a heartbeat from a page. */
   stay(page: string): void {
     this.#pages.set(page, this.parts.stage.clock.monotonicMs());
   }
 
-  /** Resolves once the step is over, also where it could not be finished: then the view says why. */
+  /** Runs a step. A failure is reported in the view instead of being thrown. */
   async perform(step: number): Promise<void> {
     const { stage, note, changed } = this.parts;
     const changes = (this.#changes ??= new TourChanges(stage, note));
@@ -57,18 +57,18 @@ export class Tour {
       const { message } = failureOf(error);
       const after = await changes.putBack().then(
         () => PUT_BACK,
-        (problem: unknown) => `${failureOf(problem).message} Heal the cluster before you go on.`,
+        (problem: unknown) => `${failureOf(problem).message} Heal the cluster before continuing.`,
       );
       this.#now = { step, isBusy: false, facts: [], problem: `${message} ${after}` };
     }
   }
 
-  /** This page does not look any more. Resolves once the cluster is as it was, where it was the last one. */
+  /** Removes a page. If it was the last one, ends the tour and waits for the cluster to be restored. */
   async leave(page: string): Promise<void> {
     if (this.#pages.delete(page) && this.#pages.size === 0) await this.end();
   }
 
-  /** Breaks off what is under way and puts back what was changed. Rejects where that fails; then it is tried again. */
+  /** Aborts the running step and undoes the tour's changes. If that fails, rejects and retries in the background. */
   async end(): Promise<void> {
     this.#pages.clear();
     if (this.#changes === undefined) return this.#ending;

@@ -1,4 +1,4 @@
-/** Hands whole TCP connections to nodes that are ready. No byte of them is looked into. */
+/** Layer 4 load balancer: forwards TCP connections to healthy nodes without inspecting the traffic. */
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatAddress } from '../../core/cluster-file/address.js';
@@ -11,53 +11,53 @@ import { pickNode, type L4Strategy } from './l4-strategy.js';
 
 export interface L4Options {
   readonly host: string;
-  /** 0: any free one. */
+  /** 0 selects a free port. */
   readonly port: number;
-  /** The nodes to begin with: at least one, and no two of one name. */
+  /** The initial nodes: at least one, with unique names. */
   readonly backends: readonly L4Backend[];
   /** `least-connections` by default. */
   readonly strategy?: L4Strategy | undefined;
-  /** Clients' connections at once; 1024 by default. Further ones are closed at once. */
+  /** Maximum number of client connections, 1024 by default. Excess connections are closed immediately. */
   readonly connectionsMax?: number | undefined;
-  /** Time between two checks of a node, in milliseconds; 250 by default. */
+  /** Interval between health checks of a node, 250 ms by default. */
   readonly checkPeriodMs?: number | undefined;
-  /** Time that a check, or a connection to a node, may take, in milliseconds; 500 by default. */
+  /** Timeout of a health check or connection attempt, 500 ms by default. */
   readonly timeoutMs?: number | undefined;
-  /** Told of what happens to nodes once it has happened; must not throw. */
+  /** Called after each health change, membership change or accept failure. Must not throw. */
   readonly onEvent?: ((event: L4Event) => void) | undefined;
-  /** Uniform in [0, 1). */
+  /** Returns a uniform random number in [0, 1). */
   readonly random: () => number;
 }
 
 export type L4Event =
   | { readonly event: 'nodeDown'; readonly node: string; readonly reason: string; readonly cut: number }
   | { readonly event: 'nodeUp'; readonly node: string }
-  /** The cluster has another node, or one less. */
+  /** A node joined or left the cluster. */
   | { readonly event: 'nodeAdded' | 'nodeRemoved'; readonly node: string }
-  /** A client's connection could not be taken, as where this process has no descriptor left. */
+  /** Accepting a client connection failed, for example because the process ran out of file descriptors. */
   | { readonly event: 'notAccepted'; readonly reason: string };
 
 export interface L4Stats {
   readonly connections: {
     readonly open: number;
-    /** Handed to a node. */
+    /** Connections forwarded to a node. */
     readonly total: number;
-    /** Tries at a further node after one that could not be reached. */
+    /** Connection attempts retried on another node. */
     readonly retried: number;
-    /** Closed at once, by why. */
+    /** Rejected connections, by reason. */
     readonly refused: { readonly tooMany: number; readonly noNode: number };
   };
   readonly bytes: L4Bytes;
-  /** Nodes in the order of the backends; those that have left the cluster are among them. */
+  /** Statistics per node in backend order, including nodes that have left the cluster. */
   readonly nodes: readonly L4NodeStats[];
 }
 
 export class L4Balancer {
   readonly #nodes: L4Node[];
-  /** Paused, so that nothing is read of what they send, while a node is looked for. */
+  /** Client sockets that stay paused until a connection to a node is open. */
   readonly #waiting = new Set<Socket>();
   readonly #server: Server;
-  /** Ends the checks of the nodes. */
+  /** Stops the health checks. */
   readonly #checks = new AbortController();
   #stopped: Promise<void> | undefined;
   #whenEmpty: () => void = () => undefined;
@@ -73,7 +73,7 @@ export class L4Balancer {
     this.#server.on('drop', () => (this.#tooMany += 1));
   }
 
-  /** Looks at every node, then listens. Rejects with the error of the socket, such as EADDRINUSE. */
+  /** Health-checks every node, then listens. Rejects with the socket error, such as EADDRINUSE. */
   static async start(options: L4Options): Promise<L4Balancer> {
     const balancer = new L4Balancer(options);
     await Promise.all(balancer.#nodes.map((node) => balancer.#check(node)));
@@ -91,7 +91,7 @@ export class L4Balancer {
     return (this.#server.address() as AddressInfo).port;
   }
 
-  /** The nodes of the cluster from now on. Connections to others go on until these end. */
+  /** Replaces the list of backends. Existing connections to removed nodes stay open. */
   use(backends: readonly L4Backend[]): void {
     for (const node of this.#nodes.filter(({ isMember }) => isMember)) {
       if (backends.some((backend) => isSame(backend, node.backend))) continue;
@@ -123,15 +123,15 @@ export class L4Balancer {
   }
 
   /**
-   * Takes no more connections; those that are open may go on for so long, and are then cut. Nodes are watched until
-   * then. Asked for again, it is the same stop.
+   * Stops accepting connections, lets open ones drain for `drainMs`, then resets them. Health checks continue while
+   * draining. Repeated calls return the same promise.
    */
   stop(drainMs: number): Promise<void> {
     this.#stopped ??= this.#stop(drainMs);
     return this.#stopped;
   }
 
-  /** Ends every open connection at once, also in the middle of a stop. */
+  /** Resets all open connections immediately, even while draining. */
   cut(): void {
     for (const client of this.#waiting) client.resetAndDestroy();
     for (const node of this.#nodes) node.cutAll();
@@ -148,7 +148,7 @@ export class L4Balancer {
     await closed;
   }
 
-  /** Resolves once the node was looked at, which happens again and again until it leaves or the balancer has stopped. */
+  /** Runs one health check and schedules the next, until the node is removed or the balancer stops. */
   async #check(node: L4Node): Promise<void> {
     const { checkPeriodMs = L4_CHECK_PERIOD_MS, timeoutMs = L4_CONNECT_TIMEOUT_MS } = this.options;
     const finding = await checkNode(node.backend, () => node.health.kind === 'down', timeoutMs);
@@ -173,9 +173,7 @@ export class L4Balancer {
     this.#lookWhetherEmpty();
   }
 
-  /**
-   * Connects to a ready node, each of which is tried once: nothing was passed yet, so that the client does not notice.
-   */
+  /** Tries each healthy node once. Retries are invisible to the client, because no data has been forwarded yet. */
   async #connectSomewhere(client: Socket): Promise<{ node: L4Node; socket: Socket } | undefined> {
     const tried = new Set<L4Node>();
     for (let node = this.#pick(client, tried); node !== undefined; node = this.#pick(client, tried)) {
@@ -219,7 +217,7 @@ export class L4Balancer {
     this.options.onEvent?.(event);
   }
 
-  /** Looks, after a connection has ended, whether it was the last one, which whoever stops the balancer waits for. */
+  /** Completes a pending `stop` if no connections remain. */
   #lookWhetherEmpty(): void {
     if (this.#waiting.size === 0 && this.#nodes.every(({ connections }) => connections === 0)) this.#whenEmpty();
   }

@@ -1,4 +1,4 @@
-/** One look at a node, whether anybody connects to it or not. */
+/** Active health checks for the balancer's nodes. */
 import { get } from 'node:http';
 import { formatAddress, type HostPort } from '../../core/cluster-file/address.js';
 import type { L4Backend } from './l4-node.js';
@@ -8,8 +8,8 @@ import type { L4Finding } from './l4-health.js';
 const OK: L4Finding = { kind: 'ok' };
 
 /**
- * Looks at a node once. Never rejects; undefined where this machine's own trouble keeps it from knowing. A node that is
- * down has to take a connection, too, before it is back.
+ * Checks a node once and never rejects. Returns undefined if a local failure prevented the check. A node that is down
+ * must also accept a TCP connection to pass.
  */
 export async function checkNode(
   backend: L4Backend,
@@ -18,8 +18,8 @@ export async function checkNode(
 ): Promise<L4Finding | undefined> {
   if (backend.http === undefined) return checkConnection(backend, timeoutMs);
   const finding = await askReadiness(backend.http, timeoutMs);
-  // A node whose HTTP side answers while nobody listens at its address would come back after every refusal, also one
-  // that came while its HTTP side was asked.
+  // Otherwise a node with a working /readyz and a closed data port would flap. `isDown` is called after the HTTP
+  // request, because a connection may have been refused in the meantime.
   return finding.kind === 'ok' && isDown() ? checkConnection(backend, timeoutMs) : finding;
 }
 
@@ -30,7 +30,7 @@ async function checkConnection({ address }: L4Backend, timeoutMs: number): Promi
   return OK;
 }
 
-/** 200: it serves. A refusal counts as any failure: the HTTP side is not where connections go. */
+/** Requests /readyz. A refused connection counts as an ordinary failure, because this is not the data port. */
 function askReadiness(http: HostPort, timeoutMs: number): Promise<L4Finding> {
   return new Promise((resolve) => {
     const finish = (problem?: string): void => {
@@ -39,9 +39,9 @@ function askReadiness(http: HostPort, timeoutMs: number): Promise<L4Finding> {
       resolve(problem === undefined ? OK : { kind: 'failed', reason: `${formatAddress(http)}/readyz ${problem}` });
     };
     const request = get({ ...http, path: '/readyz', agent: false }, ({ statusCode }) =>
-      finish(statusCode === 200 ? undefined : `says ${statusCode}`),
+      finish(statusCode === 200 ? undefined : `returned ${statusCode}`),
     );
-    const cancel = afterDeadline(timeoutMs, () => finish(`does not answer within ${timeoutMs} ms`));
-    request.on('error', ({ code, message }: NodeJS.ErrnoException) => finish(`cannot be asked: ${code ?? message}`));
+    const cancel = afterDeadline(timeoutMs, () => finish(`timed out after ${timeoutMs} ms`));
+    request.on('error', ({ code, message }: NodeJS.ErrnoException) => finish(`failed: ${code ?? message}`));
   });
 }

@@ -1,17 +1,17 @@
-/** Opens a connection to a node, or says why there is none. */
+/** Opens TCP connections to nodes and classifies connection failures. */
 import { connect, type Socket } from 'node:net';
 import type { HostPort } from '../../core/cluster-file/address.js';
 import type { L4Finding } from './l4-health.js';
 
-/** `finding` is undefined where the failure is this machine's own and says nothing of the node. */
+/** Result of a connection attempt. `finding` is undefined for a local failure, which does not affect node health. */
 export type L4Dialled =
   | { readonly kind: 'connected'; readonly socket: Socket }
   | { readonly kind: 'failed'; readonly finding: Exclude<L4Finding, { kind: 'ok' }> | undefined };
 
-/** This process has no descriptor, no port or no memory left for another connection. */
+/** Errors caused by a local shortage of file descriptors, ports or memory. */
 const OWN_FAILURES: readonly string[] = ['EMFILE', 'ENFILE', 'EADDRNOTAVAIL', 'ENOBUFS', 'ENOMEM'];
 
-/** Connects to a node. Never rejects. Whoever gets the socket handles its errors from then on. */
+/** Connects to a node and never rejects. The caller must handle later errors on the socket. */
 export function dialNode(address: HostPort, timeoutMs: number): Promise<L4Dialled> {
   return new Promise((resolve) => {
     const socket = connect({ ...address, allowHalfOpen: true, noDelay: true });
@@ -26,7 +26,7 @@ export function dialNode(address: HostPort, timeoutMs: number): Promise<L4Dialle
       finish({ kind: 'failed', finding: { kind: 'failed', reason: `no connection within ${timeoutMs} ms` } });
     });
     socket.once('connect', connected);
-    // Stays: an error between here and whoever takes the socket over must not end the process.
+    // Keep this listener, so that an error cannot crash the process before the caller adds its own.
     socket.on('error', (error: NodeJS.ErrnoException) => finish({ kind: 'failed', finding: findingOf(error) }));
   });
 }
@@ -36,13 +36,13 @@ function findingOf({
   message,
 }: NodeJS.ErrnoException): Exclude<L4Finding, { kind: 'ok' }> | undefined {
   if (OWN_FAILURES.includes(code)) return undefined;
-  if (code === 'ECONNREFUSED') return { kind: 'refused', reason: 'it refuses connections' };
+  if (code === 'ECONNREFUSED') return { kind: 'refused', reason: 'connection refused' };
   return { kind: 'failed', reason: `no connection: ${message === '' ? code : message}` };
 }
 
 /**
- * Runs once the time is over and what has arrived by then is handled: after this process has stood still, timers run
- * before sockets, and a node that had answered in time would be taken for a silent one. Returns what cancels it.
+ * Calls `run` after the timeout, once pending I/O has been handled, and returns a cancel function. After a process
+ * stall, timers fire before socket events, so a plain timer would fail a node that responded in time.
  */
 export function afterDeadline(timeoutMs: number, run: () => void): () => void {
   let immediate: NodeJS.Immediate | undefined;

@@ -1,15 +1,15 @@
-/** Whether a node gets connections: pure, from what checks and connections to it have shown. */
+/** Pure state machine that derives a node's health from health checks and connection attempts. */
 import { L4_FALL, L4_RISE } from '../../core/defaults.js';
 
-/** Each variant has only what it needs. Only a node that is `up` gets connections. */
+/** Only nodes that are `up` receive connections. */
 export type L4Health =
   | { readonly kind: 'unchecked' }
-  /** `failures` in a row. */
+  /** `failures` counts consecutive failed checks. */
   | { readonly kind: 'up'; readonly failures: number }
-  /** `successes` in a row. */
+  /** `successes` counts consecutive successful checks. */
   | { readonly kind: 'down'; readonly successes: number; readonly reason: string };
 
-/** `refused`: nobody listens at its address, so that waiting for further failures would only cost connections. */
+/** Result of a check. `refused` means that the port is closed, which marks the node down immediately. */
 export type L4Finding =
   | { readonly kind: 'ok' }
   | { readonly kind: 'failed'; readonly reason: string }
@@ -17,7 +17,7 @@ export type L4Finding =
 
 export const UNCHECKED: L4Health = { kind: 'unchecked' };
 
-/** The first finding decides alone: nothing is known that it could contradict. */
+/** Returns the next health state. For an unchecked node, the first result decides. */
 export function healthAfter(health: L4Health, finding: L4Finding): L4Health {
   if (finding.kind === 'ok') {
     if (health.kind !== 'down') return { kind: 'up', failures: 0 };

@@ -1,4 +1,4 @@
-/** A node behind the balancer: its health, its connections, and what passed through them. */
+/** The balancer's state for one node: health, open connections and traffic counters. */
 import type { Socket } from 'node:net';
 import { L4_KEEPALIVE_MS } from '../../core/defaults.js';
 import { formatAddress, type HostPort } from '../../core/cluster-file/address.js';
@@ -6,20 +6,20 @@ import { dialNode, type L4Dialled } from './l4-dial.js';
 import { UNCHECKED, type L4Health } from './l4-health.js';
 import type { L4Candidate } from './l4-strategy.js';
 
-/** A node as the balancer is told of it. */
+/** Configuration of a node behind the balancer. */
 export interface L4Backend {
-  /** The node's id, or its address where that is all there is. */
+  /** The node's id, or its address if the id is unknown. */
   readonly name: string;
-  /** Where connections go. */
+  /** Address to which connections are forwarded. */
   readonly address: HostPort;
-  /** The node's HTTP side, whose /readyz is asked; without it, whether it takes connections is all that is known. */
+  /** Address of the node's status server, for /readyz checks. If omitted, health checks only open a TCP connection. */
   readonly http?: HostPort | undefined;
 }
 
 export interface L4Bytes {
-  /** Received from clients. */
+  /** Bytes received from clients. */
   readonly up: number;
-  /** Received from nodes. */
+  /** Bytes received from nodes. */
   readonly down: number;
 }
 
@@ -27,7 +27,7 @@ export interface L4NodeStats {
   readonly node: string;
   readonly address: string;
   readonly state: L4Health['kind'];
-  /** `failed`: could not be opened. `cut`: ended because the node went out. */
+  /** `failed` counts failed connection attempts, `cut` the connections reset because the node went down. */
   readonly connections: {
     readonly open: number;
     readonly total: number;
@@ -39,14 +39,14 @@ export interface L4NodeStats {
 
 export class L4Node implements L4Candidate {
   health: L4Health = UNCHECKED;
-  /** False: it has left the cluster, and gets no more connections. */
+  /** False once the node has left the cluster. It then receives no new connections. */
   isMember = true;
   readonly #relays = new Set<L4Relay>();
   #dialling = 0;
   #total = 0;
   #failed = 0;
   #cut = 0;
-  /** What passed through connections that have ended. */
+  /** Bytes transferred by connections that have closed. */
   #bytes: L4Bytes = { up: 0, down: 0 };
 
   constructor(
@@ -62,7 +62,7 @@ export class L4Node implements L4Candidate {
     return this.isMember && this.health.kind === 'up';
   }
 
-  /** Open connections, and those that are being opened: many clients that come at once are spread, too. */
+  /** Number of open and pending connections. Counting pending ones spreads a burst of clients across the nodes. */
   get connections(): number {
     return this.#relays.size + this.#dialling;
   }
@@ -86,14 +86,14 @@ export class L4Node implements L4Candidate {
     this.#relays.add(relay);
   }
 
-  /** Ends every connection; returns how many there were. */
+  /** Resets all connections and returns their number. */
   cutAll(): number {
     const count = this.#relays.size;
     for (const relay of this.#relays) relay.cut();
     return count;
   }
 
-  /** The node is out: its clients are better off with another one. Returns how many they were. */
+  /** Resets the connections of a failed node, so that its clients reconnect elsewhere. Returns their number. */
   abandon(): number {
     const count = this.cutAll();
     this.#cut += count;
@@ -116,11 +116,11 @@ function sum(one: L4Bytes, other: L4Bytes): L4Bytes {
   return { up: one.up + other.up, down: one.down + other.down };
 }
 
-/** A client's connection and the one to its node: bytes pass both ways until both have ended. */
+/** Pipes data in both directions between a client socket and a node socket until both close. */
 export class L4Relay {
   #openSockets = 2;
 
-  /** Both sockets allow half-open connections, and nothing was read from the client yet. `over`: called once. */
+  /** Requires sockets with `allowHalfOpen` and an unread client socket. Calls `over` when both have closed. */
   constructor(
     private readonly client: Socket,
     private readonly node: Socket,
@@ -131,7 +131,7 @@ export class L4Relay {
       socket.on('error', () => this.cut());
       socket.on('close', () => this.#closed(socket));
     }
-    // `pipe` reads no faster than the other side takes, and passes an end on as the end of that direction alone.
+    // `pipe` applies backpressure and propagates a half-close in each direction separately.
     client.pipe(node);
     node.pipe(client);
   }
@@ -140,13 +140,13 @@ export class L4Relay {
     return { up: this.client.bytesRead, down: this.node.bytesRead };
   }
 
-  /** Ends both at once, with a reset: a plain end would look like the whole of what was sent. */
+  /** Resets both sockets. A normal close would make truncated data look complete. */
   cut(): void {
     for (const socket of [this.client, this.node]) if (!socket.destroyed) socket.resetAndDestroy();
   }
 
   #closed(socket: Socket): void {
-    // The other side may still have to take what is on its way after a clean end.
+    // After a clean close, let the other socket flush its remaining data.
     const isClean = socket.readableEnded && socket.writableFinished;
     if (!isClean) this.cut();
     this.#openSockets -= 1;

@@ -1,35 +1,37 @@
-/** Which node gets a connection: pure choices among those that may have it. */
+/** Load-balancing strategies: pure functions that pick a node for a new connection. */
 import { PowerOfTwo } from '../../client/resilience/picker.js';
 import { hashText } from '../../core/hash.js';
 
 export const L4_STRATEGIES = ['least-connections', 'round-robin', 'power-of-two', 'source-hash'] as const;
 /**
- * `least-connections`: the node with the fewest open ones, in turn among equals. `round-robin`: one after the other.
- * `power-of-two`: the better of two drawn at random (Mitzenmacher 2001), which does not send all new connections to a
- * node that has just come back. `source-hash`: by the client's host, so that all its connections share a node; when a
- * node goes, only its own clients move (rendezvous hashing, Thaler and Ravishankar 1998).
+ * How the balancer picks a node.
+ * - `least-connections`: the node with the fewest open connections, with ties broken round-robin.
+ * - `round-robin`: each node in rotation.
+ * - `power-of-two`: the less loaded of two random nodes (Mitzenmacher 2001). Avoids flooding a recovered node.
+ * - `source-hash`: rendezvous hashing on the client's host (Thaler and Ravishankar 1998). A client stays on one node,
+ * and a node failure moves only that node's clients.
  */
 export type L4Strategy = (typeof L4_STRATEGIES)[number];
 
 export interface L4Candidate {
-  /** Stays the same for as long as the balancer runs; no two have the same. */
+  /** Unique name, stable for the lifetime of the balancer. */
   readonly name: string;
-  /** Place in the list of all nodes. */
+  /** Index in the list of all nodes. */
   readonly place: number;
-  /** Open now. */
+  /** Current number of connections. */
   readonly connections: number;
 }
 
 export interface L4Draw {
-  /** Place of the node that got the last connection; -1 before the first. */
+  /** Index of the node that received the previous connection, or -1. */
   readonly lastPlace: number;
   /** The client's host, without its port. */
   readonly source: string;
-  /** Uniform in [0, 1). */
+  /** Returns a uniform random number in [0, 1). */
   readonly random: () => number;
 }
 
-/** One of the candidates, which are in the order of their places; undefined where there are none. */
+/** Picks one of the candidates, which must be sorted by `place`. Returns undefined if there are none. */
 export function pickNode<T extends L4Candidate>(
   strategy: L4Strategy,
   candidates: readonly T[],
@@ -55,7 +57,7 @@ function fewestOf<T extends L4Candidate>(candidates: readonly T[]): readonly T[]
   return candidates.filter(({ connections }) => connections === fewest);
 }
 
-/** The first one behind that place, from the front again where there is none. */
+/** Returns the first candidate after index `lastPlace`, wrapping around at the end. */
 function nextOf<T extends L4Candidate>(candidates: readonly T[], lastPlace: number): T | undefined {
   return candidates.find(({ place }) => place > lastPlace) ?? candidates[0];
 }

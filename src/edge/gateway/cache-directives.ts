@@ -1,22 +1,22 @@
-/** Cache-Control, in both directions: what a request says of how old its answer may be, and what an answer says of itself. */
+/** Parses the Cache-Control header of requests and builds it for responses. */
 
-/** What a request's Cache-Control asks for: RFC 9111, section 5.2.1. */
+/** A request's Cache-Control directives (RFC 9111, section 5.2.1). */
 export interface CacheDirectives {
-  /** Nothing is to be given without asking the cluster. */
+  /** Revalidate with the cluster before serving a cached value. */
   readonly noCache: boolean;
-  /** Nothing of this answer is to be kept. */
+  /** Do not cache the response. */
   readonly noStore: boolean;
-  /** The cluster is not to be asked. */
+  /** Respond from the cache only, without contacting the cluster. */
   readonly onlyIfCached: boolean;
-  /** The most that an answer's age may be. */
+  /** Maximum acceptable age of the response. */
   readonly maxAgeMs: number | undefined;
-  /** How long the answer is to stay fresh. */
+  /** Minimum remaining freshness of the response. */
   readonly minFreshMs: number | undefined;
-  /** How far beyond its freshness an answer may be; Infinity: any. */
+  /** Maximum acceptable staleness, or Infinity for no limit. */
   readonly maxStaleMs: number | undefined;
 }
 
-/** Directives that it does not know, or whose argument makes no sense, are passed over, as the RFC wants it. */
+/** Parses Cache-Control, falling back to Pragma. Unknown and malformed directives are ignored. */
 export function directivesOf(cacheControl: string | undefined, pragma?: string): CacheDirectives {
   const given = new Map<string, string>();
   for (const one of (cacheControl ?? '').split(',')) {
@@ -35,8 +35,8 @@ export function directivesOf(cacheControl: string | undefined, pragma?: string):
 }
 
 /**
- * How old what is kept may be for such a request, in milliseconds, where `freshMs` is how long a value stays fresh;
- * undefined: the request leaves it to the cache.
+ * Returns the maximum age of a cached value that the request accepts, given the freshness lifetime `freshMs`. Returns
+ * undefined if the request sets no limit.
  */
 export function ageAllowedMs(directives: CacheDirectives, freshMs: number): number | undefined {
   const { noCache, maxAgeMs, minFreshMs, maxStaleMs } = directives;
@@ -50,22 +50,22 @@ function millisecondsOf(seconds: string | undefined): number | undefined {
   return seconds !== undefined && /^\d{1,10}$/.test(seconds) ? Number(seconds) * 1_000 : undefined;
 }
 
-/** How long values stay fresh at the edge. */
+/** Lifetimes of values in the edge cache. */
 export interface FreshnessOptions {
-  /** How long a value is given without asking, in milliseconds. */
+  /** How long a value is served without revalidation (max-age). */
   readonly freshMs: number;
-  /** How much longer it is given while it is asked for again behind the answer. */
+  /** How much longer a value is served while it is refreshed in the background (stale-while-revalidate). */
   readonly refreshMs: number;
-  /** How old it may be where the cluster cannot answer. */
+  /** Maximum total age of a value that is served while the cluster is unavailable (stale-if-error). */
   readonly fallbackMs: number;
 }
 
 export interface Freshness extends FreshnessOptions {
-  /** The header that says so, in whole seconds; who may keep the answer goes before it. */
+  /** The matching Cache-Control directives, without `public` or `private`. */
   readonly cacheControl: string;
 }
 
-/** What the caches behind the gateway are told (RFC 9111 and RFC 5861). */
+/** Adds the Cache-Control directives for downstream caches (RFC 9111 and RFC 5861) to the options. */
 export function freshnessOf({ freshMs, refreshMs, fallbackMs }: FreshnessOptions): Freshness {
   const parts = [`max-age=${seconds(freshMs)}`];
   if (refreshMs >= 1_000) parts.push(`stale-while-revalidate=${seconds(refreshMs)}`);

@@ -1,16 +1,16 @@
-/** One HTTP request and its answer as data, so that what answers knows nothing of sockets. */
+/** HTTP requests and responses as plain data, so that handlers do not depend on sockets. */
 import type { IncomingHttpHeaders } from 'node:http';
 
 export interface Exchange {
-  /** GET for a HEAD as well: the server leaves the body out. */
+  /** HEAD is reported as GET. The server omits the response body. */
   readonly method: string;
   /** The path as it was sent, percent-encoded, without the query. */
   readonly path: string;
   readonly query: URLSearchParams;
   readonly headers: IncomingHttpHeaders;
-  /** Reads the body, once. Rejects with {@link TooLarge} where it is longer than any value can need. */
+  /** Reads the body; call it only once. Rejects with {@link TooLarge} if the body exceeds the size limit. */
   body(): Promise<Buffer>;
-  /** Aborted when the asker has gone. */
+  /** Aborted when the client disconnects. */
   readonly signal: AbortSignal;
 }
 
@@ -18,13 +18,13 @@ export interface Answer {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: string | Uint8Array;
-  /** What follows the body, for as long as the asker reads. */
+  /** Chunks to stream after `body`, until they end or the client disconnects. */
   readonly pieces?: AsyncIterable<string> | undefined;
 }
 
-/** `limit`: in bytes. */
+/** The request body exceeded `limit` bytes. */
 export class TooLarge extends Error {
   constructor(readonly limit: number) {
-    super(`A body is at most ${limit} bytes; this one is longer. Nothing was done. Split it over several keys.`);
+    super(`The request body exceeds the limit of ${limit} bytes. Nothing was done. Split it over several keys.`);
   }
 }

@@ -1,4 +1,4 @@
-/** A gateway's statistics under the names by which they are scraped. */
+/** Maps the gateway's statistics to Prometheus metrics. */
 import type { CacheStats } from '../../client/cache/cache-counters.js';
 import type { MetricFamily } from '../../ports/metrics.js';
 import type { CacheReport } from './cache/cache-analytics.js';
@@ -12,22 +12,22 @@ export function gatewayMetrics(
   return [
     counters(
       'fulcrum_edge_lookups_total',
-      'Reads of single keys, by what became of them in the edge cache.',
+      'Single-key reads, by edge cache outcome.',
       Object.entries(report.lookups).map(([outcome, count]) => sample(count, { outcome })),
     ),
-    counter('fulcrum_edge_body_bytes_total', 'Bytes of bodies of such reads.', report.bytes),
+    counter('fulcrum_edge_body_bytes_total', 'Response body bytes of single-key reads.', report.bytes),
     counter('fulcrum_edge_saved_bytes_total', 'Bytes of values the cluster did not have to send.', report.bytesSaved),
     counters(
       'fulcrum_edge_validations_total',
-      'Values that were too old and asked for, by whether they had changed.',
+      'Revalidations of cached values, by whether the value had changed.',
       [false, true].map((changed) => sample(validations(report, changed), { changed: String(changed) })),
     ),
-    counter('fulcrum_edge_evicted_total', 'Values dropped for want of room.', held.evicted),
+    counter('fulcrum_edge_evicted_total', 'Values evicted because the edge cache was full.', held.evicted),
     gauge('fulcrum_edge_held_values', 'Values in the edge cache.', held.entries),
     gauge('fulcrum_edge_held_bytes', 'Bytes in the edge cache.', held.bytes),
     counters(
       'fulcrum_edge_answers_total',
-      'Answers of the gateway, by HTTP status.',
+      'Gateway responses, by HTTP status.',
       [...answers].map(([status, count]) => sample(count, { status: String(status) })),
     ),
   ];

@@ -1,10 +1,10 @@
 /**
- * The HTTP gateway: the store for whoever speaks HTTP, balanced call by call over the nodes (L7) by the SDK inside, behind a
- * cache that validates by version and says how it does.
+ * The HTTP gateway. It serves reads through an edge cache that revalidates by version, and uses the SDK to balance each
+ * request across the nodes (layer 7).
  *
- *   GET PUT DELETE /kv/KEY     one key
- *   GET            /kv/PREFIX/ the keys under it, in pages; with ?watch what changes there
- *   POST           /kv/PREFIX/ a new key under it
+ *   GET PUT DELETE /kv/KEY     read, write or delete a key
+ *   GET            /kv/PREFIX/ list keys in pages, or stream changes with ?watch
+ *   POST           /kv/PREFIX/ create a key with a generated name
  *   GET            / /cache /metrics /healthz /readyz
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -35,39 +35,39 @@ import type { UserClients } from './user-clients.js';
 import { RequestBodies } from './request-bodies.js';
 
 interface GatewayOptions extends FreshnessOptions {
-  /** The client, with a near cache whose ages are those of `FreshnessOptions`; the caller's to close. */
+  /** A client whose near cache is configured with the same lifetimes. The caller must close it. */
   readonly client: Client;
-  /** Clients of those who say who they are, by `Authorization`; undefined: nobody is listened to. */
+  /** Per-user clients. If omitted, the `Authorization` header is ignored. */
   readonly users?: UserClients | undefined;
-  /** Whether the cluster has users, so that everybody has to say so; `client` hears it where the first one comes later. */
+  /** Whether the cluster requires authentication at startup. The gateway also detects a first user added later. */
   readonly isClosed?: boolean | undefined;
-  /** Undefined: it speaks plain HTTP. */
+  /** Omit to serve only plain HTTP. */
   readonly tls?: Tls | undefined;
-  /** Where to listen: loopback serves this machine only. */
+  /** Bind address. */
   readonly host: string;
-  /** 0: any free one. */
+  /** 0 selects a free port. */
   readonly port: number;
-  /** Names beside that of this machine under which it answers, such as that of a proxy in front. */
+  /** Additional accepted Host names, such as that of a reverse proxy. */
   readonly allowedHosts?: readonly string[] | undefined;
   readonly clock: Clock;
   readonly log: Log;
-  /** Makes the page for a monitoring system of what it collects. */
+  /** Creates the /metrics page from a collector function. */
   readonly metrics: (collect: () => readonly MetricFamily[]) => MetricsPage;
 }
 
 export interface Gateway {
   readonly port: number;
-  /** Takes no more, and waits for the answers under way. */
+  /** Stops accepting requests and waits for those in flight. */
   close(): Promise<void>;
 }
 
-/** Time to send the request; an answer takes what the client's own timeout allows. */
+/** Time limit for receiving a request. The SDK's timeout limits its processing. */
 const REQUEST_TIMEOUT_MS = 30_000;
-/** Time for answers under way when the gateway ends: what a call takes at most. */
+/** Shutdown grace period, long enough for an SDK call to finish. */
 const GRACE_MS = TOTAL_TIMEOUT_MS;
 const KEYS_AT = '/kv/';
 
-/** Resolves once it listens; rejects with the error of the socket, such as EADDRINUSE. */
+/** Starts the gateway. Rejects with the socket error, such as EADDRINUSE, if it cannot listen. */
 export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const { nearCache } = options.client;
   if (nearCache === undefined) throw invalidArgument('A gateway needs a client with a near cache.');
@@ -85,11 +85,11 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
 }
 
 class Site {
-  /** Whether no more requests are taken. */
+  /** True during shutdown. */
   isEnding = false;
-  /** The cluster has users: those who do not say who they are learn nothing of its keys. */
+  /** Whether the cluster requires authentication. If so, anonymous requests may not see keys or their names. */
   #isClosed: boolean;
-  /** `client` was nobody in particular, and is not served any more. */
+  /** Whether the nodes have rejected the gateway's own client as unauthenticated. */
   #isShutOut = false;
   readonly #options: GatewayOptions;
   readonly #cache: NearCache;
@@ -98,7 +98,7 @@ class Site {
   readonly #analytics = new CacheAnalytics();
   readonly #metrics: MetricsPage;
   readonly #bodies = new RequestBodies();
-  /** Answers by status. */
+  /** Response counts by HTTP status. */
   readonly #answers = new Map<number, number>();
 
   constructor(options: GatewayOptions, cache: NearCache) {
@@ -116,24 +116,24 @@ class Site {
   async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const gone = new AbortController();
     response.once('close', () => {
-      // An abort makes an exception with its stack; most answers are simply given.
+      // Skip the abort for completed responses, because it allocates an error with a stack trace.
       if (!response.writableFinished) gone.abort();
     });
     const { status, headers, body, pieces } = this.#isPrivate(request)
       ? await this.#answer(exchangeOf(request, this.#bodies, gone.signal))
-      : problem(403, 'From another machine this gateway answers over HTTPS only. Nothing was done.', {
+      : problem(403, 'Remote access to this gateway requires HTTPS. Nothing was done.', {
           definite: true,
         });
     this.#answers.set(status, (this.#answers.get(status) ?? 0) + 1);
     if (response.destroyed) return;
-    // What is left of a body that nobody read is not worth reading; nor is there a next request once it ends.
+    // Close the connection instead of draining an unread body, and also during shutdown.
     if (!request.complete || this.isEnding) response.setHeader('connection', 'close');
     try {
       const all = { 'x-content-type-options': 'nosniff', ...headers };
       if (pieces === undefined || request.method === 'HEAD') send(response, status, all, body);
       else await sendPieces(response, status, all, body, pieces);
     } catch (error) {
-      this.#options.log.error({ error, path: request.url }, 'An answer could not be sent');
+      this.#options.log.error({ error, path: request.url }, 'Failed to send a response');
       response.destroy();
     }
     // Ends the watch of a HEAD request, whose stream is never read.
@@ -159,7 +159,7 @@ class Site {
     } catch (error) {
       const isExpected = error instanceof FulcrumError || error instanceof TooLarge || exchange.signal.aborted;
       if (!isExpected) {
-        this.#options.log.error({ error, path: exchange.path }, 'A request could not be answered');
+        this.#options.log.error({ error, path: exchange.path }, 'Failed to handle a request');
       }
       return problemOf(error);
     }
@@ -169,13 +169,12 @@ class Site {
     const { client, users } = this.#options;
     const token = users && tokenIn(exchange.headers);
     if (token === undefined && this.#isClosed) {
-      const why =
-        'This cluster has users: say who you are, by Authorization: Bearer NAME:SECRET, or by name and password.';
+      const why = 'Authentication required: send Authorization: Bearer NAME:SECRET, or use Basic authentication.';
       return problem(401, `${why} Nothing was done.`, { code: 'UNAUTHENTICATED', definite: true }, ASK_WHO);
     }
     if (token === undefined) return this.#keys(exchange, client, this.#cache);
     const answer = await users!.use(token, (own) => this.#keys(exchange, own, own.nearCache!));
-    // Whoever stands between must not give it to others.
+    // Prevent intermediate caches from serving this response to other users.
     return { ...answer, headers: { ...answer.headers, vary: 'authorization' } };
   }
 
@@ -210,12 +209,12 @@ class Site {
         return json(200, { status: 'ok' });
       case '/readyz': {
         const connected = this.#options.client.cluster.nodes.filter((node) => node.connected).map(({ id }) => id);
-        // Nodes that refuse are there: they serve whoever says who he is.
+        // Nodes that reject the anonymous client are reachable and can still serve authenticated users.
         const ready = connected.length > 0 || this.#isShutOut;
         return json(ready ? 200 : 503, { ready, connected });
       }
       default:
-        return problem(404, `There is nothing at ${path}. Keys are at ${KEYS_AT}KEY.`, { definite: true });
+        return problem(404, `Unknown path ${path}. Keys are at ${KEYS_AT}KEY.`, { definite: true });
     }
   }
 
@@ -225,12 +224,12 @@ class Site {
   }
 }
 
-/** A slash in a key may be sent as it is, or encoded. Throws INVALID_ARGUMENT. */
+/** Decodes a key from the path, in which slashes may be literal or encoded. Throws INVALID_ARGUMENT. */
 function keyOf(encoded: string): string {
   try {
     return decodeURIComponent(encoded);
   } catch (cause) {
-    throw invalidArgument(`The key ${encoded} is not well percent-encoded UTF-8.`, cause);
+    throw invalidArgument(`The key ${encoded} is not valid percent-encoded UTF-8.`, cause);
   }
 }
 

@@ -1,4 +1,4 @@
-/** GET of a path that ends in a slash: the keys under it, a page at a time, by cursor or by offset. */
+/** GET /kv/PREFIX/: lists keys with cursor or offset pagination. */
 import type { Client } from '../../client/client.js';
 import type { Page, PageOptions } from '../../client/scan/scan-options.js';
 import type { Answer, Exchange } from './exchange.js';
@@ -8,7 +8,7 @@ import { checkNames, flagOf, levelOf, numberOf } from './kv-query.js';
 
 const NAMES = ['from', 'to', 'limit', 'cursor', 'offset', 'reverse', 'level'] as const;
 
-/** `Link: <…>; rel="next"` (RFC 8288) leads to the next page; only where there is none is there nothing more. */
+/** Returns one page. Every page except the last has a `Link: <…>; rel="next"` header (RFC 8288). */
 export async function listUnder(client: Pick<Client, 'page'>, prefix: string, exchange: Exchange): Promise<Answer> {
   const { query, signal, path } = exchange;
   checkNames(query, NAMES);
@@ -32,7 +32,7 @@ export async function listUnder(client: Pick<Client, 'page'>, prefix: string, ex
   return { status: 200, headers, body: `${JSON.stringify({ items: shown, pagination })}\n` };
 }
 
-/** A page by offset is followed by one by offset, as asked; any other by a cursor. */
+/** Builds the next page's query, using an offset if the request did and a cursor otherwise. */
 function nextOf(query: URLSearchParams, { nextCursor, nextOffset }: Page['pagination']): URLSearchParams | undefined {
   if (nextCursor === undefined) return undefined;
   const next = new URLSearchParams(query);

@@ -1,4 +1,4 @@
-/** What the query of a request may say. Throws INVALID_ARGUMENT for what makes no sense. */
+/** Query parameter parsers. Each throws INVALID_ARGUMENT for invalid input. */
 import { invalidArgument } from '../../core/errors.js';
 import { isLevel, LEVELS, type Level } from '../../core/level.js';
 
@@ -8,7 +8,7 @@ export function levelOf(query: URLSearchParams): Level | undefined {
   return isLevel(given) ? given : refuse(`level must be one of ${LEVELS.join(', ')}, not ${given}`);
 }
 
-/** A whole number; what it may be is judged where it is used. */
+/** Parses a non-negative integer. The SDK validates its range. */
 export function numberOf(query: URLSearchParams, name: string): number | undefined {
   const given = query.get(name);
   if (given === null) return undefined;
@@ -22,13 +22,13 @@ export function flagOf(query: URLSearchParams, name: string): boolean | undefine
   return given === 'false' ? false : refuse(`${name} must be true or false, not ${given}`);
 }
 
-/** Nothing that is misspelt is passed over. */
+/** Rejects unknown parameters, so that typos are not silently ignored. */
 export function checkNames(query: URLSearchParams, known: readonly string[]): void {
   for (const name of query.keys()) {
-    if (!known.includes(name)) refuse(`${name} is not understood here; there is ${known.join(', ')}`);
+    if (!known.includes(name)) refuse(`unknown parameter ${name}; supported parameters are ${known.join(', ')}`);
   }
 }
 
 function refuse(message: string): never {
-  throw invalidArgument(`In the query: ${message}. Nothing was done.`);
+  throw invalidArgument(`Invalid query: ${message}. Nothing was done.`);
 }

@@ -1,4 +1,4 @@
-/** GET of one key: through the cache, as old as the request allows, with validators and a word on where it came from. */
+/** GET /kv/KEY: reads through the edge cache, honouring Cache-Control and conditional headers. */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Client } from '../../client/client.js';
 import type { CachedResult, NearCache } from '../../client/cache/near-cache.js';
@@ -32,7 +32,7 @@ interface Looked {
   readonly result: GetResult;
   readonly outcome: GivenOutcome;
   readonly ageMs: number;
-  /** Age of what was held before. */
+  /** Age of the cached entry before this read. */
   readonly heldAgeMs: number | undefined;
 }
 
@@ -47,15 +47,15 @@ export async function readKey(parts: ReadParts, key: string, exchange: Exchange)
     const nowMs = clock.monotonicMs();
     analytics.record({ key, outcome, heldAgeMs, bytes, tookMs: nowMs - startedMs }, nowMs);
   };
-  // Whoever names a level asks the cluster: what is kept vouches for nothing.
+  // An explicit level always goes to the cluster, because a cached value is only eventually consistent.
   const asked = level === undefined ? ageAllowedMs(directives, freshness.freshMs) : 0;
-  // Nor may the cluster be asked behind the answer, where it may not be asked at all.
+  // For only-if-cached, an explicit age limit also prevents a background refresh.
   const allowedMs = directives.onlyIfCached ? (asked ?? freshness.freshMs + freshness.refreshMs) : asked;
   if (directives.onlyIfCached && !(heldAgeMs !== undefined && heldAgeMs <= allowedMs!)) {
     record('failed', 0);
     return problem(
       504,
-      `Nothing of ${JSON.stringify(key)} is kept that is young enough, and only-if-cached was asked.`,
+      `The request specified only-if-cached, but no fresh enough value of ${JSON.stringify(key)} is cached.`,
     );
   }
   try {
@@ -111,7 +111,7 @@ function answerOf(parts: ReadParts, exchange: Exchange, level: Level | undefined
   return { status: 200, headers: { 'content-type': type, ...headers }, body };
 }
 
-/** Whoever had to say who they are, to what stands in front, got an answer that others may not get (RFC 9111, 3.5). */
+/** Marks the response as private if the request had credentials, so that shared caches skip it (RFC 9111, 3.5). */
 function cacheControlOf(
   { authorization, cookie }: IncomingHttpHeaders,
   level: Level | undefined,

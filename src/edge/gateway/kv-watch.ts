@@ -1,4 +1,4 @@
-/** GET of a path that ends in a slash, with `?watch`: what changes under it, as server-sent events that any browser reads. */
+/** GET /kv/PREFIX/?watch: streams changes under a prefix as server-sent events. */
 import type { Client } from '../../client/client.js';
 import type { WatchedChange } from '../../client/watch/watch-options.js';
 import type { Watcher } from '../../client/watch/watcher.js';
@@ -8,7 +8,7 @@ import { toJson } from '../../core/json-value.js';
 import { checkNames, flagOf } from './kv-query.js';
 
 const NAMES = ['watch', 'from', 'to', 'cursor', 'snapshot'] as const;
-/** Time after which a browser whose stream has ended asks again, from the last event on. */
+/** Delay before a browser reconnects and resumes from its last event. */
 const RETRY_MS = 1_000;
 /** Both are below the 60 s after which nginx, by default, closes a silent upstream connection. */
 const HEARTBEAT_MS = 10_000;
@@ -32,7 +32,7 @@ export async function watchUnder(client: Pick<Client, 'watch'>, prefix: string, 
     from: query.get('from') ?? undefined,
     to: query.get('to') ?? undefined,
     cursor,
-    // Whoever comes back goes on, whatever the address says that it began with.
+    // A reconnecting browser reuses the original URL, so ignore `snapshot` when resuming.
     snapshot: cursor === undefined && flagOf(query, 'snapshot'),
     signal,
   });

@@ -1,4 +1,4 @@
-/** PUT and DELETE of one key, and POST of a new one under a prefix: each once, however often it is sent. */
+/** Handlers for PUT, DELETE and POST, with support for conditional writes and idempotency keys. */
 import { createHash, randomUUID } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Client } from '../../client/client.js';
@@ -26,16 +26,16 @@ export async function putKey(client: Writing, key: string, exchange: Exchange): 
 
 export async function deleteKey(client: Writing, key: string, exchange: Exchange): Promise<Answer> {
   const expect = expectedVersion(exchange.headers);
-  if (expect === 'absent') throw invalidArgument('If-None-Match: * makes no sense with DELETE.');
+  if (expect === 'absent') throw invalidArgument('If-None-Match: * cannot be used with DELETE.');
   const { query, headers } = exchange;
   checkNames(query, ['level']);
   return written(200, await client.delete(key, { ...mutateOptionsOf(query, headers), expect }));
 }
 
 /**
- * Stores the body under a new key, `prefix` and a name of the gateway's. With an Idempotency-Key the name follows from it
- * and the write goes by it (`opId`), so that whoever sends it again within 24 hours, through whichever gateway, gets the
- * first answer and no second entry; with another body that is a 422 (draft-ietf-httpapi-idempotency-key-header).
+ * Stores the body under `prefix` plus a generated name. An Idempotency-Key determines that name and becomes the write's
+ * `opId`, so a retry through any gateway within 24 hours returns the original result. Reusing the key with a different
+ * body returns 422 (draft-ietf-httpapi-idempotency-key-header).
  */
 export async function postUnder(client: Writing, prefix: string, exchange: Exchange): Promise<Answer> {
   const options = putOptionsOf(exchange);
@@ -46,7 +46,7 @@ export async function postUnder(client: Writing, prefix: string, exchange: Excha
     return { ...answer, headers: { ...answer.headers, location: locationOf(key) } };
   } catch (error) {
     if (!(error instanceof FulcrumError) || error.code !== 'CONDITION_FAILED') throw error;
-    const detail = `${JSON.stringify(key)} is there from an earlier request with this Idempotency-Key, more than 24 hours ago.`;
+    const detail = `${JSON.stringify(key)} already exists. This Idempotency-Key was used more than 24 hours ago.`;
     return problem(409, detail, { code: error.code, definite: error.definite }, { location: locationOf(key) });
   }
 }
@@ -61,7 +61,7 @@ function written(status: 200 | 201, { key, version, existed, receipt }: MutateRe
     'cache-control': 'no-store',
     ...receiptHeaders(receipt),
   };
-  // What another write has replaced already has no tag to compare with.
+  // A superseded write is not the current version, so it gets no ETag.
   const tag = receipt.superseded ? undefined : entityTag(version);
   if (tag !== undefined) headers['etag'] = tag;
   if (receipt.replayed) headers['idempotency-replayed'] = 'true';
@@ -73,12 +73,12 @@ function putOptionsOf({ query, headers }: Exchange): PutOptions {
   return { ...mutateOptionsOf(query, headers), ttlMs: numberOf(query, 'ttlMs') };
 }
 
-/** A write goes on when its asker has gone: nobody could tell it what became of it. */
+/** Omits the abort signal: cancelling a write when the client disconnects would leave its outcome unknown. */
 function mutateOptionsOf(query: URLSearchParams, headers: IncomingHttpHeaders): MutateOptions {
   return { level: levelOf(query), opId: idempotencyKeyOf(headers) };
 }
 
-/** The header is a string of RFC 8941, in quotes; a bare token is taken as well, as most services do. */
+/** Parses Idempotency-Key as an RFC 8941 quoted string. Also accepts the common unquoted form. */
 function idempotencyKeyOf(headers: IncomingHttpHeaders): string | undefined {
   const given = headers['idempotency-key'];
   if (given === undefined) return undefined;

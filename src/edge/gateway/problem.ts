@@ -1,11 +1,10 @@
-/** Errors as problem details (RFC 9457): the status is for HTTP, the rest is what every error of ours says. */
+/** Converts errors to HTTP problem details (RFC 9457), including the fields of FulcrumError. */
 import { FulcrumError, type ErrorCode } from '../../core/errors.js';
 import { TooLarge, type Answer } from './exchange.js';
 
 /**
- * A write of unknown outcome is a 504, as from a gateway whose origin did not answer; `definite` says which. LEVEL_NOT_MET
- * was applied, and is a failure all the same: fewer copies than asked. A 5xx without `definite: true` is to be sent again
- * under the same Idempotency-Key only.
+ * HTTP status by error code. TIMEOUT and OUTCOME_UNKNOWN share 504 and differ in `definite`. LEVEL_NOT_MET is a 503
+ * although the write was applied. A 5xx without `definite: true` is safe to retry only with the same Idempotency-Key.
  */
 const STATUSES: Readonly<Record<ErrorCode, number>> = {
   INVALID_ARGUMENT: 400,
@@ -27,16 +26,16 @@ const STATUSES: Readonly<Record<ErrorCode, number>> = {
   OUTCOME_UNKNOWN: 504,
 };
 
-/** What a 429 or 503 says where nothing better is known, in seconds. */
+/** Minimum Retry-After of 429 and 503 responses. */
 const RETRY_AFTER_SECONDS = 1;
 
-/** Asks who it is: browsers for a name and a password, and everybody else. */
+/** Authentication challenge: Basic for browsers, Bearer for other clients. */
 export const ASK_WHO = { 'www-authenticate': 'Basic realm="fulcrum", Bearer' };
 
 export function problemOf(error: unknown): Answer {
   if (error instanceof TooLarge) return problem(413, error.message, { code: 'INVALID_ARGUMENT', definite: true });
   if (!(error instanceof FulcrumError)) {
-    return problem(500, 'The gateway failed; its log says why.', { code: 'FAILED', definite: false });
+    return problem(500, 'Internal gateway error. See the gateway log.', { code: 'FAILED', definite: false });
   }
   const status = STATUSES[error.code];
   const { message, ...details } = error.toJSON();

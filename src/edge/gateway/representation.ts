@@ -1,6 +1,6 @@
 /**
- * Values as bodies and back. Bytes are what they are (application/octet-stream); every other value is JSON, with marks
- * for what JSON has no word for (json-value.ts). What the SDK stored can be read here, and the other way round.
+ * Converts between stored values and HTTP bodies. Bytes use application/octet-stream. Other values use JSON, with tags
+ * for types that JSON lacks (json-value.ts), so the SDK and the gateway can read each other's values.
  */
 import type { Receipt } from '../../core/receipt.js';
 import { invalidArgument } from '../../core/errors.js';
@@ -17,7 +17,7 @@ export function representationOf(value: unknown): Representation {
   return { type: JSON_TYPE, body: `${JSON.stringify(toJson(value))}\n` };
 }
 
-/** JSON and text by their names, anything else as bytes. Throws INVALID_ARGUMENT. */
+/** Decodes a body as JSON, text or bytes, depending on its content type. Throws INVALID_ARGUMENT. */
 export function valueOf(body: Buffer, contentType: string | undefined): unknown {
   const type = contentType?.split(';', 1)[0]?.trim().toLowerCase() ?? '';
   if (type === 'application/json' || type.endsWith('+json')) return fromBody(textOf(body));
@@ -28,7 +28,7 @@ function fromBody(text: string): unknown {
   try {
     return fromJson(parseJson(text));
   } catch (cause) {
-    return refuse(`The body cannot be taken as JSON: ${(cause as Error).message}.`, cause);
+    return refuse(`Invalid JSON body: ${(cause as Error).message}.`, cause);
   }
 }
 
@@ -36,7 +36,7 @@ function textOf(body: Buffer): string {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(body);
   } catch (cause) {
-    return refuse('The body is called text and is not UTF-8. Send it as application/octet-stream.', cause);
+    return refuse('The body has a text content type but is not UTF-8. Send it as application/octet-stream.', cause);
   }
 }
 
@@ -44,7 +44,7 @@ function refuse(message: string, cause: unknown): never {
   throw invalidArgument(`${message} Nothing was stored.`, cause);
 }
 
-/** What the answer vouches for, by itself and as the whole receipt in JSON of ASCII characters. */
+/** Returns the headers that carry the guarantee and the full receipt, as ASCII-only JSON. */
 export function receiptHeaders(receipt: Receipt): Record<string, string> {
   return { 'fulcrum-guarantee': receipt.guarantee, 'fulcrum-receipt': ascii(JSON.stringify(receipt)) };
 }

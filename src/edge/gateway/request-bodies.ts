@@ -1,20 +1,20 @@
-/** The bodies of requests, read whole: each bounded, and all that are being read at a time together. */
+/** Buffers request bodies, with a size limit per request and a total limit for load shedding. */
 import type { IncomingMessage } from 'node:http';
 import { VALUE_BYTES_MAX } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
 import { TooLarge } from './exchange.js';
 
-/** JSON of a value takes more room than the value. */
+/** Twice the value limit, because a value's JSON can be larger than its stored form. */
 const BODY_BYTES_MAX = 2 * VALUE_BYTES_MAX;
 const ALL_BYTES_MAX = 128 * 1024 * 1024;
 
 export class RequestBodies {
   #allBytes = 0;
 
-  /** `allBytesMax`: bytes of all bodies that are read at once, 128 MiB by default. */
+  /** `allBytesMax` limits the total size of the bodies being read concurrently. */
   constructor(private readonly allBytesMax = ALL_BYTES_MAX) {}
 
-  /** Rejects with {@link TooLarge}, and with OVERLOADED where others take up the room. */
+  /** Rejects with {@link TooLarge} if this body is too large, or with OVERLOADED if the total limit is exceeded. */
   async read(request: AsyncIterable<Buffer> | IncomingMessage): Promise<Buffer> {
     const parts: Buffer[] = [];
     let bytes = 0;
@@ -34,7 +34,6 @@ export class RequestBodies {
 }
 
 function overloaded(): FulcrumError {
-  const message =
-    'This gateway is reading as many bodies as it has room for. Nothing was done. Send this one again later.';
+  const message = 'The gateway is receiving too much data from concurrent requests. Nothing was done. Retry later.';
   return new FulcrumError({ code: 'OVERLOADED', message, definite: true, retryable: true, retryAfterMs: 1_000 });
 }

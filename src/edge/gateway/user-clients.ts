@@ -1,10 +1,8 @@
-/**
- * A client for each user who calls, so that nodes judge what each may do, and no user is given what was cached for another.
- */
+/** Pool with one SDK client per user, so that nodes enforce each user's permissions and users never share a cache. */
 import type { Client } from '../../client/client.js';
 import { FulcrumError } from '../../core/errors.js';
 
-/** Connections and caches are kept for so many. */
+/** Maximum number of pooled clients. */
 const USERS_MAX = 64;
 
 /** A token that no user has. */
@@ -16,8 +14,8 @@ interface Kept {
 }
 
 /**
- * The client for whoever does not say who he is: he must not be given what the server that asks for it may see itself.
- * Undefined: the cluster has users, so that everybody has to say it.
+ * Connects the client for anonymous requests. It uses an invalid token, so that it cannot inherit the server's own
+ * credentials. Returns undefined if the cluster requires authentication.
  */
 export async function clientOfNobody(connect: (token: string) => Promise<Client>): Promise<Client | undefined> {
   try {
@@ -29,7 +27,7 @@ export async function clientOfNobody(connect: (token: string) => Promise<Client>
 }
 
 export class UserClients {
-  /** Clients by token, whoever called last at the end. */
+  /** Clients by token, least recently used first. */
   readonly #kept = new Map<string, Kept>();
 
   constructor(private readonly connect: (token: string) => Promise<Client>) {}
@@ -61,7 +59,7 @@ export class UserClients {
     if (this.#kept.size >= USERS_MAX) this.#makeRoom();
     const client = this.connect(token);
     const kept = { client, calls: 0 };
-    // A wrong token is not remembered.
+    // Do not cache failed connections, such as those with a wrong token.
     client.catch(() => this.#kept.delete(token));
     return kept;
   }
@@ -69,7 +67,7 @@ export class UserClients {
   #makeRoom(): void {
     const idle = [...this.#kept].find(([, { calls }]) => calls === 0);
     if (idle === undefined) {
-      const message = `${USERS_MAX} users are being served already. Nothing was done; try again in a moment.`;
+      const message = `The limit of ${USERS_MAX} concurrent users has been reached. Nothing was done; try again in a moment.`;
       throw new FulcrumError({ code: 'OVERLOADED', message, definite: true, retryable: true, retryAfterMs: 1_000 });
     }
     this.#kept.delete(idle[0]);

@@ -1,6 +1,6 @@
 /**
- * One client: its commands begin as they arrive, many at the same time, and are answered in their order. Where answers are
- * not taken, or too many are under way, nothing more is read from it.
+ * One Redis client connection. Pipelined commands run concurrently, and replies are sent in request order. For
+ * backpressure, reading pauses while too many commands are in flight or the client is not reading its replies.
  */
 import type { Socket } from 'node:net';
 import type { Receipt } from '../../core/receipt.js';
@@ -19,32 +19,32 @@ import type { RedisSession } from './session.js';
 import type { KeptCommand } from './transaction.js';
 
 const MEBIBYTE = 1024 * 1024;
-/** A value has 1 MiB at most; a longer one is refused by name, as long as it is not much longer. */
+/** The argument limit is above the 1 MiB value limit, so a slightly oversized value gets a specific error. */
 const LIMITS: ReaderLimits = { words: 262_144, wordBytes: 4 * MEBIBYTE, commandBytes: 64 * MEBIBYTE };
-/** Redis' own limits for those who have not said who they are. */
+/** Limits for unauthenticated clients, as in Redis. */
 const STRANGER_LIMITS: ReaderLimits = { words: 10, wordBytes: 16_384, commandBytes: 65_536 };
-/** Commands under way, and what their answers may take together, going by the last ones. */
+/** Limits on the commands in flight: their number, and their total reply size as estimated from recent replies. */
 const UNDER_WAY_MAX = 4_096;
 const UNDER_WAY_BYTES = 16 * MEBIBYTE;
 const FIRST_ANSWER_BYTES = 256 * 1024;
-/** Answers that are sent together. */
+/** Buffered replies are written to the socket when they reach this size. */
 const WRITE_BYTES = 256 * 1024;
 const FORGETTING = 0.9;
-/** Keys of one command that are asked for at once whatever comes behind it. */
+/** A multi-key command with more arguments than this runs as a pipeline barrier. */
 const KEYS_BESIDE_OTHERS = 64;
-/** What a browser says that a page has sent here: its body could hold commands. */
+/** Signs of an HTTP request. The connection is closed, because a web page could hide commands in the body. */
 const HTTP_WORDS = ['POST', 'HOST:'];
 const NO_WORDS = Words.of([]);
 
-/** Gathers the answers of one turn of the event loop. */
+/** Collects the connections to flush at the end of the event loop iteration. */
 export interface TurnAnswers {
   add(connection: Connection): void;
 }
 
-/** A command until it was answered. */
+/** A command whose reply has not been sent yet. */
 class Pending implements CommandCall {
   result: { readonly receipt: Receipt } | undefined;
-  /** undefined: not there yet. */
+  /** Undefined until the command completes. */
   reply: RespReply | undefined;
   next: Pending | undefined;
   isSilent = false;
@@ -71,18 +71,18 @@ export class Connection {
   readonly #door: Door;
   readonly #outbox: TurnAnswers;
   readonly #reader = new CommandReader(LIMITS);
-  /** Commands that were not answered, in their order. */
+  /** Linked list of pending commands, in request order. */
   #first: Pending | undefined;
   #last: Pending | undefined;
   #underWay = 0;
-  /** One that waits for those before it. */
+  /** A barrier command that is waiting for earlier commands to finish. */
   #held: Words | undefined;
-  /** One that those behind it wait for. */
+  /** The running barrier command, which blocks later commands. */
   #alone: Pending | undefined;
   #lastName: Uint8Array | undefined;
   #lastCommand: Command | undefined;
   #answerBytes = FIRST_ANSWER_BYTES;
-  /** Whether it is in the outbox. */
+  /** Whether a flush is already scheduled for this connection. */
   isDue = false;
 
   constructor(socket: Socket, session: RedisSession, door: Door, outbox: TurnAnswers) {
@@ -96,17 +96,17 @@ export class Connection {
       this.#proceed();
     });
     socket.on('drain', () => outbox.add(this));
-    // Whoever has sent all that he had to say still hears the answers.
+    // A client that half-closes the socket still receives its pending replies.
     socket.on('end', () => this.end());
   }
 
-  /** Ends the connection once everything was answered. */
+  /** Closes the connection after all pending replies have been sent. */
   end(): void {
     this.#session.isEnding = true;
     this.#outbox.add(this);
   }
 
-  /** Sends the answers that are there, up to the first that is not. */
+  /** Sends completed replies in order, stopping at the first command that is still running. */
   flush(writer: ReplyWriter): void {
     if (this.#socket.destroyed) return;
     let last: Pending | undefined;
@@ -127,7 +127,7 @@ export class Connection {
     else this.#proceed();
   }
 
-  /** Begins what may begin, and reads on only where nothing is left. */
+  /** Starts as many buffered commands as the limits allow. Resumes the socket only when none are left. */
   #proceed(): void {
     if (this.#socket.destroyed) return;
     try {
@@ -180,7 +180,7 @@ export class Connection {
     this.#quieten(pending);
   }
 
-  /** The command of these words. Most are the same as the one before, and need not be looked up. */
+  /** Looks up the command. The last lookup is cached, because clients usually repeat the same command. */
   #commandOf(words: Words): Command | undefined {
     if (this.#lastName !== undefined && words.is(0, this.#lastName)) return this.#lastCommand;
     this.#lastName = Uint8Array.from(words.bytes(0));
@@ -227,19 +227,17 @@ export class Connection {
     this.#underWay += 1;
   }
 
-  /** Says something in the order of the answers: what was read before is made old by it, and comes first. */
+  /** Queues a push message behind pending replies, so that an invalidation cannot overtake the read it invalidates. */
   #tell(reply: RespReply): void {
     if (this.#socket.destroyed) return;
-    // Whoever does not keep up is cut off, as Redis does it.
+    // Disconnect slow consumers, as Redis does.
     if (this.#underWay > 2 * UNDER_WAY_MAX) return void this.#socket.destroy();
     const pending = new Pending(NO_WORDS, this.#session, this.#door, undefined);
     this.#append(pending);
     this.#answer(pending, reply);
   }
 
-  /**
-   * Leaves an answer out as CLIENT REPLY has it: `skip` is itself not answered, and neither is the command behind it.
-   */
+  /** Suppresses the reply according to CLIENT REPLY. SKIP suppresses its own reply and the next one. */
   #quieten(pending: Pending): void {
     const { session } = pending;
     if (session.replies === 'on') return;
@@ -248,7 +246,7 @@ export class Connection {
     else if (session.replies === 'skipNext') session.replies = 'on';
   }
 
-  /** Nobody knows where the next command would begin. */
+  /** Reports a protocol error and closes the connection, because the next command's start is unknown. */
   #refuse({ message }: ProtocolError): void {
     const pending = new Pending(NO_WORDS, this.#session, this.#door, undefined);
     this.#append(pending);
@@ -258,7 +256,7 @@ export class Connection {
   }
 }
 
-/** Why a command is not begun, or kept. */
+/** Checks authentication, arity and MULTI restrictions. Returns undefined if the command may run or be queued. */
 function refusalOf(
   { name, arity, isOpen, amidMulti }: Command,
   words: Words,
@@ -268,7 +266,7 @@ function refusalOf(
   if (arity < 0 ? words.count < -arity : words.count !== arity)
     return new Failure(`ERR wrong number of arguments for '${name.toLowerCase()}' command`);
   if (session.transaction !== undefined && amidMulti === 'refused')
-    return new Failure(`ERR ${name} cannot stand between MULTI and EXEC`);
+    return new Failure(`ERR ${name} is not allowed between MULTI and EXEC`);
   return undefined;
 }
 
@@ -279,7 +277,7 @@ function carryOut(pending: Pending): RespReply | Promise<RespReply> {
   return command.run(pending);
 }
 
-/** A command that is kept until EXEC. */
+/** Wraps a command for later execution by EXEC. */
 function kept(pending: Pending): KeptCommand {
   const { words } = pending;
   const command = pending.command!;

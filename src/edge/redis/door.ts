@@ -1,4 +1,4 @@
-/** What all connections share: the clients of the SDK, the places of scans, and what there is to tell of the door. */
+/** State shared by all connections of a Redis endpoint: SDK clients, scan cursors and statistics. */
 import type { Client } from '../../client/client.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { Clock } from '../../ports/clock.js';
@@ -11,7 +11,7 @@ import type { UserEntry, RedisSession } from './session.js';
 import { KeyTurns, type KeyStore } from './store/key-turns.js';
 
 export interface DoorParts {
-  /** The client for those who do not say who they are; undefined: everybody has to. The caller's to close. */
+  /** Client for anonymous connections, or undefined if authentication is required. The caller must close it. */
   readonly client: KeyStore | undefined;
   readonly users: Pick<UserClients, 'use'>;
   readonly clock: Clock;
@@ -32,7 +32,7 @@ export class Door {
   connections = 0;
   readonly #users: Pick<UserClients, 'use'>;
   readonly #anybody: UserEntry | undefined;
-  /** One for each client: all connections of a user take turns, and hear the same. */
+  /** Key queues and change feed per SDK client, shared by all connections of the same user. */
   readonly #shared = new WeakMap<KeyStore, Pick<UserEntry, 'turns' | 'news'>>();
 
   constructor({ client, users, clock, random, version }: DoorParts) {
@@ -45,12 +45,12 @@ export class Door {
     this.#anybody = client && this.#entry(client, undefined, () => undefined);
   }
 
-  /** undefined: nobody is let in without a token. */
+  /** The anonymous user, or undefined if authentication is required. */
   get anybody(): UserEntry | undefined {
     return this.#anybody;
   }
 
-  /** Throws what Redis answers to a wrong password. */
+  /** Authenticates a token. Throws WRONGPASS if it is invalid. */
   async admit(token: string): Promise<UserEntry> {
     try {
       return await new Promise<UserEntry>((resolve, reject) => {

@@ -1,8 +1,8 @@
-/** Errors of ours as Redis tells them: a code word first, by which clients know what to do, then the message. */
+/** Converts Fulcrum errors to Redis errors: a prefix that clients recognize, followed by the message. */
 import { FulcrumError, messageOf, type ErrorCode } from '../../core/errors.js';
 import { Failure } from './resp/reply.js';
 
-/** Redis' words for our codes; where it has none, the code is the word. */
+/** Redis error prefixes by error code. An unlisted code is used as its own prefix. */
 const WORDS: Partial<Readonly<Record<ErrorCode, string>>> = {
   INVALID_ARGUMENT: 'ERR',
   UNAUTHENTICATED: 'NOAUTH',
@@ -19,7 +19,7 @@ const WORDS: Partial<Readonly<Record<ErrorCode, string>>> = {
 };
 
 export const NO_AUTH = new Failure(
-  'NOAUTH Authentication required: AUTH NAME SECRET, with the token that `fulcrum user add` has printed.',
+  'NOAUTH Authentication required: AUTH NAME SECRET, with the token printed by `fulcrum user add`.',
 );
 
 export function replyFailure(error: unknown): Failure {

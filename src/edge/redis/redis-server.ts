@@ -1,7 +1,4 @@
-/**
- * The Redis door: the store for whoever speaks RESP, version 2 or 3. It keeps nothing but connections, so that any number of
- * doors can stand in front of a cluster.
- */
+/** The Redis endpoint: a RESP2 and RESP3 server. It stores no data, so a cluster can have any number of endpoints. */
 import { createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
@@ -16,30 +13,30 @@ import { ReplyWriter } from './resp/reply-writer.js';
 import { RedisSession } from './session.js';
 
 interface RedisServerOptions extends DoorParts {
-  /** Undefined: it speaks plain RESP. */
+  /** Omit to serve only plaintext. */
   readonly tls?: Tls | undefined;
-  /** Where to listen: loopback serves this machine only. */
+  /** Bind address. */
   readonly host: string;
-  /** 0: any free one. */
+  /** 0 selects a free port. */
   readonly port: number;
   readonly log: Log;
 }
 
 export interface RedisServer {
   readonly port: number;
-  /** Takes no more, and waits for the answers under way. */
+  /** Stops accepting connections and waits for the commands in flight. */
   close(): Promise<void>;
 }
 
-/** The number that Redis takes by default. */
+/** The default of `maxclients` in Redis. */
 const CONNECTIONS_MAX = 10_000;
 const KEEP_ALIVE_MS = 300_000;
-/** Time to say the first word, where that tells whether it is TLS. */
+/** Time limit for a connection's first byte, which distinguishes TLS from plaintext. */
 const FIRST_BYTE_MS = 60_000;
-/** Time for answers under way when the server ends: what a call takes at most. */
+/** Shutdown grace period, long enough for an SDK call to finish. */
 const GRACE_MS = TOTAL_TIMEOUT_MS;
 
-/** Resolves once it listens; rejects with the error of the socket, such as EADDRINUSE. */
+/** Starts the Redis endpoint. Rejects with the socket error, such as EADDRINUSE, if it cannot listen. */
 export async function startRedisServer(options: RedisServerOptions): Promise<RedisServer> {
   const site = new Site(options);
   const { server, close } = serverOf(options, (socket, isEncrypted) => site.take(socket, isEncrypted));
@@ -56,7 +53,7 @@ export async function startRedisServer(options: RedisServerOptions): Promise<Red
   };
 }
 
-/** `allowHalfOpen`: whoever has sent all that he had to say still hears the answers. */
+/** Creates the listener. `allowHalfOpen` lets clients receive replies after they have finished sending. */
 function serverOf(
   { tls }: RedisServerOptions,
   take: (socket: Socket, isEncrypted: boolean) => void,
@@ -78,7 +75,7 @@ class Site implements TurnAnswers {
   readonly #writer = new ReplyWriter();
   #due: Connection[] = [];
   #lastId = 0;
-  /** Told when the last connection has gone. */
+  /** Called when the last connection closes. */
   #emptied: (() => void) | undefined;
 
   constructor(options: RedisServerOptions) {
@@ -109,17 +106,14 @@ class Site implements TurnAnswers {
     });
   }
 
-  /**
-   * Flushes a connection later: in the order in which they became due, once everything that arrived in this turn of the
-   * event loop has begun.
-   */
+  /** Schedules a flush for the end of this event loop iteration. Connections are flushed in the order added. */
   add(connection: Connection): void {
     if (connection.isDue) return;
     connection.isDue = true;
     if (this.#due.push(connection) === 1) this.door.clock.defer(() => this.#flush());
   }
 
-  /** Takes nothing new from anybody, and cuts those whose answers take too long. */
+  /** Drains all connections, and destroys those still open after the grace period. */
   async end(): Promise<void> {
     if (this.#connections.size === 0) return;
     const emptied = new Promise<void>((resolve) => (this.#emptied = resolve));
@@ -142,11 +136,14 @@ class Site implements TurnAnswers {
 
   #refusal({ remoteAddress = '' }: Socket, isEncrypted: boolean): string | undefined {
     if (this.#connections.size >= CONNECTIONS_MAX) {
-      this.#options.log.warn({ connections: CONNECTIONS_MAX }, 'A connection was refused: there are too many');
+      this.#options.log.warn(
+        { connections: CONNECTIONS_MAX },
+        'Rejected a connection: the connection limit has been reached',
+      );
       return 'ERR max number of clients reached';
     }
     const isLocal = isLoopback(remoteAddress.replace(/^::ffff:/, ''));
     if (isLocal || isEncrypted || this.#options.tls === undefined) return undefined;
-    return 'ERR From another machine this door answers over TLS only (rediss://). Nothing was done.';
+    return 'ERR Remote access to this endpoint requires TLS (rediss://). Nothing was done.';
   }
 }

@@ -1,12 +1,12 @@
 /**
- * The places where scans go on. Redis' cursors are numbers, and ours is a key: the door remembers which number stands
- * for which, for as many as fit. A number that it does not know is never taken for the beginning.
+ * Maps numeric SCAN cursors to the keys after which scans resume. The map is bounded, and an unknown cursor causes an
+ * error instead of silently restarting the scan.
  */
 import type { Random } from '../../ports/random.js';
 
-/** The oldest is forgotten for a new one. */
+/** Maximum number of cursors. The oldest is evicted first. */
 const PLACES_MAX = 20_000;
-/** Clients in JavaScript read cursors as numbers. */
+/** Cursors must be safe integers, because JavaScript clients parse them as numbers. */
 const CURSOR_MAX = 2 ** 52;
 
 export class ScanPlaces {
@@ -14,7 +14,7 @@ export class ScanPlaces {
 
   constructor(private readonly random: Random) {}
 
-  /** The cursor of what follows this key. By chance, so that one of another door is not taken for it. */
+  /** Returns a cursor that resumes after this key. Cursors are random to avoid collisions between endpoints. */
   keep(through: string): string {
     const oldest = this.#places.size >= PLACES_MAX ? this.#places.keys().next().value : undefined;
     if (oldest !== undefined) this.#places.delete(oldest);
@@ -23,7 +23,7 @@ export class ScanPlaces {
     return cursor;
   }
 
-  /** The key after which it goes on. The same cursor may be asked for again. */
+  /** Returns the key after which the scan resumes, or undefined for an unknown cursor. Cursors are reusable. */
   find(cursor: string): string | undefined {
     return this.#places.get(cursor);
   }

@@ -1,4 +1,4 @@
-/** What a connection has said of itself, and what its commands work with. */
+/** Per-connection state: user, protocol version, consistency level, transaction and subscriptions. */
 import type { Level } from '../../core/level.js';
 import type { Receipt } from '../../core/receipt.js';
 import { NO_AUTH } from './failures.js';
@@ -9,12 +9,12 @@ import { Failure, type Protocol, type RespReply } from './resp/reply.js';
 import type { KeyTurns, KeyStore } from './store/key-turns.js';
 import type { Transaction } from './transaction.js';
 
-/** A client of the SDK with the rights of one user, kept until it is let go. */
+/** An SDK client with one user's permissions. Call `leave` to release it. */
 export interface UserEntry {
   readonly store: KeyStore;
   readonly turns: KeyTurns;
   readonly news: KeyNews;
-  /** Name of the user; undefined: nobody in particular. */
+  /** The user name, or undefined for an anonymous connection. */
   readonly user: string | undefined;
   leave(): void;
 }
@@ -24,25 +24,25 @@ export class RedisSession {
   name = '';
   library = '';
   libraryVersion = '';
-  /** Level of the session's commands that read or write; undefined: as the door was started. */
+  /** Consistency level set by FULCRUM LEVEL. If undefined, the endpoint's default applies. */
   level: Level | undefined;
-  /** Receipt of the last answer that came from the cluster. */
+  /** Receipt of the last command that accessed the cluster. */
   receipt: Receipt | undefined;
   lastWrite: Receipt | undefined;
-  /** `skip`: neither the command that says so nor the next one is answered. */
+  /** CLIENT REPLY mode. `skip` suppresses the current reply and then becomes `skipNext`. */
   replies: 'on' | 'off' | 'skip' | 'skipNext' = 'on';
-  /** What was said since MULTI, until EXEC. */
+  /** The commands queued since MULTI. */
   transaction: Transaction | undefined;
-  /** No more is taken once everything was answered. */
+  /** Whether to stop reading commands and close after the pending replies. */
   isEnding = false;
-  /** Says something that it has not asked for just now, behind the answers to what it has asked before. */
+  /** Sends a push message after the pending replies. */
   tell: (reply: RespReply) => void = () => undefined;
   subscriptions: Subscriptions | undefined;
-  /** Is there while the client is told what it is to forget. */
+  /** Set while CLIENT TRACKING is on. */
   tracking: Tracking | undefined;
   #unsubscribe: (() => void) | undefined;
   #untrack: (() => void) | undefined;
-  /** undefined: it has to say who it is. */
+  /** Undefined while the connection still needs to authenticate. */
   #entry: UserEntry | undefined;
 
   constructor(
@@ -67,7 +67,7 @@ export class RedisSession {
     return this.#entered.turns;
   }
 
-  /** Resolves once it is told of every change. */
+  /** Resolves once the change feed is active. */
   get hearing(): Promise<void> {
     return this.#entered.news.begun;
   }
@@ -101,7 +101,7 @@ export class RedisSession {
     this.#untrack = this.tracking = undefined;
   }
 
-  /** Whoever becomes somebody else hears no more of what it was told before. */
+  /** Switches the user, cancelling the previous user's subscriptions and tracking. */
   enter(entry: UserEntry | undefined): void {
     this.unsubscribe();
     this.untrack();
@@ -109,7 +109,7 @@ export class RedisSession {
     this.#entry = entry;
   }
 
-  /** Makes the session what it was when the connection began. */
+  /** Restores the initial state, for RESET. */
   reset(entry: UserEntry | undefined): void {
     this.enter(entry);
     this.protocol = 2;

@@ -1,19 +1,19 @@
 /**
- * What a connection says between MULTI and EXEC: kept, and carried out in its order once EXEC comes. Each command is a step
- * by itself, as the keys of MSET are, so that others may see some of them done and the rest not yet.
+ * The queue of commands between MULTI and EXEC. The commands run independently, not atomically, so other clients can
+ * observe partial results.
  */
 import type { Receipt } from '../../core/receipt.js';
 import { Failure, Status, type RespReply } from './resp/reply.js';
 
-/** The bytes that one command may have. */
+/** Maximum size of the queue, equal to the size limit of a single command. */
 const KEPT_BYTES_MAX = 64 * 1024 * 1024;
-/** What a command takes here beside its words. */
+/** Estimated memory overhead per queued command. */
 const COMMAND_BYTES = 256;
-/** Begun together; a value has 1 MiB at most. */
+/** Maximum number of concurrent commands. Each value is at most 1 MiB, so this bounds their memory. */
 const AT_ONCE = 64;
 
 const QUEUED = new Status('QUEUED');
-const TOO_MUCH = new Failure('ERR There is more than 64 MiB between MULTI and EXEC. Send it in parts.');
+const TOO_MUCH = new Failure('ERR The commands between MULTI and EXEC exceed 64 MiB. Send them in smaller batches.');
 
 export interface TransactionAnswer {
   readonly reply: RespReply;
@@ -21,19 +21,19 @@ export interface TransactionAnswer {
 }
 
 export interface KeptCommand {
-  /** Length of the command's words. */
+  /** Size of the command's arguments. */
   readonly bytes: number;
-  /** Begins when everything before it is answered, and nothing after it begins sooner than it is. */
+  /** Whether the command is a barrier, which must not run concurrently with others. */
   readonly isAlone: boolean;
   readonly isWrite: boolean;
-  /** Carries the command out. Never rejects: what it throws is the answer. */
+  /** Executes the command. Errors are returned as replies, never thrown. */
   readonly carryOut: () => Promise<TransactionAnswer>;
 }
 
 export class Transaction {
   #kept: KeptCommand[] = [];
   #bytes = 0;
-  /** One of its commands was refused: none is carried out. */
+  /** True if a command was rejected while queuing, which makes EXEC abort. */
   isSpoilt = false;
 
   keep(command: KeptCommand): RespReply {
@@ -44,14 +44,14 @@ export class Transaction {
     return QUEUED;
   }
 
-  /** Gives the refusal. */
+  /** Marks the transaction as aborted and returns `refusal`. */
   spoil(refusal: Failure): Failure {
     this.isSpoilt = true;
     this.#kept = [];
     return refusal;
   }
 
-  /** What may begin together, one after the other. */
+  /** Yields consecutive groups of commands that may run concurrently. */
   *groups(): Generator<readonly KeptCommand[], void, undefined> {
     let group: KeptCommand[] = [];
     for (const command of this.#kept) {

@@ -1,29 +1,26 @@
-/** /live: what a node tells each second, as server-sent events that any browser understands. */
+/** GET /live: streams a node's per-second statistics as server-sent events. */
 import type { ServerResponse } from 'node:http';
 import type { LiveSample } from '../../core/live/live-sample.js';
 import { CROWDED_NOTICE } from '../../core/live/watchers.js';
 import type { LiveSource } from '../../ports/admin.js';
 
-/** Time after which a browser whose stream has ended asks again. */
+/** Delay before a browser reconnects. */
 const RETRY_MS = 1_000;
 
 export class LiveEvents {
-  /** The last sample as text, made once: all watchers are told the same. */
+  /** The latest sample, serialized once for all subscribers. */
   #last: { readonly sample: LiveSample; readonly text: string } | undefined;
 
   constructor(private readonly source: LiveSource) {}
 
-  /**
-   * Answers with a stream of events, whose data is a LiveSample each; or with 503 where too many watch already. It ends
-   * once `mayWatch` says no.
-   */
+  /** Streams one LiveSample per event until `mayWatch` returns false. Responds with 503 at the subscriber limit. */
   serve(response: ServerResponse, mayWatch: () => boolean): void {
     const end = this.source.watch({
       isDrained: () => response.writableLength === 0,
       onSample: (sample) => (mayWatch() ? response.write(this.#textOf(sample)) : response.end()),
       onEnd: (message) => {
         response.end(message && `event: dropped\ndata: ${JSON.stringify({ message })}\n\n`);
-        // The rest of the stream would have to be read first.
+        // Also close the socket, because a dropped subscriber may never read the rest of the stream.
         if (message !== undefined) response.socket?.destroySoon();
       },
     });

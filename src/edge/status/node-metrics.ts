@@ -1,4 +1,4 @@
-/** What a node says of itself, under the names by which it is scraped. */
+/** Maps a node's statistics to Prometheus metrics. */
 import type { ReadTally } from '../../core/live/counterfactual-tally.js';
 import { LEVELS, type Level } from '../../core/level.js';
 import { LATENCY_BOUNDS_SECONDS, type LiveStats, type NodeStats, type PeerStats } from '../../core/live/node-stats.js';
@@ -8,7 +8,7 @@ import { counter, counters, gauge, gauges, sample, seconds } from '../metric-fam
 
 const STATES = ['alive', 'suspected', 'dead'] as const;
 
-/** `bounds`: those of the buckets in `stats`, in seconds. */
+/** Returns the node's metrics. `bounds` are the bounds of the histogram buckets in `stats`, in seconds. */
 export function nodeMetrics(stats: NodeStats, bounds: readonly number[] = LATENCY_BOUNDS_SECONDS): MetricFamily[] {
   return [
     requestDurations(stats, bounds),
@@ -20,13 +20,13 @@ export function nodeMetrics(stats: NodeStats, bounds: readonly number[] = LATENC
         .map(({ operation, level, degraded }) => sample(degraded, { operation, level })),
     ),
     gauge('fulcrum_ready', 'Whether the node is ready to serve (1) or not (0).', Number(stats.ready)),
-    gauge('fulcrum_in_flight_requests', 'Requests being worked on.', stats.inFlightRequests),
-    gauge('fulcrum_in_flight_bytes', 'Bytes held by requests being worked on.', stats.inFlightBytes),
-    gauge('fulcrum_cached_bytes', 'Bytes of registers kept in memory.', stats.cachedBytes),
-    counter('fulcrum_forwarded_requests_total', 'Requests sent on to a home replica of their key.', stats.forwarded),
+    gauge('fulcrum_in_flight_requests', 'Requests in flight.', stats.inFlightRequests),
+    gauge('fulcrum_in_flight_bytes', 'Bytes held by requests in flight.', stats.inFlightBytes),
+    gauge('fulcrum_cached_bytes', 'Size of the in-memory register cache, in bytes.', stats.cachedBytes),
+    counter('fulcrum_forwarded_requests_total', 'Requests forwarded to a replica of their key.', stats.forwarded),
     counter('fulcrum_commits_total', 'Batches synced to disk.', stats.commits),
-    counter('fulcrum_committed_records_total', 'Records in those batches.', stats.recordsCommitted),
-    counters('fulcrum_rounds_total', 'Rounds of consensus started here, by path.', [
+    counter('fulcrum_committed_records_total', 'Records synced to disk.', stats.recordsCommitted),
+    counters('fulcrum_rounds_total', 'Consensus rounds started by this node, by path.', [
       sample(stats.ownerRounds, { path: 'owner' }),
       sample(stats.slowRounds, { path: 'slow' }),
     ]),
@@ -41,25 +41,24 @@ export function nodeMetrics(stats: NodeStats, bounds: readonly number[] = LATENC
     ...counterfactualCounters(stats.live),
     counterfactualDurations(stats.live, bounds),
     ...stalenessGauges(stats.live),
-    gauge('fulcrum_watchers', 'Streams that are told what happens each second.', stats.live.watchers),
+    gauge('fulcrum_watchers', 'Subscribers to live statistics.', stats.live.watchers),
     counter(
       'fulcrum_watchers_dropped_total',
-      'Streams that were ended for being too slow.',
+      'Subscribers to live statistics that were disconnected for reading too slowly.',
       stats.live.watchersDropped,
     ),
   ];
 }
 
-/** How many requests the limit for each client has refused. */
 export function throttledRequests(count: number): MetricFamily {
-  return counter('fulcrum_throttled_requests_total', 'Requests refused because their client asked too fast.', count);
+  return counter('fulcrum_throttled_requests_total', 'Requests rejected by the per-client rate limit.', count);
 }
 
-/** `ends`: when each certificate that this node uses ends, in milliseconds since 1970. */
+/** `ends` maps each certificate to its expiry time, in Unix milliseconds. */
 export function certificateExpiry(ends: Readonly<Record<string, number>>): MetricFamily {
   return gauges(
     'fulcrum_certificate_expiry_timestamp_seconds',
-    'When the certificate of this node, and that of its authority, ends, in seconds since 1970; none without TLS.',
+    'Expiry time of the node and CA certificates, in Unix seconds. Absent without TLS.',
     Object.entries(ends).map(([certificate, endMs]) => sample(endMs / 1_000, { certificate })),
   );
 }
@@ -82,39 +81,35 @@ function requestDurations({ requests }: NodeStats, bounds: readonly number[]): H
 function repairMetrics({ repair, peers }: NodeStats): MetricFamily[] {
   const kept = (what: 'hints' | 'hintBytes'): number => peers.reduce((sum, peer) => sum + peer[what], 0);
   return [
-    counters('fulcrum_repaired_keys_total', 'Keys mended by anti-entropy, by how.', [
+    counters('fulcrum_repaired_keys_total', 'Keys repaired by anti-entropy, by method.', [
       sample(repair.pushed, { how: 'pushed' }),
       sample(repair.pulled, { how: 'pulled' }),
       sample(repair.settled, { how: 'identity_round' }),
     ]),
-    gauge('fulcrum_hints', 'Writes kept here for nodes that could not be reached.', kept('hints')),
-    gauge('fulcrum_hint_bytes', 'Bytes of those writes.', kept('hintBytes')),
-    counters('fulcrum_hints_ended_total', 'Writes kept for others that ended here, by how.', [
+    gauge('fulcrum_hints', 'Writes stored for hinted handoff to unreachable nodes.', kept('hints')),
+    gauge('fulcrum_hint_bytes', 'Size of the stored hints, in bytes.', kept('hintBytes')),
+    counters('fulcrum_hints_ended_total', 'Hints that were delivered or expired.', [
       sample(repair.hintsDelivered, { how: 'delivered' }),
       sample(repair.hintsExpired, { how: 'expired' }),
     ]),
-    counter('fulcrum_conflicts_total', 'Entries that this node has made in the conflict ledger.', repair.conflicts),
-    gauge('fulcrum_conflicts', 'Entries that the conflict ledger of this node holds.', repair.conflictsKept),
+    counter('fulcrum_conflicts_total', 'Entries added to the conflict ledger by this node.', repair.conflicts),
+    gauge('fulcrum_conflicts', 'Entries currently in the conflict ledger of this node.', repair.conflictsKept),
     counter(
       'fulcrum_tombstones_collected_total',
-      'Deletions forgotten by all home replicas.',
+      'Tombstones garbage-collected on all replicas.',
       repair.tombstonesCollected,
     ),
     counter('fulcrum_comparisons_total', 'Comparisons of Merkle trees with a peer.', repair.comparisons),
-    gauge(
-      'fulcrum_repair_progress',
-      'Share of the keys known to be the same at the peer compared with now.',
-      repair.progress,
-    ),
+    gauge('fulcrum_repair_progress', 'Progress of the current anti-entropy comparison, from 0 to 1.', repair.progress),
   ];
 }
 
 function peerGauges(peers: readonly PeerStats[]): MetricFamily[] {
   const family = gaugesOf(peers, ({ id }) => ({ peer: id }));
   return [
-    family('fulcrum_peer_reachable', 'Whether the peer was heard lately (1) or not (0).', (p) => Number(p.reachable)),
-    family('fulcrum_peer_phi', 'How surprising its silence is (phi-accrual); 8 counts as lost.', (p) => p.phi),
-    family('fulcrum_peer_silent_seconds', 'Time since its last answer.', (p) => seconds(p.heardMsAgo)),
+    family('fulcrum_peer_reachable', 'Whether the peer responded recently (1) or not (0).', (p) => Number(p.reachable)),
+    family('fulcrum_peer_phi', 'Phi-accrual suspicion level of the peer; unreachable from 8.', (p) => p.phi),
+    family('fulcrum_peer_silent_seconds', 'Time since the last response from the peer.', (p) => seconds(p.heardMsAgo)),
     family('fulcrum_peer_round_trip_seconds', 'Last heartbeat round trip.', (p) => seconds(p.roundTripMs)),
     family('fulcrum_peer_clock_offset_seconds', "The peer's clock minus this node's.", (p) => seconds(p.clockOffsetMs)),
     family('fulcrum_peer_queued_bytes', 'Bytes queued towards the peer.', (p) => p.queuedBytes),
@@ -125,7 +120,7 @@ function peerGauges(peers: readonly PeerStats[]): MetricFamily[] {
     ),
     gauges(
       'fulcrum_target_hints',
-      'Writes kept here, by the node they are kept for.',
+      'Stored hints, by target node.',
       peers.filter(({ hints }) => hints > 0).map(({ id, hints }) => sample(hints, { target: id })),
     ),
   ];
@@ -135,14 +130,14 @@ function policyGauges({ policy: present, epoch, settled, settlingProgress }: Nod
   return [
     gauges(
       'fulcrum_policy',
-      'The policy under which the node works (1), and the others (0).',
+      'Whether this policy is active on the node (1) or not (0).',
       POLICIES.map((policy) => sample(Number(policy === present), { policy })),
     ),
-    gauge('fulcrum_policy_epoch', 'How often the policy was changed, counted from 1.', epoch),
-    gauge('fulcrum_policy_settled', 'Whether all guarantees of the policy may be claimed (1).', Number(settled)),
+    gauge('fulcrum_policy_epoch', 'Policy epoch, which starts at 1 and increases with policy changes.', epoch),
+    gauge('fulcrum_policy_settled', 'Whether the last policy change is complete (1) or not (0).', Number(settled)),
     gauge(
       'fulcrum_policy_settling_progress',
-      'Share of what has to be settled here for a stronger policy that is done.',
+      'Progress of the change to a stronger policy on this node, from 0 to 1.',
       settlingProgress,
     ),
   ];
@@ -150,10 +145,14 @@ function policyGauges({ policy: present, epoch, settled, settlingProgress }: Nod
 
 function counterfactualCounters({ counterfactual, share }: LiveStats): MetricFamily[] {
   return [
-    gauge('fulcrum_counterfactual_share', 'Share of the requests that is sampled; 0: switched off.', share),
+    gauge(
+      'fulcrum_counterfactual_share',
+      'Share of requests sampled for counterfactual statistics; 0 if disabled.',
+      share,
+    ),
     counters(
       'fulcrum_checked_reads_total',
-      'Sampled reads by the level at which they were answered, and whether the answer was stale.',
+      'Sampled reads, by actual level and by whether the result was stale.',
       LEVELS.flatMap((level) => {
         const { fresh, stale } = counterfactual.actual[level];
         return [sample(fresh, { level, result: 'fresh' }), sample(stale, { level, result: 'stale' })];
@@ -161,12 +160,12 @@ function counterfactualCounters({ counterfactual, share }: LiveStats): MetricFam
     ),
     counters(
       'fulcrum_counterfactual_reads_total',
-      'Sampled reads by what a level would have answered.',
+      'Sampled reads, by the result that each level would have returned.',
       LEVELS.flatMap((level) => readResults(counterfactual.levels[level].reads, { level })),
     ),
     counters(
       'fulcrum_counterfactual_replica_reads_total',
-      'Sampled reads by what one home replica alone would have answered.',
+      'Sampled reads, by the result that each replica alone would have returned.',
       Array.from(counterfactual.replicas).flatMap(([replica, reads]) => readResults(reads, { replica })),
     ),
     counters(
@@ -225,13 +224,13 @@ function stalenessGauges({ staleness }: LiveStats): MetricFamily[] {
     ),
     family(
       'fulcrum_staleness_calibration_error_ratio',
-      'How far the prediction was off, on average over ages of the last write.',
+      'Mean error of the staleness prediction across write ages.',
       (e) => e.calibrationError,
     ),
   ];
 }
 
-/** Makes gauges with a sample for each entry of which the number is known. */
+/** Returns a factory for gauges with one sample per entry. Entries without a value are skipped. */
 function gaugesOf<T>(entries: readonly T[], labelsOf: (entry: T) => Labels) {
   return (name: string, help: string, read: (entry: T) => number | undefined): MetricFamily => {
     const known = entries.map((entry) => ({ value: read(entry), labels: labelsOf(entry) }));

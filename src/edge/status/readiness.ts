@@ -1,34 +1,34 @@
-/** What /readyz answers. */
+/** Builds the response body of /readyz. */
 import { majority } from '../../core/level.js';
 import type { MemberPhase, Standing } from '../../core/members/standing.js';
 import type { NodeState, PeerStats, RepairStats } from '../../core/live/node-stats.js';
 
 export interface NodeReadiness extends NodeIdentity {
   readonly ready: boolean;
-  /** Why it is not ready. */
+  /** Why the node is not ready. */
   readonly reason?: string | undefined;
   readonly peers: readonly Pick<PeerStats, 'id' | 'reachable' | 'roundTripMs' | 'clockOffsetMs'>[];
-  /** What it takes part in. */
+  /** The node's membership phase, which determines whether it votes. */
   readonly phase: MemberPhase;
-  /** Share of its learning that is done, 0 to 1. */
+  /** Catch-up progress, from 0 to 1. */
   readonly learnt: number;
-  /** Whether it is new, and has yet to get its first keys. */
+  /** Whether the node is new and has not yet received its first keys. */
   readonly joining: boolean;
   readonly stand: NodeState['stand'];
   readonly repair: RepairReadiness;
 }
 
-/** What this node is mending, and what it keeps for others. */
+/** Status of anti-entropy and hinted handoff. */
 interface RepairReadiness extends Pick<RepairStats, 'treesComplete' | 'keysScanned' | 'progress' | 'mended'> {
-  /** Writes kept for nodes that could not be reached, by node. */
+  /** Number of stored hints, by target node. */
   readonly hints: Readonly<{ [node: string]: number }>;
-  /** The node that is being compared with now; null: none. */
+  /** The peer in the current anti-entropy comparison, or null. */
   readonly comparing: string | null;
-  /** Entries that the conflict ledger holds. */
+  /** Number of entries in the conflict ledger. */
   readonly conflicts: number;
 }
 
-/** Who answers. */
+/** Identifies the responding node. */
 export interface NodeIdentity {
   readonly cluster: string;
   readonly node: string;
@@ -36,7 +36,7 @@ export interface NodeIdentity {
   readonly incarnation: string;
 }
 
-/** `refusals`: why peers refuse this node. */
+/** Builds the readiness report. `refusals` maps each peer that rejects this node to its reason. */
 export function readinessOf(
   identity: NodeIdentity,
   { ready, standing, members, peers, stand, repair }: NodeState,

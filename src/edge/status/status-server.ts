@@ -1,4 +1,4 @@
-/** A node's HTTP side: /healthz, /readyz, /metrics and /live. */
+/** A node's HTTP status server: /healthz, /readyz, /metrics and /live. */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import type { ErrorDetails } from '../../core/errors.js';
 import type { Log } from '../../ports/log.js';
@@ -12,24 +12,24 @@ import { LiveEvents } from './live-events.js';
 
 interface StatusServerOptions {
   readonly host: string;
-  /** Names beside that of this machine under which it answers. */
+  /** Additional accepted Host names. */
   readonly allowedHosts?: readonly string[] | undefined;
-  /** 0: any free one. */
+  /** 0 selects a free port. */
   readonly port: number;
-  /** What /healthz answers; the process works as long as it can answer at all. */
+  /** Returns extra fields for /healthz, which succeeds whenever the process can respond. */
   readonly health: () => object;
   readonly readiness: () => ReadyAnswer;
   readonly metrics: MetricsPage;
-  /** What the node tells each second. */
+  /** Source of the per-second statistics for /live. */
   readonly live: LiveSource;
-  /** Undefined: it speaks plain HTTP. */
+  /** Omit to serve only plain HTTP. */
   readonly tls?: Tls | undefined;
-  /** Why this caller may not see what happens here, which is for users of the cluster; undefined: it may. */
+  /** Authenticates remote requests for /metrics and /live. Returns undefined if access is allowed. */
   readonly refusal?: ((headers: IncomingHttpHeaders) => ErrorDetails | undefined) | undefined;
   readonly log: Log;
 }
 
-/** `reason`: why not ready; the rest goes into the body as it is. */
+/** The body of /readyz. `reason` explains why the node is not ready; other fields are passed through. */
 export interface ReadyAnswer {
   readonly ready: boolean;
   readonly reason?: string | undefined;
@@ -39,14 +39,14 @@ export type StatusServer = HttpPort;
 
 const REQUEST_TIMEOUT_MS = 5_000;
 
-/** Resolves once it listens; rejects with the error of the socket, such as EADDRINUSE. */
+/** Starts the status server. Rejects with the socket error, such as EADDRINUSE, if it cannot listen. */
 export async function startStatusServer(options: StatusServerOptions): Promise<StatusServer> {
   const events = new LiveEvents(options.live);
   return openHttpPort(options, { requestTimeout: REQUEST_TIMEOUT_MS }, (request, response) => {
     answer(options, events, request, response).catch((error: unknown) => {
-      options.log.error({ error, path: request.url }, 'An HTTP request could not be answered');
+      options.log.error({ error, path: request.url }, 'Failed to handle an HTTP request');
       if (response.headersSent) response.destroy();
-      else answerJson(response, 500, { error: 'This could not be answered; see the log.' });
+      else answerJson(response, 500, { error: 'Internal error; see the log.' });
     });
   });
 }
@@ -60,7 +60,7 @@ async function answer(
   const { method = 'GET', url = '/' } = request;
   if (method !== 'GET' && method !== 'HEAD') {
     response.setHeader('allow', 'GET, HEAD');
-    return answerJson(response, 405, { error: `${method} is not understood here; use GET.` });
+    return answerJson(response, 405, { error: `${method} is not allowed; use GET.` });
   }
   const path = url.split('?', 1)[0];
   if (isRefused(options, path, request, response)) return;
@@ -81,12 +81,12 @@ async function answer(
       return answerWith(response, 200, 'text/event-stream; charset=utf-8', '');
     default: {
       const known = ['/healthz', '/readyz', '/metrics', '/live'];
-      return answerJson(response, 404, { error: 'There is nothing here.', known });
+      return answerJson(response, 404, { error: 'Not found.', known });
     }
   }
 }
 
-/** Answers those who may not have what they ask for. */
+/** Checks access. If it is denied, sends the error response and returns true. */
 function isRefused(
   options: StatusServerOptions,
   path: string | undefined,
@@ -95,7 +95,7 @@ function isRefused(
 ): boolean {
   const { host = '' } = request.headers;
   if (isForeign(hostNames(options.host, options.allowedHosts ?? []), host)) {
-    answerJson(response, 421, { error: `This node does not answer as ${host}. Use its address.` });
+    answerJson(response, 421, { error: `The host name ${host} is not allowed. Use the node's IP address.` });
     return true;
   }
   if (path !== '/metrics' && path !== '/live') return false;
@@ -107,7 +107,7 @@ function isRefused(
   return true;
 }
 
-/** Whether a node works is no secret. What happens at it is for this machine, and over TLS for users of the cluster. */
+/** Checks access to /metrics and /live. If TLS is configured, remote clients must use HTTPS and authenticate. */
 export function refusalTo(
   { tls, refusal }: Pick<StatusServerOptions, 'tls' | 'refusal'>,
   { isLocal, isEncrypted }: Way,
@@ -115,7 +115,7 @@ export function refusalTo(
 ): ErrorDetails | undefined {
   if (tls === undefined || isLocal) return undefined;
   if (isEncrypted) return refusal?.(headers);
-  const message = 'From another machine this is answered over HTTPS only.';
+  const message = 'Remote access to this path requires HTTPS.';
   return { code: 'PERMISSION_DENIED', message, definite: true, retryable: false };
 }
 

@@ -9,7 +9,7 @@ import { call, HOST, NEVER_MS, shout, startBalancer, startNode } from './l4-rig.
 
 const DEADLINE_MS = 60_000;
 
-test('bytes pass both ways, and each end of the connection ends one direction only', async (t) => {
+test('the balancer forwards data in both directions and supports half-close', async (t) => {
   const node = await startNode(t, 'n1', shout);
   const { balancer } = await startBalancer(t, [node]);
   const caller = call(t, balancer);
@@ -20,7 +20,7 @@ test('bytes pass both ways, and each end of the connection ends one direction on
   t.like(balancer.stats(), { connections: { total: 1 }, bytes: { up: 12, down: 12 } });
 });
 
-test('a node that has ended its direction still gets what the client sends', async (t) => {
+test('a node still receives client data after half-closing', async (t) => {
   let got = '';
   const node = await startNode(t, 'n1', (socket) => {
     socket.on('data', (chunk: Buffer) => (got += chunk.toString()));
@@ -35,7 +35,7 @@ test('a node that has ended its direction still gets what the client sends', asy
   t.true(await waitUntil(() => got === 'one thing more', DEADLINE_MS));
 });
 
-test('a client that does not read holds its node up; nothing piles up, and nothing is lost', async (t) => {
+test('a client that stops reading applies backpressure to the node without losing data', async (t) => {
   const chunk = Buffer.alloc(64 * 1024, 'fulcrum ');
   const chunks = 1_024;
   const node = await startNode(t, 'n1', (socket) => {
@@ -70,7 +70,7 @@ test('a client that does not read holds its node up; nothing piles up, and nothi
   t.is(hash.digest('hex'), expected.digest('hex'));
 });
 
-test('connections that come all at once are spread evenly', async (t) => {
+test('simultaneous connections are spread evenly', async (t) => {
   const nodes = await Promise.all(['n1', 'n2', 'n3'].map((name) => startNode(t, name, shout)));
   const { balancer } = await startBalancer(t, nodes);
   for (let index = 0; index < 12; index += 1) call(t, balancer).socket.write('hello');
@@ -81,7 +81,7 @@ test('connections that come all at once are spread evenly', async (t) => {
   );
 });
 
-test('connections that are being opened count: those that come at once do not all go to the emptiest node', async (t) => {
+test('pending connection attempts count towards the load of a node', async (t) => {
   const { backend } = await startNode(t, 'n1', shout);
   const node = new L4Node(backend, 0);
   const dialled = Promise.all([node.dial(NEVER_MS), node.dial(NEVER_MS)]);
@@ -90,7 +90,7 @@ test('connections that are being opened count: those that come at once do not al
   t.is(node.connections, 0);
 });
 
-test('what a node said before it ended still reaches a client that takes it late', async (t) => {
+test('data sent before a node closes still reaches a slow client', async (t) => {
   const accepted: Socket[] = [];
   const node = await startNode(t, 'n1', (socket) => socket.end('the last words'));
   const front = await startNode(t, 'front', (socket) => accepted.push(socket.pause()));
@@ -98,7 +98,7 @@ test('what a node said before it ended still reaches a client that takes it late
   socket.removeAllListeners('data').pause().end();
   t.true(await waitUntil(() => accepted.length === 1, DEADLINE_MS));
   const client = accepted[0]!;
-  // The system takes no more, so that what follows waits in this process.
+  // Fill the kernel buffer, so that further data queues in this process.
   while (client.writableLength === 0) client.write(Buffer.alloc(4_096, '.'));
   const dialled = await dialNode(node.backend.address, NEVER_MS);
   if (dialled.kind === 'failed') return t.fail(dialled.finding?.reason);
@@ -111,7 +111,7 @@ test('what a node said before it ended still reaches a client that takes it late
   t.deepEqual(await passed, { up: 0, down: 14 });
 });
 
-test('a node that refuses is passed over before the client notices, and is out at once', async (t) => {
+test('a refused connection marks the node down and is retried on another node', async (t) => {
   const nodes = await Promise.all(['n1', 'n2'].map((name) => startNode(t, name, shout)));
   const { balancer, events } = await startBalancer(t, nodes);
   await nodes[0]!.close();
@@ -119,7 +119,7 @@ test('a node that refuses is passed over before the client notices, and is out a
   caller.socket.end('hello');
   t.is(await caller.over, undefined);
   t.is(caller.text, 'HELLO');
-  t.deepEqual(events, [{ event: 'nodeDown', node: 'n1', reason: 'it refuses connections', cut: 0 }]);
+  t.deepEqual(events, [{ event: 'nodeDown', node: 'n1', reason: 'connection refused', cut: 0 }]);
   t.like(balancer.stats(), {
     connections: { total: 1, retried: 1, refused: { tooMany: 0, noNode: 0 } },
     nodes: {
@@ -129,16 +129,16 @@ test('a node that refuses is passed over before the client notices, and is out a
   });
 });
 
-test('where no node is ready a connection is closed at once', async (t) => {
+test('a connection is reset if no node is healthy', async (t) => {
   const node = await startNode(t, 'n1', shout);
   await node.close();
   const { balancer, events } = await startBalancer(t, [node]);
   t.is(await call(t, balancer).over, 'ECONNRESET');
   t.is(balancer.stats().connections.refused.noNode, 1);
-  t.deepEqual(events, [], 'it was never up');
+  t.deepEqual(events, [], 'the node was never up');
 });
 
-test('a connection above the greatest number is closed at once, and there is room again when one has ended', async (t) => {
+test('connections above the limit are closed until a slot is free', async (t) => {
   const node = await startNode(t, 'n1', shout);
   const { balancer } = await startBalancer(t, [node], { connectionsMax: 1 });
   const first = call(t, balancer);
@@ -158,7 +158,7 @@ test('a connection above the greatest number is closed at once, and there is roo
   t.is(third.text, 'THIRD');
 });
 
-test('a node that breaks a connection off breaks it off for the client, too', async (t) => {
+test('a reset by the node is propagated to the client', async (t) => {
   const node = await startNode(t, 'n1', (socket) => socket.once('data', () => socket.resetAndDestroy()));
   const { balancer } = await startBalancer(t, [node]);
   const caller = call(t, balancer);
@@ -167,7 +167,7 @@ test('a node that breaks a connection off breaks it off for the client, too', as
   t.true(await waitUntil(() => balancer.stats().connections.open === 0, DEADLINE_MS));
 });
 
-test('a client that breaks a connection off breaks it off for the node, too, and the balancer lives on', async (t) => {
+test('a reset by the client is propagated to the node, and the balancer keeps running', async (t) => {
   const errors: (string | undefined)[] = [];
   const node = await startNode(t, 'n1', (socket) => {
     shout(socket);
@@ -186,7 +186,7 @@ test('a client that breaks a connection off breaks it off for the node, too, and
   t.is(next.text, 'HELLO');
 });
 
-test('once told to stop it takes nothing more, and lets what is open end by itself', async (t) => {
+test('stop refuses new connections and lets open ones finish', async (t) => {
   const node = await startNode(t, 'n1', shout);
   const { balancer } = await startBalancer(t, [node]);
   const { port } = balancer;
@@ -201,7 +201,7 @@ test('once told to stop it takes nothing more, and lets what is open end by itse
   await stopped;
 });
 
-test('what has not ended by the end of the drain is cut', async (t) => {
+test('connections still open after the drain period are reset', async (t) => {
   const node = await startNode(t, 'n1', shout);
   const { balancer } = await startBalancer(t, [node]);
   const caller = call(t, balancer);
@@ -212,7 +212,7 @@ test('what has not ended by the end of the drain is cut', async (t) => {
   t.is(balancer.stats().connections.open, 0);
 });
 
-test('a stop that drains can be cut short', async (t) => {
+test('cut ends the drain period early', async (t) => {
   const node = await startNode(t, 'n1', shout);
   const { balancer } = await startBalancer(t, [node]);
   const caller = call(t, balancer);
@@ -224,13 +224,13 @@ test('a stop that drains can be cut short', async (t) => {
   t.is(await caller.over, 'ECONNRESET');
 });
 
-test('a port that is taken rejects with EADDRINUSE', async (t) => {
+test('starting on a port in use rejects with EADDRINUSE', async (t) => {
   const node = await startNode(t, 'n1', shout);
   const { balancer } = await startBalancer(t, [node]);
   await t.throwsAsync(startBalancer(t, [node], { port: balancer.port, host: HOST }), { code: 'EADDRINUSE' });
 });
 
-test('a node that comes is used, and one that has left gets nothing more but keeps what is open', async (t) => {
+test('an added node receives new connections, and a removed node keeps only its open ones', async (t) => {
   const [first, second] = await Promise.all(['n1', 'n2'].map((name) => startNode(t, name, shout)));
   const { balancer } = await startBalancer(t, [first!]);
   const open = call(t, balancer);

@@ -9,7 +9,7 @@ import { call, HOST, shout, startBalancer, startNode } from './l4-rig.js';
 const DEADLINE_MS = 60_000;
 const OFTEN_MS = 5;
 
-/** The HTTP side of a node. `status` 0: it takes questions and says nothing. */
+/** Starts a fake /readyz server. With `status` 0 it never responds. */
 async function startReadiness(t: ExecutionContext): Promise<{ http: HostPort; status: number; asked: string[] }> {
   const state = { http: { host: HOST, port: 0 }, status: 200, asked: [] as string[] };
   const server = createServer((request, response) => {
@@ -26,7 +26,7 @@ async function startReadiness(t: ExecutionContext): Promise<{ http: HostPort; st
   return state;
 }
 
-test('a node that says it is not ready goes out, its connections are cut, and it comes back when it is ready', async (t) => {
+test('an unready node is marked down and loses its connections until it is ready again', async (t) => {
   const readiness = await startReadiness(t);
   const node = await startNode(t, 'n1', shout, readiness.http);
   const { balancer, events } = await startBalancer(t, [node], { checkPeriodMs: OFTEN_MS });
@@ -36,7 +36,7 @@ test('a node that says it is not ready goes out, its connections are cut, and it
 
   readiness.status = 503;
   t.is(await caller.over, 'ECONNRESET');
-  const reason = `${HOST}:${readiness.http.port}/readyz says 503`;
+  const reason = `${HOST}:${readiness.http.port}/readyz returned 503`;
   t.deepEqual(events, [{ event: 'nodeDown', node: 'n1', reason, cut: 1 }]);
   t.is(await call(t, balancer).over, 'ECONNRESET', 'no node is ready');
 
@@ -50,7 +50,7 @@ test('a node that says it is not ready goes out, its connections are cut, and it
   t.deepEqual([...new Set(readiness.asked)], ['GET /readyz']);
 });
 
-test('the clients of a node that goes out move to the others', async (t) => {
+test('clients of a failed node reconnect to a healthy node', async (t) => {
   const readiness = await startReadiness(t);
   const nodes = [await startNode(t, 'n1', shout, readiness.http), await startNode(t, 'n2', shout)];
   const { balancer, events } = await startBalancer(t, nodes, { checkPeriodMs: OFTEN_MS });
@@ -71,7 +71,7 @@ test('the clients of a node that goes out move to the others', async (t) => {
   t.true(await waitUntil(() => moved.text === 'B', DEADLINE_MS));
 });
 
-test('a node that does not answer in time goes out', async (t) => {
+test('a node is marked down if its health checks time out', async (t) => {
   const readiness = await startReadiness(t);
   const node = await startNode(t, 'n1', shout, readiness.http);
   const { balancer, events } = await startBalancer(t, [node], { checkPeriodMs: OFTEN_MS, timeoutMs: 500 });
@@ -79,22 +79,22 @@ test('a node that does not answer in time goes out', async (t) => {
   readiness.status = 0;
   t.true(await waitUntil(() => events.length > 0, DEADLINE_MS));
   t.like(events[0], { event: 'nodeDown', node: 'n1', cut: 0 });
-  t.regex((events[0] as { reason: string }).reason, /does not answer within 500 ms/);
+  t.regex((events[0] as { reason: string }).reason, /timed out after 500 ms/);
 });
 
-test('a node known by its address alone is out while nobody listens there', async (t) => {
+test('a node without a status server is marked down when its port closes', async (t) => {
   const nodes = [await startNode(t, 'n1', shout), await startNode(t, 'n2', shout)];
   const { balancer, events } = await startBalancer(t, nodes, { checkPeriodMs: OFTEN_MS });
   await nodes[1]!.close();
   t.true(await waitUntil(() => events.length > 0, DEADLINE_MS));
-  t.deepEqual(events, [{ event: 'nodeDown', node: 'n2', reason: 'it refuses connections', cut: 0 }]);
+  t.deepEqual(events, [{ event: 'nodeDown', node: 'n2', reason: 'connection refused', cut: 0 }]);
   t.deepEqual(
     balancer.stats().nodes.map(({ state }) => state),
     ['up', 'down'],
   );
 });
 
-test('a node that refuses connections does not come back because its HTTP side is well', async (t) => {
+test('a node that refuses connections stays down even if /readyz succeeds', async (t) => {
   const readiness = await startReadiness(t);
   const node = await startNode(t, 'n1', shout, readiness.http);
   const { balancer, events } = await startBalancer(t, [node], { checkPeriodMs: OFTEN_MS });

@@ -4,30 +4,30 @@ import { healthAfter, UNCHECKED, type L4Finding, type L4Health } from '../../../
 
 const ok: L4Finding = { kind: 'ok' };
 const failed: L4Finding = { kind: 'failed', reason: 'silence' };
-const refused: L4Finding = { kind: 'refused', reason: 'nobody listens' };
+const refused: L4Finding = { kind: 'refused', reason: 'port closed' };
 const after = (...findings: readonly L4Finding[]): L4Health =>
   findings.reduce((health, finding) => healthAfter(health, finding), UNCHECKED);
 
-test('the first finding decides', (t) => {
+test('the first check sets the initial health', (t) => {
   t.deepEqual(after(ok), { kind: 'up', failures: 0 });
   t.deepEqual(after(failed), { kind: 'down', successes: 0, reason: 'silence' });
 });
 
-test('two failures in a row take a node out, with the reason of the last; one does not', (t) => {
+test('two consecutive failures mark a node down, but one does not', (t) => {
   t.is(after(ok, failed).kind, 'up');
   t.is(after(ok, failed, ok, failed).kind, 'up');
   t.deepEqual(after(ok, failed, failed), { kind: 'down', successes: 0, reason: 'silence' });
 });
 
-test('a refused connection takes a node out at once', (t) => {
-  t.deepEqual(after(ok, refused), { kind: 'down', successes: 0, reason: 'nobody listens' });
+test('a refused connection marks a node down immediately', (t) => {
+  t.deepEqual(after(ok, refused), { kind: 'down', successes: 0, reason: 'port closed' });
 });
 
-test('one success brings a node back, and it has all its failures before it again', (t) => {
+test('one success marks a node up and resets its failure count', (t) => {
   t.deepEqual(after(ok, failed, failed, ok), { kind: 'up', failures: 0 });
 });
 
-test('whatever was found, a node is up exactly if nothing since it last came up was a refusal or two failures in a row', (t) => {
+test('a node is up exactly if its last success was followed by no refusal and at most one failure', (t) => {
   fc.assert(
     fc.property(fc.array(fc.constantFrom(ok, failed, refused)), (findings) => {
       const kinds = findings.map(({ kind }) => kind[0]).join('');

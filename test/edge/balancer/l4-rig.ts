@@ -1,4 +1,4 @@
-/** A balancer in front of plain TCP servers, and clients of it; all closed when the test is over. */
+/** Fixtures for balancer tests: TCP backends, a balancer and clients, all closed at teardown. */
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { once } from 'node:events';
 import type { ExecutionContext } from 'ava';
@@ -6,12 +6,12 @@ import type { L4Backend } from '../../../src/edge/balancer/l4-node.js';
 import { L4Balancer, type L4Event, type L4Options } from '../../../src/edge/balancer/l4-balancer.js';
 
 export const HOST = '127.0.0.1';
-/** Longer than any test: what is found, connections alone have shown. */
+/** Longer than any test. As a check interval, it disables periodic health checks. */
 export const NEVER_MS = 600_000;
 
 export interface Node {
   readonly backend: L4Backend;
-  /** Nobody listens there any more, and what is open ends. */
+  /** Stops listening and destroys open connections. */
   close(): Promise<void>;
 }
 
@@ -38,7 +38,7 @@ export async function startNode(
   return { backend: { name, address: { host: HOST, port: await listen(server) }, http }, close };
 }
 
-/** Sends back what it gets, in capitals; ends when the other side has. */
+/** Echoes data in upper case, and closes when the peer does. */
 export function shout(socket: Socket): void {
   socket.on('data', (chunk: Buffer) => socket.write(chunk.toString().toUpperCase()));
   socket.on('end', () => socket.end());
@@ -55,7 +55,7 @@ export async function startBalancer(
     port: 0,
     backends: nodes.map(({ backend }) => backend),
     checkPeriodMs: NEVER_MS,
-    // Patient: nothing here is about how fast this machine is.
+    // Generous timeout, to allow for slow machines.
     timeoutMs: 20_000,
     onEvent: (event) => events.push(event),
     random: Math.random,
@@ -67,9 +67,9 @@ export async function startBalancer(
 
 export interface Caller {
   readonly socket: Socket;
-  /** What has arrived. */
+  /** The data received so far. */
   text: string;
-  /** Its code, where an error ended it; undefined where it ended without. */
+  /** Resolves on close with the error code, or undefined after a clean close. */
   readonly over: Promise<string | undefined>;
 }
 

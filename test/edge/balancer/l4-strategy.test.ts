@@ -5,7 +5,7 @@ import { L4_STRATEGIES, pickNode, type L4Candidate, type L4Draw } from '../../..
 const node = (place: number, connections = 0): L4Candidate => ({ name: `n${place + 1}`, place, connections });
 const draw = (given: Partial<L4Draw> = {}): L4Draw => ({ lastPlace: -1, source: 'a', random: () => 0, ...given });
 
-/** Some nodes are out: the places have gaps. */
+/** Candidate lists with gaps in their indexes, as when some nodes are down. */
 const candidates = fc
   .uniqueArray(fc.nat(20), { minLength: 1, maxLength: 8 })
   .chain((places) =>
@@ -31,14 +31,14 @@ const drawOf = ({
 });
 
 for (const strategy of L4_STRATEGIES) {
-  test(`${strategy} picks one of the candidates, and none where there are none`, (t) => {
+  test(`${strategy} picks a candidate, or returns undefined if there are none`, (t) => {
     t.is(pickNode(strategy, [], draw()), undefined);
     fc.assert(fc.property(candidates, draws, (all, one) => all.includes(pickNode(strategy, all, drawOf(one))!)));
     t.pass();
   });
 }
 
-test('least-connections never picks a node that has more than another', (t) => {
+test('least-connections always picks a node with the fewest connections', (t) => {
   fc.assert(
     fc.property(candidates, draws, (all, one) => {
       const picked = pickNode('least-connections', all, drawOf(one))!;
@@ -48,7 +48,7 @@ test('least-connections never picks a node that has more than another', (t) => {
   t.pass();
 });
 
-test('power-of-two picks the only node with the most connections never, where the others have fewer', (t) => {
+test('power-of-two never picks the single busiest node', (t) => {
   fc.assert(
     fc.property(candidates, draws, (all, one) => {
       const most = Math.max(...all.map(({ connections }) => connections));
@@ -67,7 +67,7 @@ test('power-of-two can pick any node', (t) => {
 });
 
 for (const strategy of ['least-connections', 'round-robin'] as const) {
-  test(`${strategy} gives as many connections to each of equal nodes`, (t) => {
+  test(`${strategy} distributes connections evenly over equal nodes`, (t) => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 8 }), fc.integer({ min: 1, max: 5 }), (count, rounds) => {
         const given = new Array<number>(count).fill(0);
@@ -84,14 +84,14 @@ for (const strategy of ['least-connections', 'round-robin'] as const) {
   });
 }
 
-test('round-robin goes on behind a node that is out', (t) => {
+test('round-robin skips nodes that are down', (t) => {
   const all = [node(0), node(2)];
   t.is(pickNode('round-robin', all, draw({ lastPlace: 0 }))!.place, 2);
   t.is(pickNode('round-robin', all, draw({ lastPlace: 1 }))!.place, 2);
   t.is(pickNode('round-robin', all, draw({ lastPlace: 2 }))!.place, 0);
 });
 
-test('source-hash gives a host the same node while that is there; when one goes, only its own hosts move', (t) => {
+test('source-hash is stable, and removing a node moves only the hosts of that node', (t) => {
   fc.assert(
     fc.property(candidates, fc.string(), fc.nat(), draws, (all, source, out, other) => {
       const pick = (from: readonly L4Candidate[]): L4Candidate | undefined =>

@@ -12,11 +12,11 @@ const lookup = (fields: Partial<CacheLookup>): CacheLookup => ({
   ...fields,
 });
 
-test('nothing counts before the first lookup', (t) => {
+test('the report is empty before the first lookup', (t) => {
   t.like(new CacheAnalytics().report(0), { hitRatio: 0, byteHitRatio: 0, latency: { given: undefined }, keys: [] });
 });
 
-test('ratios are of what did not wait for the cluster, by number and by bytes', (t) => {
+test('hit ratios count the lookups and bytes served without waiting for the cluster', (t) => {
   const analytics = new CacheAnalytics();
   analytics.record(lookup({ outcome: 'miss', bytes: 700 }), 0);
   analytics.record(lookup({ outcome: 'hit' }), 0);
@@ -27,13 +27,13 @@ test('ratios are of what did not wait for the cluster, by number and by bytes', 
   t.like(report.lookups, { miss: 1, hit: 1, refreshing: 1, revalidated: 1, failed: 0 });
 });
 
-test('an age is judged by whether what was held at it had changed', (t) => {
+test('revalidations and changes are counted by the age of the cached value', (t) => {
   const analytics = new CacheAnalytics();
   analytics.record(lookup({ outcome: 'revalidated', heldAgeMs: 100 }), 0);
   analytics.record(lookup({ outcome: 'changed', heldAgeMs: 101 }), 0);
   analytics.record(lookup({ outcome: 'revalidated', heldAgeMs: 250 }), 0);
   analytics.record(lookup({ outcome: 'changed', heldAgeMs: 1_000_000 }), 0);
-  // Nobody looked whether these had.
+  // These outcomes involve no revalidation, so they are not counted.
   analytics.record(lookup({ outcome: 'hit', heldAgeMs: 50 }), 0);
   analytics.record(lookup({ outcome: 'fallback', heldAgeMs: 50 }), 0);
   analytics.record(lookup({ outcome: 'miss' }), 0);
@@ -47,7 +47,7 @@ test('an age is judged by whether what was held at it had changed', (t) => {
   );
 });
 
-test('the timeline forgets what is five minutes old, a slice at a time; the counts do not', (t) => {
+test('the timeline drops intervals older than five minutes, but totals remain', (t) => {
   const analytics = new CacheAnalytics();
   analytics.record(lookup({ outcome: 'miss' }), 0);
   analytics.record(lookup({}), SLICE_MS);
@@ -58,7 +58,7 @@ test('the timeline forgets what is five minutes old, a slice at a time; the coun
   t.like(analytics.report(1_000 * SLICE_MS), { lookups: { hit: 1, miss: 1 }, latency: { given: undefined } });
 });
 
-test('keys and prefixes are listed by how often they are read, and how often without asking', (t) => {
+test('hot keys and prefixes are ranked by reads and include hit counts', (t) => {
   const analytics = new CacheAnalytics();
   for (const [key, outcome] of [
     ['user/1', 'miss'],
@@ -78,7 +78,7 @@ test('keys and prefixes are listed by how often they are read, and how often wit
   );
 });
 
-test('the most frequent names are found in bounded memory, and a count is off by no more than it says', (t) => {
+test('the sketch finds frequent keys within its capacity and its error bounds', (t) => {
   const capacity = 8;
   const streams = fc.array(
     fc.nat({ max: 30 }).map((n) => `k${Math.floor(n * Math.sqrt(n))}`),

@@ -1,11 +1,11 @@
-/** How old what the gateway gives may be, and what it says about it. */
+/** Tests the gateway's cache freshness rules and caching headers. */
 import test from 'ava';
 import { errorReply } from '../../client/fake-cluster.js';
 import { pumped, served } from './gateway-rig.js';
 
 const status = (response: Response): string => response.headers.get('cache-status') ?? '';
 
-test('a value is fetched once, then given with its age until it is no longer fresh, then validated by its version', async (t) => {
+test('a value is fetched once, served from the cache while fresh, then revalidated by version', async (t) => {
   const { ask, registers, gets, clock } = await served(t);
   registers.store('user/1', Buffer.from('one'));
   const first = await ask('/kv/user/1');
@@ -32,7 +32,7 @@ test('a value is fetched once, then given with its age until it is no longer fre
   t.not(changed.headers.get('etag'), first.headers.get('etag'));
 });
 
-test('an asker that has the value already gets none', async (t) => {
+test('a conditional GET returns 304 if the value is unchanged', async (t) => {
   const { ask, registers, clock } = await served(t);
   registers.store('k', Buffer.from('v'));
   await clock.pass(5_000);
@@ -49,7 +49,7 @@ test('an asker that has the value already gets none', async (t) => {
   t.deepEqual([other.status, await other.text()], [200, 'w']);
 });
 
-test('a named level is a question to the cluster, and its answer is not to be kept without asking again', async (t) => {
+test('a read with an explicit level queries the cluster and is marked no-cache', async (t) => {
   const { ask, registers, gets } = await served(t);
   registers.store('k', Buffer.from('v'));
   await ask('/kv/k');
@@ -60,7 +60,7 @@ test('a named level is a question to the cluster, and its answer is not to be ke
   t.is((await ask('/kv/k?level=MOST')).status, 400);
 });
 
-test('no shared cache may keep an answer to somebody who had to say who they are', async (t) => {
+test('responses to requests with credentials are marked private', async (t) => {
   const { ask, registers } = await served(t);
   registers.store('k', Buffer.from('v'));
   const control = async (path: string, headers: Record<string, string>): Promise<string | null> =>
@@ -75,7 +75,7 @@ test('no shared cache may keep an answer to somebody who had to say who they are
   t.is(await control('/kv/k', {}), 'public, max-age=10');
 });
 
-test('a request decides how old its answer may be, and whether anybody is asked', async (t) => {
+test('request Cache-Control directives decide whether a cached value is served', async (t) => {
   const { ask, registers, gets, clock } = await served(t);
   const with_ = (cacheControl: string): Promise<Response> =>
     ask('/kv/k', { headers: { 'cache-control': cacheControl } });
@@ -96,7 +96,7 @@ test('a request decides how old its answer may be, and whether anybody is asked'
   t.is(gets(), 3);
 });
 
-test('only-if-cached asks nobody, neither at once nor behind the answer', async (t) => {
+test('only-if-cached never queries the cluster, even in the background', async (t) => {
   const { ask, registers, gets, clock } = await served(t, { refreshMs: 30_000 });
   registers.store('k', Buffer.from('v'));
   await ask('/kv/k');
@@ -109,7 +109,7 @@ test('only-if-cached asks nobody, neither at once nor behind the answer', async 
   t.is(gets(), 1);
 });
 
-test('where it was allowed an old value is given at once, and asked for again behind the answer', async (t) => {
+test('stale-while-revalidate serves a stale value and refreshes it in the background', async (t) => {
   const { ask, registers, clock } = await served(t, { refreshMs: 30_000 });
   registers.store('k', Buffer.from('v'));
   await ask('/kv/k');
@@ -123,14 +123,14 @@ test('where it was allowed an old value is given at once, and asked for again be
   t.is(await (await ask('/kv/k')).text(), 'w');
 });
 
-test('where the cluster cannot answer, an old value is given as long as was allowed, then the reason', async (t) => {
+test('stale-if-error serves a stale value during an outage, then returns 503', async (t) => {
   const here = await served(t, { fallbackMs: 60_000 });
   const { ask, registers, cluster, clock } = here;
   registers.store('k', Buffer.from('v'));
   await ask('/kv/k');
   cluster.script = () => errorReply('UNAVAILABLE', { required: 2, received: 1, missing: ['n2', 'n3'] });
   await clock.pass(30_000);
-  // Retries wait; so time has to pass as well.
+  // Advance the clock so that retry delays elapse.
   const old = await pumped(here, ask('/kv/k'), 10);
   t.regex(status(old), /^fulcrum; hit; detail=stale-if-error; ttl=-2\d$/);
   t.is(old.headers.get('fulcrum-guarantee'), 'eventual');
@@ -142,7 +142,7 @@ test('where the cluster cannot answer, an old value is given as long as was allo
   t.like(await failed.json(), { status: 503, code: 'UNAVAILABLE', definite: true, missing: ['n2', 'n3'] });
 });
 
-test('absence is cached, and told as a problem', async (t) => {
+test('a missing key returns 404 and is cached', async (t) => {
   const { ask, gets } = await served(t);
   const absent = await ask('/kv/nothing');
   t.is(absent.status, 404);

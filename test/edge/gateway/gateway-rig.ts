@@ -1,4 +1,4 @@
-/** The gateway over HTTP, in front of a scripted cluster whose time the test lets pass. */
+/** Starts a real HTTP gateway in front of a scripted cluster with a fake clock. */
 import { setImmediate as turnOfTheLoop } from 'node:timers/promises';
 import type { ExecutionContext } from 'ava';
 import type { FreshnessOptions } from '../../../src/edge/gateway/cache-directives.js';
@@ -17,7 +17,7 @@ export interface Served extends Connected {
   readonly url: string;
   readonly collected: () => readonly MetricFamily[];
   readonly ask: (path: string, init?: RequestInit) => Promise<Response>;
-  /** Requests for values that reached the cluster. */
+  /** Returns the number of reads that reached the cluster. */
   readonly gets: () => number;
 }
 
@@ -59,7 +59,7 @@ export async function served(t: ExecutionContext, given: Partial<FreshnessOption
   };
 }
 
-/** Lets the client's turns pass until the answer is there, and as much time with each. */
+/** Advances the fake clock in steps of `stepMs` until the promise settles. */
 export async function pumped<T>({ clock }: Connected, answer: Promise<T>, stepMs = 0): Promise<T> {
   const state = { isThere: false };
   const end = (): void => void (state.isThere = true);

@@ -1,4 +1,4 @@
-/** What the gateway takes, refuses and tells of itself. */
+/** Tests the gateway's routes, input validation, statistics and shutdown. */
 import { request as httpRequest } from 'node:http';
 import { setImmediate as turnOfTheLoop } from 'node:timers/promises';
 import test from 'ava';
@@ -6,7 +6,7 @@ import { Packr } from 'msgpackr';
 import { valueReply } from '../../client/fake-cluster.js';
 import { pumped, served, type Served } from './gateway-rig.js';
 
-test('what is written here is read here at once, as JSON, text or bytes', async (t) => {
+test('JSON, text and bytes can be read back immediately after a write', async (t) => {
   const { ask } = await served(t);
   const put = (path: string, type: string | undefined, body: string): Promise<Response> =>
     ask(path, { method: 'PUT', body: Buffer.from(body), headers: type === undefined ? {} : { 'content-type': type } });
@@ -28,7 +28,7 @@ test('what is written here is read here at once, as JSON, text or bytes', async 
   t.is((await ask('/kv/b')).status, 404);
 });
 
-test('what makes no sense is refused with the reason, and nothing is sent', async (t) => {
+test('invalid requests return problem details and write nothing', async (t) => {
   const { ask, cluster } = await served(t);
   const refused = async (path: string, init: RequestInit, code: number): Promise<void> => {
     const response = await ask(path, init);
@@ -54,7 +54,7 @@ test('what makes no sense is refused with the reason, and nothing is sent', asyn
   t.is(cluster.received.filter(({ request }) => request.kind === 'mutate').length, 0);
 });
 
-test('JSON that would not come back whole is refused before it is sent', async (t) => {
+test('JSON that would not round-trip is rejected before it is written', async (t) => {
   const { ask, cluster } = await served(t);
   const detailOf = async (body: string): Promise<string> => {
     const answer = await ask('/kv/k', { method: 'PUT', body, headers: { 'content-type': 'application/json' } });
@@ -71,7 +71,7 @@ test('JSON that would not come back whole is refused before it is sent', async (
   t.is(cluster.received.filter(({ request }) => request.kind === 'mutate').length, 0);
 });
 
-test('a stored value that is out of all proportion as JSON is refused, and costs the gateway little', async (t) => {
+test('reading a value whose JSON form would be huge returns 400', async (t) => {
   const { ask, cluster } = await served(t);
   const packer = new Packr({ moreTypes: true, useBigIntExtension: true });
   const name = 'n'.repeat(400_000);
@@ -88,7 +88,7 @@ test('a stored value that is out of all proportion as JSON is refused, and costs
   }
 });
 
-test('a request under a foreign name is refused, also for looking', async (t) => {
+test('a read with an unknown Host header returns 421', async (t) => {
   const { gateway } = await served(t);
   const code = await new Promise((resolve, reject) => {
     httpRequest(
@@ -104,14 +104,14 @@ test('a request under a foreign name is refused, also for looking', async (t) =>
   t.is(code, 421);
 });
 
-test('HEAD says what GET would, without the body', async (t) => {
+test('HEAD returns the headers of GET without the body', async (t) => {
   const { ask, registers } = await served(t);
   registers.store('k', Buffer.from('value'));
   const head = await ask('/kv/k', { method: 'HEAD' });
   t.deepEqual([head.status, await head.text(), head.headers.get('content-length')], [200, '', '5']);
 });
 
-test('the report, the page and the metrics tell of the same lookups, and the page takes no key for markup', async (t) => {
+test('the report, dashboard and metrics agree, and the dashboard escapes keys', async (t) => {
   const { ask, registers, collected } = await served(t);
   const key = '<script>alert(1)</script>/x';
   registers.store(key, Buffer.from('12345'));
@@ -132,7 +132,7 @@ test('the report, the page and the metrics tell of the same lookups, and the pag
   t.is((await ask('/metrics')).status, 200);
 });
 
-test("an asker that goes away takes its own question along, and nobody else's", async (t) => {
+test('a client that disconnects does not cancel a read shared with another client', async (t) => {
   const here = await served(t);
   const { cluster, registers, ask } = here;
   registers.store('k', Buffer.from('v'));
@@ -153,7 +153,7 @@ test("an asker that goes away takes its own question along, and nobody else's", 
   t.is(await failures(), 1);
 });
 
-/** Something has reached the cluster. */
+/** Waits until the cluster has received a request. */
 async function untilAsked({ clock, cluster }: Served): Promise<void> {
   while (cluster.received.length === 0) {
     await clock.turn();
@@ -161,14 +161,14 @@ async function untilAsked({ clock, cluster }: Served): Promise<void> {
   }
 }
 
-test('/readyz says which nodes it reaches', async (t) => {
+test('/readyz returns 200 while nodes are connected', async (t) => {
   const { ask } = await served(t);
   const ready = await ask('/readyz');
   t.is(ready.status, 200);
   t.like(await ready.json(), { ready: true });
 });
 
-test('an answer under way is given before it closes; later ones are not taken', async (t) => {
+test('closing the gateway finishes requests in flight and refuses new ones', async (t) => {
   const here = await served(t);
   const { cluster, registers, url } = here;
   registers.store('k', Buffer.from('v'));

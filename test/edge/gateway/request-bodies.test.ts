@@ -6,7 +6,7 @@ import { RequestBodies } from '../../../src/edge/gateway/request-bodies.js';
 
 const MEBIBYTE = 1024 * 1024;
 
-test('a body is read whole, and one that is longer than a value may be is refused', async (t) => {
+test('a body is read completely, and an oversized body is rejected', async (t) => {
   const bodies = new RequestBodies();
   const good = new PassThrough();
   const read = bodies.read(good);
@@ -18,7 +18,7 @@ test('a body is read whole, and one that is longer than a value may be is refuse
   await t.throwsAsync(bodies.read(long), { instanceOf: TooLarge });
 });
 
-test('bodies together are bounded, and what was refused, broken off or read gives its room back', async (t) => {
+test('concurrent bodies share a memory limit, and release their share however they end', async (t) => {
   const bodies = new RequestBodies(3 * MEBIBYTE);
   const [held, refused, broken] = [new PassThrough(), new PassThrough(), new PassThrough()];
   const holding = bodies.read(held);

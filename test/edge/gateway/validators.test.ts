@@ -13,14 +13,14 @@ test('an entity tag is the version in quotes, and a key that never had a value h
   t.is(entityTag(undefined), undefined);
 });
 
-test('the date of a version is told once no other write can come in the same second', (t) => {
+test('Last-Modified is withheld until no other write can fall in the same second', (t) => {
   t.is(lastModifiedMs(VERSION, AT_MS + 500), undefined);
   t.is(lastModifiedMs(VERSION, AT_MS + 2_999), undefined);
   t.is(lastModifiedMs(VERSION, AT_MS + 3_000), AT_MS);
   t.is(lastModifiedMs(undefined, AT_MS), undefined);
 });
 
-test('If-None-Match matches one of several, weak or strong, and anything there is', (t) => {
+test('If-None-Match matches strong tags, weak tags, lists and *', (t) => {
   for (const header of [TAG, `W/${TAG}`, `"other", ${TAG}`, '*'])
     t.true(isNotModified({ 'if-none-match': header }, TAG, undefined), header);
   for (const header of ['"other"', VERSION, ''])
@@ -28,25 +28,25 @@ test('If-None-Match matches one of several, weak or strong, and anything there i
   t.false(isNotModified({ 'if-none-match': '*' }, undefined, undefined));
 });
 
-test('If-Modified-Since is for any date from the modification on, not that date alone', (t) => {
+test('If-Modified-Since matches any date at or after the modification', (t) => {
   t.true(isNotModified({ 'if-modified-since': date(AT_MS) }, TAG, AT_MS));
   t.true(isNotModified({ 'if-modified-since': date(AT_MS + 60_000) }, TAG, AT_MS));
   t.false(isNotModified({ 'if-modified-since': date(AT_MS - 1_000) }, TAG, AT_MS));
   t.false(isNotModified({ 'if-modified-since': 'yesterday' }, TAG, AT_MS));
-  t.false(isNotModified({ 'if-modified-since': date(AT_MS) }, TAG, undefined), 'the date is not told yet');
+  t.false(isNotModified({ 'if-modified-since': date(AT_MS) }, TAG, undefined), 'Last-Modified is still withheld');
 });
 
-test('If-None-Match decides where both are given', (t) => {
+test('If-None-Match takes precedence over If-Modified-Since', (t) => {
   t.false(isNotModified({ 'if-none-match': '"other"', 'if-modified-since': date(AT_MS) }, TAG, AT_MS));
 });
 
-test('a write expects the version of its If-Match, or with If-None-Match: * that there is none', (t) => {
+test('If-Match expects a version, and If-None-Match: * expects an absent key', (t) => {
   t.is(expectedVersion({ 'if-match': TAG }), VERSION);
   t.is(expectedVersion({ 'if-none-match': '*' }), 'absent');
   t.is(expectedVersion({}), undefined);
 });
 
-test('a condition that cannot be kept is refused, never passed over', (t) => {
+test('unsupported write preconditions are rejected rather than ignored', (t) => {
   for (const headers of [
     { 'if-match': '*' },
     { 'if-match': `W/${TAG}` },

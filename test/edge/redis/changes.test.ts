@@ -1,9 +1,9 @@
-/** Changes that depend on what is there, where answers are lost and others write in between. */
+/** Tests read-modify-write commands with lost responses and concurrent writers. */
 import test from 'ava';
 import type { Fate } from './memory-store.js';
 import { openDoor } from './redis-rig.js';
 
-test('an INCR whose answer is lost counts once, whether it had been carried out or not', async (t) => {
+test('INCR takes effect exactly once if its request or response is lost', async (t) => {
   const { redis, store } = await openDoor(t);
   const fates: readonly Fate[] = ['lost', undefined, 'dropped', 'dropped', 'lost', 'lost', undefined];
   store.fates.push(...fates);
@@ -11,7 +11,7 @@ test('an INCR whose answer is lost counts once, whether it had been carried out 
   t.true(store.calls.includes('resolve k'));
 });
 
-test('a SET whose answer is lost is OK, and sent again where it was not carried out', async (t) => {
+test('a SET with an unknown outcome is resent only if it was not applied', async (t) => {
   const { redis, store } = await openDoor(t);
   store.putFates.push('lost', 'dropped', undefined);
   t.is(await redis.say('SET k 1'), 'OK');
@@ -20,7 +20,7 @@ test('a SET whose answer is lost is OK, and sent again where it was not carried 
   t.is(store.calls.filter((call) => call === 'put k').length, 3);
 });
 
-test('a change begins again where somebody else has written in between', async (t) => {
+test('INCR retries after a conflicting write', async (t) => {
   const { redis, store } = await openDoor(t);
   let times = 3;
   store.interfere = (key) => {
@@ -31,7 +31,7 @@ test('a change begins again where somebody else has written in between', async (
   t.is(await redis.say('INCR k'), 2);
 });
 
-test('one change that is refused keeps none from being made', async (t) => {
+test('a failing command does not affect concurrent commands on the same key', async (t) => {
   const { redis, another } = await openDoor(t);
   await redis.say('SET k 5');
   const others = await Promise.all([another(), another(), another()]);
@@ -48,7 +48,7 @@ test('one change that is refused keeps none from being made', async (t) => {
   t.is(await redis.say('GET k'), '7');
 });
 
-test('of many who want a lock one has it, and gives up no other than its own', async (t) => {
+test('exactly one client acquires a SET NX lock, and only that client can release it', async (t) => {
   const { another } = await openDoor(t);
   const clients = await Promise.all(Array.from({ length: 20 }, another));
   const taken = await Promise.all(clients.map((client, index) => client.say(`SET lock ${index} NX PX 30000`)));

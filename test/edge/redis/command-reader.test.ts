@@ -18,7 +18,7 @@ function readAll(reader: CommandReader): string[][] {
 const word = fc.uint8Array({ maxLength: 40 }).map((bytes) => Buffer.from(bytes));
 const commandLists = fc.array(fc.array(word, { minLength: 1, maxLength: 6 }), { maxLength: 12 });
 
-test('commands are the same however their bytes were split on the way, and whatever is in them', (t) => {
+test('binary commands parse identically however the input is split into chunks', (t) => {
   fc.assert(
     fc.property(commandLists, fc.array(fc.integer({ min: 1, max: 60 }), { minLength: 1 }), (commands, sizes) => {
       const bytes = Buffer.concat(commands.map(encoded));
@@ -34,7 +34,7 @@ test('commands are the same however their bytes were split on the way, and whate
           kept.push({ words: Array.from({ length: one.count }, (_, index) => one.bytes(index)), command: command++ });
         }
       }
-      // Looked at in the end: what was read later must not have changed what was read before.
+      // Compare at the end, to verify that later input did not overwrite earlier commands.
       return command === commands.length && kept.every(({ words, command: at }) => isSame(words, commands[at]!));
     }),
   );
@@ -45,7 +45,7 @@ function isSame(a: readonly Buffer[], b: readonly Buffer[]): boolean {
   return a.length === b.length && a.every((one, index) => one.equals(b[index]!));
 }
 
-test('a command of a megabyte that comes a few bytes at a time costs no more than its length', (t) => {
+test('a large command that arrives in tiny chunks is parsed in linear time', (t) => {
   const reader = new CommandReader(LIMITS);
   const bytes = encoded(['SET', 'k', new Uint8Array(900_000)]);
   const started = performance.now();
@@ -57,7 +57,7 @@ test('a command of a megabyte that comes a few bytes at a time costs no more tha
   t.true(performance.now() - started < 5_000);
 });
 
-test('a person may type commands, with quotes and escapes', (t) => {
+test('inline commands support quotes and escapes', (t) => {
   const reader = new CommandReader(LIMITS);
   reader.feed(
     Buffer.from('PING\r\n\r\n  set  a "x y\\x41\\n"  \n' + "get 'it\\'s'\r\n*1\r\n$4\r\nPING\r\nget \"\"\r\n"),
@@ -66,14 +66,14 @@ test('a person may type commands, with quotes and escapes', (t) => {
 });
 
 for (const [what, sent, says] of [
-  ['a word without its length', '*1\r\nPING\r\n', /expected '\$', got 'P'/],
-  ['a word that is too long', '*2\r\n$3\r\nGET\r\n$1000001\r\n', /invalid bulk length/],
-  ['a word of a negative length', '*1\r\n$-1\r\n', /invalid bulk length/],
-  ['a list that is too long', '*101\r\n', /invalid multibulk length/],
-  ['a length that is no number', '*1x\r\n', /no number/],
-  ['a length without an end', '*11111111111111111111111', /no number/],
-  ['a line without an end', 'x'.repeat(20_000), /too big inline request/],
-  ['quotes that do not match', 'get "a\r\n', /unbalanced quotes/],
+  ['an argument without a length', '*1\r\nPING\r\n', /expected '\$', got 'P'/],
+  ['an oversized argument', '*2\r\n$3\r\nGET\r\n$1000001\r\n', /invalid bulk length/],
+  ['a negative argument length', '*1\r\n$-1\r\n', /invalid bulk length/],
+  ['a command with too many arguments', '*101\r\n', /invalid multibulk length/],
+  ['a non-numeric length', '*1x\r\n', /not a number/],
+  ['an unterminated length', '*11111111111111111111111', /not a number/],
+  ['an unterminated inline command', 'x'.repeat(20_000), /too big inline request/],
+  ['an unbalanced quote', 'get "a\r\n', /unbalanced quotes/],
 ] as const) {
   test(`${what} is refused`, (t) => {
     const reader = new CommandReader(LIMITS);
@@ -83,7 +83,7 @@ for (const [what, sent, says] of [
   });
 }
 
-test('a command is refused before more of it is kept than a command may have', (t) => {
+test('a command is rejected as soon as it exceeds the size limit', (t) => {
   const reader = new CommandReader(LIMITS);
   reader.feed(Buffer.from('*5\r\n'));
   const part = Buffer.concat([Buffer.from('$1000000\r\n'), Buffer.alloc(1_000_000), Buffer.from('\r\n')]);

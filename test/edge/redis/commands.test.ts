@@ -1,4 +1,4 @@
-/** Commands and their replies, as conversations: what Redis answers is answered here. */
+/** Transcripts of Redis commands and their expected replies. */
 import test, { type ExecutionContext } from 'ava';
 import { ABSENT_GROUPS } from '../../../src/edge/redis/commands/absent.js';
 import { REDIS_COMMANDS } from '../../../src/edge/redis/commands/table.js';
@@ -17,7 +17,7 @@ async function talk(t: ExecutionContext, lines: readonly Line[], door?: Door): P
   return door ?? openDoor(t);
 }
 
-test('SET has its conditions, gives what was there, and keeps what it is told to keep', (t) =>
+test('SET and its variants support conditions, GET and expiry options', (t) =>
   talk(t, [
     ['GET k', null],
     ['SET k 1', 'OK'],
@@ -54,7 +54,7 @@ test('SET has its conditions, gives what was there, and keeps what it is told to
     ['SETEX k -1 v', /^-ERR invalid expire time in 'setex'/],
   ]).then(() => undefined));
 
-test('parts of values are read and changed as in Redis', (t) =>
+test('substring, GETDEL, GETEX and DELIFEQ commands read and modify values', (t) =>
   talk(t, [
     ['APPEND a Hello', 5],
     ['APPEND a World', 10],
@@ -85,7 +85,7 @@ test('parts of values are read and changed as in Redis', (t) =>
     ['EXISTS b', 0],
   ]).then(() => undefined));
 
-test('numbers are counted within 64 bits, and decimal ones without what binary fractions add', (t) =>
+test('counters detect 64-bit overflow, and INCRBYFLOAT avoids binary rounding errors', (t) =>
   talk(t, [
     ['INCR n', 1],
     ['INCRBY n 41', 42],
@@ -102,7 +102,7 @@ test('numbers are counted within 64 bits, and decimal ones without what binary f
     ['INCRBYFLOAT f -5', '5.6'],
   ]).then(() => undefined));
 
-test('values end when they are told to, on the conditions that they are told', (t) =>
+test('EXPIRE and its variants honour NX, XX, GT and LT', (t) =>
   talk(t, [
     ['EXPIRE k 10', 0],
     ['TTL k', -2],
@@ -131,7 +131,7 @@ test('values end when they are told to, on the conditions that they are told', (
     ['EXISTS k', 0],
   ]).then(() => undefined));
 
-test('several keys are each taken by themselves', (t) =>
+test('multi-key commands handle missing and repeated keys', (t) =>
   talk(t, [
     ['MSET a 1 b 2 c 3', 'OK'],
     ['MSET a 1 b', "-ERR wrong number of arguments for 'mset' command"],
@@ -144,7 +144,7 @@ test('several keys are each taken by themselves', (t) =>
     ['DBSIZE', 0],
   ]).then(() => undefined));
 
-test('SCAN gives every key once and ends at 0, also with patterns, and never begins again by itself', async (t) => {
+test('SCAN returns each matching key once and rejects unknown cursors', async (t) => {
   const door = await openDoor(t);
   const { store, redis } = door;
   const names = Array.from({ length: 95 }, (_, index) => `${index % 2 === 0 ? 'user' : 'item'}:${index}`);
@@ -175,7 +175,7 @@ test('SCAN gives every key once and ends at 0, also with patterns, and never beg
   await talk(
     t,
     [
-      ['SCAN 12345', /^-ERR The cursor 12345 is not known here.*SCAN 0/],
+      ['SCAN 12345', /^-ERR Unknown cursor 12345.*SCAN 0/],
       ['SCAN 0 COUNT 0', '-ERR syntax error'],
       ['DBSIZE', 96],
     ],
@@ -183,8 +183,8 @@ test('SCAN gives every key once and ends at 0, also with patterns, and never beg
   );
 });
 
-// So many keys take the time that other tests measure.
-test.serial('FLUSHDB removes all keys, or none where there are more than it can take', async (t) => {
+// Serial, because creating 100,000 keys would delay concurrent tests.
+test.serial('FLUSHDB removes all keys, or none if there are more than 100,000', async (t) => {
   await talk(t, [
     ['MSET a 1 b 2', 'OK'],
     ['FLUSHDB NOW', '-ERR syntax error'],
@@ -200,7 +200,7 @@ test.serial('FLUSHDB removes all keys, or none where there are more than it can 
   t.is(full.store.calls.length, 1);
 });
 
-test('values of the SDK are read as bytes, text or JSON, and counted together', async (t) => {
+test('SDK values are readable as text or JSON and keep their type when modified', async (t) => {
   const door = await openDoor(t);
   const { store } = door;
   store.store('text', 'grüße');
@@ -212,7 +212,7 @@ test('values of the SDK are read as bytes, text or JSON, and counted together', 
       ['GET text', Buffer.from('grüße').toString('latin1')],
       ['INCR number', 42],
       ['GET object', '{"name":"ada","at":{"$date":"1970-01-01T00:00:00.000Z"}}'],
-      ['APPEND object x', /^-WRONGTYPE .*SET it whole/],
+      ['APPEND object x', /^-WRONGTYPE .*replace it with SET/],
       ['EXPIRE object 100', 1],
       ['APPEND text !', 8],
     ],
@@ -225,18 +225,18 @@ test('values of the SDK are read as bytes, text or JSON, and counted together', 
   t.deepEqual(store.valueOf('bytes'), Buffer.from('b'));
 });
 
-test('what is not here says what to use instead, and what does not exist says so', async (t) => {
+test('unsupported and unknown commands return descriptive errors', async (t) => {
   const { redis } = await openDoor(t);
   const absent = ABSENT_GROUPS.flatMap(({ names }) => names.split(' '));
   t.is(new Set(absent).size, absent.length);
   for (const name of absent) {
     t.false(REDIS_COMMANDS.has(name), name);
-    t.regex(worded(await redis.ask(name, 'k')), new RegExp(`^-ERR ${name} is not here: Fulcrum has no .+\\.`));
+    t.regex(worded(await redis.ask(name, 'k')), new RegExp(`^-ERR ${name} is not supported: Fulcrum has no .+\\.`));
   }
   t.regex(worded(await redis.say('GETT k')), /^-ERR unknown command 'GETT'/);
 });
 
-test('a connection says who it is and what it wants, and is told what its answers were worth', async (t) => {
+test('connection commands manage the name, protocol, level and last receipt', async (t) => {
   const door = await openDoor(t);
   await talk(
     t,
@@ -276,7 +276,7 @@ test('a connection says who it is and what it wants, and is told what its answer
   await redis.ended;
 });
 
-test('where the cluster has users, nobody is served who has not said who he is', async (t) => {
+test('commands require authentication if the cluster has users', async (t) => {
   const door = await openDoor(t, { hasUsers: true });
   await talk(
     t,
@@ -302,7 +302,7 @@ test('where the cluster has users, nobody is served who has not said who he is',
   await stranger.ended;
 });
 
-test('a value lives to the last millisecond that it was told, and no longer', async (t) => {
+test('a value expires at the exact millisecond of its TTL', async (t) => {
   const { redis, clock } = await openDoor(t);
   await redis.say('SET k v PX 60');
   t.is(await redis.say('PTTL k'), 60);

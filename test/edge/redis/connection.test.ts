@@ -1,9 +1,9 @@
-/** A connection as a whole: order, pipelines, and what a client may not do to others. */
+/** Tests pipelining, ordering, backpressure and protocol errors on Redis connections. */
 import test from 'ava';
 import { encoded, worded, type Told } from './raw-redis.js';
 import { openDoor } from './redis-rig.js';
 
-test('a pipeline of thousands is answered in its order, and works on one key in its order', async (t) => {
+test('a long pipeline preserves reply order and per-key execution order', async (t) => {
   const { redis } = await openDoor(t);
   const commands: (readonly (string | number)[])[] = [];
   const expected: Told[] = [];
@@ -25,7 +25,7 @@ test('a pipeline of thousands is answered in its order, and works on one key in 
   t.deepEqual(replies, expected);
 });
 
-test('what waits for one key at the same time is put together', async (t) => {
+test('pipelined commands on one key are batched into few cluster requests', async (t) => {
   const { redis, store } = await openDoor(t);
   const repeated = (...words: string[]): Buffer => Buffer.concat(Array.from({ length: 500 }, () => encoded(words)));
   redis.socket.write(repeated('INCR', 'n'));
@@ -37,7 +37,7 @@ test('what waits for one key at the same time is put together', async (t) => {
   t.true(store.calls.length < 60, `${store.calls.length} calls`);
 });
 
-test('a client that takes no answers is not read any more, and loses none of them', async (t) => {
+test('a client that stops reading is paused and can resume reading its replies', async (t) => {
   const { redis, another } = await openDoor(t);
   await redis.ask('SET', 'large', new Uint8Array(500_000).fill(65));
   const slow = await another();
@@ -51,14 +51,14 @@ test('a client that takes no answers is not read any more, and loses none of the
   for (let i = 0; i < 40; i += 1) t.is(worded(await slow.next()).length, 500_000);
 });
 
-test('whoever has sent all that he had to say still hears the answers', async (t) => {
+test('a client that half-closes still receives its replies', async (t) => {
   const { redis } = await openDoor(t);
   redis.socket.end('SET k 1\r\nINCR k\r\nGET k\r\n');
   t.deepEqual([await redis.next(), await redis.next(), await redis.next()], ['OK', 2, '2']);
   await redis.ended;
 });
 
-test('what is no RESP is told so and cut off; answers to what came before are given', async (t) => {
+test('invalid RESP closes the connection after the earlier replies and an error', async (t) => {
   const { redis } = await openDoor(t);
   redis.socket.write(Buffer.concat([encoded(['SET', 'k', 'v']), Buffer.from('*1\r\n!\r\n')]));
   t.is(await redis.next(), 'OK');
@@ -66,14 +66,14 @@ test('what is no RESP is told so and cut off; answers to what came before are gi
   await redis.ended;
 });
 
-test('a page in a browser can send nothing here', async (t) => {
+test('an HTTP request is disconnected without running the commands in its body', async (t) => {
   const { redis, store } = await openDoor(t);
   redis.socket.write('POST / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\nSET k v\r\n');
   await redis.ended;
   t.deepEqual(store.calls, []);
 });
 
-test('CLIENT REPLY keeps quiet as it is told to', async (t) => {
+test('CLIENT REPLY SKIP and OFF suppress replies', async (t) => {
   const { redis } = await openDoor(t);
   const said = ['CLIENT REPLY SKIP', 'PING a', 'PING b', 'CLIENT REPLY OFF', 'PING c', 'CLIENT REPLY ON', 'PING d'];
   redis.socket.write(Buffer.concat(said.map((line) => encoded(line.split(' ')))));
@@ -81,7 +81,7 @@ test('CLIENT REPLY keeps quiet as it is told to', async (t) => {
   t.is(redis.left, '');
 });
 
-test('a door that closes gives the answers under way', async (t) => {
+test('closing the endpoint delivers pending replies', async (t) => {
   const { redis, server } = await openDoor(t);
   const answer = redis.say('INCR k');
   await redis.say('PING');

@@ -1,4 +1,4 @@
-/** A client of the SDK with a correct cluster in memory, whose answers a test can lose. */
+/** An in-memory fake of the SDK client that can lose requests and responses. */
 import type { GetResult, MutateResult } from '../../../src/client/results.js';
 import type { KeyListener } from '../../../src/client/watch/key-listener.js';
 import { FulcrumError } from '../../../src/core/errors.js';
@@ -13,7 +13,7 @@ interface Kept {
   readonly expiresAtMs: number | undefined;
 }
 
-/** `lost`: carried out, and nobody is told. `dropped`: not carried out, and nobody is told. */
+/** An injected write fault. `lost` applies the write and `dropped` does not; both throw OUTCOME_UNKNOWN. */
 export type Fate = 'lost' | 'dropped' | undefined;
 
 export class MemoryStore implements KeyStore {
@@ -21,13 +21,13 @@ export class MemoryStore implements KeyStore {
   readonly own = undefined;
   readonly atHand = (): undefined => undefined;
   readonly cluster = { name: 'memory', policy: 'PC/EC', replicas: 3, nodes: [] } as const;
-  /** What reached the cluster, such as `get a`. */
+  /** The calls received, such as `get a`. */
   readonly calls: string[] = [];
-  /** What becomes of the next writes with a condition. */
+  /** Faults for the next conditional writes. */
   readonly fates: Fate[] = [];
-  /** The same of those without one. */
+  /** Faults for the next unconditional writes. */
   readonly putFates: Fate[] = [];
-  /** Runs before each write with a condition. */
+  /** Runs before each conditional write. */
   interfere: (key: string) => void = () => undefined;
   readonly #kept = new Map<string, Kept>();
   readonly #done = new Map<string, boolean>();
@@ -129,7 +129,7 @@ export class MemoryStore implements KeyStore {
     return () => void this.#listeners.delete(listener);
   };
 
-  /** As the nodes tell it, each by itself. */
+  /** Reports a change three times, as three replicas would. */
   #tell(key: string, deleted: boolean): void {
     this.#writes += 1;
     const accepted = { time: this.#writes, node: 'n1', incarnation: '00000000000000aa', sub: 0 };

@@ -2,7 +2,7 @@ import test from 'ava';
 import { worded } from './raw-redis.js';
 import { openDoor } from './redis-rig.js';
 
-test('whoever subscribes to a key is told once what happens to it, and to which keys it happens', async (t) => {
+test('subscribers receive each keyspace and keyevent notification once', async (t) => {
   const { redis, another } = await openDoor(t);
   const listener = await another();
   t.deepEqual(await listener.say('SUBSCRIBE __keyspace@0__:a __keyevent@0__:del'), [
@@ -26,11 +26,11 @@ test('whoever subscribes to a key is told once what happens to it, and to which 
   t.deepEqual(await listener.say('PUNSUBSCRIBE'), ['punsubscribe', '__keyspace@0__:b*', 0]);
   await redis.say('SET a 2');
   t.is(await listener.say('PING'), 'PONG');
-  t.regex(worded(await listener.say('SUBSCRIBE news')), /^-ERR Nothing is ever told at 'news'/);
+  t.regex(worded(await listener.say('SUBSCRIBE news')), /^-ERR Cannot subscribe to 'news'/);
   t.is(await redis.say('CONFIG SET notify-keyspace-events KEA'), 'OK');
 });
 
-test('a client that caches is told to forget what it has read, behind the answer that made it old', async (t) => {
+test('CLIENT TRACKING invalidates keys that were read or match a BCAST prefix', async (t) => {
   const { redis, another } = await openDoor(t);
   await redis.say('SET a 1');
   const caching = await another();
@@ -41,17 +41,17 @@ test('a client that caches is told to forget what it has read, behind the answer
   await redis.say('SET a 2');
   t.deepEqual(await caching.next(), ['invalidate', ['a']]);
   await redis.say('SET a 3');
-  t.is(await caching.say('GET a'), '3', 'a key that it has not read again is not told again');
+  t.is(await caching.say('GET a'), '3', 'a key is invalidated only once per read');
   t.is(await caching.say('CLIENT TRACKING ON BCAST PREFIX b'), 'OK');
   await redis.say('SET bee 1');
   t.deepEqual(await caching.next(), ['invalidate', ['bee']]);
 });
 
-test('in RESP2 another connection hears what a client is to forget', async (t) => {
+test('RESP2 tracking sends invalidations to the REDIRECT connection', async (t) => {
   const { redis, another } = await openDoor(t);
   const listener = await another();
   const id = Number(await listener.say('CLIENT ID'));
-  t.regex(worded(await redis.say('CLIENT TRACKING ON')), /^-ERR In RESP2 another connection hears it/);
+  t.regex(worded(await redis.say('CLIENT TRACKING ON')), /^-ERR RESP2 tracking needs a second connection/);
   t.regex(worded(await redis.say('CLIENT TRACKING ON REDIRECT 99')), /^-ERR The client ID/);
   await listener.say('SUBSCRIBE __redis__:invalidate');
   t.is(await redis.say(`CLIENT TRACKING ON REDIRECT ${id}`), 'OK');

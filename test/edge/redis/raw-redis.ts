@@ -1,11 +1,11 @@
-/** A client of Redis that sends what it is told to, and reads replies as JavaScript has them. */
+/** A minimal Redis client for tests: sends raw commands and decodes replies to JavaScript values. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 
-/** Errors as texts that begin with a minus. */
+/** A decoded reply. Errors are strings that start with a minus sign. */
 export type Told = null | number | string | Told[] | Map<Told, Told>;
 
-/** For patterns: an error or a text as it is. */
+/** Converts a reply to text for regex assertions. */
 export function worded(reply: Told): string {
   return typeof reply === 'string' ? reply : JSON.stringify(reply);
 }
@@ -31,7 +31,7 @@ export class RawRedis {
     return new RawRedis(socket);
   }
 
-  /** What came that nobody has asked for. */
+  /** Received data that has not been consumed. */
   get left(): string {
     return this.#buffer.toString('latin1');
   }
@@ -57,7 +57,7 @@ export class RawRedis {
     return this.next();
   }
 
-  /** A command as a person writes it, without quotes. */
+  /** Sends a space-separated command. Quoting is not supported. */
   say(line: string): Promise<Told> {
     return this.ask(...line.split(' '));
   }

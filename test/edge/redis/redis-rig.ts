@@ -1,4 +1,4 @@
-/** The door in front of a cluster in memory. */
+/** Starts a Redis endpoint on an in-memory store. */
 import { systemClock } from '../../../src/adapters/system/system-clock.js';
 import { systemRandom } from '../../../src/adapters/system/system-random.js';
 import type { Client } from '../../../src/client/client.js';
@@ -12,7 +12,7 @@ import { RawRedis } from './raw-redis.js';
 const silent = (): void => undefined;
 const log: Log = { debug: silent, info: silent, warn: silent, error: silent };
 
-/** The machine's timers, and a time of day that only a test moves: on a slow machine, too, values live as long as told. */
+/** Real timers with a frozen wall clock, so that TTL tests do not depend on the machine's speed. */
 class StandingClock implements Clock {
   readonly monotonicMs = (): number => systemClock.monotonicMs();
   readonly setTimer: Clock['setTimer'] = (delayMs, run) => systemClock.setTimer(delayMs, run);
@@ -40,14 +40,14 @@ interface Teardown {
   teardown(run: () => void | Promise<void>): void;
 }
 
-/** `hasUsers`: everybody has to say who he is; there is ada, whose secret is lovelace. */
+/** Starts an endpoint and connects to it. With `hasUsers`, it requires the token `ada:lovelace`. */
 export async function openDoor(t: Teardown, { hasUsers = false } = {}): Promise<Door> {
   const clock = new StandingClock();
   const store = new MemoryStore(clock);
   const users = {
     use: async <T>(token: string, run: (client: Client) => Promise<T>): Promise<T> => {
       if (token === 'ada:lovelace') return run(store as unknown as Client);
-      const message = 'nobody has this token';
+      const message = 'unknown token';
       throw new FulcrumError({ code: 'UNAUTHENTICATED', message, definite: true, retryable: false });
     },
   };

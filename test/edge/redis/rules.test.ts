@@ -1,4 +1,4 @@
-/** How Redis' keys, patterns and numbers are understood. */
+/** Tests Redis key mapping, glob patterns, numbers and reply encoding. */
 import test from 'ava';
 import fc from 'fast-check';
 import { keyProblem } from '../../../src/core/limits.js';
@@ -12,7 +12,7 @@ import { replyAt } from './raw-redis.js';
 
 const keyOf = (bytes: string | Uint8Array): string => keyIn(Words.of([bytes]), 0);
 
-test('a key of any bytes is a key of the cluster, comes back as it was, and is no other', (t) => {
+test('binary keys map to distinct, valid Fulcrum keys and round-trip', (t) => {
   const bytes = fc.oneof(
     fc.uint8Array({ minLength: 1, maxLength: 50 }),
     fc.string({ unit: 'grapheme', minLength: 1 }).map((text) => Buffer.from(text)),
@@ -28,10 +28,10 @@ test('a key of any bytes is a key of the cluster, comes back as it was, and is n
   );
   t.is(keyOf('user/ada ü'), 'user/ada ü', 'the SDK sees the same key');
   t.is(keyOf(Uint8Array.of(0xff, 0x41)), `${BYTES_MARK}ÿA`);
-  t.is(bytesOfKey(`${BYTES_MARK}☃`).toString(), `${BYTES_MARK}☃`, 'the SDK may call a key so');
+  t.is(bytesOfKey(`${BYTES_MARK}☃`).toString(), `${BYTES_MARK}☃`, 'an SDK key may start with the escape prefix');
 });
 
-test('patterns match as Redis has them', (t) => {
+test('glob patterns follow Redis semantics', (t) => {
   const cases: readonly (readonly [string, string, boolean])[] = [
     ['*', '', true],
     ['h?llo', 'hello', true],
@@ -52,7 +52,7 @@ test('patterns match as Redis has them', (t) => {
   for (const [pattern, text, isMatch] of cases) t.is(matchesGlob(pattern, text), isMatch, `${pattern} and ${text}`);
 });
 
-test('patterns match what a regular expression of the same meaning does, and begin as they say', (t) => {
+test('globs agree with equivalent regular expressions and with their literal prefix', (t) => {
   const letters = fc.string({ unit: fc.constantFrom('a', 'b', 'c'), maxLength: 12 });
   const patterns = fc.string({ unit: fc.constantFrom('a', 'b', 'c', '*', '?'), maxLength: 12 });
   fc.assert(
@@ -65,13 +65,13 @@ test('patterns match what a regular expression of the same meaning does, and beg
   t.is(literalPrefix('user:\\*[ab]'), 'user:*');
 });
 
-test('a pattern made to be slow is not', (t) => {
+test('a pathological glob does not cause exponential backtracking', (t) => {
   const started = performance.now();
   t.false(matchesGlob(`${'a*'.repeat(500)}b`, 'a'.repeat(5_000)));
   t.true(performance.now() - started < 1_000);
 });
 
-test('numbers are those that Redis takes and gives', (t) => {
+test('numbers are parsed and formatted as in Redis', (t) => {
   for (const text of ['0', '-1', '9223372036854775807', '-9223372036854775808']) t.is(wholeIn(text), BigInt(text));
   for (const text of ['', ' 1', '1 ', '01', '+1', '-0', '1.0', '9223372036854775808', '1e3', 'x'])
     t.is(wholeIn(text), undefined, text);
@@ -82,7 +82,7 @@ test('numbers are those that Redis takes and gives', (t) => {
   t.is(decimalText(1.5e-7), '0.00000015');
 });
 
-test('replies are written as each version of the protocol has them', (t) => {
+test('replies are encoded correctly in RESP2 and RESP3', (t) => {
   const reply: RespReply = [
     null,
     5,
@@ -104,7 +104,7 @@ test('replies are written as each version of the protocol has them', (t) => {
   t.is(written(3), `*9\r\n_\r\n${shared}%1\r\n$1\r\na\r\n:1\r\n`);
 });
 
-test('what was taken to be sent stays as it was while more is written', (t) => {
+test('later replies do not overwrite a buffer returned by take', (t) => {
   const writer = new ReplyWriter();
   const sent = Array.from({ length: 2_000 }, (_, index) => {
     const value = Buffer.alloc((index * 37) % 900, index % 256);

@@ -1,4 +1,4 @@
-/** What is said between MULTI and EXEC. */
+/** Tests MULTI, EXEC and DISCARD. */
 import test from 'ava';
 import type { CommandCall } from '../../../src/edge/redis/commands/command.js';
 import { REDIS_COMMANDS } from '../../../src/edge/redis/commands/table.js';
@@ -8,7 +8,7 @@ import { Transaction, type TransactionAnswer } from '../../../src/edge/redis/tra
 import { encoded, worded, type Told } from './raw-redis.js';
 import { openDoor } from './redis-rig.js';
 
-test('what follows MULTI is carried out at EXEC, in its order, and each command has its own answer', async (t) => {
+test('EXEC runs the queued commands and returns one reply for each', async (t) => {
   const { redis, store } = await openDoor(t);
   t.is(await redis.say('MULTI'), 'OK');
   for (const line of ['SET a 1 EX 100', 'INCR a', 'GET a', 'SETRANGE a -1 x', 'KEYS *', 'DEL a none', 'PING'])
@@ -21,7 +21,7 @@ test('what follows MULTI is carried out at EXEC, in its order, and each command 
   t.deepEqual(await redis.say('EXEC'), []);
 });
 
-test('a transaction is sent in one go, as clients do it, between other commands', async (t) => {
+test('a transaction can be pipelined between other commands', async (t) => {
   const { redis } = await openDoor(t);
   const sets = Array.from({ length: 300 }, (_, index) => `SET k${index} ${index}`);
   const lines = ['SET k0 before', 'MULTI', ...sets, 'GET k299', 'EXEC', 'GET k0'];
@@ -31,7 +31,7 @@ test('a transaction is sent in one go, as clients do it, between other commands'
   t.deepEqual(replies.slice(-2), [[...sets.map(() => 'OK'), '299'], '0']);
 });
 
-test('where a command is refused or everything is given up, nothing is carried out', async (t) => {
+test('nothing is executed after a queuing error, DISCARD or RESET', async (t) => {
   const { redis, store } = await openDoor(t);
   for (const refused of ['HSET h a 1', 'WATCH k', 'GET', 'SUBSCRIBE a', 'AUTH a b', 'CLIENT REPLY OFF']) {
     await redis.say('MULTI');
@@ -50,7 +50,7 @@ test('where a command is refused or everything is given up, nothing is carried o
   t.deepEqual(store.calls, []);
 });
 
-test('a transaction whose answers would fill the memory ends with commands that say they were not carried out', async (t) => {
+test('EXEC skips the remaining commands once its replies exceed the size limit', async (t) => {
   const large = Buffer.alloc(1024 * 1024);
   const session = new RedisSession(1, 'here', 0);
   session.transaction = new Transaction();
@@ -60,16 +60,16 @@ test('a transaction whose answers would fill the memory ends with commands that 
   const replies = (await REDIS_COMMANDS.get('EXEC')!.run({ session } as CommandCall)) as readonly RespReply[];
   t.is(done, 128);
   t.deepEqual(replies[127], [large, 128]);
-  t.regex((replies[128] as Failure).message, /^ERR This command was not carried out/);
+  t.regex((replies[128] as Failure).message, /^ERR This command was not executed/);
   t.is(replies.length, 200);
 });
 
-test('what is kept until EXEC has a bound', (t) => {
+test('the MULTI queue is limited to 64 MiB', (t) => {
   const transaction = new Transaction();
   const carryOut = async (): Promise<TransactionAnswer> => ({ reply: null, receipt: undefined });
   const command = { bytes: 1024 * 1024, isAlone: false, isWrite: true, carryOut };
   for (let i = 0; i < 63; i += 1) t.deepEqual(transaction.keep(command), new Status('QUEUED'));
-  t.regex((transaction.keep(command) as Failure).message, /^ERR There is more than 64 MiB/);
+  t.regex((transaction.keep(command) as Failure).message, /^ERR The commands between MULTI and EXEC exceed 64 MiB/);
   t.true(transaction.isSpoilt);
   t.deepEqual([...transaction.groups()], []);
 });

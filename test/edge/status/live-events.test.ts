@@ -24,7 +24,7 @@ async function serve(t: ExecutionContext, live: FakeLive): Promise<number> {
   return server.port;
 }
 
-/** What has come in on an open stream of events. */
+/** Opens /live and collects the received text. */
 async function listening(t: ExecutionContext, port: number) {
   const ending = new AbortController();
   const response = await fetch(`http://127.0.0.1:${port}/live`, { signal: ending.signal });
@@ -44,7 +44,7 @@ function samplesIn(text: string): LiveSample[] {
   return blocks.map((block) => JSON.parse(block.slice(block.indexOf('data: ') + 6)) as LiveSample);
 }
 
-test('every watcher is told every sample as one event with its number', async (t) => {
+test('every subscriber receives each sample as a numbered event', async (t) => {
   const live = new FakeLive();
   const port = await serve(t, live);
   const watchers = [await listening(t, port), await listening(t, port)];
@@ -60,7 +60,7 @@ test('every watcher is told every sample as one event with its number', async (t
   }
 });
 
-test('whoever goes away is no watcher any more, and a node that stops ends the streams', async (t) => {
+test('a disconnect removes the subscriber, and stopping the node ends all streams', async (t) => {
   const live = new FakeLive();
   const port = await serve(t, live);
   const [first, second] = [await listening(t, port), await listening(t, port)];
@@ -72,7 +72,7 @@ test('whoever goes away is no watcher any more, and a node that stops ends the s
   t.is(live.count, 0);
 });
 
-test('whoever may not watch any more is told nothing else', async (t) => {
+test('a stream ends when its subscriber loses access', async (t) => {
   const [live, state] = [new FakeLive(), { mayWatch: true }];
   const events = new LiveEvents(live);
   const server = createServer((_, response) => events.serve(response, () => state.mayWatch));
@@ -85,10 +85,10 @@ test('whoever may not watch any more is told nothing else', async (t) => {
   live.tell(sampleOf(2));
   await until(() => heard.over, 'the stream had ended');
   t.is(samplesIn(heard.text).length, 1);
-  await until(() => live.count === 0, 'it was no watcher any more');
+  await until(() => live.count === 0, 'the subscriber was removed');
 });
 
-test('one watcher too many is refused with a reason', async (t) => {
+test('a subscriber above the limit receives 503 with a reason', async (t) => {
   const live = new FakeLive();
   live.room = 0;
   const response = await fetch(`http://127.0.0.1:${await serve(t, live)}/live`);
@@ -96,7 +96,7 @@ test('one watcher too many is refused with a reason', async (t) => {
   t.regex(await response.text(), /As many watch this node already/);
 });
 
-test('a watcher that reads nothing is dropped with a notice, and nothing piles up for it', async (t) => {
+test('a subscriber that stops reading is disconnected with a notice', async (t) => {
   const live = new FakeLive();
   const port = await serve(t, live);
   const socket = connect(port, '127.0.0.1');
@@ -105,12 +105,12 @@ test('a watcher that reads nothing is dropped with a notice, and nothing piles u
   socket.write('GET /live HTTP/1.1\r\nhost: localhost\r\n\r\n');
   socket.pause();
   await until(() => live.count === 1, 'the stream was open');
-  // Larger than what the kernel takes for the other side at once.
+  // Larger than the kernel's socket buffer.
   const large = sampleOf(1, { cluster: 'x'.repeat(16 * 1024 * 1024) });
   await until(() => {
     live.tell(large);
     return live.count === 0;
-  }, 'it was dropped');
+  }, 'the subscriber was dropped');
   t.is(live.dropped, 1);
   let tail = '';
   socket.on('data', (chunk: Buffer) => {

@@ -103,7 +103,7 @@ async function render(source: () => NodeStats): Promise<string[]> {
   return (await metrics.scrape()).text.split('\n');
 }
 
-test('requests are a histogram with cumulative buckets', async (t) => {
+test('request durations are a histogram with cumulative buckets', async (t) => {
   const lines = await render(() => stats);
   const labels = 'operation="put",level="QUORUM",outcome="ok"';
   t.true(lines.includes('# TYPE fulcrum_request_duration_seconds histogram'));
@@ -119,7 +119,7 @@ test('requests are a histogram with cumulative buckets', async (t) => {
   );
 });
 
-test('counters and gauges carry the numbers of the node, in the units of their names', async (t) => {
+test('counters and gauges report node statistics in the units that their names state', async (t) => {
   const lines = await render(() => stats);
   for (const line of [
     'fulcrum_forwarded_requests_total 7',
@@ -170,7 +170,7 @@ test('counters and gauges carry the numbers of the node, in the units of their n
   t.false(lines.some((line) => line.startsWith('fulcrum_peer_round_trip_seconds{peer="n3"}')));
 });
 
-test('every scrape reads the numbers anew', async (t) => {
+test('every scrape reads current values', async (t) => {
   let forwarded = 1;
   const metrics = createMetrics(() => nodeMetrics({ ...stats, forwarded }, []));
   t.regex((await metrics.scrape()).text, /^fulcrum_forwarded_requests_total 1$/m);
@@ -178,6 +178,6 @@ test('every scrape reads the numbers anew', async (t) => {
   t.regex((await metrics.scrape()).text, /^fulcrum_forwarded_requests_total 5$/m);
 });
 
-test('the process is described too', async (t) => {
+test('process metrics are included', async (t) => {
   t.regex((await render(() => stats)).join('\n'), /^process_resident_memory_bytes \d+$/m);
 });

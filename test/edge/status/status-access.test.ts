@@ -5,12 +5,12 @@ import type { ErrorDetails } from '../../../src/core/errors.js';
 const TLS = { ca: Buffer.alloc(0), cert: Buffer.alloc(0), key: Buffer.alloc(0) };
 const UNKNOWN: ErrorDetails = { code: 'UNAUTHENTICATED', message: 'who?', definite: true, retryable: false };
 
-test('what happens at a node is for its own machine, and over HTTPS for users of the cluster', (t) => {
+test('with TLS configured, remote access to metrics requires HTTPS and authentication', (t) => {
   const refusal = ({ authorization }: { authorization?: string | undefined }): ErrorDetails | undefined =>
     authorization === undefined ? UNKNOWN : undefined;
   const [here, far] = [true, false].map((isLocal) => ({ isLocal, isEncrypted: false }));
   const known = { authorization: 'Bearer ada:secret' };
-  t.is(refusalTo({ refusal }, far!, {}), undefined, 'without TLS nobody is told apart');
+  t.is(refusalTo({ refusal }, far!, {}), undefined, 'without TLS there is no access control');
   t.is(refusalTo({ tls: TLS, refusal }, here!, {}), undefined);
   t.is(refusalTo({ tls: TLS, refusal }, far!, known)?.code, 'PERMISSION_DENIED');
   t.is(refusalTo({ tls: TLS, refusal }, { ...far!, isEncrypted: true }, {}), UNKNOWN);

@@ -32,13 +32,13 @@ async function serve(t: ExecutionContext, given: Given): Promise<string> {
   return `http://127.0.0.1:${server.port}`;
 }
 
-test('/healthz answers 200 and says who answers', async (t) => {
+test('/healthz returns 200 and identifies the node', async (t) => {
   const response = await fetch(`${await serve(t, {})}/healthz`);
   t.is(response.status, 200);
   t.deepEqual(await response.json(), { status: 'ok', node: 'n1' });
 });
 
-test('/readyz follows the readiness, and gives the reason', async (t) => {
+test('/readyz returns 503 with a reason until the node is ready', async (t) => {
   let readiness: ReadyAnswer = { ready: false, reason: '1 of 3 nodes reached' };
   const base = await serve(t, { readiness: () => readiness });
   const before = await fetch(`${base}/readyz`);
@@ -50,13 +50,13 @@ test('/readyz follows the readiness, and gives the reason', async (t) => {
   await after.text();
 });
 
-test('/metrics answers in the type of the registry', async (t) => {
+test('/metrics uses the content type of the registry', async (t) => {
   const response = await fetch(`${await serve(t, {})}/metrics`);
   t.is(response.headers.get('content-type'), 'text/plain');
   t.is(await response.text(), 'up 1\n');
 });
 
-test('metrics that cannot be rendered are a 500, and the server lives on', async (t) => {
+test('a failed scrape returns 500, and the server keeps running', async (t) => {
   const base = await serve(t, { metrics: { scrape: () => Promise.reject(new Error('no')) } });
   const broken = await fetch(`${base}/metrics`);
   t.is(broken.status, 500);
@@ -77,7 +77,7 @@ test('other paths are 404, other methods 405', async (t) => {
   await posted.text();
 });
 
-test('a foreign name that was pointed here is refused everywhere, and names of the node are its own', async (t) => {
+test('an unknown Host is rejected on every path, and an allowed Host is accepted', async (t) => {
   const { port } = new URL(await serve(t, { allowedHosts: ['db1'] }));
   for (const path of ['/healthz', '/readyz', '/metrics', '/live', '/other']) {
     const socket = connect(Number(port), '127.0.0.1');
@@ -89,7 +89,7 @@ test('a foreign name that was pointed here is refused everywhere, and names of t
   t.regex(await text(known), /^HTTP\/1\.1 200 /);
 });
 
-test('bytes that are no HTTP are refused, and the server lives on', async (t) => {
+test('malformed HTTP returns 400, and the server keeps running', async (t) => {
   const base = await serve(t, {});
   const socket = connect(Number(new URL(base).port), '127.0.0.1');
   socket.end('\x00\xff garbage\r\n\r\n');
@@ -99,7 +99,7 @@ test('bytes that are no HTTP are refused, and the server lives on', async (t) =>
   await healthy.text();
 });
 
-test('a port that is taken rejects with EADDRINUSE', async (t) => {
+test('starting on a port in use rejects with EADDRINUSE', async (t) => {
   const port = Number(new URL(await serve(t, {})).port);
   const again = startStatusServer({
     host: '127.0.0.1',

@@ -69,7 +69,7 @@ test.serial('ioredis stores, counts, pipelines and scans; the SDK sees the same 
   for await (const keys of redis.scanStream({ match: 'io/many/*', count: 200 }))
     for (const key of keys as string[]) found.add(key);
   t.is(found.size, 1_000);
-  await t.throwsAsync(redis.hset('io/hash', 'a', 1), { message: /HSET is not here: Fulcrum has no hashes/ });
+  await t.throwsAsync(redis.hset('io/hash', 'a', 1), { message: /HSET is not supported: Fulcrum has no hashes/ });
 
   const client = await clientOf(t, cluster);
   t.deepEqual((await client.get('io/greeting')).value, Buffer.from('again'));
@@ -105,7 +105,7 @@ withRedisCli('redis-cli gets what Redis would give it', async (t) => {
   t.is(await say('GET', 'cli/key'), 'value');
   t.is(await say('--scan', '--pattern', 'cli/*'), 'cli/key');
   t.is(await say('-3', 'EXISTS', 'cli/key', 'cli/none'), '1');
-  t.regex(await say('LPUSH', 'cli/list', 'a'), /LPUSH is not here: Fulcrum has no lists/);
+  t.regex(await say('LPUSH', 'cli/list', 'a'), /LPUSH is not supported: Fulcrum has no lists/);
 });
 
 test.serial(

@@ -1,7 +1,6 @@
 /**
- * How the edge cache does, from its lookups alone, in bounded memory: how much it gives by itself, what that saves, what
- * it costs in time not to, which keys it is about, and how often a value of a given age turned out to have changed. The
- * last is what a longer or shorter `max-age` should be judged by.
+ * Edge cache statistics in bounded memory: hit ratio, bytes saved, latency, hot keys, and how often values of each age
+ * had changed when revalidated. The last figure helps operators choose `max-age`.
  */
 import { LatencyDigest } from '../../../client/resilience/latency-digest.js';
 import { SlidingSlices } from '../../../core/sliding-slices.js';
@@ -11,40 +10,40 @@ import { HotKeys, type HotKey } from './hot-keys.js';
 export interface CacheLookup {
   readonly key: string;
   readonly outcome: LookupOutcome;
-  /** How old what was held of the key was; undefined where nothing was. */
+  /** Age of the cached entry before the lookup. Undefined if the key was not cached. */
   readonly heldAgeMs: number | undefined;
-  /** Length of the answer's body; 0 where there is none. */
+  /** Length of the response body, or 0. */
   readonly bytes: number;
   readonly tookMs: number;
 }
 
 export type Counts = Readonly<Record<LookupOutcome, number>>;
 
-/** What was held at such an age, and was asked for. */
+/** Revalidation counts for cached values in one age range. */
 export interface AgeBand {
-  /** Up to this age, in milliseconds; null: any. */
+  /** Upper bound of the age range, or null for no bound. */
   readonly upToMs: number | null;
   readonly asked: number;
-  /** How many of those had changed. */
+  /** Revalidations that found a changed value. */
   readonly changed: number;
 }
 
 export interface CacheReport {
   readonly lookups: Counts;
-  /** Answers that did not wait for the cluster, among all; 0 before the first. */
+  /** Share of lookups served without waiting for the cluster. 0 if there were no lookups. */
   readonly hitRatio: number;
-  /** The same by bytes of their bodies. */
+  /** Hit ratio weighted by body size. */
   readonly byteHitRatio: number;
   readonly bytes: number;
   /** Bytes of values that the cluster did not have to send. */
   readonly bytesSaved: number;
-  /** Latencies of the last five minutes, in milliseconds; absent where there was none. */
+  /** Latency of cache hits (`given`) and of other lookups (`asked`) over the last five minutes, if there were any. */
   readonly latency: { readonly given: Quantiles | undefined; readonly asked: Quantiles | undefined };
   readonly ages: readonly AgeBand[];
-  /** The keys up to their first slash; the most frequent, at most 20. */
+  /** The 20 most read key prefixes. A prefix ends at the first slash. */
   readonly prefixes: readonly HotKey[];
   readonly keys: readonly HotKey[];
-  /** The last five minutes, the oldest first, each of {@link SLICE_MS}. */
+  /** Lookup counts for the last five minutes, in intervals of {@link SLICE_MS}, oldest first. */
   readonly timeline: readonly Counts[];
 }
 
@@ -75,7 +74,7 @@ export class CacheAnalytics {
   #bytesGiven = 0;
   #bytesSaved = 0;
 
-  /** `nowMs`: of the monotonic clock. */
+  /** Records a lookup at monotonic time `nowMs`. */
   record(lookup: CacheLookup, nowMs: number): void {
     const { key, outcome, bytes, tookMs } = lookup;
     this.#counts[outcome] += 1;

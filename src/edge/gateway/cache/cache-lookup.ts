@@ -1,11 +1,17 @@
-/** What became of one lookup in the edge cache, and how the answer says so (Cache-Status, RFC 9211). */
+/** Outcomes of edge cache lookups and their Cache-Status headers (RFC 9211). */
 import type { CacheSource } from '../../../client/cache/near-cache.js';
 
 /**
- * `hit`: fresh, nobody was asked. `refreshing`: too old, given at once and asked for again behind the answer. `shared`:
- * joined a question under way. `revalidated`: held, asked, unchanged. `changed`: held, asked, another value. `miss`: not
- * there. `fallback`: too old, given because the cluster could not answer. `bypass`: the request wanted nothing kept.
- * `failed`: nothing to give.
+ * The possible outcomes of a lookup.
+ * - `hit`: served a fresh cached value.
+ * - `refreshing`: served a stale value and refreshed it in the background.
+ * - `shared`: joined a read that was already in flight.
+ * - `revalidated`: the cluster confirmed the cached value.
+ * - `changed`: revalidation returned a different value.
+ * - `miss`: the key was not cached.
+ * - `fallback`: served a stale value because the cluster was unavailable.
+ * - `bypass`: the request specified `no-store`.
+ * - `failed`: the lookup ended in an error.
  */
 export const OUTCOMES = [
   'hit',
@@ -19,10 +25,10 @@ export const OUTCOMES = [
   'failed',
 ] as const;
 export type LookupOutcome = (typeof OUTCOMES)[number];
-/** What became of a read that had something to give. */
+/** Outcome of a successful lookup. */
 export type GivenOutcome = Exclude<LookupOutcome, 'failed'>;
 
-/** Whether the answer did not wait for the cluster. */
+/** Whether the lookup was served without waiting for the cluster. */
 export function isGiven(outcome: LookupOutcome): boolean {
   return outcome === 'hit' || outcome === 'refreshing';
 }
@@ -45,18 +51,18 @@ const STATUS_OF: Readonly<Record<GivenOutcome, string>> = {
 };
 
 interface Ages {
-  /** Age of the answer. */
+  /** Age of the returned value. */
   readonly ageMs: number;
-  /** Age of what was held when the request came; undefined: nothing was. */
+  /** Age of the cached entry when the request arrived. Undefined if the key was not cached. */
   readonly heldAgeMs: number | undefined;
   /** Time left before the value expires; Infinity if it has no TTL. */
   readonly ttlMs: number;
 }
 
-/** `freshMs`: how long values stay fresh. */
+/** Builds the Cache-Status header. `freshMs` is the cache's freshness lifetime. */
 export function cacheStatus(outcome: GivenOutcome, freshMs: number, { ageMs, heldAgeMs, ttlMs }: Ages): string {
   const isAsked = outcome === 'revalidated' || outcome === 'changed';
-  // What was still fresh was asked for because the request wanted it so.
+  // If a fresh entry was revalidated, the request must have forced it.
   const why = isAsked ? `fwd=${heldAgeMs !== undefined && heldAgeMs <= freshMs ? 'request' : 'stale'}; ` : '';
   const ttl = outcome === 'bypass' ? '' : `; ttl=${Math.floor(Math.min(freshMs - ageMs, ttlMs) / 1_000)}`;
   return `fulcrum; ${why}${STATUS_OF[outcome]}${ttl}`;

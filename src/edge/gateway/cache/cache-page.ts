@@ -1,11 +1,11 @@
-/** The edge cache as a picture: one page, made anew every few seconds, with no script and nothing from elsewhere. */
+/** Renders the edge cache dashboard: a self-refreshing HTML page without scripts or external resources. */
 import type { NearCache } from '../../../client/cache/near-cache.js';
 import { SLICE_MS, type AgeBand, type CacheReport, type Counts, type Quantiles } from './cache-analytics.js';
 import { bytesText } from '../../bytes-text.js';
 import type { Freshness } from '../cache-directives.js';
 import type { HotKey } from './hot-keys.js';
 
-/** Nothing but what is in the page itself. */
+/** The content security policy allows only inline styles. */
 export const PAGE_HEADERS: Readonly<Record<string, string>> = {
   'content-type': 'text/html; charset=utf-8',
   'content-security-policy':
@@ -18,42 +18,42 @@ const REFRESH_SECONDS = 2;
 const [WIDTH, HEIGHT] = [900, 160];
 
 const STYLE = `
-:root { color-scheme: light dark; --given: #2a9d8f; --validated: #e9c46a; --fetched: #6d8ec7; --failed: #d1495b; }
+:root { color-scheme: light dark; --hit: #2a9d8f; --validated: #e9c46a; --fetched: #6d8ec7; --failed: #d1495b; }
 body { font: 15px/1.5 system-ui, sans-serif; max-width: 60rem; margin: 2rem auto; padding: 0 1rem; }
 h1 { font-size: 1.4rem; } h2 { font-size: 1.05rem; margin-top: 2rem; }
 dl { display: flex; flex-wrap: wrap; gap: 1rem 2.5rem; } dt { opacity: 0.7; } dd { margin: 0; font-size: 1.6rem; }
 table { border-collapse: collapse; width: 100%; } th, td { text-align: left; padding: 0.2rem 0.8rem 0.2rem 0; }
 td.n, th.n { text-align: right; font-variant-numeric: tabular-nums; } tr { border-bottom: 1px solid #8884; }
 svg { width: 100%; height: auto; } svg text { font-size: 11px; fill: currentColor; } .key { overflow-wrap: anywhere; }
-.given { fill: var(--given); } .validated { fill: var(--validated); } .fetched { fill: var(--fetched); } .failed { fill: var(--failed); }
+.hit { fill: var(--hit); } .validated { fill: var(--validated); } .fetched { fill: var(--fetched); } .failed { fill: var(--failed); }
 i { display: inline-block; width: 0.8em; height: 0.8em; margin: 0 0.3em 0 1em; }
-i.given { background: var(--given); } i.validated { background: var(--validated); }
+i.hit { background: var(--hit); } i.validated { background: var(--validated); }
 i.fetched { background: var(--fetched); } i.failed { background: var(--failed); }`;
 
 export function cachePage(report: CacheReport, freshness: Freshness, cache: Pick<NearCache, 'stats'>): string {
   const { entries, bytes, evicted } = cache.stats;
   const figures: [string, string][] = [
-    ['given without asking', percent(report.hitRatio)],
-    ['the same by bytes', percent(report.byteHitRatio)],
-    ['not sent by the cluster', bytesText(report.bytesSaved)],
-    ['given, p50 / p99', latency(report.latency.given)],
-    ['asked, p50 / p99', latency(report.latency.asked)],
-    ['kept', `${entries} values, ${bytesText(bytes)}, ${evicted} evicted`],
+    ['hit ratio', percent(report.hitRatio)],
+    ['byte hit ratio', percent(report.byteHitRatio)],
+    ['cluster traffic saved', bytesText(report.bytesSaved)],
+    ['hit latency, p50 / p99', latency(report.latency.given)],
+    ['miss latency, p50 / p99', latency(report.latency.asked)],
+    ['cached', `${entries} values, ${bytesText(bytes)}, ${evicted} evicted`],
   ];
   return `<!doctype html><html lang="en"><head><meta charset="utf-8"><title>Fulcrum edge cache</title>
 <meta http-equiv="refresh" content="${REFRESH_SECONDS}"><meta name="viewport" content="width=device-width">
 <style>${STYLE}</style></head><body><h1>Edge cache</h1>
-<p>${escaped(freshness.cacheControl)}. The same as numbers: <a href="/cache">/cache</a>, <a href="/metrics">/metrics</a>.</p>
+<p>${escaped(freshness.cacheControl)}. Raw data: <a href="/cache">/cache</a>, <a href="/metrics">/metrics</a>.</p>
 <dl>${figures.map(([name, value]) => `<div><dt>${name}</dt><dd>${value}</dd></div>`).join('')}</dl>
 <h2>The last five minutes</h2>${timeline(report.timeline)}
-<h2>What became of each read</h2>${outcomes(report.lookups)}
-<h2>How often a value of that age had changed</h2><p>Of those that were asked for: what a longer max-age would have shown stale.</p>${ages(report.ages)}
-<h2>Most read, by prefix</h2>${names(report.prefixes)}<h2>Most read keys</h2>${names(report.keys)}</body></html>
+<h2>Reads by outcome</h2>${outcomes(report.lookups)}
+<h2>Changes by cache age</h2><p>Share of revalidations that found a changed value. A longer max-age would have served those values stale.</p>${ages(report.ages)}
+<h2>Most read prefixes</h2>${names(report.prefixes)}<h2>Most read keys</h2>${names(report.keys)}</body></html>
 `;
 }
 
 const GROUPS: readonly { readonly name: string; readonly of: (counts: Counts) => number }[] = [
-  { name: 'given', of: ({ hit, refreshing }) => hit + refreshing },
+  { name: 'hit', of: ({ hit, refreshing }) => hit + refreshing },
   { name: 'validated', of: ({ revalidated }) => revalidated },
   { name: 'fetched', of: ({ miss, changed, shared, bypass }) => miss + changed + shared + bypass },
   { name: 'failed', of: ({ failed, fallback }) => failed + fallback },
@@ -83,15 +83,15 @@ function rectangle(name: string, x: number, y: number, width: number, height: nu
 }
 
 const MEANINGS: Readonly<Record<keyof Counts, string>> = {
-  hit: 'fresh: given at once',
-  refreshing: 'too old: given at once, asked for again behind',
-  shared: 'joined a question under way',
-  revalidated: 'held: asked, unchanged, no value sent',
-  changed: 'held: asked, another value',
-  miss: 'not there: fetched',
-  fallback: 'too old: given, the cluster could not answer',
-  bypass: 'the request wanted nothing kept',
-  failed: 'nothing to give',
+  hit: 'fresh, served from the cache',
+  refreshing: 'stale, served while refreshing in the background',
+  shared: 'joined a read already in flight',
+  revalidated: 'confirmed unchanged by the cluster',
+  changed: 'replaced by a newer value from the cluster',
+  miss: 'not cached, fetched from the cluster',
+  fallback: 'stale, served because the cluster was unavailable',
+  bypass: 'the request specified no-store',
+  failed: 'ended in an error',
 };
 
 function outcomes(counts: Counts): string {
@@ -114,7 +114,7 @@ function ages(bands: readonly AgeBand[]): string {
       number(String(changed)),
       number(percent(changed / asked)),
     ]);
-  return table([head('age'), headNumber('asked for'), headNumber('changed'), headNumber('share')], rows);
+  return table([head('age'), headNumber('revalidations'), headNumber('changed'), headNumber('share')], rows);
 }
 
 function names(keys: readonly HotKey[]): string {
@@ -123,11 +123,11 @@ function names(keys: readonly HotKey[]): string {
     number(error === 0 ? String(count) : `${count - error} to ${count}`),
     number(percent(count === error ? 0 : given / (count - error))),
   ]);
-  return table([head('name'), headNumber('reads'), headNumber('given without asking')], rows);
+  return table([head('name'), headNumber('reads'), headNumber('hit ratio')], rows);
 }
 
 function table(heads: readonly string[], rows: readonly (readonly string[])[]): string {
-  if (rows.length === 0) return '<p>Nothing yet.</p>';
+  if (rows.length === 0) return '<p>No data yet.</p>';
   return `<table><tr>${heads.join('')}</tr>${rows.map((cells) => `<tr>${cells.join('')}</tr>`).join('')}</table>`;
 }
 
@@ -154,7 +154,7 @@ function duration(milliseconds: number): string {
   return milliseconds < 1_000 ? `${milliseconds} ms` : `${milliseconds / 1_000} s`;
 }
 
-/** Keys are whatever their writers made them. */
+/** Escapes HTML. Keys are untrusted input. */
 function escaped(text: string): string {
   return text.replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
 }

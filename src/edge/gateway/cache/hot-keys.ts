@@ -1,15 +1,14 @@
 /**
- * The names that come up most, in bounded memory: the Space-Saving sketch (Metwally, Agrawal and El Abbadi, "Efficient
- * Computation of Frequent and Top-k Elements in Data Streams", 2005). A name that is not watched takes the place of the
- * least frequent one, and inherits its count as its possible error. Whatever makes up more than 1 in `capacity` of all is
- * in it for certain.
+ * Tracks the most frequent keys in bounded memory with the Space-Saving sketch (Metwally, Agrawal and El Abbadi,
+ * "Efficient Computation of Frequent and Top-k Elements in Data Streams", 2005). A new key replaces the least frequent
+ * one and inherits its count as an error bound. Any key with more than 1/`capacity` of all lookups is always tracked.
  */
 export interface HotKey {
   readonly name: string;
-  /** How often the key was asked for: never below the true count, and above it by `error` at most. */
+  /** Estimated number of lookups. Exceeds the true count by 0 to `error`. */
   readonly count: number;
   readonly error: number;
-  /** How many of them, since it is watched, were given without asking the cluster. */
+  /** Cache hits since the key entered the sketch. */
   readonly given: number;
 }
 
@@ -30,7 +29,7 @@ export class HotKeys {
     if (isGiven) one.given += 1;
   }
 
-  /** The most frequent first. */
+  /** Returns up to `limit` keys, most frequent first. */
   top(limit: number): HotKey[] {
     return [...this.#watched]
       .map(([name, { count, error, given }]) => ({ name, count, error, given }))

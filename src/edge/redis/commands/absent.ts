@@ -1,14 +1,14 @@
-/** Commands of Redis that are not here, each with what does the same. */
+/** Unsupported Redis commands, and the alternatives that their error messages suggest. */
 import { Failure } from '../resp/reply.js';
 
 interface AbsentGroup {
-  /** What they belong to. */
+  /** Name of the unsupported feature. */
   readonly what: string;
   readonly names: string;
   readonly instead: string;
 }
 
-const ONE_VALUE = 'Store the whole as one value (SET key json), or each part under a key of its own';
+const ONE_VALUE = 'Store one JSON value (SET key json), or use one key per item';
 
 export const ABSENT_GROUPS: readonly AbsentGroup[] = [
   {
@@ -16,21 +16,21 @@ export const ABSENT_GROUPS: readonly AbsentGroup[] = [
     names:
       'HDEL HEXISTS HEXPIRE HEXPIREAT HGET HGETALL HGETDEL HGETEX HINCRBY HINCRBYFLOAT HKEYS HLEN HMGET HMSET HPERSIST ' +
       'HPEXPIRE HPTTL HRANDFIELD HSCAN HSET HSETEX HSETNX HSTRLEN HTTL HVALS',
-    instead: `${ONE_VALUE} (SET user:1:name ada), which SCAN 0 MATCH user:1:* lists`,
+    instead: `${ONE_VALUE} (SET user:1:name ada) and list them with SCAN 0 MATCH user:1:*`,
   },
   {
     what: 'lists',
     names:
       'BLMOVE BLMPOP BLPOP BRPOP BRPOPLPUSH LINDEX LINSERT LLEN LMOVE LMPOP LPOP LPOS LPUSH LPUSHX LRANGE LREM LSET LTRIM ' +
       'RPOP RPOPLPUSH RPUSH RPUSHX',
-    instead: `${ONE_VALUE}, numbered by an INCR`,
+    instead: `${ONE_VALUE}, numbered with INCR`,
   },
   {
     what: 'sets',
     names:
       'SADD SCARD SDIFF SDIFFSTORE SINTER SINTERCARD SINTERSTORE SISMEMBER SMEMBERS SMISMEMBER SMOVE SPOP SRANDMEMBER SREM ' +
       'SSCAN SUNION SUNIONSTORE',
-    instead: 'Make a key of each member (SET online:ada 1), which EXISTS finds and SCAN lists',
+    instead: 'Use one key per member (SET online:ada 1), test it with EXISTS and list members with SCAN',
   },
   {
     what: 'sorted sets',
@@ -38,7 +38,7 @@ export const ABSENT_GROUPS: readonly AbsentGroup[] = [
       'BZMPOP BZPOPMAX BZPOPMIN ZADD ZCARD ZCOUNT ZDIFF ZDIFFSTORE ZINCRBY ZINTER ZINTERCARD ZINTERSTORE ZLEXCOUNT ZMPOP ' +
       'ZMSCORE ZPOPMAX ZPOPMIN ZRANDMEMBER ZRANGE ZRANGEBYLEX ZRANGEBYSCORE ZRANGESTORE ZRANK ZREM ZREMRANGEBYLEX ' +
       'ZREMRANGEBYRANK ZREMRANGEBYSCORE ZREVRANGE ZREVRANGEBYLEX ZREVRANGEBYSCORE ZREVRANK ZSCAN ZSCORE ZUNION ZUNIONSTORE',
-    instead: 'Put what they are sorted by into the key: the SDK scans keys in order, from and to where you like',
+    instead: 'Put the score in the key, and use the ordered range scans of the SDK',
   },
   {
     what: 'streams',
@@ -47,38 +47,36 @@ export const ABSENT_GROUPS: readonly AbsentGroup[] = [
     instead: 'Number entries with INCR and store each under its number; the SDK scans them in order',
   },
   {
-    what: 'places, estimates or bits',
+    what: 'geospatial, HyperLogLog or bit operations',
     names:
       'GEOADD GEODIST GEOHASH GEOPOS GEORADIUS GEORADIUSBYMEMBER GEOSEARCH GEOSEARCHSTORE PFADD PFCOUNT PFMERGE BITCOUNT ' +
       'BITFIELD BITFIELD_RO BITOP BITPOS GETBIT SETBIT LCS',
-    instead: 'Keep the value as bytes, and work on it in your program: `update` of the SDK does so atomically',
+    instead: 'Store the value as bytes, and modify it atomically with `update` in the SDK',
   },
   {
-    what: 'transactions',
+    what: 'atomic transactions',
     names: 'WATCH UNWATCH MSETNX RENAME RENAMENX COPY MOVE SWAPDB',
-    instead:
-      'Every command is atomic on its key, and none on several. SET key new IFEQ old writes only over what you have read; ' +
-      'keep together in one value what must change together',
+    instead: 'Use SET key new IFEQ old for compare-and-set, and store data that must change together in one value',
   },
   {
     what: 'scripts',
     names: 'EVAL EVALSHA EVALSHA_RO EVAL_RO FCALL FCALL_RO FUNCTION SCRIPT',
     instead:
-      'Change a value in your program: `update` of the SDK does so atomically, and so does SET key new IFEQ old here. A lock ' +
-      'is SET lock me NX PX 30000, and given up by DELIFEQ lock me',
+      'For atomic updates, use SET key new IFEQ old, or `update` in the SDK. Acquire a lock with ' +
+      'SET lock me NX PX 30000 and release it with DELIFEQ lock me',
   },
   {
-    what: 'messages',
+    what: 'general pub/sub',
     names: 'PUBLISH SSUBSCRIBE SPUBLISH SUNSUBSCRIBE PUBSUB MONITOR',
-    instead: 'SET a key instead, and be told of it: `SUBSCRIBE __keyspace@0__:KEY`',
+    instead: 'SET a key instead, and subscribe to its changes with `SUBSCRIBE __keyspace@0__:KEY`',
   },
   {
-    what: 'commands for a single server',
+    what: 'Redis administration commands',
     names:
       'ACL ASKING BGREWRITEAOF BGSAVE CLUSTER DEBUG DUMP FAILOVER LASTSAVE LATENCY LOLWUT MEMORY MIGRATE ' +
       'MODULE OBJECT PSYNC RANDOMKEY READONLY READWRITE REPLICAOF RESTORE ROLE SAVE SHUTDOWN SLAVEOF SLOWLOG SORT SORT_RO ' +
       'SYNC WAITAOF',
-    instead: '`fulcrum status`, `top`, `backup`, `user` and `policy` look after the cluster',
+    instead: 'Manage the cluster with `fulcrum status`, `top`, `backup`, `user` and `policy`',
   },
 ];
 
@@ -86,10 +84,10 @@ const GROUPS: ReadonlyMap<string, AbsentGroup> = new Map(
   ABSENT_GROUPS.flatMap((group) => group.names.split(' ').map((name) => [name, group] as const)),
 );
 
-/** What is answered to a command that is not in the table. */
+/** Returns the error for an unsupported or unknown command. */
 export function absentCommand(name: string): Failure {
   const group = GROUPS.get(name);
   if (group === undefined)
-    return new Failure(`ERR unknown command '${name.slice(0, 128)}'. COMMAND LIST names those that are here.`);
-  return new Failure(`ERR ${name} is not here: Fulcrum has no ${group.what} as Redis has. ${group.instead}.`);
+    return new Failure(`ERR unknown command '${name.slice(0, 128)}'. COMMAND LIST shows the supported commands.`);
+  return new Failure(`ERR ${name} is not supported: Fulcrum has no ${group.what}. ${group.instead}.`);
 }

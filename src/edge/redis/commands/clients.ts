@@ -1,11 +1,18 @@
-/** CLIENT: of the connection that asks, and of no other. */
+/** CLIENT subcommands. They apply only to the calling connection. */
 import { Failure, OK, type RespReply } from '../resp/reply.js';
 import type { CommandCall, Command } from './command.js';
 import { track } from './news.js';
 import { nameIn } from './connection.js';
 
 export const CLIENTS: readonly Command[] = [
-  { name: 'CLIENT', arity: -2, isAlone: true, amidMulti: 'refused', summary: 'About this connection.', run: client },
+  {
+    name: 'CLIENT',
+    arity: -2,
+    isAlone: true,
+    amidMulti: 'refused',
+    summary: 'Inspects or configures this connection.',
+    run: client,
+  },
 ];
 
 const PARTS: Readonly<Record<string, (call: CommandCall) => RespReply | Promise<RespReply>>> = {
@@ -17,7 +24,7 @@ const PARTS: Readonly<Record<string, (call: CommandCall) => RespReply | Promise<
   LIST: info,
   REPLY: reply,
   TRACKING: track,
-  // Nothing of a connection is ever dropped here, and no key is older for being read.
+  // No-ops: Fulcrum neither evicts clients nor tracks key access times.
   'NO-EVICT': () => OK,
   'NO-TOUCH': () => OK,
 };
@@ -26,7 +33,7 @@ function client(call: CommandCall): RespReply | Promise<RespReply> {
   const name = call.words.name(1);
   const part = PARTS[name];
   if (part !== undefined) return part(call);
-  throw new Failure(`ERR CLIENT ${name} is not there. There is ${Object.keys(PARTS).join(', ')}.`);
+  throw new Failure(`ERR CLIENT ${name} is not supported. Use ${Object.keys(PARTS).join(', ')}.`);
 }
 
 function setName({ words, session }: CommandCall): RespReply {
@@ -68,7 +75,7 @@ function reply({ words, session }: CommandCall): RespReply {
   return OK;
 }
 
-/** The place of the one word behind `CLIENT NAME`. */
+/** Checks that the subcommand has exactly one argument, and returns that argument's index. */
 function oneMore(count: number): number {
   if (count === 3) return 2;
   throw new Failure("ERR wrong number of arguments for 'client' command");

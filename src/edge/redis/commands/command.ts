@@ -1,4 +1,4 @@
-/** What the door knows of a command, and what its work is given. */
+/** Types and helpers for defining Redis commands. */
 import type { Receipt } from '../../../core/receipt.js';
 import type { Door } from '../door.js';
 import type { RespReply } from '../resp/reply.js';
@@ -9,42 +9,42 @@ export interface CommandCall {
   readonly words: Words;
   readonly session: RedisSession;
   readonly door: Door;
-  /** What the answer is worth, where it came from the cluster. */
+  /** Receipt of the command's cluster request, if it made one. */
   receipt: Receipt | undefined;
-  /** The same of a result whose receipt is made only once somebody looks. */
+  /** Alternative to `receipt` for results that build their receipt lazily. */
   result: { readonly receipt: Receipt } | undefined;
 }
 
 export interface Command {
   readonly name: string;
-  /** Words, the name among them; negative: so many at least. */
+  /** Number of arguments, including the command name. A negative arity -N means at least N. */
   readonly arity: number;
-  /** What it does, in a few words, for COMMAND DOCS. */
+  /** Short description for COMMAND DOCS. */
   readonly summary: string;
-  /** The first key, the last one from the end where it is negative, and the step between them. */
+  /** Argument positions of the keys. A negative `last` counts from the end. */
   readonly keys?: readonly [first: number, last: number, step: number];
   readonly isWrite?: true;
-  /** Begins when everything before it is answered, and nothing after it begins sooner than it is. */
+  /** Makes the command a pipeline barrier: it waits for earlier commands, and later commands wait for it. */
   readonly isAlone?: true;
-  /** Whether it is there for those who have not said who they are. */
+  /** Whether the command is allowed before authentication. */
   readonly isOpen?: true;
-  /** What becomes of it between MULTI and EXEC, where others wait for EXEC: it is carried out at once, or refused. */
+  /** Inside MULTI, run the command immediately or reject it. By default it is queued. */
   readonly amidMulti?: 'atOnce' | 'refused';
-  /** What it throws is the answer, too. */
+  /** Executes the command. A thrown error becomes an error reply. */
   readonly run: (call: CommandCall) => RespReply | Promise<RespReply>;
 }
 
-/** A command on one key, which stays as it is. */
+/** Defines a read-only command on a single key. */
 export function reading(name: string, arity: number, summary: string, run: Command['run']): Command {
   return { name, arity, keys: [1, 1, 1], summary, run };
 }
 
-/** A command on one key, which may change. */
+/** Defines a write command on a single key. */
 export function writing(name: string, arity: number, summary: string, run: Command['run']): Command {
   return { ...reading(name, arity, summary, run), isWrite: true };
 }
 
-/** Notes what an answer is worth, and gives the answer. */
+/** Records the result's receipt on the call and returns the result. */
 export function worth<R extends { readonly receipt: Receipt }>(call: CommandCall, result: R): R {
   call.receipt = result.receipt;
   return result;

@@ -1,4 +1,4 @@
-/** What a client says of itself, and how it wants to be answered. */
+/** Connection commands: handshake, authentication, PING, SELECT, WAIT, QUIT and RESET. */
 import { Fields, Failure, OK, Status, type RespReply } from '../resp/reply.js';
 import { SYNTAX } from '../rules/set-options.js';
 import { NO_AUTH } from '../failures.js';
@@ -7,12 +7,12 @@ import type { Words } from '../resp/words.js';
 import type { CommandCall, Command } from './command.js';
 import { REDIS_VERSION } from './server.js';
 
-/** Redis' name for nobody in particular; clients say it where they were given a password alone. */
+/** The user name that Redis clients send when they are configured with only a password. */
 const DEFAULT_USER = 'default';
 
 export const CONNECTION: readonly Command[] = [
-  { name: 'PING', arity: -1, isOpen: true, summary: 'PONG, or the text that was sent.', run: ping },
-  { name: 'ECHO', arity: 2, summary: 'The text that was sent.', run: ({ words }) => words.bytes(1) },
+  { name: 'PING', arity: -1, isOpen: true, summary: 'Returns PONG, or the given text.', run: ping },
+  { name: 'ECHO', arity: 2, summary: 'Returns the given text.', run: ({ words }) => words.bytes(1) },
   {
     name: 'HELLO',
     arity: -1,
@@ -28,11 +28,11 @@ export const CONNECTION: readonly Command[] = [
     isOpen: true,
     isAlone: true,
     amidMulti: 'refused',
-    summary: 'Says who asks, by a token.',
+    summary: 'Authenticates the connection.',
     run: auth,
   },
-  { name: 'SELECT', arity: 2, isAlone: true, summary: 'There is one database: 0.', run: select },
-  { name: 'WAIT', arity: 3, isAlone: true, summary: 'Copies of the last write beside the first.', run: wait },
+  { name: 'SELECT', arity: 2, isAlone: true, summary: 'Selects a database. Only database 0 exists.', run: select },
+  { name: 'WAIT', arity: 3, isAlone: true, summary: 'Counts the extra copies of the last write.', run: wait },
   {
     name: 'QUIT',
     arity: -1,
@@ -48,12 +48,12 @@ export const CONNECTION: readonly Command[] = [
     isOpen: true,
     isAlone: true,
     amidMulti: 'atOnce',
-    summary: 'As the connection began.',
+    summary: 'Resets the connection to its initial state.',
     run: reset,
   },
 ];
 
-/** The answer has a form of its own for those who listen in RESP2, so that they can tell it from messages. */
+/** In RESP2 subscriber mode, PING returns an array, as in Redis. */
 function ping({ words, session }: CommandCall): RespReply {
   if (words.count > 2) throw new Failure("ERR wrong number of arguments for 'ping' command");
   if (session.protocol === 2 && session.subscriptions !== undefined)
@@ -101,13 +101,13 @@ async function enter({ session, door }: CommandCall, token: string): Promise<voi
   session.enter(await door.admit(token));
 }
 
-/** A token is `name:secret`, which may also come whole as the password. */
+/** Builds the `name:secret` token. Without a user name, the password is the complete token. */
 function tokenOf(words: Words, user: number, secret: number): string {
   const name = words.text(user);
   return name === DEFAULT_USER || name === '' ? words.text(secret) : `${name}:${words.text(secret)}`;
 }
 
-/** Throws what Redis answers to a name that would break its lists. */
+/** Reads a client name, rejecting characters that would corrupt the output of CLIENT LIST. */
 export function nameIn(words: Words, at: number): string {
   const name = words.text(at);
   if (/^[!-~]*$/.test(name)) return name;
@@ -116,10 +116,10 @@ export function nameIn(words: Words, at: number): string {
 
 function select({ words }: CommandCall): RespReply {
   if (countIn(words.text(1)) === 0) return OK;
-  throw new Failure('ERR DB index is out of range: there is one database, 0. Begin keys with a prefix instead.');
+  throw new Failure('ERR DB index is out of range: only database 0 exists. Use a key prefix instead.');
 }
 
-/** What the receipt said: copies spread by themselves, and nobody waits for them here. */
+/** Returns the durable copies in the last write's receipt, minus one. Unlike in Redis, WAIT never blocks. */
 function wait({ words, session }: CommandCall): RespReply {
   countIn(words.text(1));
   countIn(words.text(2));

@@ -1,4 +1,4 @@
-/** Numbers that are counted up and down, each time once, however often a write has to be sent. */
+/** INCR and related commands. Each takes effect exactly once, even if its write is retried. */
 import { decimalIn, decimalSum, decimalText, isOf64Bits, NOT_A_NUMBER, NOT_WHOLE, wholeIn } from '../rules/numbers.js';
 import { changeableBytes, WRONG_TYPE } from '../rules/stored-values.js';
 import { Failure, type RespReply } from '../resp/reply.js';
@@ -9,11 +9,11 @@ import { change } from './strings.js';
 const OVERFLOW = new Failure('ERR increment or decrement would overflow');
 
 export const COUNTERS: readonly Command[] = [
-  writing('INCR', 2, 'Adds one.', (call) => add(call, 1n)),
-  writing('DECR', 2, 'Takes one away.', (call) => add(call, -1n)),
-  writing('INCRBY', 3, 'Adds a whole number.', (call) => add(call, amountIn(call))),
-  writing('DECRBY', 3, 'Takes a whole number away.', (call) => add(call, -amountIn(call))),
-  writing('INCRBYFLOAT', 3, 'Adds a decimal number.', addDecimal),
+  writing('INCR', 2, 'Increments a value by one.', (call) => add(call, 1n)),
+  writing('DECR', 2, 'Decrements a value by one.', (call) => add(call, -1n)),
+  writing('INCRBY', 3, 'Increments a value by an integer.', (call) => add(call, amountIn(call))),
+  writing('DECRBY', 3, 'Decrements a value by an integer.', (call) => add(call, -amountIn(call))),
+  writing('INCRBYFLOAT', 3, 'Increments a value by a floating-point number.', addDecimal),
 ];
 
 function amountIn({ words }: CommandCall): bigint {
@@ -51,7 +51,7 @@ function textOf({ value }: ExpiringValue): string {
   return Buffer.from(bytes).toString('latin1');
 }
 
-/** What the SDK stored as a number goes on to be one, so that both can count. */
+/** Builds the new counter value. A number stored by the SDK stays a number, so the SDK can keep updating it. */
 function counted(held: ExpiringValue | null, text: string): ExpiringValue {
   const { value: before, expiresAtMs } = held ?? { value: undefined, expiresAtMs: undefined };
   const isNumber = typeof before === 'number' && String(Number(text)) === text;

@@ -1,4 +1,4 @@
-/** What Redis has no word for: how many copies a connection waits for, and what its last answer was worth. */
+/** The FULCRUM extension command: sets a connection's consistency level and returns its last receipt. */
 import { isLevel, LEVELS } from '../../../core/level.js';
 import type { Receipt } from '../../../core/receipt.js';
 import { Fields, Failure, OK, type RespReply } from '../resp/reply.js';
@@ -9,7 +9,7 @@ export const FULCRUM: readonly Command[] = [
     name: 'FULCRUM',
     arity: -2,
     isAlone: true,
-    summary: 'FULCRUM LEVEL chooses how many copies answer; FULCRUM RECEIPT tells what the last answer was worth.',
+    summary: 'FULCRUM LEVEL sets the consistency level; FULCRUM RECEIPT returns the last receipt.',
     run: fulcrum,
   },
 ];
@@ -20,7 +20,7 @@ function fulcrum(call: CommandCall): RespReply {
   const part = call.words.name(1);
   if (part === 'LEVEL' && call.words.count <= 3) return level(call);
   if (part === 'RECEIPT' && call.words.count === 2) return receipt(call);
-  throw new Failure(`ERR There is FULCRUM LEVEL ${[...LEVELS, DEFAULT].join('|')}, and FULCRUM RECEIPT.`);
+  throw new Failure(`ERR Usage: FULCRUM LEVEL ${[...LEVELS, DEFAULT].join('|')}, or FULCRUM RECEIPT.`);
 }
 
 function level({ words, session }: CommandCall): RespReply {
@@ -32,7 +32,7 @@ function level({ words, session }: CommandCall): RespReply {
   return OK;
 }
 
-/** null: no command of this connection has asked the cluster yet. */
+/** Returns the connection's last receipt, or null if it has made no cluster request. */
 function receipt({ session }: CommandCall): RespReply {
   if (session.receipt === undefined) return null;
   return new Fields(

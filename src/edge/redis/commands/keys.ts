@@ -1,4 +1,4 @@
-/** Keys whatever they hold: whether they are there, for how long, and their end. */
+/** Generic key commands: existence, deletion and expiry. */
 import type { GetResult } from '../../../client/results.js';
 import { conditionsIn, EXPIRY_UNITS, mayExpireAt, timeOf, type ExpiryUnit } from '../rules/expiry-rules.js';
 import { keyIn } from '../rules/key-names.js';
@@ -12,20 +12,20 @@ const NO_KEY = -2;
 const FOR_EVER = -1;
 
 export const KEYS: readonly Command[] = [
-  { name: 'DEL', arity: -2, keys: [1, -1, 1], isWrite: true, summary: 'Removes keys, each by itself.', run: del },
-  { name: 'UNLINK', arity: -2, keys: [1, -1, 1], isWrite: true, summary: 'DEL.', run: del },
-  { name: 'EXISTS', arity: -2, keys: [1, -1, 1], summary: 'How many of these keys have a value.', run: exists },
-  { name: 'TOUCH', arity: -2, keys: [1, -1, 1], summary: 'EXISTS.', run: exists },
-  reading('TYPE', 2, 'string, or none.', type),
-  expiring('EXPIRE', 'Ends a value in so many seconds.', 'EX'),
-  expiring('PEXPIRE', 'Ends a value in so many milliseconds.', 'PX'),
-  expiring('EXPIREAT', 'Ends a value at a time in seconds.', 'EXAT'),
-  expiring('PEXPIREAT', 'Ends a value at a time in milliseconds.', 'PXAT'),
-  writing('PERSIST', 2, 'Keeps a value for ever.', persist),
-  telling('TTL', 'Seconds that a value has left.', (leftMs) => Math.round(leftMs / 1_000)),
-  telling('PTTL', 'Milliseconds that a value has left.', Math.round),
-  telling('EXPIRETIME', 'When a value ends, in seconds.', (_, atMs) => Math.round(atMs / 1_000)),
-  telling('PEXPIRETIME', 'When a value ends, in milliseconds.', (_, atMs) => atMs),
+  { name: 'DEL', arity: -2, keys: [1, -1, 1], isWrite: true, summary: 'Deletes keys independently.', run: del },
+  { name: 'UNLINK', arity: -2, keys: [1, -1, 1], isWrite: true, summary: 'Alias of DEL.', run: del },
+  { name: 'EXISTS', arity: -2, keys: [1, -1, 1], summary: 'Counts how many of the keys exist.', run: exists },
+  { name: 'TOUCH', arity: -2, keys: [1, -1, 1], summary: 'Alias of EXISTS.', run: exists },
+  reading('TYPE', 2, 'Returns string, or none if the key does not exist.', type),
+  expiring('EXPIRE', 'Sets the TTL in seconds.', 'EX'),
+  expiring('PEXPIRE', 'Sets the TTL in milliseconds.', 'PX'),
+  expiring('EXPIREAT', 'Sets the expiry time in Unix seconds.', 'EXAT'),
+  expiring('PEXPIREAT', 'Sets the expiry time in Unix milliseconds.', 'PXAT'),
+  writing('PERSIST', 2, 'Removes the TTL.', persist),
+  telling('TTL', 'Returns the remaining TTL in seconds.', (leftMs) => Math.round(leftMs / 1_000)),
+  telling('PTTL', 'Returns the remaining TTL in milliseconds.', Math.round),
+  telling('EXPIRETIME', 'Returns the expiry time in Unix seconds.', (_, atMs) => Math.round(atMs / 1_000)),
+  telling('PEXPIRETIME', 'Returns the expiry time in Unix milliseconds.', (_, atMs) => atMs),
 ];
 
 async function del(call: CommandCall): Promise<RespReply> {

@@ -1,4 +1,4 @@
-/** Lists of keys, made of the keys that so many nodes hold that none can be missing. */
+/** SCAN, KEYS, DBSIZE and FLUSHDB. They list keys from enough nodes to cover the entire keyspace. */
 import type { ListKeysOptions } from '../../../client/scan/key-listing.js';
 import { literalPrefix, matchesGlob } from '../rules/glob.js';
 import { BYTES_MARK, bytesOfKey, latin1OfKey } from '../rules/key-names.js';
@@ -12,16 +12,16 @@ import { forEach } from './several-keys.js';
 
 const BEGINNING = '0';
 const COUNT_DEFAULT = 10;
-/** Keys that are looked at for one reply. */
+/** Maximum number of keys examined for one SCAN reply. */
 const COUNT_MAX = 10_000;
 const KEYS_MAX = 100_000;
-/** Keys that one node is asked for at once. */
+/** Maximum number of keys per request to a node. */
 const PAGE_KEYS_MAX = 1_000;
 
 export const LISTING: readonly Command[] = [
-  { name: 'SCAN', arity: -2, isAlone: true, summary: 'Keys, some at a time.', run: scan },
-  { name: 'KEYS', arity: 2, isAlone: true, summary: 'All keys that match, up to 100,000.', run: keys },
-  { name: 'DBSIZE', arity: 1, isAlone: true, summary: 'How many keys there are, by counting them.', run: dbsize },
+  { name: 'SCAN', arity: -2, isAlone: true, summary: 'Iterates over keys with a cursor.', run: scan },
+  { name: 'KEYS', arity: 2, isAlone: true, summary: 'Returns up to 100,000 keys that match a pattern.', run: keys },
+  { name: 'DBSIZE', arity: 1, isAlone: true, summary: 'Counts the keys by scanning all of them.', run: dbsize },
   flushing('FLUSHDB'),
   flushing('FLUSHALL'),
 ];
@@ -29,7 +29,7 @@ export const LISTING: readonly Command[] = [
 interface ScanOptions {
   readonly pattern: string;
   readonly count: number;
-  /** Everything is a string here. */
+  /** True if TYPE names anything but `string`, the only type that Fulcrum has. */
   readonly isEmpty: boolean;
 }
 
@@ -68,7 +68,7 @@ async function keys({ words, session }: CommandCall): Promise<RespReply> {
   for await (const some of listed(session.store, pattern, {})) {
     for (const key of some) if (isMatch(key, pattern)) found.push(bytesOfKey(key));
     if (found.length > KEYS_MAX)
-      throw new Failure(`ERR More than ${KEYS_MAX} keys match. Use SCAN, which gives them some at a time.`);
+      throw new Failure(`ERR More than ${KEYS_MAX} keys match. Use SCAN to list them in batches.`);
   }
   return found;
 }
@@ -80,11 +80,11 @@ async function dbsize({ session }: CommandCall): Promise<RespReply> {
 }
 
 function flushing(name: string): Command {
-  const summary = 'Removes all keys, each by itself, up to 100,000.';
+  const summary = 'Deletes all keys, not atomically. Fails if there are more than 100,000.';
   return { name, arity: -1, isAlone: true, isWrite: true, summary, run: flush };
 }
 
-/** Removes all keys that the client may read. Where there are too many, none is removed. */
+/** Deletes every key that the client may read. Deletes nothing if there are more than `KEYS_MAX`. */
 async function flush(call: CommandCall): Promise<RespReply> {
   const { words, session } = call;
   if (words.count > 2 || (words.count === 2 && !['ASYNC', 'SYNC'].includes(words.name(1)))) throw SYNTAX;
@@ -93,7 +93,7 @@ async function flush(call: CommandCall): Promise<RespReply> {
     found.push(...some);
     if (found.length > KEYS_MAX)
       throw new Failure(
-        `ERR There are more than ${KEYS_MAX} keys, and none was removed. SCAN gives them some at a time, for UNLINK.`,
+        `ERR There are more than ${KEYS_MAX} keys, and none was removed. Delete them in batches with SCAN and UNLINK.`,
       );
   }
   await forEach(call, found, (key) => session.turns.delete(key, session.level));
@@ -109,14 +109,14 @@ function isMatch(key: string, pattern: string): boolean {
   return pattern === '*' || matchesGlob(pattern, latin1OfKey(key));
 }
 
-/** Keys that may match: where a pattern begins with plain text, only those that do as well, whatever they go on with. */
+/** Yields pages of candidate keys, narrowed to the pattern's literal prefix if it has one. */
 async function* listed(
   store: KeyStore,
   pattern: string,
   { after, pageSize }: Part,
 ): AsyncGenerator<readonly string[], void, undefined> {
   const prefix = literalPrefix(pattern);
-  // What is ASCII begins the same as bytes and as text.
+  // Only an ASCII prefix is spelled the same in UTF-8 keys and in escaped binary keys.
   const isPlain = /^[!-~ ]+$/.test(prefix) && !prefix.startsWith(BYTES_MARK[0]!);
   const isPastBytes = after !== undefined && !after.startsWith(BYTES_MARK);
   const prefixes = isPlain ? (isPastBytes ? [prefix] : [BYTES_MARK + prefix, prefix]) : [''];
@@ -129,6 +129,6 @@ async function* listed(
 }
 
 function unknownCursor(cursor: string): Failure {
-  const why = 'it was given by another door, or too many scans have begun since';
-  return new Failure(`ERR The cursor ${cursor} is not known here: ${why}. Begin again with SCAN 0.`);
+  const why = 'it came from another endpoint, or newer scans have evicted it';
+  return new Failure(`ERR Unknown cursor ${cursor}: ${why}. Restart with SCAN 0.`);
 }

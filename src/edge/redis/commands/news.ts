@@ -1,4 +1,4 @@
-/** Being told what changes: keyspace notifications, and the invalidation of what a client caches. */
+/** Pub/sub commands for keyspace notifications, and CLIENT TRACKING for client-side caches. */
 import type { RedisSession } from '../session.js';
 import { INVALIDATE, Subscriptions } from '../news/subscriptions.js';
 import { Tracking, type Invalidate } from '../news/tracking.js';
@@ -15,7 +15,7 @@ export const NEWS: readonly Command[] = [
     arity: -2,
     isAlone: true,
     amidMulti: 'refused',
-    summary: 'Tells what happens to keys.',
+    summary: 'Subscribes to keyspace notification channels.',
     run: (call) => begin(call, 'subscribe'),
   },
   {
@@ -23,32 +23,32 @@ export const NEWS: readonly Command[] = [
     arity: -2,
     isAlone: true,
     amidMulti: 'refused',
-    summary: 'The same by a pattern.',
+    summary: 'Subscribes to channels that match patterns.',
     run: (call) => begin(call, 'psubscribe'),
   },
   {
     name: 'UNSUBSCRIBE',
     arity: -1,
     amidMulti: 'refused',
-    summary: 'Tells no more of it.',
+    summary: 'Unsubscribes from channels.',
     run: (call) => end(call, 'unsubscribe'),
   },
   {
     name: 'PUNSUBSCRIBE',
     arity: -1,
     amidMulti: 'refused',
-    summary: 'The same by a pattern.',
+    summary: 'Unsubscribes from patterns.',
     run: (call) => end(call, 'punsubscribe'),
   },
 ];
 
-/** Answered once nothing is missed any more. */
+/** Subscribes, and replies only once the change feed is active, so that no later write is missed. */
 async function begin({ words, session }: CommandCall, how: 'subscribe' | 'psubscribe'): Promise<RespReply> {
   const names = textsFrom(words, 1);
   const unknown = names.find((name) => how === 'subscribe' && !Subscriptions.isChannel(name));
   if (unknown !== undefined)
     throw new Failure(
-      `ERR Nothing is ever told at '${unknown}': there is no PUBLISH here. Keys are told at __keyspace@0__:KEY.`,
+      `ERR Cannot subscribe to '${unknown}': PUBLISH is not supported. For key changes, use __keyspace@0__:KEY.`,
     );
   const subscriptions = session.subscriptions ?? subscribed(session);
   if (subscriptions.count + names.length > CHANNELS_MAX) throw new Failure('ERR too many channels for one connection');
@@ -98,7 +98,7 @@ export async function track({ words, session, door }: CommandCall): Promise<Resp
     throw new Failure('ERR The client ID you want redirect to does not exist');
   if (other === undefined && session.protocol === 2)
     throw new Failure(
-      'ERR In RESP2 another connection hears it: CLIENT TRACKING ON REDIRECT id. Or begin with HELLO 3.',
+      'ERR RESP2 tracking needs a second connection: use CLIENT TRACKING ON REDIRECT id, or switch with HELLO 3.',
     );
   session.track(new Tracking(other === undefined ? pushedTo(session) : publishedTo(other), prefixes));
   await session.hearing;
@@ -114,7 +114,7 @@ function trackingIn(words: Words): { readonly redirect?: number; readonly prefix
     if (option === 'BCAST') isBroadcast = true;
     else if (option === 'REDIRECT' && at + 1 < words.count) redirect = Number(words.text((at += 1)));
     else if (option === 'PREFIX' && at + 1 < words.count) prefixes.push(keyIn(words, (at += 1)));
-    else throw new Failure(`ERR CLIENT TRACKING has REDIRECT, BCAST and PREFIX here, not ${option}`);
+    else throw new Failure(`ERR CLIENT TRACKING supports REDIRECT, BCAST and PREFIX, not ${option}`);
   }
   if (prefixes.length > 0 && !isBroadcast) throw new Failure('ERR PREFIX option requires BCAST mode to be enabled');
   return {
@@ -127,7 +127,7 @@ function pushedTo(session: RedisSession): Invalidate {
   return (keys) => session.tell(new Push(['invalidate', keys]));
 }
 
-/** Tells a connection of RESP2, if it listens to that channel. */
+/** Sends invalidations to the REDIRECT connection, if it has subscribed to the invalidation channel. */
 function publishedTo(session: RedisSession): Invalidate {
   return (keys) => {
     if (session.subscriptions?.channels.has(INVALIDATE) === true) session.tell(new Push(['message', INVALIDATE, keys]));

@@ -1,12 +1,12 @@
-/** What clients and their users ask about the server. */
+/** Server commands: INFO, CONFIG and TIME. */
 import { matchesGlob } from '../rules/glob.js';
 import { Fields, Failure, OK, type RespReply } from '../resp/reply.js';
 import type { CommandCall, Command } from './command.js';
 
-/** Whose answers ours are made after: clients go by it. */
+/** The Redis version whose replies Fulcrum emulates. Clients use it for feature detection. */
 export const REDIS_VERSION = '7.2.0';
 
-/** What programs look up before they trust a store; the rest has no counterpart. */
+/** Fixed CONFIG GET values for the settings that clients commonly check. */
 const SETTINGS: Readonly<Record<string, string>> = {
   appendonly: 'yes',
   databases: '1',
@@ -18,9 +18,9 @@ const SETTINGS: Readonly<Record<string, string>> = {
 };
 
 export const SERVER: readonly Command[] = [
-  { name: 'INFO', arity: -1, summary: 'About this door and its cluster.', run: info },
-  { name: 'CONFIG', arity: -2, summary: 'CONFIG GET of what clients look up.', run: config },
-  { name: 'TIME', arity: 1, summary: 'The time of this door.', run: time },
+  { name: 'INFO', arity: -1, summary: 'Describes this endpoint and its cluster.', run: info },
+  { name: 'CONFIG', arity: -2, summary: 'CONFIG GET returns the settings that clients commonly check.', run: config },
+  { name: 'TIME', arity: 1, summary: 'Returns the server time.', run: time },
 ];
 
 function info({ words, session, door }: CommandCall): RespReply {
@@ -61,11 +61,11 @@ function linesOf(fields: Readonly<Record<string, string | number>>): string {
 }
 
 function config({ words }: CommandCall): RespReply {
-  // Many set it before they subscribe; it is always so.
+  // Many clients enable notifications before subscribing. They are always on, so accept the command.
   if (words.name(1) === 'SET' && words.count === 4 && words.name(2) === 'NOTIFY-KEYSPACE-EVENTS') return OK;
   if (words.name(1) !== 'GET' || words.count < 3)
     throw new Failure(
-      'ERR There is CONFIG GET alone. The cluster file and the options of `fulcrum redis` say the rest.',
+      'ERR Only CONFIG GET is supported. Change settings in the cluster file or with the options of `fulcrum redis`.',
     );
   const patterns = Array.from({ length: words.count - 2 }, (_, index) => words.text(index + 2).toLowerCase());
   return new Fields(

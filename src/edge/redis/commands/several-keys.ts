@@ -1,13 +1,13 @@
-/** Commands on several keys: each key by itself, at the same time. */
+/** Runs multi-key commands as concurrent, independent single-key operations. */
 import { FulcrumError } from '../../../core/errors.js';
 import type { Receipt } from '../../../core/receipt.js';
 import { replyFailure } from '../failures.js';
 import { Failure } from '../resp/reply.js';
 import type { CommandCall } from './command.js';
 
-/** Values of one reply; what lies beyond is asked for by further commands. */
+/** Maximum total size of the values in one reply. */
 export const REPLY_BYTES_MAX = 64 * 1024 * 1024;
-/** Keys under way at once: as many as their values allow, going by those that have come. */
+/** Keys in the first batch. Later batches are sized from the mean value size seen so far. */
 const AT_ONCE_MIN = 64;
 const AT_ONCE_MAX = 4_096;
 const UNDER_WAY_BYTES = 16 * 1024 * 1024;
@@ -17,8 +17,8 @@ interface Worth {
 }
 
 /**
- * What `run` gives for each. The receipt is the one that vouches for least. Where some fail, so does the command, and says
- * how many did not.
+ * Runs `run` for every item in batches, and records the weakest receipt. If any item fails, throws an error that
+ * reports how many keys failed and how many were not tried.
  */
 export async function forEach<T, R extends Worth>(
   call: CommandCall,
@@ -53,10 +53,10 @@ function partly(reason: unknown, failed: number, all: number, tried: number): Fa
   const [word = ''] = message.split(' ', 1);
   const untried = all > tried ? `, and ${all - tried} were not tried` : '';
   return new Failure(
-    `${word} ${failed} of ${all} keys failed${untried}; the others are done. ${message.slice(word.length + 1)}`,
+    `${word} ${failed} of ${all} keys failed${untried}; the others succeeded. ${message.slice(word.length + 1)}`,
   );
 }
 
 function tooMuch(): Failure {
-  return new Failure(`ERR The values are more than ${REPLY_BYTES_MAX} bytes together. Ask for fewer keys at once.`);
+  return new Failure(`ERR The values exceed ${REPLY_BYTES_MAX} bytes in total. Request fewer keys per command.`);
 }

@@ -1,4 +1,4 @@
-/** Values as strings of bytes: read, stored, and changed in part. */
+/** String commands: GET, SET, their variants, and substring operations. */
 import { isUtf8 } from 'node:buffer';
 import { valueProblem } from '../../../core/limits.js';
 import type { GetResult } from '../../../client/results.js';
@@ -17,25 +17,25 @@ const NO_VALUE = Buffer.alloc(0);
 const ABSENT: KnownValue = { held: null, version: 'absent' };
 
 export const STRINGS: readonly Command[] = [
-  reading('GET', 2, 'The value of a key.', get),
+  reading('GET', 2, 'Returns the value of a key.', get),
   writing('SET', -3, 'Stores a value, with conditions.', set),
   writing('SETNX', 3, 'SET with NX.', setnx),
   writing('SETEX', 4, 'SET with EX.', (call) => setFor(call, 'EX')),
   writing('PSETEX', 4, 'SET with PX.', (call) => setFor(call, 'PX')),
   writing('GETSET', 3, 'SET with GET.', getset),
-  writing('GETDEL', 2, 'Gives a value and removes it.', getdel),
+  writing('GETDEL', 2, 'Returns a value and deletes the key.', getdel),
   writing('DELIFEQ', 3, 'Removes a key that has this value.', delifeq),
-  writing('GETEX', -2, 'Gives a value and sets its expiry.', getex),
-  { name: 'MGET', arity: -2, keys: [1, -1, 1], summary: 'The values of keys, each by itself.', run: mget },
-  { name: 'MSET', arity: -3, keys: [1, -1, 2], isWrite: true, summary: 'Stores values, each by itself.', run: mset },
+  writing('GETEX', -2, 'Returns a value and sets its expiry.', getex),
+  { name: 'MGET', arity: -2, keys: [1, -1, 1], summary: 'Reads several keys independently.', run: mget },
+  { name: 'MSET', arity: -3, keys: [1, -1, 2], isWrite: true, summary: 'Writes keys independently.', run: mset },
   writing('APPEND', 3, 'Adds to the end of a value.', append),
-  reading('STRLEN', 2, 'The length of a value in bytes.', strlen),
-  reading('GETRANGE', 4, 'A part of a value.', getrange),
-  reading('SUBSTR', 4, 'GETRANGE, as it was once called.', getrange),
-  writing('SETRANGE', 4, 'Writes over a part of a value.', setrange),
+  reading('STRLEN', 2, 'Returns the length of a value in bytes.', strlen),
+  reading('GETRANGE', 4, 'Returns a substring of a value.', getrange),
+  reading('SUBSTR', 4, 'Alias of GETRANGE.', getrange),
+  writing('SETRANGE', 4, 'Overwrites part of a value.', setrange),
 ];
 
-/** Applies a change to the first key of a command. */
+/** Applies an atomic read-modify-write to the command's first key. */
 export async function change(call: CommandCall, how: Edit, guess?: KnownValue): Promise<RespReply> {
   const { words, session } = call;
   return worth(call, await session.turns.change(keyIn(words, 1), how, session.level, guess)).reply;
@@ -204,17 +204,14 @@ function bytesToChange(held: ExpiringValue | null): Uint8Array {
   return bytes;
 }
 
-/** The value with other bytes. Its expiry stays, and what the SDK stored as text stays text, where it still is one. */
+/** Replaces a value's bytes and keeps its expiry. A string stored by the SDK stays a string if it is still UTF-8. */
 function changed(held: ExpiringValue | null, bytes: Buffer): ExpiringValue {
   checkSize(bytes);
   const value = typeof held?.value === 'string' && isUtf8(bytes) ? bytes.toString() : bytes;
   return { value, expiresAtMs: held?.expiresAtMs };
 }
 
-/**
- * Throws for a value that is too large, before it is put together with the changes of others, which it would keep from
- * being written.
- */
+/** Rejects an oversized value early. Otherwise it would fail all the edits that are batched with it. */
 function checkSize(bytes: { readonly length: number }): void {
   const problem = valueProblem(bytes, 'bytes');
   if (problem !== undefined) throw new Failure(`ERR ${problem}`);

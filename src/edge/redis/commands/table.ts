@@ -1,4 +1,4 @@
-/** Every command by its name, and COMMAND, which tells of them. */
+/** The table of supported commands, and the COMMAND introspection command. */
 import { Fields, Failure, type RespReply } from '../resp/reply.js';
 import { CLIENTS } from './clients.js';
 import type { CommandCall, Command } from './command.js';
@@ -12,9 +12,9 @@ import { SERVER } from './server.js';
 import { STRINGS } from './strings.js';
 import { TRANSACTIONS } from './transactions.js';
 
-const COMMAND: Command = { name: 'COMMAND', arity: -1, summary: 'About the commands that are here.', run: command };
+const COMMAND: Command = { name: 'COMMAND', arity: -1, summary: 'Describes the supported commands.', run: command };
 
-/** All commands by group, as COMMAND DOCS says it. */
+/** Commands by their COMMAND DOCS group. */
 const GROUPS: ReadonlyMap<string, readonly Command[]> = new Map([
   ['string', [...STRINGS, ...COUNTERS]],
   ['generic', [...KEYS, ...LISTING]],
@@ -28,7 +28,7 @@ export const REDIS_COMMANDS: ReadonlyMap<string, Command> = new Map(
   [...GROUPS.values()].flat().map((one) => [one.name, one]),
 );
 
-/** Commands by their names, also as most clients write them, which saves making them upper case. */
+/** Commands by upper-case and lower-case name, so that most lookups need no case conversion. */
 const AS_WRITTEN: ReadonlyMap<string, Command> = new Map(
   [...REDIS_COMMANDS].flatMap(([name, one]) => [
     [name, one],
@@ -57,13 +57,11 @@ function command({ words }: CommandCall): RespReply {
     case 'DOCS':
       return documented(named);
     default:
-      throw new Failure('ERR There is COMMAND, COMMAND COUNT, DOCS, INFO and LIST.');
+      throw new Failure('ERR Unsupported subcommand. Use COMMAND, or COMMAND COUNT, DOCS, INFO or LIST.');
   }
 }
 
-/**
- * What COMMAND says of a command, as in Redis 7: name, arity, flags, keys, categories, and lists that are empty here.
- */
+/** Builds a COMMAND entry in Redis 7 format: name, arity, flags, key positions and four unused lists. */
 function described({ name, arity, keys = [0, 0, 0], isWrite, isOpen }: Command): RespReply {
   const flags = [isWrite === true ? 'write' : 'readonly', ...(isOpen === true ? ['no_auth'] : [])];
   return [name.toLowerCase(), arity, flags, ...keys, [], [], [], []];

@@ -1,24 +1,24 @@
-/** Commands that are sent now and carried out together: clients send most of their pipelines so. */
+/** MULTI, EXEC and DISCARD, which many clients wrap around pipelines. EXEC is not atomic. */
 import { Failure, OK, type RespReply } from '../resp/reply.js';
 import { Transaction } from '../transaction.js';
 import type { CommandCall, Command } from './command.js';
 import { isWeaker, REPLY_BYTES_MAX } from './several-keys.js';
 
 export const TRANSACTIONS: readonly Command[] = [
-  { name: 'MULTI', arity: 1, amidMulti: 'atOnce', summary: 'Keeps what follows until EXEC.', run: multi },
+  { name: 'MULTI', arity: 1, amidMulti: 'atOnce', summary: 'Queues commands until EXEC.', run: multi },
   {
     name: 'EXEC',
     arity: 1,
     amidMulti: 'atOnce',
     isAlone: true,
-    summary: 'Carries out what was kept since MULTI, each command by itself.',
+    summary: 'Runs the queued commands, not atomically.',
     run: exec,
   },
-  { name: 'DISCARD', arity: 1, amidMulti: 'atOnce', summary: 'Forgets what was kept since MULTI.', run: discard },
+  { name: 'DISCARD', arity: 1, amidMulti: 'atOnce', summary: 'Discards the queued commands.', run: discard },
 ];
 
 const NOT_DONE = new Failure(
-  `ERR This command was not carried out: the answers to those before it are more than ${REPLY_BYTES_MAX} bytes.`,
+  `ERR This command was not executed: the preceding replies exceed ${REPLY_BYTES_MAX} bytes.`,
 );
 
 function multi({ session }: CommandCall): RespReply {
@@ -33,7 +33,7 @@ function discard({ session }: CommandCall): RespReply {
   return OK;
 }
 
-/** The receipt is the one that vouches for least. */
+/** Runs the queued commands and records the weakest of their receipts. */
 async function exec(call: CommandCall): Promise<RespReply> {
   const { session } = call;
   const { transaction } = session;

@@ -1,9 +1,9 @@
-/** What changes in the cluster, for all connections of one user: asked for once, while somebody wants to know. */
+/** Feed of key changes, shared by all connections of one user. It is open only while it has listeners. */
 import type { Client } from '../../../client/client.js';
 import type { KeyListener } from '../../../client/watch/key-listener.js';
 
 interface Following {
-  /** Resolves once every change is heard. */
+  /** Resolves once the feed is active. */
   readonly begun: Promise<void>;
   readonly stop: () => void;
 }
@@ -14,12 +14,12 @@ export class KeyNews {
 
   constructor(private readonly store: Pick<Client, 'followKeys'>) {}
 
-  /** Resolves once every change is heard from the nodes; `missed` is called after gaps alone. */
+  /** Resolves once the nodes report all changes. After that, listeners get `missed` only for real gaps. */
   get begun(): Promise<void> {
     return this.#following?.begun ?? Promise.resolve();
   }
 
-  /** Returns what ends it. */
+  /** Adds a listener and returns a function that removes it. */
   listen(listener: KeyListener): () => void {
     this.#following ??= this.#follow();
     this.#listeners.add(listener);

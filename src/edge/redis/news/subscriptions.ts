@@ -1,6 +1,6 @@
 /**
- * Keyspace notifications: `__keyspace@0__:KEY` tells what happened to a key, `__keyevent@0__:EVENT` to which key it happened.
- * There are two events, `set` and `del`; what expires is `del`.
+ * Keyspace notifications. `__keyspace@0__:KEY` carries the event name, and `__keyevent@0__:EVENT` carries the key. The
+ * only events are `set` and `del`; expiry is reported as `del`.
  */
 import type { KeyListener } from '../../../client/watch/key-listener.js';
 import { compareBallots, type Ballot } from '../../../core/register/ballot.js';
@@ -10,12 +10,12 @@ import { latin1OfKey } from '../rules/key-names.js';
 
 const KEYSPACE = '__keyspace@0__:';
 const KEYEVENT = '__keyevent@0__:';
-/** The channel by which a connection of RESP2 hears what another one is to forget. */
+/** The channel on which RESP2 clients receive cache invalidations. */
 export const INVALIDATE = '__redis__:invalidate';
-/** Keys whose last change is remembered, since each is told by several nodes. */
+/** Number of keys tracked for deduplication, which is needed because every replica reports each change. */
 const RECENT_MAX = 10_000;
 
-/** `pattern`: by which the channel was found; undefined: it was named. Texts have a character for each byte. */
+/** Delivers a message. `pattern` is set only for pattern subscriptions. Strings hold bytes as Latin-1. */
 type Message = (channel: string, payload: string, pattern: string | undefined) => void;
 
 export class Subscriptions implements Pick<KeyListener, 'changed'> {
@@ -25,7 +25,7 @@ export class Subscriptions implements Pick<KeyListener, 'changed'> {
 
   constructor(private readonly tell: Message) {}
 
-  /** Whether anything is ever told there. */
+  /** Whether Fulcrum can publish on this channel. */
   static isChannel(name: string): boolean {
     return [KEYSPACE, KEYEVENT, INVALIDATE].some((one) => name.startsWith(one));
   }

@@ -1,15 +1,15 @@
 /**
- * CLIENT TRACKING: tells a connection that caches what it has read when somebody changes it. A key is told again by every
- * node that takes the change in, so that a read which was early is not kept.
+ * CLIENT TRACKING: sends invalidations for client-side caches. Changes are deliberately not deduplicated across
+ * replicas, so a stale value read from a lagging replica is invalidated when that replica catches up.
  */
 import type { KeyListener } from '../../../client/watch/key-listener.js';
 import type { KeyChange } from '../../../core/watch/change-history.js';
 import { bytesOfKey } from '../rules/key-names.js';
 
-/** Keys that are remembered of a connection: with more, it is told to forget everything. */
+/** Maximum number of tracked keys per connection. Exceeding it invalidates the client's entire cache. */
 const READ_MAX = 100_000;
 
-/** null: every key. */
+/** Invalidates the given keys, or all keys if `keys` is null. */
 export type Invalidate = (keys: readonly Uint8Array[] | null) => void;
 
 export class Tracking implements KeyListener {
@@ -17,11 +17,11 @@ export class Tracking implements KeyListener {
 
   constructor(
     private readonly tell: Invalidate,
-    /** undefined: what the connection has read is what counts. */
+    /** Prefixes for BCAST mode. If omitted, the keys that the connection reads are tracked. */
     private readonly prefixes?: readonly string[],
   ) {}
 
-  /** Notes a key before it is asked for: what changes from then on makes the answer old. */
+  /** Tracks a key. Call this before reading the key, so that a concurrent write is not missed. */
   reads(key: string): void {
     if (this.prefixes !== undefined) return;
     if (this.#read.size >= READ_MAX) this.missed();

@@ -1,19 +1,19 @@
 /**
- * Cuts what arrives into commands, however it was split on its way. A command that came whole is not copied; what is still
- * incomplete is collected in a buffer that doubles, so that a slow sender costs no more than a fast one.
+ * Incremental RESP command parser. Commands that arrive in one chunk are parsed without copying. Partial commands
+ * accumulate in a buffer that doubles in size, so parsing takes linear time however the input is split.
  */
 import { inlineWords } from './inline-command.js';
 import { Words } from './words.js';
 
-/** What was sent is no RESP, or more than anybody may send: nothing behind it can be understood. */
+/** The input is not valid RESP or exceeds a limit. The rest of the stream cannot be parsed. */
 export class ProtocolError extends Error {}
 
 export interface ReaderLimits {
-  /** Words of one command. */
+  /** Maximum number of arguments per command, including its name. */
   readonly words: number;
-  /** Bytes of one word. */
+  /** Maximum size of one argument. */
   readonly wordBytes: number;
-  /** Bytes of one command. */
+  /** Maximum size of one command. */
   readonly commandBytes: number;
 }
 
@@ -23,7 +23,7 @@ const MINUS = 0x2d;
 const CR = 0x0d;
 const LF = 0x0a;
 const LINE_BREAK_BYTES = 2;
-/** Digits of a length. */
+/** Maximum number of digits in a length prefix. */
 const DIGITS_MAX = 12;
 const INLINE_BYTES_MAX = 16 * 1024;
 const COLLECTED_BYTES_MIN = 16 * 1024;
@@ -32,29 +32,29 @@ const NOTHING = Buffer.alloc(0);
 export class CommandReader {
   limits: ReaderLimits;
   #buffer: Buffer = NOTHING;
-  /** Where what was read ends. */
+  /** End offset of the received data. */
   #end = 0;
   #at = 0;
-  /** Where the command under way begins. */
+  /** Start offset of the command being parsed. */
   #from = 0;
-  /** Whether there may be room behind the end, which is nobody else's. */
+  /** Whether the reader allocated the buffer and may therefore append to it. */
   #isOwn = false;
   #places: number[] = [];
-  /** Words of it that are still to come; 0: the next command begins. */
+  /** Arguments remaining in the current command, or 0 between commands. */
   #left = 0;
-  /** Length of the word that comes next; -1: not known yet. */
+  /** Length of the next argument, or -1 if its header has not been parsed. */
   #length = -1;
 
   constructor(limits: ReaderLimits) {
     this.limits = limits;
   }
 
-  /** Bytes that no command was made of yet. */
+  /** Number of buffered bytes not yet returned as commands. */
   get held(): number {
     return this.#end - this.#from;
   }
 
-  /** Keeps `chunk` itself: nobody may change it any more. */
+  /** Adds input. The reader may retain `chunk`, so the caller must not modify it afterwards. */
   feed(chunk: Buffer): void {
     if (this.held === 0) {
       this.#buffer = chunk;
@@ -68,7 +68,7 @@ export class CommandReader {
     this.#end += chunk.length;
   }
 
-  /** The next command; undefined: more has to arrive first. Throws a {@link ProtocolError}. */
+  /** Returns the next command, or undefined if more input is needed. Throws {@link ProtocolError}. */
   next(): Words | undefined {
     while (this.#left === 0) {
       if (this.#at === this.#end) return undefined;
@@ -86,7 +86,7 @@ export class CommandReader {
     return words;
   }
 
-  /** Whether the next word was there. */
+  /** Parses the next argument. Returns false if it is incomplete. */
   #word(): boolean {
     if (this.#length < 0) {
       if (this.#at === this.#end) return false;
@@ -107,7 +107,7 @@ export class CommandReader {
     return true;
   }
 
-  /** The number in a line such as `$12`; undefined: its end has not arrived. */
+  /** Parses a length line such as `$12`. Returns undefined if the line is incomplete. */
   #number(): number | undefined {
     const buffer = this.#buffer;
     const start = this.#at + 1;
@@ -116,7 +116,7 @@ export class CommandReader {
     let number = 0;
     for (; at < this.#end && buffer[at] !== CR; at += 1) {
       const digit = buffer[at]! - 0x30;
-      if (digit < 0 || digit > 9 || at - start > DIGITS_MAX) throw new ProtocolError('a length that is no number');
+      if (digit < 0 || digit > 9 || at - start > DIGITS_MAX) throw new ProtocolError('length is not a number');
       number = number * 10 + digit;
     }
     if (at + LINE_BREAK_BYTES > this.#end) return undefined;
@@ -139,7 +139,7 @@ export class CommandReader {
     }
   }
 
-  /** Moves what is left into a buffer of its own. What commands were cut out of stays as it is. */
+  /** Copies the remaining input to a new buffer. The old one stays intact, because returned commands refer to it. */
   #collect(more: number): void {
     const { held } = this;
     const room = Buffer.allocUnsafeSlow(Math.max((held + more) * 2, COLLECTED_BYTES_MIN));
@@ -150,7 +150,7 @@ export class CommandReader {
     this.#moveTo(0);
   }
 
-  /** The command under way begins there now. */
+  /** Adjusts all offsets so that the current command starts at `from`. */
   #moveTo(from: number): void {
     const by = from - this.#from;
     for (let i = 0; i < this.#places.length; i += 1) this.#places[i]! += by;

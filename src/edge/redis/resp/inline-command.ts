@@ -1,9 +1,9 @@
-/** Commands as a person types them into a plain connection: words between spaces, in quotes where they hold any. */
+/** Parses inline commands, as typed over telnet: space-separated arguments with optional quotes. */
 
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', b: '\b', a: '\u0007' };
 const WORD = /"((?:[^"\\]|\\[^])*)"(?=\s|$)|'((?:[^'\\]|\\[^])*)'(?=\s|$)|([^\s"']\S*)/y;
 
-/** `line` in Latin-1, a character a byte; undefined: its quotes do not match. */
+/** Splits a Latin-1 line into arguments. Returns undefined if its quotes are unbalanced. */
 export function inlineWords(line: string): Buffer[] | undefined {
   const words: Buffer[] = [];
   for (let at = skipSpace(line, 0); at < line.length; at = skipSpace(line, WORD.lastIndex)) {

@@ -1,8 +1,8 @@
-/** Writes replies one behind the other into slabs that are sent as they are, so that a thousand answers are one write. */
+/** Encodes RESP replies into large buffers, so that many replies need only one socket write. */
 import { Failure, Fields, Push, Several, Status, type Protocol, type RespReply } from './reply.js';
 
 const SLAB_BYTES = 64 * 1024;
-/** What goes before and behind a bulk string. */
+/** Space reserved for a bulk string's length prefix and line endings. */
 const FRAME_BYTES = 24;
 const DOLLAR = 0x24;
 const COLON = 0x3a;
@@ -11,16 +11,16 @@ const LF = 0x0a;
 
 export class ReplyWriter {
   #slab = Buffer.allocUnsafeSlow(SLAB_BYTES);
-  /** Where what was not taken yet begins. */
+  /** Start offset of the data that `take` has not returned yet. */
   #from = 0;
   #at = 0;
 
-  /** Bytes that were written and not taken. */
+  /** Number of bytes written since the last `take`. */
   get length(): number {
     return this.#at - this.#from;
   }
 
-  /** What was written since it was last taken. Nothing is ever written over it. */
+  /** Returns the bytes written since the last call. The writer never reuses that memory. */
   take(): Buffer {
     const taken = this.#slab.subarray(this.#from, this.#at);
     this.#from = this.#at;
@@ -84,7 +84,7 @@ export class ReplyWriter {
     slab[this.#at++] = LF;
   }
 
-  /** Messages may name keys, and those may be any text. */
+  /** Writes an error as UTF-8, because its message may contain a key. */
   #error({ message }: Failure): void {
     const bytes = Buffer.from(`-${message}\r\n`);
     this.#reserve(bytes.length);

@@ -1,8 +1,6 @@
-/** What a command answers, as data. */
+/** RESP reply types, independent of the protocol version. */
 
-/**
- * null: there is no value. Numbers are whole ones. A text is a bulk string, as bytes are; {@link Status} is a simple one.
- */
+/** A reply. Numbers must be integers. Strings and bytes are sent as bulk strings, and null means no value. */
 export type RespReply =
   | null
   | number
@@ -16,31 +14,31 @@ export type RespReply =
   | Several
   | readonly RespReply[];
 
-/** A word such as OK. */
+/** A RESP simple string, such as OK. */
 export class Status {
   constructor(readonly text: string) {}
 }
 
 export const OK = new Status('OK');
 
-/** An error: a code word in capitals, and what is the matter, on one line. */
+/** A RESP error: an upper-case code and a message, on one line. */
 export class Failure extends Error {
   constructor(line: string) {
     super(line.replaceAll(/[\r\n]+/g, ' '));
   }
 }
 
-/** Names and what belongs to them: a map in RESP3, and in RESP2 a list in which they take turns. */
+/** Name-value pairs: a map in RESP3, a flat array in RESP2. */
 export class Fields {
   constructor(readonly entries: readonly (readonly [string, RespReply])[]) {}
 }
 
-/** What nobody has asked for just now: a list in RESP2. */
+/** An unsolicited message: a push in RESP3, an array in RESP2. */
 export class Push {
   constructor(readonly parts: readonly RespReply[]) {}
 }
 
-/** Answers to one command that stand one behind the other. */
+/** Several top-level replies to one command, as for SUBSCRIBE. */
 export class Several {
   constructor(readonly replies: readonly RespReply[]) {}
 }

@@ -1,7 +1,7 @@
-/** One command as it was sent: a list of words, each cut out of what was read only when somebody asks for it. */
+/** A command's name and arguments, decoded on demand from the receive buffer. */
 export class Words {
   readonly #bytes: Buffer;
-  /** Where each word begins and ends, one after the other. */
+  /** Start and end offsets of the arguments, as consecutive pairs. */
   readonly #places: readonly number[];
 
   constructor(bytes: Buffer, places: readonly number[]) {
@@ -9,7 +9,7 @@ export class Words {
     this.#places = places;
   }
 
-  /** A command of these texts, as a test or an inline command has them. */
+  /** Builds a command from separate arguments, for inline commands and tests. */
   static of(words: readonly (string | Uint8Array)[]): Words {
     const parts = words.map((word) => Buffer.from(word));
     const places: number[] = [];
@@ -25,12 +25,12 @@ export class Words {
     return this.#places.length / 2;
   }
 
-  /** Length of all words, and of what stands between them. */
+  /** Total length of the arguments and the framing between them. */
   get bytesInAll(): number {
     return this.#places.at(-1)! - this.#places[0]!;
   }
 
-  /** Whether a word is exactly this. */
+  /** Whether the argument at `index` equals `word` byte for byte. */
   is(index: number, word: Uint8Array): boolean {
     const from = this.#places[index * 2]!;
     if (this.#places[index * 2 + 1]! - from !== word.length) return false;
@@ -38,17 +38,17 @@ export class Words {
     return true;
   }
 
-  /** A view of what was read: whoever keeps it copies it. */
+  /** Returns a view into the receive buffer. Copy it before storing it. */
   bytes(index: number): Buffer {
     return this.#bytes.subarray(this.#places[index * 2], this.#places[index * 2 + 1]);
   }
 
-  /** What is no UTF-8 in it becomes U+FFFD. */
+  /** Decodes an argument as UTF-8, replacing invalid bytes with U+FFFD. */
   text(index: number): string {
     return this.#bytes.toString('utf8', this.#places[index * 2], this.#places[index * 2 + 1]);
   }
 
-  /** A word that is a name or an option, whose case does not matter. */
+  /** Returns an argument in upper case, for case-insensitive command and option names. */
   name(index: number): string {
     return this.#bytes.toString('latin1', this.#places[index * 2], this.#places[index * 2 + 1]).toUpperCase();
   }

@@ -1,18 +1,18 @@
-/** When a value is to be gone, and whether it may be told so. Times are in milliseconds of the wall clock. */
+/** Parses and evaluates Redis expiry options. Times are in Unix milliseconds. */
 import { isTtl } from '../../../core/limits.js';
 import { Failure } from '../resp/reply.js';
 import { countIn } from './numbers.js';
 
-/** `never`: it stays. `keep`: as the value before would have been. */
+/** The expiry of a new value. `never` removes any TTL, and `keep` retains the previous value's expiry. */
 export type NewExpiry = 'never' | 'keep' | { readonly atMs: number };
 
 export interface ExpiryUnit {
   readonly ms: number;
-  /** Whether time counts from 1970 on, and not from now on. */
+  /** Whether the amount is a Unix timestamp rather than a duration. */
   readonly isAbsolute: boolean;
 }
 
-/** Units by the option of SET and GETEX that names them. */
+/** Units by SET and GETEX option name. */
 export const EXPIRY_UNITS: ReadonlyMap<string, ExpiryUnit> = new Map([
   ['EX', { ms: 1_000, isAbsolute: false }],
   ['PX', { ms: 1, isAbsolute: false }],
@@ -20,25 +20,25 @@ export const EXPIRY_UNITS: ReadonlyMap<string, ExpiryUnit> = new Map([
   ['PXAT', { ms: 1, isAbsolute: true }],
 ]);
 
-/** The expiry that an option asks for, which must lie ahead. Throws what Redis answers. */
+/** Parses the argument of an expiry option. Throws the Redis error unless it is a positive integer. */
 export function expiryAsked(text: string, unit: ExpiryUnit, nowMs: number, command: string): { readonly atMs: number } {
   const amount = countIn(text);
   if (amount <= 0) throw invalidTime(command);
   return { atMs: timeOf(amount, unit, nowMs, command) };
 }
 
-/** Throws what Redis answers where the time is beyond all others. */
+/** Converts an amount to an expiry time. Throws the Redis error if the time is out of range. */
 export function timeOf(amount: number, { ms, isAbsolute }: ExpiryUnit, nowMs: number, command: string): number {
   const atMs = amount * ms + (isAbsolute ? 0 : nowMs);
   if (Number.isSafeInteger(atMs) && isTtl(Math.max(0, Math.ceil(atMs - nowMs)))) return atMs;
   throw invalidTime(command);
 }
 
-/** What EXPIRE and its like may be told to look at first. */
+/** Conditions accepted by EXPIRE and its variants. */
 const EXPIRY_CONDITIONS = ['NX', 'XX', 'GT', 'LT'] as const;
 type ExpiryCondition = (typeof EXPIRY_CONDITIONS)[number];
 
-/** Throws what Redis answers to options that contradict each other. */
+/** Parses EXPIRE conditions. Throws the Redis error for unknown or incompatible options. */
 export function conditionsIn(names: readonly string[]): ReadonlySet<ExpiryCondition> {
   const given = new Set<ExpiryCondition>();
   for (const name of names) {
@@ -53,7 +53,7 @@ export function conditionsIn(names: readonly string[]): ReadonlySet<ExpiryCondit
   return given;
 }
 
-/** Whether a value that is gone at `nowAtMs` may be told to be gone at `atMs`; what is never gone counts as the latest. */
+/** Whether the conditions allow changing the expiry from `nowAtMs` to `atMs`. No expiry counts as infinity. */
 export function mayExpireAt(
   atMs: number,
   nowAtMs: number | undefined,

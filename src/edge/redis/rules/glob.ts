@@ -1,6 +1,6 @@
-/** Patterns of SCAN and KEYS: `*`, `?`, `[a-c]`, `[^a]`, and a backslash before what is meant as it is. */
+/** Redis glob patterns: `*`, `?`, `[a-c]`, `[^a]` and backslash escapes. */
 
-/** Whether a text matches, in time that grows with their lengths and no faster: only the last `*` is ever tried again. */
+/** Matches a text against a pattern. Backtracks only to the last `*`, which avoids exponential running time. */
 export function matchesGlob(pattern: string, text: string): boolean {
   let [at, from] = [0, 0];
   let [starAt, starFrom] = [-1, 0];
@@ -24,7 +24,7 @@ export function matchesGlob(pattern: string, text: string): boolean {
   return at === pattern.length;
 }
 
-/** What every match begins with. */
+/** Returns the part of the pattern before its first wildcard, unescaped. */
 export function literalPrefix(pattern: string): string {
   let prefix = '';
   for (let at = 0; at < pattern.length; at += 1) {
@@ -35,7 +35,7 @@ export function literalPrefix(pattern: string): string {
   return prefix;
 }
 
-/** Where the pattern goes on when what stands at `at` matches the character; -1: it does not. */
+/** Matches one character against the pattern element at `at`. Returns the next pattern index, or -1 on a mismatch. */
 function oneEnd(pattern: string, at: number, code: number): number {
   const first = pattern[at]!;
   if (first === '?') return at + 1;
@@ -45,7 +45,7 @@ function oneEnd(pattern: string, at: number, code: number): number {
   return pattern.charCodeAt(literal) === code ? literal + 1 : -1;
 }
 
-/** The end of a set; one that is never closed ends with the pattern, as in Redis. */
+/** Matches a character class and returns the next index, or -1. As in Redis, the closing bracket is optional. */
 function setEnd(pattern: string, start: number, code: number): number {
   const isNegated = pattern[start] === '^';
   let at = isNegated ? start + 1 : start;

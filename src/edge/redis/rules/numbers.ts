@@ -1,4 +1,4 @@
-/** Numbers as Redis reads and writes them: whole ones of 64 bits, and decimal ones. */
+/** Parses and formats 64-bit integers and floating-point numbers in Redis syntax. */
 import { Failure } from '../resp/reply.js';
 
 export const NOT_WHOLE = new Failure('ERR value is not an integer or out of range');
@@ -6,10 +6,10 @@ export const NOT_A_NUMBER = new Failure('ERR value is not a valid float');
 
 const WHOLE = /^(0|-?[1-9]\d{0,18})$/;
 const DECIMAL = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
-/** Digits that a decimal number has for certain. */
+/** Number of significant decimal digits that a double always preserves. */
 const PRECISION = 15;
 
-/** undefined: it is none of 64 bits. */
+/** Parses a signed 64-bit integer. Returns undefined if the text is invalid or out of range. */
 export function wholeIn(text: string): bigint | undefined {
   if (!WHOLE.test(text)) return undefined;
   const number = BigInt(text);
@@ -20,7 +20,7 @@ export function isOf64Bits(number: bigint): boolean {
   return BigInt.asIntN(64, number) === number;
 }
 
-/** One that a length, a time or a place may be. Throws what Redis answers. */
+/** Parses a length, time or offset. Throws the Redis error unless it is a safe integer. */
 export function countIn(text: string): number {
   const number = Number(wholeIn(text) ?? NaN);
   if (Number.isSafeInteger(number)) return number;
@@ -32,7 +32,7 @@ export function decimalIn(text: string): number | undefined {
   return DECIMAL.test(text) ? Number(text) : undefined;
 }
 
-/** The number without an exponent and without zeros at the end. */
+/** Formats a number without an exponent or trailing zeros. */
 export function decimalText(number: number): string {
   const shortest = String(number);
   if (!shortest.includes('e')) return shortest;
@@ -42,7 +42,7 @@ export function decimalText(number: number): string {
   return `${number < 0 ? '-' : ''}0.${zeros}${mantissa.replace('.', '')}`;
 }
 
-/** The sum without what binary fractions add to it: 0.1 and 0.2 are 0.3. */
+/** Adds two numbers and removes the binary rounding error, so that 0.1 + 0.2 is 0.3. */
 export function decimalSum(a: number, b: number): number {
   const sum = a + b;
   const rounded = Number(sum.toPrecision(PRECISION));

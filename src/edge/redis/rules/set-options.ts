@@ -1,12 +1,12 @@
-/** What stands behind the key and the value of a SET. */
+/** Parses the options of SET. */
 import { Failure } from '../resp/reply.js';
 import type { Words } from '../resp/words.js';
 import { EXPIRY_UNITS, expiryAsked, type ExpiryUnit, type NewExpiry } from './expiry-rules.js';
 
 export interface SetOptions {
-  /** `absent`: NX. `present`: XX. Bytes: IFEQ. */
+  /** `absent` for NX, `present` for XX, or the expected value for IFEQ. */
   readonly condition: 'absent' | 'present' | Uint8Array | undefined;
-  /** The value before is to be answered. */
+  /** Whether to return the previous value (the GET option). */
   readonly get: boolean;
   readonly expiry: NewExpiry;
 }
@@ -15,7 +15,7 @@ const PLAIN: SetOptions = { condition: undefined, get: false, expiry: 'never' };
 
 export const SYNTAX = new Failure('ERR syntax error');
 
-/** `nowMs`: by the wall clock. Throws what Redis answers. */
+/** Parses the options, resolving TTLs against the Unix time `nowMs`. Throws the Redis error if they are invalid. */
 export function setOptionsIn(words: Words, nowMs: number): SetOptions {
   if (words.count === 3) return PLAIN;
   let { condition, get, expiry } = PLAIN;

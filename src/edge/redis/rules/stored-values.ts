@@ -1,11 +1,11 @@
 /**
- * What the SDK and Redis make of each other's values. Redis writes bytes; it reads texts as their UTF-8, numbers as their
- * digits, and everything else as the JSON that the gateway and `fulcrum export` write.
+ * Converts SDK values to bytes for Redis clients: strings as UTF-8, numbers as decimal text, and other values as the
+ * JSON used by the gateway and `fulcrum export`. Redis clients always write bytes.
  */
 import { toJson } from '../../../core/json-value.js';
 import { Failure } from '../resp/reply.js';
 
-/** The bytes that Redis' clients see of a value that the SDK has read. */
+/** Returns a stored value as Redis clients see it. */
 export function bytesOfValue(value: unknown): Uint8Array {
   if (value instanceof Uint8Array) return value;
   return Buffer.from(typeof value === 'string' ? value : JSON.stringify(toJson(value)));
@@ -13,10 +13,10 @@ export function bytesOfValue(value: unknown): Uint8Array {
 
 export const WRONG_TYPE = new Failure(
   'WRONGTYPE This key holds an object or a list that the SDK stored, which cannot be changed as bytes. Nothing was done. ' +
-    'Read it with GET, and SET it whole.',
+    'Read it with GET and replace it with SET.',
 );
 
-/** The same of a value that is to be changed as bytes; undefined: that would make nonsense of it. */
+/** Returns a value's bytes for editing, or undefined for a structured value that byte edits would corrupt. */
 export function changeableBytes(value: unknown): Uint8Array | undefined {
   const isPlain = value instanceof Uint8Array || typeof value === 'string';
   return isPlain || typeof value === 'number' || typeof value === 'bigint' ? bytesOfValue(value) : undefined;

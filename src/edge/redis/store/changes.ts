@@ -1,6 +1,6 @@
 /**
- * Changes that depend on what is there: read, apply, compare-and-set, again where others came in between. Each takes effect
- * once: where nobody can tell whether a write happened, the cluster is asked what became of it before anything is repeated.
+ * Atomic read-modify-write: reads a key, applies edits, writes with compare-and-set, and retries on conflict. A write
+ * with an unknown outcome is resolved before any retry, so each edit takes effect exactly once.
  */
 import type { Client } from '../../../client/client.js';
 import { TOTAL_TIMEOUT_MS } from '../../../core/defaults.js';
@@ -13,13 +13,13 @@ import type { RespReply } from '../resp/reply.js';
 import { resolveLost, pauseAfter, type FoundWrite } from './lost-answers.js';
 import { patiently } from './patience.js';
 
-/** A value as the SDK reads it, and when it is gone, in milliseconds of the wall clock. */
+/** A decoded value and its expiry time in Unix milliseconds. */
 export interface ExpiringValue {
   readonly value: unknown;
   readonly expiresAtMs: number | undefined;
 }
 
-/** What a command makes of what is there; null: there is no value. `next` is `held` itself where nothing changes. */
+/** Computes a command's reply and the next value (null if absent). Returning `held` as `next` skips the write. */
 export type Edit = (
   held: ExpiringValue | null,
   nowMs: number,
@@ -36,7 +36,7 @@ export interface WaitingEdit {
   readonly reject: (error: unknown) => void;
 }
 
-/** What a key is known to have held. */
+/** A key's last known value and version. */
 export interface KnownValue {
   readonly held: ExpiringValue | null;
   readonly version: string;
@@ -52,14 +52,14 @@ interface ChangePlan {
   readonly key: string;
   readonly level: Exclude<Level, 'ONE'>;
   readonly waiting: readonly WaitingEdit[];
-  /** Saves the read, where it is still so. */
+  /** The expected current value. If it is correct, no read is needed. */
   readonly known: KnownValue | undefined;
 }
 
-/** Nothing was written. */
+/** Errors after which nothing was written and the edits are retried. */
 const AGAIN: readonly ErrorCode[] = ['CONDITION_FAILED', 'TOO_OLD'];
 
-/** Answers everybody who waits, and never rejects. Resolves to what the key holds then, where that is known. */
+/** Applies the edits and settles their promises. Resolves to the resulting value, or undefined on failure. */
 export async function applyChanges(parts: ChangeParts, plan: ChangePlan): Promise<KnownValue | undefined> {
   try {
     return await new Changes(parts, plan).run();
@@ -92,7 +92,7 @@ class Changes {
     }
   }
 
-  /** undefined: it is not so, or, where no read says so, not certain. */
+  /** Makes one attempt. Returns undefined on a conflict, or if nothing changed and no read confirmed the value. */
   async #try(standing: KnownValue, read?: Receipt): Promise<KnownValue | undefined> {
     const nowMs = this.#nowMs();
     const { answers, held } = applied(this.plan.waiting, standing.held, nowMs);
@@ -105,7 +105,7 @@ class Changes {
       if (answer instanceof Error) reject(answer);
       else resolve({ reply: answer.reply, receipt: written.receipt! });
     });
-    // What was deleted has a version too, but no value that it could be compared by.
+    // A deleted key has a version, but the next compare-and-set must expect `absent`.
     return { held, version: held === null ? 'absent' : written.version! };
   }
 
@@ -115,7 +115,7 @@ class Changes {
     return patiently(clock, () => store.get(key, { level, timeoutMs: this.#leftMs() }));
   }
 
-  /** undefined: nothing was written, since something else is there. */
+  /** Writes with compare-and-set. Returns undefined if the write was not applied. */
   async #write(
     { held: before, version: expect }: KnownValue,
     next: ExpiringValue | null,
@@ -140,7 +140,7 @@ class Changes {
   #leftMs(): number {
     const leftMs = this.#deadlineMs - this.parts.clock.monotonicMs();
     if (leftMs > 0) return leftMs;
-    const message = `the change of ${JSON.stringify(this.plan.key)} did not get through in time. Nothing was written; try it again`;
+    const message = `the update of ${JSON.stringify(this.plan.key)} timed out. Nothing was written; try it again`;
     throw refusedForNow('TIMEOUT', message);
   }
 
@@ -149,7 +149,7 @@ class Changes {
   }
 }
 
-/** Applies each change to what the one before has left; one that is refused leaves everything as it was. */
+/** Applies the edits in order. An edit that throws leaves the value unchanged. */
 function applied(
   waiting: readonly WaitingEdit[],
   first: ExpiringValue | null,

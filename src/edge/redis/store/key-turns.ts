@@ -1,7 +1,7 @@
 /**
- * Whatever is done to one key through one client, one turn after the other, so that commands take effect in the order in
- * which they came. What waits for the same turn shares it: reads share an answer, of several SETs only the last is sent,
- * and changes are applied one after the other and written once. So a key that everybody wants costs no more than others.
+ * Per-key queues that apply a user's commands in arrival order. Adjacent commands of the same kind form a batch: reads
+ * share one result, only the last SET is sent, and read-modify-write edits are combined into one write. This keeps the
+ * number of cluster requests for a hot key low.
  */
 import type { Client } from '../../../client/client.js';
 import type { GetResult, MutateResult } from '../../../client/results.js';
@@ -14,7 +14,7 @@ import { resolveLost } from './lost-answers.js';
 import { patiently } from './patience.js';
 import { applyChanges, type Answered, type Edit, type KnownValue, type WaitingEdit } from './changes.js';
 
-/** What the door uses of a client. */
+/** The part of the SDK client that the Redis endpoint uses. */
 export type KeyStore = Pick<
   Client,
   | 'own'
@@ -36,7 +36,7 @@ interface TurnParts {
   readonly random: Random;
 }
 
-/** undefined: the one of the client. */
+/** A consistency level, or undefined for the client's default. */
 type Asked = Level | undefined;
 
 interface Put {
@@ -44,20 +44,20 @@ interface Put {
   readonly ttlMs: number | undefined;
 }
 
-/** What a GET is told. */
+/** Result of a GET. */
 export type KeyRead = Pick<GetResult, 'found' | 'value' | 'receipt'>;
 
-/** What a SET is told. */
+/** Result of a SET. */
 type Written = Pick<MutateResult, 'receipt'>;
 
 class Turn {
-  /** What its own kind gives. */
+  /** The batch's result. Its type depends on `kind`. */
   done!: Promise<unknown>;
-  /** Whether others of its kind and level may still join in. */
+  /** Whether more commands of the same kind and level may join the batch. */
   isOpen = true;
-  /** What a `put` sends. */
+  /** The value that a `put` batch writes. */
   put: Put | undefined;
-  /** What a `change` applies. */
+  /** The edits that a `change` batch applies. */
   waiting: WaitingEdit[] = NOBODY;
 
   constructor(
@@ -73,11 +73,11 @@ class Turn {
 const NOBODY: WaitingEdit[] = [];
 
 export class KeyTurns {
-  /** The last turn of every key that has one. */
+  /** The last batch in each key's queue. */
   readonly #last = new Map<string, Turn>();
-  /** What others than the node of this process have written for us. */
+  /** Recently written keys whose write may not have reached the in-process node yet. */
   readonly #elsewhere: RecentKeys;
-  /** Reads that began in this turn of the event loop: they are sent at its end. */
+  /** Read batches started in this event loop iteration. They are sent when it ends. */
   #unsent: Turn[] = [];
 
   constructor(private readonly parts: TurnParts) {
@@ -94,7 +94,7 @@ export class KeyTurns {
     });
   }
 
-  /** What a read gives at once, from this process; undefined: it has to ask, or to wait for its turn. */
+  /** Reads synchronously from the near cache or the in-process node. Returns undefined if `read` is needed instead. */
   held(key: string, level: Asked): KeyRead | undefined {
     if (this.#last.has(key) || this.#elsewhere.has(key)) return undefined;
     const { store } = this.parts;
@@ -115,7 +115,7 @@ export class KeyTurns {
     });
   }
 
-  /** `existed`: where the write itself does not look, what a read just before it found. */
+  /** Deletes a key. A last-writer-wins delete cannot report `existed`, so it is preceded by a read. */
   delete(key: string, level: Asked): Promise<MutateResult> {
     const turn = new Turn('delete', level);
     turn.isOpen = false;
@@ -125,8 +125,8 @@ export class KeyTurns {
   }
 
   /**
-   * Decided by a majority in every policy, so that it is at QUORUM where less was asked for. `guess`: what the key holds
-   * most often when this change is asked for, which saves the read then.
+   * Queues a read-modify-write. It needs consensus under every policy, so the level is at least QUORUM. `guess` is the
+   * key's likely current value; a correct guess saves a read.
    */
   change(key: string, change: Edit, asked: Asked, guess?: KnownValue): Promise<Answered> {
     const level = asked === 'ALL' ? 'ALL' : 'QUORUM';
@@ -147,7 +147,7 @@ export class KeyTurns {
     });
   }
 
-  /** Begins at once where nobody is before. */
+  /** Appends a batch to the key's queue, starting it immediately if the queue is empty. */
   #take<T>(key: string, turn: Turn, before: Turn | undefined, begin: () => Promise<T>): Promise<T> {
     this.#last.set(key, turn);
     const done = before === undefined ? begin() : before.done.then(begin, begin);
@@ -160,7 +160,7 @@ export class KeyTurns {
     return done;
   }
 
-  /** The node of this process answers alone what is asked at ONE, and may not have yet what a majority without it has. */
+  /** Records writes that bypassed the in-process node, because a local read at ONE could miss them. */
   #noteWhere(key: string, written: Partial<Written> | undefined): void {
     const { own } = this.parts.store;
     if (own === undefined) return;
@@ -176,7 +176,7 @@ export class KeyTurns {
   #read(key: string, asked: Asked): Promise<GetResult> {
     const { store } = this.parts;
     const level = this.#levelToRead(key, asked);
-    // Who names a level asks the cluster.
+    // An explicit level bypasses the near cache.
     if (level === undefined && store.nearCache !== undefined) return store.nearCache.get(key);
     return store.get(key, { level });
   }
@@ -186,10 +186,7 @@ export class KeyTurns {
     return patiently(clock, () => store.put(key, value, ttlMs === undefined ? { level } : { level, ttlMs }));
   }
 
-  /**
-   * Puts again, once it is certain that the first one was not carried out: it could take the place of what came after
-   * it.
-   */
+  /** Retries a put only if it was definitely not applied. A duplicate could overwrite a later write. */
   async #putAgain(key: string, put: Put, level: Asked, error: unknown): Promise<Written> {
     const found = await resolveLost(this.parts, key, error);
     return found?.receipt === undefined ? this.#put(key, put, level) : { receipt: found.receipt };
@@ -205,8 +202,8 @@ export class KeyTurns {
   }
 
   /**
-   * Closes the turn at the end of that of the event loop. Until then nothing was sent: what joins in asks no earlier
-   * than it came.
+   * Closes a read batch at the end of this event loop iteration, when its request is sent. A read that joined after
+   * that could receive a stale result.
    */
   #closeWhenSent(turn: Turn): void {
     if (this.#unsent.push(turn) > 1) return;

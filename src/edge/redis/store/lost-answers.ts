@@ -1,4 +1,4 @@
-/** What became of writes whose answers were lost: asked of the cluster before anything is sent again. */
+/** Determines whether a write with an unknown outcome was applied, so that it can be retried safely. */
 import type { Client } from '../../../client/client.js';
 import { TOTAL_TIMEOUT_MS } from '../../../core/defaults.js';
 import { FulcrumError } from '../../../core/errors.js';
@@ -12,7 +12,7 @@ interface AskingParts {
   readonly random: Random;
 }
 
-/** `receipt`: of the look at the key that found it. */
+/** A write confirmed as applied. For a resolved write, `receipt` belongs to the read that found it. */
 export interface FoundWrite {
   readonly version: string | undefined;
   readonly receipt: Receipt | undefined;
@@ -20,17 +20,20 @@ export interface FoundWrite {
 
 const PAUSE_MIN_MS = 2;
 const PAUSE_MAX_MS = 500;
-/** A node that was killed is noticed long before. */
+/** Time limit for resolving an outcome, well above the time needed to detect a failed node. */
 const PATIENCE_MS = 2 * TOTAL_TIMEOUT_MS;
 
-/** undefined: the write was not applied, and never will be. Throws `error` where it is no lost answer, or nobody can tell. */
+/**
+ * Returns the write if it was applied, or undefined if it never will be. Rethrows `error` if it is not OUTCOME_UNKNOWN
+ * or the outcome cannot be determined in time.
+ */
 export async function resolveLost(parts: AskingParts, key: string, error: unknown): Promise<FoundWrite | undefined> {
   if (!(error instanceof FulcrumError) || error.code !== 'OUTCOME_UNKNOWN' || error.operation === undefined)
     throw error;
   const { clock, store } = parts;
   const untilMs = clock.monotonicMs() + PATIENCE_MS;
   for (let attempt = 0; clock.monotonicMs() < untilMs; attempt += 1) {
-    // A replica that is gone just now may still have taken a write at ONE: it is asked for again.
+    // Keep trying: a replica that is unreachable at the moment may have accepted a write at ONE.
     const found = await store.resolve(key, error.operation).catch(() => undefined);
     if (found?.outcome === 'applied') return found;
     if (found?.outcome === 'notApplied') return undefined;
@@ -39,7 +42,7 @@ export async function resolveLost(parts: AskingParts, key: string, error: unknow
   throw error;
 }
 
-/** Full jitter under a bound that doubles. */
+/** Waits using exponential backoff with full jitter. */
 export function pauseAfter({ clock, random }: Pick<AskingParts, 'clock' | 'random'>, attempt: number): Promise<void> {
   const boundMs = Math.min(PAUSE_MAX_MS, PAUSE_MIN_MS * 2 ** attempt);
   return new Promise((resolve) => void clock.setTimer(random.unit() * boundMs, resolve));

@@ -1,13 +1,13 @@
-/** Clients of Redis do not ask again by themselves: what is refused for a moment is sent again when that is over. */
+/** Retries transient errors on behalf of Redis clients, which do not retry error replies. */
 import { TOTAL_TIMEOUT_MS } from '../../../core/defaults.js';
 import { FulcrumError, type ErrorCode } from '../../../core/errors.js';
 import type { Clock } from '../../../ports/clock.js';
 
-/** Nothing was done, and the same is taken a little later. */
+/** Errors after which nothing was applied and a retry is likely to succeed. */
 const FOR_A_MOMENT: readonly ErrorCode[] = ['CIRCUIT_OPEN', 'OVERLOADED', 'THROTTLED', 'TIMEOUT'];
 const MOMENT_MS = 50;
 
-/** Calls again after a refusal for a moment, within what a call takes at most. */
+/** Runs `call`, retrying transient errors for up to `TOTAL_TIMEOUT_MS`. */
 export function patiently<T>(clock: Clock, call: () => Promise<T>): Promise<T> {
   return call().catch((error: unknown) => again(clock, call, error));
 }

@@ -1,10 +1,10 @@
-/** Keys that are remembered for a second: by then every node that can be reached has what was written to them. */
+/** A set whose keys expire after one second, long enough for a write to arrive at every reachable replica. */
 import { SUSPECT_AFTER_MS } from '../../../core/defaults.js';
 import type { Clock } from '../../../ports/clock.js';
 
 export class RecentKeys {
   readonly #clock: Clock;
-  /** Until when, on the monotonic clock; in the order in which they are forgotten. */
+  /** Monotonic expiry time per key, earliest first. */
   readonly #untilMs = new Map<string, number>();
 
   constructor(clock: Clock) {
