@@ -1,4 +1,4 @@
-/** A running cluster of node processes on loopback, held by the process that started it. */
+/** Controls a running cluster of node processes on loopback, from the process that started it. */
 import { rm } from 'node:fs/promises';
 import { invalidArgument } from '../src/core/errors.js';
 import {
@@ -34,39 +34,52 @@ import {
   type Topology,
 } from '../src/core/cluster-file/topology.js';
 
-/** Time for a node to finish what it has under way once others have its keys. */
+/** How long a decommissioned node may take to finish its in-flight requests and exit. */
 const LEAVE_TIMEOUT_MS = 10_000;
 
+/** A snapshot of one node of a {@link LocalCluster}. */
 export interface ClusterNode {
   readonly id: string;
-  /** host:port at which clients reach the gRPC server. */
+  /** The host:port at which clients reach the node's gRPC server. */
   readonly address: string;
-  /** host:port of /healthz, /readyz and /metrics. */
+  /** The host:port that serves /healthz, /readyz and /metrics. */
   readonly http: string;
-  /** The running process, or the last one. */
+  /** ID of the node's process, or of its last process if the node is down. */
   readonly pid: number;
-  /** Absolute; holds the data and node.log. */
+  /** Absolute path of the folder that holds the node's data and node.log. */
   readonly folder: string;
   readonly running: boolean;
 }
 
-/** What a cluster is made of once its processes run. */
+/** The processes and resources of a started cluster. */
 export interface Launched extends StartedCluster {
   readonly janitor: Janitor;
-  /** What clients show. */
+  /** Credentials that clients present to the nodes. */
   readonly credentials: Credentials;
 }
 
+/**
+ * A running local cluster, returned by {@link startCluster}. Call {@link stop} when done, or use `await using`.
+ *
+ * @example
+ * ```ts
+ * await using cluster = await startCluster();
+ * const id = await cluster.add(); // n4
+ * await cluster.kill('n1');
+ * await cluster.restart('n1');
+ * await cluster.remove(id);
+ * ```
+ */
 export class LocalCluster implements AsyncDisposable {
-  /** cluster.json of this cluster: what the command takes as --cluster. */
+  /** Path of this cluster's cluster.json. Pass it to the `fulcrum` command as `--cluster`. */
   readonly file: string;
   #cluster: ClusterFile;
   readonly #janitor: Janitor;
-  /** What clients show to the nodes. */
+  /** Credentials that clients present to the nodes. */
   readonly credentials: Credentials;
   readonly #children: Map<string, NodeChild>;
   readonly #clients = new Set<Client>();
-  /** Each node's start that is under way, or was the last. Two processes would fight for the folder. */
+  /** The latest start of each node. Starts are serialized because two processes cannot share a data folder. */
   readonly #starts = new Map<string, Promise<void>>();
   /** Removed nodes keep their folders, so a new node must not take one of their names. */
   readonly #removed: NodeTopology[] = [];
@@ -74,7 +87,7 @@ export class LocalCluster implements AsyncDisposable {
   #admin: Promise<Admin> | undefined;
   #stopped: Promise<void> | undefined;
 
-  /** Made by {@link startCluster}. */
+  /** Use {@link startCluster} to create a cluster. */
   constructor({ cluster, children, janitor, credentials }: Launched) {
     this.file = cluster.file;
     this.#cluster = cluster;
@@ -92,7 +105,7 @@ export class LocalCluster implements AsyncDisposable {
     return this.#cluster.topology.name;
   }
 
-  /** The nodes as they are at this moment: a restarted one has another pid. */
+  /** A snapshot of the nodes. Read it again after a restart, which changes the node's pid. */
   get nodes(): readonly ClusterNode[] {
     return [...this.#children.values()].map(({ node, pid, folder, exit }) => ({
       id: node.id,
@@ -104,12 +117,16 @@ export class LocalCluster implements AsyncDisposable {
     }));
   }
 
-  /** host:port of every node, for {@link connect} and for clients in other languages. */
+  /** The gRPC host:port of every node, for {@link connect} and for clients in other languages. */
   get addresses(): readonly string[] {
     return this.#cluster.topology.nodes.map(clientAddress);
   }
 
-  /** A client of this cluster, by default of all of its nodes; closed by {@link stop} if it is still open then. */
+  /**
+   * Connects a client, by default to all nodes and with the cluster's credentials. {@link stop} closes the client.
+   *
+   * @throws FulcrumError `INVALID_ARGUMENT` if an option is invalid; `UNAVAILABLE` if no node can be reached.
+   */
   async connect(options: ConnectOptions = {}): Promise<Client> {
     const tls = options.tls ?? this.tls;
     const client = await connect({ ...this.credentials, nodes: this.addresses, ...options, tls });
@@ -117,30 +134,34 @@ export class LocalCluster implements AsyncDisposable {
     return client;
   }
 
-  /** For operators: what the nodes say of themselves, the policy, the conflict ledger. Closed by {@link stop}. */
+  /** Returns a shared admin client for node status, policy, membership and users. {@link stop} closes it. */
   admin(): Promise<Admin> {
-    // The nodes themselves: what clients are given may be a proxy that is cut.
+    // Dial the nodes directly: their client addresses may be proxies with an injected fault.
     const nodes = this.#cluster.topology.nodes.map(({ address }) => address);
     this.#admin ??= connectAdmin({ ...this.credentials, nodes });
     return this.#admin;
   }
 
-  /** Changes the policy of the running cluster; resolves once it holds, rejects where it is refused. */
+  /** Changes the cluster's policy. Resolves once the policy is in effect; rejects if the cluster refuses it. */
   async changePolicy(policy: Policy, options: ChangePolicyOptions = {}): Promise<PolicyStep> {
     return (await this.admin()).changePolicy(policy, options);
   }
 
-  /** Acknowledged writes that the merge after a partition discarded, as all nodes know them. */
+  /** Returns the acknowledged writes that conflict resolution discarded after a partition, from all nodes. */
   async conflicts(options: ConflictsOptions = {}): Promise<ConflictLedger> {
     return (await this.admin()).conflicts(options);
   }
 
-  /** SIGKILL: the process gets no chance to do anything. Resolves once it is gone. */
+  /**
+   * Kills a node with SIGKILL to simulate a crash. Resolves once the process has exited.
+   *
+   * @throws FulcrumError `INVALID_ARGUMENT` if the node is unknown or the cluster has been stopped.
+   */
   async kill(id: string): Promise<void> {
     await endNow(this.#child(id));
   }
 
-  /** Starts one more node, and resolves with its name once it has its share of the keys. */
+  /** Starts a new node and rebalances keys onto it. Resolves with the node's ID when rebalancing is complete. */
   async add(options: ChangeMembersOptions = {}): Promise<string> {
     const grown = await this.#rewrite(async (topology) => {
       const [grpc, http] = (await randomFreePorts(2)) as [number, number];
@@ -154,7 +175,7 @@ export class LocalCluster implements AsyncDisposable {
     return node.id;
   }
 
-  /** The topology as the cluster file has it now. */
+  /** The current contents of the cluster file. */
   protected get topology(): Topology {
     return this.#cluster.topology;
   }
@@ -164,24 +185,31 @@ export class LocalCluster implements AsyncDisposable {
     return Promise.resolve(topology);
   }
 
-  /** Moves the keys of a node to the others, and resolves once it has ended. Its folder stays until {@link stop}. */
+  /**
+   * Decommissions a node: moves its keys to the other nodes and waits for it to exit. Its data folder is not deleted.
+   *
+   * @throws FulcrumError `INVALID_ARGUMENT` if the node is unknown or the cluster has been stopped.
+   */
   async remove(id: string, options: ChangeMembersOptions = {}): Promise<void> {
     const child = this.#child(id);
     await this.#change({ kind: 'remove', node: id }, options);
     this.#removed.push(child.node);
-    // The node ends by itself, unless it could not hear that it may.
+    // A removed node exits on its own, unless it missed the membership change.
     if (!(await waitUntil(() => Promise.resolve(child.exit !== undefined), LEAVE_TIMEOUT_MS))) await stopProcess(child);
     this.#children.delete(id);
   }
 
-  /** Changes how many nodes keep each key; resolves once they do. */
+  /** Changes the replication factor. Resolves when rebalancing is complete. */
   async changeReplicas(replicas: number, options: ChangeMembersOptions = {}): Promise<void> {
     await this.#change({ kind: 'replicas', replicas }, options);
   }
 
   /**
-   * The disk of a node is lost: a fresh one takes its place. Resolves once it has learnt what it has to know. Rejects with
-   * UNAVAILABLE, nothing changed, where some keys have no majority without it.
+   * Simulates a disk replacement: kills the node, deletes its data and restarts it. Resolves once the node has
+   * recovered its data from the other replicas.
+   *
+   * @throws FulcrumError `UNAVAILABLE` if some keys would have no majority without this node. No data is deleted in
+   * that case.
    */
   async replace(id: string): Promise<void> {
     const { folder } = this.#child(id);
@@ -196,7 +224,7 @@ export class LocalCluster implements AsyncDisposable {
     await this.#rewrite((topology) => this.wired(topologyAfter(topology, change, replicas)));
   }
 
-  /** Edits the cluster file after all edits before, so that changes which overlap lose nothing of each other. */
+  /** Edits the cluster file. Edits are serialized so that concurrent changes do not overwrite each other. */
   #rewrite(edit: (topology: Topology) => Topology | Promise<Topology>): Promise<Topology> {
     const write = async (): Promise<Topology> => {
       this.#cluster = await writeClusterFile(this.file, await edit(this.#cluster.topology));
@@ -207,8 +235,11 @@ export class LocalCluster implements AsyncDisposable {
   }
 
   /**
-   * Starts the node again with its data, stopping it first where it still runs. Resolves once the others reach it.
-   * Asked for again meanwhile, it does so again afterwards.
+   * Restarts a node with its existing data, stopping it first if it is running. Resolves once the node is ready and its
+   * peers have reconnected (or have had 10 s to do so). Concurrent restarts of one node run in sequence.
+   *
+   * @throws FulcrumError `INVALID_ARGUMENT` if the node is unknown; `UNAVAILABLE`, with the end of the node's log, if
+   * it fails to start.
    */
   async restart(id: string): Promise<void> {
     await this.startAgain(id, 'ready');
@@ -225,7 +256,7 @@ export class LocalCluster implements AsyncDisposable {
   async #startAgain(id: string, until: Awaited): Promise<void> {
     const running = this.#child(id);
     if (running.exit === undefined) await stopProcess(running);
-    // Nothing is started where the cluster was stopped meanwhile.
+    // Look the node up again: `#child` throws if the cluster was stopped in the meantime.
     await this.#start(this.#child(id).node, until);
   }
 
@@ -237,23 +268,31 @@ export class LocalCluster implements AsyncDisposable {
       const problem = await awaitReady(child, START_TIMEOUT_MS, until);
       if (problem === undefined) return;
       await endNow(child);
-      // Another program may have tried the port of a node that was down for a moment only.
+      // Retry a port conflict: another program may have bound the port briefly while the node was down.
       const clash = problem.exit?.code === NODE_EXIT.portTaken;
       if (!clash || attempt === PORT_ATTEMPTS || this.#stopped !== undefined) throw startFailure(problem.message);
     }
   }
 
-  /** SIGSTOP: the process keeps its connections but answers nothing. Resolves once it stands still. */
+  /**
+   * Pauses a node with SIGSTOP: its connections stay open, but it does not respond. Resolves once it is paused.
+   *
+   * @throws FulcrumError `INVALID_ARGUMENT` if the node is unknown or not running.
+   */
   async pause(id: string): Promise<void> {
     await pauseProcess(this.#running(id).pid);
   }
 
-  /** SIGCONT. Resolves once the process runs again; give it a moment to be heard by the others. */
+  /**
+   * Resumes a paused node with SIGCONT. Resolves once the process runs; its peers may take a moment to notice.
+   *
+   * @throws FulcrumError `INVALID_ARGUMENT` if the node is unknown or not running.
+   */
   async resume(id: string): Promise<void> {
     await resumeProcess(this.#running(id).pid);
   }
 
-  /** Closes the clients, stops every node and removes the temporary folder. May be called again. */
+  /** Closes the clients, stops every node and deletes the data folder if it is temporary. Safe to call twice. */
   stop(): Promise<void> {
     this.#stopped ??= this.#stop();
     return this.#stopped;

@@ -12,19 +12,22 @@ import { isLoopback } from '../src/core/exposure.js';
 export const LOOPBACK = '127.0.0.1';
 const NODES_DEFAULT = 3;
 
-/** What the user asks for. What is undefined stays as it is in a cluster that exists already. */
+/** The requested cluster settings. For an existing cluster, an omitted setting keeps its current value. */
 export interface WantedShape {
-  /** Default 3. */
+  /** Number of nodes, named n1, n2, … Default: 3. */
   readonly nodes?: number | undefined;
-  /** Home replicas of a key. Default 3, or all nodes where there are fewer. */
+  /** Number of replicas per key. Default: 3, or the number of nodes if that is smaller. */
   readonly replicas?: number | undefined;
-  /** Default PC/EC. */
+  /** The PACELC consistency policy. Default: PC/EC. */
   readonly policy?: Policy | undefined;
-  /** The share of the requests for which the cost of the other levels is found out, 0 to 1. Default 0.01; 0: off. */
+  /**
+   * Fraction of requests (0 to 1) sampled to measure latency and staleness at the other consistency levels. Default:
+   * 0.01; 0 disables sampling.
+   */
   readonly counterfactuals?: number | undefined;
-  /** How fast each client may ask each node; by default as fast as it can. */
+  /** Request rate limit per client and node. Default: no limit. */
   readonly clientLimit?: ClientLimit | undefined;
-  /** Files with certificates; by default connections are plain. */
+  /** TLS certificate files. Default: no TLS. */
   readonly tls?: TlsFiles | undefined;
 }
 
@@ -40,7 +43,7 @@ interface LocalTopologyOptions extends WantedShape {
   readonly ports?: Ports | undefined;
 }
 
-/** Nodes n1, n2, … on loopback. Throws INVALID_ARGUMENT where the numbers make no cluster. */
+/** Returns a topology of nodes n1, n2, … on loopback. Throws INVALID_ARGUMENT if the settings are invalid. */
 export function localTopology({ nodes = NODES_DEFAULT, ports, ...options }: LocalTopologyOptions): Topology {
   checked('nodes', nodes, { least: 1, most: NODES_MAX, whole: true });
   const node = (index: number): NodeTopology => ({
@@ -58,9 +61,9 @@ export function plannedNodes(existing: Topology | undefined, wanted: WantedShape
 }
 
 /**
- * The local cluster to start: what was asked for, or what the existing data belongs to. Throws
- * INVALID_ARGUMENT where the two differ, because members and policy cannot change under data, and where the
- * existing cluster spans several machines.
+ * Returns the topology to start, combining the requested settings with the existing cluster file, if any. Throws
+ * INVALID_ARGUMENT if the existing cluster spans several machines or has a different node count, replication factor or
+ * policy: those can only be changed while the cluster runs.
  */
 export function plannedTopology(
   name: string,
@@ -84,7 +87,7 @@ export function plannedTopology(
   return { ...plan, nodes, ...(existing.$schema === undefined ? {} : { $schema: existing.$schema }) };
 }
 
-/** The topology with one more node on loopback, and that node. `id`: by default the next free number. */
+/** Adds a loopback node to the topology and returns both. `id` defaults to {@link nextId}. */
 export function withNewNode(
   topology: Topology,
   { grpc, http }: { readonly grpc: number; readonly http: number },
@@ -95,8 +98,8 @@ export function withNewNode(
 }
 
 /**
- * The topology once the change is made and `replicas` nodes keep each key. It forgets only the node that was removed: another
- * one that is no member may be about to join.
+ * Returns the topology after a membership change. Only the removed node is dropped, because other non-members in the
+ * file may be about to join.
  */
 export function topologyAfter(topology: Topology, change: MemberChange, replicas: number): Topology {
   const stays = (id: string): boolean => change.kind !== 'remove' || id !== change.node;
@@ -108,7 +111,7 @@ export function topologyAfter(topology: Topology, change: MemberChange, replicas
   return { ...topology, replicas, nodes };
 }
 
-/** The id of a node that is to come: n and the next number. */
+/** Returns the ID for a new node, such as n4 after n3. */
 export function nextId({ nodes }: Topology): string {
   const numbers = nodes.map(({ id }) => Number(/^n(\d+)$/.exec(id)?.[1] ?? 0));
   return `n${Math.max(...numbers, nodes.length) + 1}`;
@@ -119,7 +122,7 @@ export function isLocal(topology: Topology): boolean {
   return topology.nodes.every((node) => [node.address, node.http].every((address) => isLoopback(hostOf(address))));
 }
 
-/** Throws INVALID_ARGUMENT. */
+/** Throws INVALID_ARGUMENT if the existing cluster cannot be started locally with the planned settings. */
 function refuseChange(existing: Topology, plan: Topology): void {
   const problem = changeProblem(existing, plan) ?? machinesProblem(existing);
   if (problem !== undefined) throw invalidArgument(problem);
@@ -129,11 +132,11 @@ function changeProblem(existing: Topology, plan: Topology): string | undefined {
   if (sameShape(existing, plan)) return undefined;
   return (
     `The data belongs to a cluster of ${describeShape(existing)}; you asked for ${describeShape(plan)}. ` +
-    `Start it as it is, or choose another folder for a new cluster. While it runs, it can be changed: ${waysTo(existing, plan).join(', ')}`
+    `Start it with its current settings, or choose another folder for a new cluster. To change a running cluster: ${waysTo(existing, plan).join(', ')}`
   );
 }
 
-/** The commands that make one of the other. */
+/** Returns the commands that change the existing cluster into the planned one. */
 function waysTo({ nodes, replicas, policy }: Topology, plan: Topology): string[] {
   const ways = [];
   if (plan.nodes.length > nodes.length) ways.push('npx fulcrum add');
@@ -146,7 +149,7 @@ function waysTo({ nodes, replicas, policy }: Topology, plan: Topology): string[]
 function machinesProblem(existing: Topology): string | undefined {
   if (isLocal(existing)) return undefined;
   return (
-    `Cluster ${existing.name} spans several machines, so it cannot be started from here as a whole. ` +
+    `Cluster ${existing.name} spans several machines and cannot be started locally. ` +
     `Start each node on its machine: npx fulcrum node --config cluster.json --id ${existing.nodes[0]!.id}`
   );
 }

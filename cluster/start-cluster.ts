@@ -18,13 +18,14 @@ import { plannedNodes, plannedTopology, type WantedShape } from './planned-topol
 import { startAll } from './processes/start-nodes.js';
 import { clientCredentials } from '../src/adapters/cluster-file/tls-files.js';
 
+/** Options of {@link startCluster}. If `folder` holds a cluster, omitted options keep that cluster's settings. */
 export interface StartClusterOptions extends WantedShape {
   /**
-   * Files with the certificates of nodes and clients, as in a cluster file; their paths are relative to the current
-   * folder, and `{id}` in those of `cert` and `key` stands for n1, n2, … By default connections are plain.
+   * TLS certificate files for nodes and clients, as in a cluster file. Paths are relative to the working directory, and
+   * `{id}` in `cert` and `key` is replaced by the node ID. Default: no TLS.
    */
   readonly tls?: TlsFiles | undefined;
-  /** The folder where the data lives, and stays after stop(). By default a temporary one that stop() removes. */
+  /** Data folder, which is kept after `stop()`. Default: a temporary folder that `stop()` deletes. */
   readonly folder?: string | undefined;
 }
 
@@ -41,9 +42,26 @@ export const START_CLUSTER: OptionNames<StartClusterOptions> = {
 /**
  * Starts a cluster of node processes on loopback and resolves once every node is ready.
  *
- * The nodes end with this process, however it ends. Several clusters may run side by side. Throws a
- * FulcrumError: INVALID_ARGUMENT for numbers that make no cluster, UNAVAILABLE with the end of the log of
- * the node that failed to start.
+ * By default the cluster has three nodes, three replicas per key, policy PC/EC and a temporary data folder. Ports are
+ * random, so several clusters can run concurrently. The nodes exit when this process exits for any reason.
+ *
+ * @throws FulcrumError `INVALID_ARGUMENT` if an option is unknown, is invalid or conflicts with the data in `folder`;
+ * `UNAVAILABLE`, with the end of the node's log, if a node fails to start.
+ *
+ * @example
+ * ```ts
+ * import { startCluster } from 'fulcrum-kv/cluster';
+ *
+ * const cluster = await startCluster({ nodes: 3 });
+ * try {
+ *   const kv = await cluster.connect();
+ *   await kv.put('greeting', 'hello');
+ *   await cluster.kill('n2');
+ *   console.log((await kv.get('greeting')).value); // hello
+ * } finally {
+ *   await cluster.stop();
+ * }
+ * ```
  */
 export async function startCluster(options: StartClusterOptions = {}): Promise<LocalCluster> {
   checkOptions('startCluster', options, START_CLUSTER);
@@ -51,15 +69,14 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<L
 }
 
 /**
- * Puts something between the nodes, or between them and their clients, before they start: the topology that comes
- * back says where they are reached now. What it starts is for the janitor to watch. Asked again, with other ports,
- * where one was taken meanwhile.
+ * Hook that inserts proxies in front of the nodes before they start, and returns the topology with the new addresses.
+ * It must register the processes it spawns with the janitor. It is called again after a port conflict.
  */
 type Rewire = (site: Site) => Promise<Topology>;
 
 interface Site {
   readonly topology: Topology;
-  /** Folder of the cluster file; absolute. */
+  /** Absolute path of the folder that contains the cluster file. */
   readonly folder: string;
   readonly janitor: Janitor;
 }
@@ -74,7 +91,7 @@ export async function launchCluster(options: StartClusterOptions, rewire?: Rewir
       const planned = await plan(folder, options);
       const topology = rewire === undefined ? planned : await rewire({ topology: planned, folder, janitor });
       const cluster = await writeClusterFile(join(folder, CLUSTER_FILE), topology);
-      // Credentials are read before any process starts: what is wrong with a certificate is told at once.
+      // Read the credentials before spawning any process, to report certificate errors early.
       credentials = await clientCredentials(cluster);
       return cluster;
     };
@@ -92,7 +109,7 @@ async function dataFolder(folder: string | undefined): Promise<string> {
   return realpath(resolve(folder));
 }
 
-/** Plans the cluster with fresh ports; one that lies in the folder already keeps its name. */
+/** Plans the cluster on new random ports. An existing cluster in the folder keeps its name. */
 async function plan(folder: string, options: StartClusterOptions): Promise<Topology> {
   const existing = (await readClusterFile(join(folder, CLUSTER_FILE)))?.topology;
   const count = plannedNodes(existing, options);
@@ -104,7 +121,7 @@ async function plan(folder: string, options: StartClusterOptions): Promise<Topol
   return options.tls === undefined ? topology : { ...topology, tls: absolute(options.tls) };
 }
 
-/** The cluster file lies elsewhere, and its paths are relative to it. */
+/** Makes the TLS paths absolute; otherwise they would be resolved relative to the cluster file. */
 function absolute({ ca, cert, key, client, ...rest }: TlsFiles): TlsFiles {
   return {
     ...rest,

@@ -4,13 +4,13 @@ import { json } from 'node:stream/consumers';
 
 interface HttpAnswer {
   readonly status: number;
-  /** undefined where the body is not JSON. */
+  /** The parsed body, or undefined if it is not JSON. */
   readonly body: unknown;
 }
 
 const TIMEOUT_MS = 1_000;
 
-/** GET on a connection of its own; undefined where nobody answered within `timeoutMs`, by default 1000. */
+/** Sends a GET request on a new connection. Returns undefined if the request fails or times out. */
 export async function getJson(address: string, path: string, timeoutMs = TIMEOUT_MS): Promise<HttpAnswer | undefined> {
   const signal = AbortSignal.timeout(timeoutMs);
   const request = get(`http://${address}${path}`, { agent: false, signal }).on('error', () => undefined);

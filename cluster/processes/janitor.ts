@@ -1,29 +1,29 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 
-/** A process that was started here. */
+/** A child process that the janitor tracks. */
 interface Watched {
   readonly pid: number;
   onExit(run: () => void): void;
 }
 
 /**
- * Reads lines that each list the pids to look after. When its standard input ends, because the process that
- * started it ended in whatever way, it kills those of the last line and removes the folder.
+ * Shell script that reads one list of pids per line. Its standard input closes when the parent exits for any reason;
+ * the script then kills the pids on the last line and deletes the folder.
  */
 const SCRIPT = `while read -r line; do pids=$line; done
 [ -n "$pids" ] && kill -9 $pids 2>/dev/null && sleep 1
 [ -n "$1" ] && rm -rf -- "$1"`;
 
 /**
- * Cleans up after a cluster when this process is killed. The nodes end by themselves when their parent is
- * gone, but a paused one cannot, and nobody else would remove the temporary folder.
+ * Cleans up a cluster if this process is killed. Nodes exit when their parent does, but a paused node cannot, and the
+ * temporary folder would be left behind.
  */
 export class Janitor {
   readonly #child;
   readonly #pids = new Set<number>();
 
-  /** `folder`: to be removed in the end; undefined to keep everything. */
+  /** @param folder - the folder to delete during cleanup, or undefined to keep the data */
   constructor(folder: string | undefined) {
     this.#child = spawn('/bin/sh', ['-c', SCRIPT, 'fulcrum-janitor', folder ?? ''], {
       detached: true,
@@ -35,7 +35,7 @@ export class Janitor {
     this.#child.on('error', () => undefined);
   }
 
-  /** This process must not outlive the one that started it. */
+  /** Registers a child process to be killed when this process exits. */
   watch(child: Watched): void {
     this.#pids.add(child.pid);
     this.#tell();
@@ -45,7 +45,7 @@ export class Janitor {
     });
   }
 
-  /** Lets it do its work and waits for it. */
+  /** Runs the cleanup and waits for it to finish. */
   async finish(): Promise<void> {
     this.#child.ref();
     this.#child.stdin.end();

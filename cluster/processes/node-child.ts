@@ -1,4 +1,4 @@
-/** One node process, started from here. */
+/** Spawns a node as a child process. */
 import { spawn } from 'node:child_process';
 import { closeSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -9,13 +9,13 @@ import type { NodeTopology } from '../../src/core/cluster-file/topology.js';
 
 const ENTRY = fileURLToPath(new URL('../../src/bin/node-process.js', import.meta.url));
 
-/** What is sent to a node that is to end: SIGCONT lets a paused one see the others. */
+/** Signals used to stop a node. SIGCONT wakes a paused node so that it can handle SIGTERM. */
 export type EndSignal = 'SIGTERM' | 'SIGKILL' | 'SIGCONT';
 
-/** A process that was started from here. */
+/** A child of this process. */
 export interface OwnProcess {
   readonly pid: number;
-  /** How it ended; undefined while it runs. */
+  /** The exit status, or undefined while the process runs. */
   readonly exit: Exit | undefined;
   kill(signal: EndSignal): void;
   onExit(run: (exit: Exit) => void): void;
@@ -23,18 +23,18 @@ export interface OwnProcess {
 
 export interface NodeChild extends OwnProcess {
   readonly node: NodeTopology;
-  /** Absolute. */
+  /** Absolute path of the data folder. */
   readonly folder: string;
 }
 
 export interface SpawnOptions {
-  /** The node ends when this process ends, however it ends. Otherwise it lives on by itself. */
+  /** If true, the node exits when this process exits for any reason. Otherwise the node keeps running. */
   readonly withParent: boolean;
 }
 
 /**
- * Starts the process; what it logs goes to node.log in its data folder. It gets a session of its own, so that
- * a Ctrl-C in the terminal reaches only whoever started it, who then stops the nodes in order.
+ * Spawns a node that logs to node.log in its data folder. The node runs in its own process group, so Ctrl-C reaches
+ * only the parent, which then shuts the nodes down gracefully.
  */
 export function spawnNode(cluster: ClusterFile, node: NodeTopology, options: SpawnOptions): NodeChild {
   const folder = folderOf(cluster, node);
@@ -52,7 +52,7 @@ export function spawnNode(cluster: ClusterFile, node: NodeTopology, options: Spa
   }
 }
 
-/** What is used of a ChildProcess. Whoever installs the package need not have the types of Node. */
+/** The subset of ChildProcess used here, declared so that users of the package do not need `@types/node`. */
 interface StartedChild {
   readonly pid?: number | undefined;
   readonly stdin: { on(event: 'error', run: () => void): unknown } | null;
@@ -62,7 +62,7 @@ interface StartedChild {
   unref(): void;
 }
 
-/** Forgotten, it does not keep a finished program from ending; whoever waits for it keeps a timer. */
+/** Wraps and unrefs a child process. A caller that waits for the child must keep the event loop alive. */
 export function ownProcess(child: StartedChild): OwnProcess {
   child.unref();
   (child.stdin as { unref?: () => void } | null)?.unref?.();
@@ -77,7 +77,7 @@ export function ownProcess(child: StartedChild): OwnProcess {
   child.on('error', () => {
     if (child.pid === undefined) end({ code: 1, signal: null });
   });
-  // The pipe only tells it that this process lives; that it broke is reported by the exit.
+  // The pipe only signals that the parent is alive. Ignore its errors: the exit event reports a dead child.
   child.stdin?.on('error', () => undefined);
   return {
     pid: child.pid ?? 0,

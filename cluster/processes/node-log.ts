@@ -1,4 +1,4 @@
-/** The log of one node, `node.log` in its data folder: JSON lines, as the process writes them to stderr. */
+/** Opens and reads `node.log`, the file in a node's data folder that receives its stderr as JSON lines. */
 import { closeSync, fstatSync, mkdirSync, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { refusedForGood } from '../../src/core/errors.js';
@@ -9,12 +9,12 @@ export function logFileOf(folder: string): string {
   return join(folder, 'node.log');
 }
 
-/** Opens the log for appending; the caller closes the descriptor. Throws UNAVAILABLE where it cannot be written. */
+/** Opens the log for appending; the caller closes the descriptor. Throws UNAVAILABLE if it is not writable. */
 export function openLog(folder: string): number {
   try {
     return open(folder);
   } catch (error) {
-    const message = `The folder ${folder} cannot be written: ${(error as Error).message}. Nothing was changed. Give this user the right to write there.`;
+    const message = `The folder ${folder} cannot be written: ${(error as Error).message}. Nothing was changed. Give this user write permission on it.`;
     throw refusedForGood('UNAVAILABLE', message, error);
   }
 }
@@ -24,7 +24,7 @@ function open(folder: string): number {
   return openSync(logFileOf(folder), 'a', 0o600);
 }
 
-/** The last lines, as a person reads them; empty where there is no log. */
+/** Returns the last log lines, formatted for display, or an empty array if there is no log. */
 export function logTail(folder: string, lines = 8): string[] {
   return readEnd(logFileOf(folder)).split('\n').filter(Boolean).slice(-lines).map(readable);
 }
@@ -53,7 +53,7 @@ interface LogLine {
   readonly error?: { readonly message?: string; readonly stack?: string };
 }
 
-/** One JSON line as `time level message: error`; any other line as it is. */
+/** Formats a JSON log line as `time level message: error`. Returns other lines unchanged. */
 function readable(line: string): string {
   try {
     const { level, time, msg, error } = JSON.parse(line) as LogLine;

@@ -1,4 +1,4 @@
-/** Finds free ports on loopback. Whoever binds them later may still lose a race, and must be ready to ask again. */
+/** Finds free ports on loopback. Another process may bind a port first, so callers must be prepared to retry. */
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:net';
@@ -12,19 +12,18 @@ import { parseAddress } from '../../src/core/cluster-file/address.js';
 import type { NodeTopology, Topology } from '../../src/core/cluster-file/topology.js';
 
 /**
- * Random ports lie below those that the system gives to outgoing connections (32768 on Linux, 49152 on macOS). With a
- * port from that range, a client that keeps reconnecting to a killed node can be given the node's own port, and the
- * node cannot come back.
+ * Random ports stay below the ephemeral range (from 32768 on Linux, 49152 on macOS). Otherwise a client that reconnects
+ * to a killed node could be assigned the node's port, which would prevent the node from restarting.
  */
 const RANDOM_FIRST = 20_000;
 const RANDOM_LAST = 32_000;
 const PORT_LAST = 65_535;
-/** Draws that may meet claimed ports: a process that has had nearly all of them takes what is free. */
+/** After hitting this many reserved ports, the search ignores reservations and accepts any free port. */
 const CLAIMED_MAX = 1_000;
 
 /**
- * Different ports that are free now, drawn at random and kept for this process: no other one draws them as long as it
- * lives, so that the nodes of clusters started side by side can be killed and started again.
+ * Returns distinct random free ports and reserves them for the lifetime of this process, so that a concurrent cluster
+ * does not take the port of a node that is temporarily down.
  */
 export async function randomFreePorts(count: number, host = '127.0.0.1'): Promise<number[]> {
   const ports = new Set<number>();
@@ -32,12 +31,12 @@ export async function randomFreePorts(count: number, host = '127.0.0.1'): Promis
   return [...ports];
 }
 
-/** The first of so many free ports in a row, drawn and kept as above: for a command that counts on from a first one. */
+/** Reserves `length` consecutive free ports at a random position and returns the first. */
 export async function randomPortRun(length: number, host = '127.0.0.1'): Promise<number> {
   for (let claimed = 0; ;) {
     const first = randomInt(RANDOM_FIRST, RANDOM_LAST - length);
     const ports = Array.from({ length }, (_, index) => first + index);
-    // A port that is claimed is not even tried: its owner may be starting a node on it just now.
+    // Do not probe a reserved port: its owner may be about to bind it.
     if (claimed < CLAIMED_MAX && !ports.every((port) => claimPort(port))) {
       claimed += 1;
       continue;
@@ -52,17 +51,17 @@ export function isInRandomRange(port: number): boolean {
   return port >= RANDOM_FIRST && port <= RANDOM_LAST;
 }
 
-/** The first free port from `from` on that is not in `except`. */
+/** Returns the first free port at or above `from` that is not in `except`. */
 export async function nextFreePort(from: number, except: ReadonlySet<number>, host = '127.0.0.1'): Promise<number> {
   for (let port = from; port <= PORT_LAST; port += 1) {
     if (!except.has(port) && (await isFree(port, host))) return port;
   }
-  throw new Error(`no free port from ${from} on at ${host}`);
+  throw new Error(`no free port at or above ${from} on ${host}`);
 }
 
 /**
- * Ports for one more node: the next free ones after those that its host has for others, so that those of a cluster stay
- * together; the usual ones where it has none.
+ * Returns ports for a new node: the next free ones after those of the other nodes on its host, or after the default
+ * ports if the host has no other node.
  */
 export async function portsBeside(
   others: readonly Pick<NodeTopology, 'address' | 'http'>[],
@@ -102,14 +101,14 @@ async function close(server: Server): Promise<void> {
 }
 
 /**
- * Ports that belong to somebody although nobody listens on them now: those of a killed node, which wants them back.
- * Processes of this machine that draw ports at random tell each other by a file for each port, with the owner's pid.
+ * Folder of port reservations shared by all processes on this machine: one file per port, containing the owner's pid. A
+ * reservation protects the port of a killed node until the node restarts.
  */
 export const CLAIMS = join(tmpdir(), 'fulcrum-ports');
 
 /**
- * Claims a port for as long as this process lives. False: a living process, perhaps this one, has it already. Where no
- * claims can be kept, as in a folder of another user, every port is given.
+ * Reserves a port for the lifetime of this process. Returns false if a live process (possibly this one) has already
+ * reserved it. Returns true if reservations cannot be written, for example because another user owns the folder.
  */
 export function claimPort(port: number, folder = CLAIMS): boolean {
   const file = join(folder, String(port));
@@ -123,26 +122,26 @@ export function claimPort(port: number, folder = CLAIMS): boolean {
   return takeOver(file);
 }
 
-/** Two that take over the same claim of a dead process both have it: they still have to bind the port. */
+/** Takes over a dead process's reservation. Two processes may both succeed; binding the port decides the race. */
 function takeOver(file: string): boolean {
   try {
     if (processState(Number(readFileSync(file, 'utf8'))) !== 'gone') return false;
     rmSync(file);
     write(file);
   } catch {
-    // Gone, or not ours to write.
+    // The reservation was deleted or is not writable. Treat the port as available.
   }
   return true;
 }
 
-/** Never writes into what is there: in a folder that all may write to, it may be a link to something else. */
+/** Creates the file exclusively, because an existing entry in a world-writable folder may be a symlink. */
 function write(file: string): void {
   writeFileSync(file, String(process.pid), { flag: 'wx' });
 }
 
-/** A node that could not have the port it should have had. */
+/** Records that a node uses another port because its preferred port was taken. */
 export interface MovedPort {
-  /** Which node, counted from 0. */
+  /** Zero-based index of the node. */
   readonly index: number;
   readonly server: 'gRPC' | 'HTTP';
   readonly taken: number;
@@ -154,12 +153,12 @@ interface ChosenPorts extends Ports {
 }
 
 interface PortWishes {
-  /** Ports to begin at where the cluster is new. */
+  /** The first of the consecutive gRPC ports to try. */
   readonly grpcFirst?: number | undefined;
   readonly httpFirst?: number | undefined;
 }
 
-/** The ports a cluster had before, or consecutive ones where it is new; the next free one for each that is taken. */
+/** Chooses the cluster's previous ports, or consecutive ones for a new cluster, skipping ports that are taken. */
 export async function choosePorts(
   count: number,
   existing: Topology | undefined,

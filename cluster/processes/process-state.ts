@@ -1,8 +1,8 @@
-/** What the operating system says about a process, by its pid. */
+/** Queries the operating system for the state and start time of a process. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 
-/** `stopped`: paused by SIGSTOP. A zombie, which nobody has waited for yet, counts as gone. */
+/** `stopped` means paused by SIGSTOP. A zombie process counts as `gone`. */
 export type ProcessState = 'running' | 'stopped' | 'gone';
 
 const linux = process.platform === 'linux';
@@ -13,10 +13,7 @@ export function processState(pid: number): ProcessState {
   return /^T/i.test(state) ? 'stopped' : 'running';
 }
 
-/**
- * Tells this process from a later one that was given the same pid: when it started. undefined where no such
- * process runs.
- */
+/** Returns the process's start time, used to detect pid reuse, or undefined if there is no such process. */
 export function processStart(pid: number): string | undefined {
   if (!linux) return ps(pid, 'lstart=');
   // Field 22 of /proc/PID/stat, in clock ticks since the boot that boot_id names.
@@ -24,7 +21,7 @@ export function processStart(pid: number): string | undefined {
   return ticks === undefined ? undefined : `${bootId()}-${ticks}`;
 }
 
-/** The fields of /proc/PID/stat from the third on: the second, the command's name, may hold spaces. */
+/** Returns the fields of /proc/PID/stat after the command name (field 2), which may contain spaces. */
 function procStat(pid: number): readonly string[] | undefined {
   try {
     const text = readFileSync(`/proc/${pid}/stat`, 'latin1');

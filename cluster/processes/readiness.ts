@@ -1,4 +1,4 @@
-/** Asks nodes over HTTP, at /readyz, whether they are ready and whom they reach. */
+/** Polls /readyz to wait until nodes are ready and connected to their peers. */
 import { getJson } from './http-json.js';
 import type { NodeChild } from './node-child.js';
 import { describeExit, type Exit } from './node-exit.js';
@@ -9,13 +9,13 @@ import { waitFor, waitUntil } from './wait.js';
 export const START_TIMEOUT_MS = 60_000;
 
 export interface StartProblem {
-  /** undefined where the process still runs but did not become ready. */
+  /** The exit status, or undefined if the process is still running but did not become ready. */
   readonly exit: Exit | undefined;
-  /** What happened, with the end of the node's log. */
+  /** Describes the failure and includes the end of the node's log. */
   readonly message: string;
 }
 
-/** What is read here of what a node says at /readyz. */
+/** The fields of the /readyz response that this module uses. */
 interface Readiness {
   readonly node: string;
   readonly pid: number;
@@ -26,20 +26,23 @@ interface Readiness {
   readonly repair: { readonly mended: number; readonly keysScanned: number };
 }
 
-/** What /readyz answers there; undefined: nothing in time. */
+/** Returns the /readyz response from this address, or undefined if the node does not respond in time. */
 export async function readinessAt<Said extends Readiness = Readiness>(http: string): Promise<Said | undefined> {
   return (await getJson(http, '/readyz'))?.body as Said | undefined;
 }
 
-/** Changes while a node reads its store or learns from the others, which takes as long as there are keys. */
+/** Returns a string that changes as a node scans or recovers keys, so that callers can extend their timeout. */
 export function progressOf(said: Readiness | undefined): string {
-  return said === undefined ? '' : `${said.repair.keysScanned} scanned, ${said.repair.mended} mended`;
+  return said === undefined ? '' : `${said.repair.keysScanned} scanned, ${said.repair.mended} repaired`;
 }
 
-/** `listening`: it answers over HTTP, but may not reach a majority. */
+/** The node state to wait for. `listening` means that the node responds over HTTP but may not reach a majority. */
 export type Awaited = 'ready' | 'listening';
 
-/** Waits until the node answers /readyz with 200; otherwise says why it did not. `timeoutMs`: without any progress. */
+/**
+ * Waits until the node reaches the `until` state. Returns undefined on success, or the problem if the node exits or
+ * makes no progress for `timeoutMs`.
+ */
 export async function awaitReady(
   child: NodeChild,
   timeoutMs = START_TIMEOUT_MS,
@@ -51,7 +54,7 @@ export async function awaitReady(
     async () => {
       if (child.exit !== undefined) return 'ended';
       const said = await readinessAt(child.node.http);
-      // Another program may hold the port: only the answer of this very process counts.
+      // Check the pid, because another process may hold the port.
       if (said?.pid !== child.pid) return undefined;
       if (said.ready || until === 'listening') return 'ready';
       reason = String(said.reason);
@@ -66,7 +69,7 @@ export async function awaitReady(
   return { exit: child.exit, message: withTail(`Node ${child.node.id} ${what}.`, child.folder) };
 }
 
-/** The sentence, followed by the end of the log of the node that keeps its data in this folder. */
+/** Appends the end of the node log in `folder` to a message. */
 export function withTail(sentence: string, folder: string): string {
   const tail = logTail(folder);
   return tail.length === 0
@@ -74,25 +77,25 @@ export function withTail(sentence: string, folder: string): string {
     : [sentence, 'The end of its log:', ...tail.map((line) => `  ${line}`)].join('\n');
 }
 
-/** Longer than the longest pause between two attempts of a node to reach another one. */
+/** Exceeds the maximum reconnect backoff between nodes. */
 const LINKS_TIMEOUT_MS = 10_000;
 
-/** A node, and where it answers over HTTP. */
+/** A node's ID and HTTP address. */
 interface LinkedNode {
   readonly id: string;
   readonly http: string;
 }
 
 interface AwaitLinksOptions {
-  /** 10000 by default. */
+  /** Default: 10,000 ms. */
   readonly timeoutMs?: number;
   /** Wait for nodes that do not answer, too. */
   readonly all?: boolean;
 }
 
 /**
- * A node is ready once it reaches a majority, but the others may not reach it yet. Waits until all that answer
- * reach each other, so that a request at ALL succeeds from then on; false where some stay apart.
+ * Waits until all responding nodes are connected to each other, so that requests at level ALL can succeed. Readiness is
+ * not enough, because it only requires a majority. Returns false on timeout.
  */
 export async function awaitLinks(
   nodes: readonly LinkedNode[],
@@ -109,7 +112,7 @@ export async function awaitLinks(
   }, timeoutMs);
 }
 
-/** The peers that this node reaches; undefined where it does not answer. */
+/** Returns the peers that this node can reach, or undefined if the node does not respond. */
 async function reachedBy(node: LinkedNode): Promise<ReadonlySet<string> | undefined> {
   const said = await readinessAt(node.http);
   // Another program may have taken the port of a node that is down.

@@ -1,6 +1,6 @@
 /**
- * Files that say which process runs: run.json in the data folder of each node, from when it listens until it has stopped
- * cleanly, and up.json beside the cluster file while `up` looks after the cluster in the foreground.
+ * Reads and writes pid files. A node keeps run.json in its data folder from when it listens until it shuts down
+ * cleanly. A foreground `fulcrum up` keeps up.json next to the cluster file.
  */
 import { readFileSync, existsSync } from 'node:fs';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
@@ -9,10 +9,10 @@ import { writeFileAtomic } from '../../src/adapters/disk/private-files.js';
 import { processStart, processState } from './process-state.js';
 import type { ClusterFile } from '../../src/adapters/cluster-file/cluster-file.js';
 
-/** A process, as one that did not start it knows it. */
+/** Identifies a process that need not be a child of this one. */
 export interface FoundProcess {
   readonly pid: number;
-  /** When the process started, so that a later process with the same pid is not taken for it. */
+  /** The process's start time, used to detect pid reuse. */
   readonly start: string;
 }
 
@@ -25,7 +25,7 @@ export interface RunFile extends FoundProcess {
 
 const FILE = 'run.json';
 
-/** A process that runs now. */
+/** Returns the identity of the running process with this pid. */
 export function foundProcess(pid: number): FoundProcess {
   return { pid, start: processStart(pid) ?? '' };
 }
@@ -39,17 +39,17 @@ export async function removeRunFile(folder: string): Promise<void> {
   await rm(join(folder, FILE), { force: true });
 }
 
-/** The process that serves this data folder; undefined where none runs, whatever an old run file says. */
+/** Returns the process that serves this data folder, or undefined if its run file is missing or stale. */
 export function runningNode(folder: string): RunFile | undefined {
   return running(join(folder, FILE)) as RunFile | undefined;
 }
 
-/** Whether that very process still runs. */
+/** Whether a process with this pid and start time is still running. */
 export function isAlive({ pid, start }: FoundProcess): boolean {
   return processState(pid) !== 'gone' && processStart(pid) === start;
 }
 
-/** The process that wrote this file, where it still runs. */
+/** Returns the process that wrote this pid file, if it is still running. */
 function running(file: string): FoundProcess | undefined {
   try {
     const found = JSON.parse(readFileSync(file, 'utf8')) as Partial<FoundProcess> | null;
@@ -60,7 +60,7 @@ function running(file: string): FoundProcess | undefined {
   }
 }
 
-/** Tells the supervisor to look for nodes it has been asked to start. */
+/** The signal that makes the supervisor check for restart requests. */
 export const RESTART_SIGNAL = 'SIGUSR2';
 const RESTART_MARK = 'restart';
 
@@ -72,20 +72,20 @@ export async function removeSupervisorFile(cluster: ClusterFile): Promise<void> 
   await rm(supervisorFile(cluster), { force: true });
 }
 
-/** The `up` that looks after this cluster in the foreground; undefined where there is none. */
+/** Returns the foreground `fulcrum up` process that supervises this cluster, if any. */
 export function runningSupervisor(cluster: ClusterFile): FoundProcess | undefined {
   return running(supervisorFile(cluster));
 }
 
 /** Asks the supervisor to start the node that keeps its data in this folder. */
 export async function requestRestart(supervisor: FoundProcess, folder: string): Promise<void> {
-  // A new node has none yet.
+  // A new node has no data folder yet.
   await mkdir(folder, { recursive: true, mode: 0o700 });
   await writeFile(join(folder, RESTART_MARK), '');
   process.kill(supervisor.pid, RESTART_SIGNAL);
 }
 
-/** Whether the start of this node has been asked for; the question takes the request back. */
+/** Consumes the node's pending restart request. Returns false if there is none. */
 export async function takeRestartRequest(folder: string): Promise<boolean> {
   const mark = join(folder, RESTART_MARK);
   if (!existsSync(mark)) return false;

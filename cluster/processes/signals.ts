@@ -1,36 +1,36 @@
-/** Ends, pauses and resumes processes, and makes sure that it has happened. */
+/** Stops, pauses and resumes processes, and waits for each signal to take effect. */
 import { refusedForNow } from '../../src/core/errors.js';
 import type { EndSignal, OwnProcess } from './node-child.js';
 import { isAlive, type FoundProcess } from './run-file.js';
 import { processState, type ProcessState } from './process-state.js';
 import { waitUntil } from './wait.js';
 
-/** A node that has not stopped cleanly by then is killed; nothing acknowledged is lost either way. */
+/** Grace period between SIGTERM and SIGKILL. Acknowledged writes survive either signal. */
 const STOP_TIMEOUT_MS = 15_000;
 const GONE_TIMEOUT_MS = 10_000;
 const PAUSE_TIMEOUT_MS = 5_000;
 
-/** One that was started here, or one that was found by its run file. */
+/** A child process, or a process identified by its run file. */
 type Running = OwnProcess | FoundProcess;
 
-/** Asks the process to stop and waits until it is gone. False where it had to be killed. */
+/** Sends SIGTERM and waits for the process to exit. Returns false if it had to be killed. */
 export async function stopProcess(running: Running): Promise<boolean> {
   send(running, 'SIGTERM');
-  // A paused process does not see SIGTERM before it goes on.
+  // A paused process cannot handle SIGTERM until it is resumed.
   send(running, 'SIGCONT');
   if (await waitUntil(() => isGone(running), STOP_TIMEOUT_MS)) return true;
   await endNow(running);
   return false;
 }
 
-/** SIGKILL, and waits until the process is gone. */
+/** Sends SIGKILL and waits for the process to exit. */
 export async function endNow(running: Running): Promise<void> {
   const { pid } = running;
   send(running, 'SIGKILL');
   await confirm(
     () => isGone(running),
     GONE_TIMEOUT_MS,
-    () => `is still ${processState(pid)} ${GONE_TIMEOUT_MS} ms after SIGKILL. End it by hand: kill -9 ${pid}`,
+    () => `is still ${processState(pid)} ${GONE_TIMEOUT_MS} ms after SIGKILL. Kill it manually: kill -9 ${pid}`,
     pid,
   );
 }
@@ -45,17 +45,17 @@ function send(running: Running, signal: EndSignal): void {
   try {
     process.kill(running.pid, signal);
   } catch (error) {
-    // The process ended between the look and the signal.
+    // ESRCH means that the process exited after the liveness check.
     if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
   }
 }
 
-/** SIGSTOP: resolves once the process stands still. */
+/** Sends SIGSTOP and waits until the process is paused. */
 export function pauseProcess(pid: number): Promise<void> {
   return turn(pid, 'SIGSTOP', 'stopped');
 }
 
-/** SIGCONT: resolves once the process runs again. */
+/** Sends SIGCONT and waits until the process is running. */
 export function resumeProcess(pid: number): Promise<void> {
   return turn(pid, 'SIGCONT', 'running');
 }

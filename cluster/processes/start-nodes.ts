@@ -1,4 +1,4 @@
-/** Starts node processes and waits until they are ready; where one fails, nothing of the start is left. */
+/** Starts node processes and waits until they are ready. If one fails, the others are killed. */
 import { awaitLinks, awaitReady, type StartProblem } from './readiness.js';
 import { type ClusterFile, folderOf } from '../../src/adapters/cluster-file/cluster-file.js';
 import { NODE_EXIT } from './node-exit.js';
@@ -22,8 +22,8 @@ export interface StartedCluster {
 }
 
 /**
- * Starts every node of the cluster file that `write` has written, and waits until all reach each other. It writes again,
- * with other ports, where one was taken meanwhile. Throws UNAVAILABLE with the end of the log of the node that failed.
+ * Starts every node in the cluster file that `write` creates, and waits until they are connected. After a port
+ * conflict, calls `write` again to choose new ports. Throws UNAVAILABLE with the end of the failed node's log.
  */
 export async function startAll(write: () => Promise<ClusterFile>, options: StartOptions): Promise<StartedCluster> {
   for (let attempt = 1; ; attempt += 1) {
@@ -35,7 +35,7 @@ export async function startAll(write: () => Promise<ClusterFile>, options: Start
   }
 }
 
-/** Starts the nodes that do not run, to live on by themselves, and waits until all reach each other. Throws as above. */
+/** Starts the nodes that are down as detached processes and waits for them. Throws UNAVAILABLE if one fails. */
 export async function startMissing(cluster: ClusterFile): Promise<void> {
   const missing = cluster.topology.nodes.filter((node) => runningNode(folderOf(cluster, node)) === undefined);
   if (missing.length === 0) return;
@@ -49,7 +49,7 @@ export function startFailure(message: string): FulcrumError {
 
 interface Started {
   readonly children: readonly NodeChild[];
-  /** Why the first node failed that did; the others have been ended then. */
+  /** The first startup failure. If set, all children have been killed. */
   readonly problem?: StartProblem | undefined;
 }
 
@@ -66,7 +66,7 @@ async function startNodes(
       options.spawned?.(child);
     }
   } catch (error) {
-    // A folder that cannot be written, most often: the nodes started before must not be left behind.
+    // Spawning failed, usually on an unwritable folder. Kill the nodes that were already started.
     await Promise.all(children.map(endNow));
     throw error;
   }

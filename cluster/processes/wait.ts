@@ -2,10 +2,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 const POLL_MS_MIN = 10;
 const POLL_MS_MAX = 500;
-/** Asking costs both sides, most of all a node that has just started: what takes long is asked for seldom. */
+/** The poll interval as a fraction of the time waited so far. Backing off reduces the load on a starting node. */
 const POLL_SHARE_OF_WAIT = 0.1;
 
-/** Asks until there is an answer; undefined when `timeoutMs` have passed without one. */
+/** Polls `ask` until it returns a value. Returns undefined if `progress` stays unchanged for `timeoutMs`. */
 export async function waitFor<T>(
   ask: () => T | undefined | Promise<T | undefined>,
   timeoutMs: number,
@@ -24,7 +24,7 @@ export async function waitFor<T>(
   }
 }
 
-/** Whether the condition came to hold within `timeoutMs`. */
+/** Polls a condition. Returns false if it is not met within `timeoutMs`. */
 export async function waitUntil(holds: () => boolean | Promise<boolean>, timeoutMs: number): Promise<boolean> {
   return (await waitFor(async () => ((await holds()) ? true : undefined), timeoutMs)) ?? false;
 }

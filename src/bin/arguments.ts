@@ -1,16 +1,16 @@
-/** What the command line may hold, and the options that several commands share. */
+/** Argument parsers and the options that several commands share. */
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { parseAddress } from '../core/cluster-file/address.js';
 import type { ClientLimit } from '../core/limits/token-bucket.js';
 import { LEVELS, type Level } from '../core/level.js';
 import { POLICIES } from '../core/policy.js';
 
-/** Where the cluster is: what every command but `up` takes. */
+/** Options of commands that use a cluster file. */
 export interface ClusterOptions {
   readonly cluster?: string | undefined;
 }
 
-/** What a command takes that finds the nodes with a cluster file, or without one. */
+/** Options of commands that accept either a cluster file or node addresses. */
 export interface NodesOptions extends ClusterOptions {
   readonly nodes?: readonly string[] | undefined;
   readonly tlsCa?: string | undefined;
@@ -19,14 +19,14 @@ export interface NodesOptions extends ClusterOptions {
   readonly tlsName?: string | undefined;
 }
 
-/** What a command that talks to the nodes takes. */
+/** Options of commands that read or write keys. */
 export interface ClientFlags extends NodesOptions {
   readonly level?: Level | undefined;
 }
 
-/** Every command takes it. */
+/** Adds `--json`, which every command accepts. */
 export function addJson(command: Command): Command {
-  return command.option('--json', 'print one JSON document on standard output, also for an error');
+  return command.option('--json', 'print results and errors as JSON on standard output');
 }
 
 export function addCluster(command: Command): Command {
@@ -39,21 +39,23 @@ export function addCluster(command: Command): Command {
   );
 }
 
-/** A command about one node of the cluster. */
+/** Adds the `<node>` argument and the cluster options. */
 export function addNode(command: Command): Command {
-  return addCluster(command.argument('<node>', 'its name, such as n2'));
+  return addCluster(command.argument('<node>', 'node ID, such as n2'));
 }
 
-/** `what` the addresses are for. */
+/** Adds `--nodes` and the cluster and TLS options. `what` completes the help text of `--nodes`. */
 export function addNodes(command: Command, what = 'to use instead of a cluster file'): Command {
   const file = (name: string, says: string, env: string): Option => new Option(`${name} <file>`, says).env(env);
   return addCluster(command)
     .option('--nodes <addresses>', `gRPC addresses host:port,… ${what}`, parseAddresses)
-    .addOption(file('--tls-ca', 'whom to believe, with TLS (default: as the cluster file says)', 'FULCRUM_TLS_CA'))
-    .addOption(file('--tls-cert', 'the certificate to show, in PEM form', 'FULCRUM_TLS_CERT'))
-    .addOption(file('--tls-key', 'its key', 'FULCRUM_TLS_KEY'))
     .addOption(
-      new Option('--tls-name <name>', "what the nodes' certificates name (default: the host dialled)").env(
+      file('--tls-ca', 'CA certificate for verifying the nodes (default: from the cluster file)', 'FULCRUM_TLS_CA'),
+    )
+    .addOption(file('--tls-cert', 'client certificate in PEM format', 'FULCRUM_TLS_CERT'))
+    .addOption(file('--tls-key', 'private key of the client certificate', 'FULCRUM_TLS_KEY'))
+    .addOption(
+      new Option('--tls-name <name>', "server name expected in the nodes' certificates (default: the node's host)").env(
         'FULCRUM_TLS_NAME',
       ),
     );
@@ -62,7 +64,7 @@ export function addNodes(command: Command, what = 'to use instead of a cluster f
 export function addClient(command: Command): Command {
   return addNodes(command).option(
     '--level <level>',
-    `${LEVELS.join(', ')} (default: as the policy says)`,
+    `consistency level: ${LEVELS.join(', ')} (default: set by the policy)`,
     oneOf(LEVELS),
   );
 }
@@ -78,7 +80,7 @@ export function wholeNumber(least: number, most: number): (text: string) => numb
 const MS_OF: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 const DURATIONS = 'a duration such as 500ms, 30s, 15m, 2h or 7d';
 
-/** `500ms`, `30s`, `15m`, `2h` or `7d` in milliseconds. */
+/** Parses a duration such as `500ms`, `30s`, `15m`, `2h` or `7d` into milliseconds. */
 export function parseDuration(text: string): number {
   const [, amount, unit] = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(text) ?? [];
   const ms = Math.round(Number(amount) * (MS_OF[unit ?? ''] ?? NaN));
@@ -86,7 +88,7 @@ export function parseDuration(text: string): number {
   throw new InvalidArgumentError(`It must be ${DURATIONS}.`);
 }
 
-/** A duration, or 0, in milliseconds. */
+/** Like {@link parseDuration}, but also accepts zero. */
 export function parseDurationOrZero(text: string): number {
   if (/^0(ms|s)?$/.test(text)) return 0;
   try {
@@ -98,7 +100,7 @@ export function parseDurationOrZero(text: string): number {
 
 const BYTES_OF: Readonly<Record<string, number>> = { '': 1, k: 1e3, M: 1e6, G: 1e9 };
 
-/** `500k`, `10M` or `1G` in bytes. */
+/** Parses a size such as `500k`, `10M` or `1G` into bytes. */
 export function parseBytes(text: string): number {
   const [, amount, unit] = /^(\d+(?:\.\d+)?)([kMG]?)$/.exec(text) ?? [];
   const bytes = Math.round(Number(amount) * BYTES_OF[unit ?? '']!);
@@ -109,10 +111,10 @@ export function parseBytes(text: string): number {
 export function parseShare(text: string): number {
   const number = Number(text);
   if (/^[0-9.]+$/.test(text) && number >= 0 && number <= 1) return number;
-  throw new InvalidArgumentError('It must be a share from 0 to 1, such as 0.01.');
+  throw new InvalidArgumentError('It must be a fraction from 0 to 1, such as 0.01.');
 }
 
-/** Requests a second, and after a colon the burst. */
+/** Parses `RATE` or `RATE:BURST`, with the rate in requests per second. */
 export function parseClientLimit(text: string): ClientLimit {
   const [, rate, burst] = /^([0-9.]+)(?::([0-9]+))?$/.exec(text) ?? [];
   const ratePerSecond = Number(rate);

@@ -1,4 +1,4 @@
-/** The `fulcrum` command. The build makes one file of its program (whole.ts), and one of `fulcrum node` (node-command.ts). */
+/** Runs the bundled `fulcrum` command: a dedicated bundle for `fulcrum node`, otherwise the full CLI bundle. */
 import { fileURLToPath } from 'node:url';
 import { runCompiled } from './compiled-program.js';
 import { EXIT } from './terminal/exit-codes.js';

@@ -1,4 +1,4 @@
-/** Runs a program that the build has made one file of, and keeps what V8 has compiled of it for the next run. */
+/** Runs a bundled program with a persistent V8 code cache, to shorten startup. */
 import { createHash } from 'node:crypto';
 import { accessSync, constants, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -8,10 +8,10 @@ import { Script } from 'node:vm';
 type Program = (require: NodeJS.Require, filename: string) => void;
 
 /**
- * V8 compiles a function when it is first called. What it has compiled by the end of the first run that did its work is
- * kept beside the program, under a name made of the program's content, and saves later runs a third of their start.
- * @param file - a CommonJS program; absolute
- * @param exitCodeMax - the highest exit code of a run that did its work
+ * Runs the bundle and saves its code cache next to it, keyed by a content hash. V8 compiles functions lazily, so the
+ * cache is written at the end of the first successful run. It cuts startup time by about a third.
+ * @param file - absolute path of a CommonJS bundle
+ * @param exitCodeMax - the highest exit code that counts as a successful run
  */
 export function runCompiled(file: string, exitCodeMax: number): void {
   const source = readFileSync(file, 'utf8');
@@ -33,7 +33,7 @@ function readIfThere(file: string): Buffer | undefined {
   }
 }
 
-/** Keeps the compiled program. Where the folder belongs to somebody else, the next start is as slow as this one. */
+/** Saves the code cache. Errors such as a read-only folder are ignored, because they only cost startup time. */
 function keep(file: string, script: Script): void {
   const own = `${file}.${process.pid}`;
   try {

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** The `fulcrum` command. In a checkout it first installs and builds what is missing; then it runs the program. */
+/** Launcher of the `fulcrum` command. In a source checkout, it first installs dependencies and builds if needed. */
 import { existsSync } from 'node:fs';
 import * as quick from './quick-program.mjs';
 
@@ -40,10 +40,11 @@ function exit(code, message) {
 }
 
 /**
- * npm passes on a signal that the terminal has already sent to the whole process group, so one Ctrl-C arrives twice
- * and looks like an impatient second one. The same signal again within ECHO_MS is the echo, and is dropped.
- * (`exec` in the package's start script makes this process npm's direct child: only so do its exit code and a signal
- * sent to npm alone get through.)
+ * Drops a signal that repeats within ECHO_MS. npm forwards signals that the terminal has already sent to the process
+ * group, so one Ctrl-C arrives twice and would force an immediate shutdown.
+ *
+ * The start script uses `exec` to make this process npm's direct child. Otherwise npm would not receive its exit code
+ * or forward signals to it.
  */
 function ignoreSignalEchoes() {
   const emit = process.emit.bind(process);
@@ -55,7 +56,7 @@ function ignoreSignalEchoes() {
     if (event !== 'SIGINT' && event !== 'SIGTERM') return emit(event, ...values);
     if (justSeen.has(event)) return true;
     justSeen.add(event);
-    // A program that listens once must not fall back to the default action, being killed, when the echo comes.
+    // Keep a listener installed, or the duplicate signal would kill a program that used `process.once`.
     process.on(event, holdOpen);
     setTimeout(() => {
       justSeen.delete(event);

@@ -1,24 +1,24 @@
-/** Files of lines: those that import reads and export writes, {"key": …, "value": …}, and histories. */
+/** Reads and writes newline-delimited JSON (NDJSON) for import, export and history files. */
 import { type FulcrumError, invalidArgument } from '../core/errors.js';
 import { keyProblem } from '../core/limits.js';
 import { parseJson, fromJson, toJson, type Json } from '../core/json-value.js';
 
 export interface Line {
-  /** Counted from 1. */
+  /** Line number, starting at 1. */
   readonly number: number;
-  /** Bytes read up to its end. */
+  /** Byte offset of the end of the line in the input. */
   readonly end: number;
-  /** undefined where it is not UTF-8. */
+  /** The line's text, or undefined if it is not valid UTF-8. */
   readonly text: string | undefined;
 }
 
-/** Twice what a value may take as JSON: each of its letters may take three bytes, and few do. */
+/** Twice the maximum character count of a value in JSON form, to leave room for multi-byte UTF-8 characters. */
 const LINE_BYTES_MAX = 64 * 1024 * 1024;
 const NEWLINE = 0x0a;
 
 /**
- * The lines of a stream of UTF-8, ended by LF alone: readline also splits at U+2028, which JSON text may hold.
- * Throws INVALID_ARGUMENT for a line that is too long.
+ * Splits a UTF-8 stream on LF only. node:readline is unsuitable because it also splits on U+2028, which is valid inside
+ * JSON strings. Throws INVALID_ARGUMENT if a line is too long.
  */
 export async function* linesOf(input: AsyncIterable<Uint8Array>): AsyncGenerator<Line> {
   const decoder = new TextDecoder('utf-8', { fatal: true });
@@ -56,9 +56,7 @@ export async function* linesOf(input: AsyncIterable<Uint8Array>): AsyncGenerator
 
 function tooLong(number: number): FulcrumError {
   const most = `${LINE_BYTES_MAX / 1024 / 1024} MiB`;
-  return invalidArgument(
-    `Line ${number} is longer than ${most}: this is not a file of lines as they are written here.`,
-  );
+  return invalidArgument(`Line ${number} is longer than ${most}. Check that the file has one record per line.`);
 }
 
 export interface Pair {
@@ -66,7 +64,7 @@ export interface Pair {
   readonly value: unknown;
 }
 
-/** Throws INVALID_ARGUMENT saying what is wrong with the line. */
+/** Parses a `{"key": …, "value": …}` line. Throws INVALID_ARGUMENT if it is malformed. */
 export function parseLine(line: string): Pair {
   const document = parseJson(line);
   if (typeof document !== 'object' || document === null || Array.isArray(document)) {
@@ -79,7 +77,7 @@ export function parseLine(line: string): Pair {
   return { key: key as string, value: fromJson(value) };
 }
 
-/** Throws INVALID_ARGUMENT naming a key whose value is too much for a line. */
+/** Formats a pair as an NDJSON line. Throws INVALID_ARGUMENT, naming the key, if the value is too large. */
 export function formatLine({ key, value }: Pair): string {
   try {
     return `${JSON.stringify({ key, value: toJson(value) })}\n`;

@@ -1,6 +1,6 @@
 /**
- * `fulcrum node` as a program of its own. In the whole program every module waits to be asked for, which costs a node
- * speed for as long as it runs (scripts/bundle.mjs).
+ * Entry point of the dedicated `fulcrum node` bundle. The full CLI bundle initializes its modules lazily, which would
+ * slow a node down for its entire lifetime (see scripts/bundle.mjs).
  */
 import * as node from './commands/node.js';
 import { runProgram } from './program.js';

@@ -1,4 +1,4 @@
-/** One node as a process of its own: what `up` and startCluster start. The build makes one file of its program. */
+/** Entry point of the node processes that `fulcrum up` and `startCluster` spawn. Runs the node bundle. */
 import { fileURLToPath } from 'node:url';
 import { NODE_EXIT } from '../../cluster/processes/node-exit.js';
 import { runCompiled } from './compiled-program.js';

@@ -1,21 +1,21 @@
-/** What makes a program of some commands: parsing, help, what is said about wrong usage, and how a command ends. */
+/** Builds the CLI from a list of commands: argument parsing, help, usage errors and exit codes. */
 import { Command, CommanderError } from 'commander';
 import { type FulcrumError, invalidArgument } from '../core/errors.js';
 import { ownRelease } from './own-release.js';
 import { EXIT, EXIT_CODES_HELP, exitCodeOf, type ExitCode } from './terminal/exit-codes.js';
 import { Output } from './terminal/output.js';
 
-/** What the program knows of a command before it is asked for: its line in the help, what it is for, and its file. */
-export type ListedCommand = readonly [line: string, about: string, file: () => Promise<CommandFile>];
+/** A command's entry in `fulcrum --help`, and a function that loads its module on demand. */
+export type ListedCommand = readonly [line: string, about: string, file: () => Promise<CommandFile>, group?: string];
 
 interface CommandFile {
-  /** Gives the command its arguments, its options and what it does. */
+  /** Defines the command's arguments, options and action. */
   readonly setup: (command: Command) => void;
 }
 
-/** Loads the file of the command that is asked for, and no other. Without arguments: the help. Sets the exit code. */
+/** Loads and runs only the requested command, and sets the exit code. Prints the help if `argv` is empty. */
 export async function runProgram(commands: readonly ListedCommand[], argv: readonly string[]): Promise<void> {
-  // Whoever reads our output may stop reading, as `head` does.
+  // A reader such as `head` may close the pipe early, which is not an error.
   process.stdout.on('error', (error: NodeJS.ErrnoException) =>
     process.exit(error.code === 'EPIPE' ? EXIT.done : EXIT.failed),
   );
@@ -24,14 +24,14 @@ export async function runProgram(commands: readonly ListedCommand[], argv: reado
     await program.parseAsync(argv.length === 0 ? ['--help'] : [...argv], { from: 'user' });
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
-    // --help and --version arrive here too, having printed what they had to.
+    // Commander also throws after printing --help or --version.
     const isHelp = error.code === 'commander.help';
     if (error.exitCode !== 0 && !isHelp) new Output(argv.includes('--json')).failure(usageError(error));
     process.exitCode = error.exitCode === 0 ? EXIT.done : EXIT.usage;
   }
 }
 
-/** The program with every command complete. */
+/** Builds the CLI with every command's module loaded, for shell completion and tests. */
 export async function wholeProgram(commands: readonly ListedCommand[]): Promise<Command> {
   const program = createProgram(commands);
   await Promise.all(program.commands.map((command) => complete(command, commands)));
@@ -40,15 +40,17 @@ export async function wholeProgram(commands: readonly ListedCommand[]): Promise<
 
 function createProgram(commands: readonly ListedCommand[]): Command {
   const program = new Command('fulcrum')
-    .description('A distributed key-value store whose every answer says which guarantee it really gave.')
+    .description('A distributed key-value store that reports the consistency guarantee of every response.')
     .version(ownRelease(), '--version', 'print the version')
     .helpOption('--help', 'print this help')
     .helpCommand(false)
     .configureOutput({ outputError: () => undefined })
     .exitOverride()
+    .addHelpText('after', '\nRun "fulcrum COMMAND --help" for the options and examples of a command.')
     .addHelpText('after', EXIT_CODES_HELP);
-  for (const [line, about] of commands) program.command(nameIn(line)).description(about);
-  // Last, because commands take over how the program shows its own.
+  for (const [line, about, , group = 'Commands:'] of commands)
+    program.command(nameIn(line)).description(about).helpGroup(group);
+  // Configure this last, or the subcommands would inherit it.
   return program.configureHelp({ subcommandTerm: (command) => listed(command, commands)[0] });
 }
 
@@ -66,7 +68,7 @@ function nameIn(line: string): string {
   return line.split(' ', 1)[0]!;
 }
 
-/** Makes an action of a command's work. Without an exit code it is done; what it throws becomes a message and a code. */
+/** Wraps a function as a Commander action that prints errors and sets the exit code (0 if none is returned). */
 export function perform<Given extends readonly unknown[]>(
   run: (...given: [...Given, Output]) => Promise<ExitCode> | Promise<void>,
 ): (...given: [...Given, Command]) => Promise<void> {
@@ -82,7 +84,7 @@ export function perform<Given extends readonly unknown[]>(
   };
 }
 
-/** The last part of a command's --help. */
+/** Formats the example section of a command's --help. */
 export function example(...lines: readonly string[]): string {
   return `\nExample:\n${lines.map((line) => `  $ npx fulcrum ${line}`).join('\n')}`;
 }

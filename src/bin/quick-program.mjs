@@ -1,19 +1,20 @@
-/** Runs dist/src/bin/quick.cjs: the commands that people type again and again, in one file (src/bin/quick.ts). */
+/** Runs dist/src/bin/quick.cjs, the fast-starting bundle of put, get, del and scan (src/bin/quick.ts). */
 import { readFileSync, statSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
 const COMMANDS = ['put', 'get', 'del', 'scan'];
-/** 1: the cluster answered, if not with a value. */
+/** Exit code 1 (not found) still counts as a successful run for the code cache. */
 const EXIT_ANSWERED_MAX = 1;
 const root = new URL('../../', import.meta.url);
 const program = fileURLToPath(new URL('dist/src/bin/quick.cjs', root));
 
-/** Whether it has this command; help, which does not hurry, is left to the whole program.
+/**
+ * Whether the quick bundle handles these arguments. The full CLI handles --help.
  * @param {readonly string[]} argv
  */
 export const isQuick = (argv) => COMMANDS.includes(argv[0] ?? '') && !argv.includes('--help');
 
-/** Whether each file of the checkout that the build made it of is still as it was: [path, size, time of change]. */
+/** Whether the bundle is up to date, judged by the size and modification time of each source file. */
 export function isCurrent() {
   try {
     /** @type {[string, number, number][]} */
@@ -27,7 +28,7 @@ export function isCurrent() {
   }
 }
 
-/** Found after the checkout is prepared: only then is it there. */
+/** Runs the bundle. The import is dynamic because dist/ may not exist until the checkout has been built. */
 export async function run() {
   const { runCompiled } = await import('../../dist/src/bin/compiled-program.js');
   runCompiled(program, EXIT_ANSWERED_MAX);

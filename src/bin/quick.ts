@@ -1,7 +1,6 @@
 /**
- * The commands that people type again and again, as a program of their own. The build makes one file of it and of all
- * that it needs: to find and load 200 modules takes longer than to ask the cluster. `quick-program.mjs` runs it, and
- * leaves help to the whole program.
+ * Entry point of the fast-starting bundle of put, get, del and scan. Loading about 200 separate modules would take
+ * longer than the request itself. `quick-program.mjs` runs this bundle.
  */
 import * as del from './commands/del.js';
 import * as get from './commands/get.js';

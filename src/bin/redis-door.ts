@@ -1,4 +1,4 @@
-/** Puts a Redis door together: the clients behind it, for everybody and for each user, and its server. */
+/** Assembles a Redis endpoint: its server, an anonymous client and one client per user. */
 import { systemClock } from '../adapters/system/system-clock.js';
 import { systemRandom } from '../adapters/system/system-random.js';
 import type { Client } from '../client/client.js';
@@ -9,23 +9,23 @@ import type { Tls } from '../ports/tls.js';
 import { ownRelease } from './own-release.js';
 
 interface RedisDoorOptions {
-  /** A client for whoever has this token. */
+  /** Connects a client that authenticates with this token. */
   readonly connectAs: (token: string) => Promise<Client>;
   readonly host: string;
-  /** 0: any free one. */
+  /** Port to listen on; 0 picks a free port. */
   readonly port: number;
   readonly tls: Tls | undefined;
   readonly log: Log;
 }
 
 export interface RedisDoor extends RedisServer {
-  /** For those who do not say who they are; undefined: everybody has to. */
+  /** The client for unauthenticated connections, or undefined if the cluster requires authentication. */
   readonly nobody: Client | undefined;
 }
 
 /**
- * `check` is given the client of those who do not say who they are, before anything listens: what it throws is thrown.
- * Undefined: there are users.
+ * Starts the endpoint. Before listening, calls `check` with the anonymous client (undefined if the cluster requires
+ * authentication). If `check` throws, the clients are closed and the error is rethrown.
  */
 export async function openRedisDoor(
   { connectAs, ...where }: RedisDoorOptions,

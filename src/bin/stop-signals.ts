@@ -1,7 +1,10 @@
-/** How a person, or whoever supervises it, tells a program to stop. */
+/** The signals that request a graceful shutdown. */
 export const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-/** Resolves at the first signal, with its name. `again`: what further ones do; without it, they end the process at once. */
+/**
+ * Resolves with the name of the first stop signal. Later signals call `again`; without it, repeating the signal
+ * terminates the process.
+ */
 export function toldToStop(again?: (signal: string) => void): Promise<string> {
   return new Promise((resolve) => {
     let isTold = false;

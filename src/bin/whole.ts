@@ -1,4 +1,4 @@
-/** The whole `fulcrum` command: every one of its commands. */
+/** Entry point of the full CLI bundle, which contains every command. */
 import { COMMANDS } from './commands.js';
 import { runProgram } from './program.js';
 

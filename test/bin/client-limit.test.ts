@@ -7,7 +7,7 @@ import { FulcrumError } from '../../src/core/errors.js';
 
 const PORTS = { grpc: [7401, 7402, 7403], http: [7501, 7502, 7503] };
 
-test('a limit for each client is a rate, with a burst or without', (t) => {
+test('--client-limit accepts a rate with an optional burst', (t) => {
   t.deepEqual(parseClientLimit('5000'), { ratePerSecond: 5_000 });
   t.deepEqual(parseClientLimit('0.5:3'), { ratePerSecond: 0.5, burst: 3 });
   for (const text of ['', '0', '-1', '10:', '10:0', '1:2:3', 'fast', '1.2.3']) {
@@ -15,7 +15,7 @@ test('a limit for each client is a rate, with a burst or without', (t) => {
   }
 });
 
-test('the cluster file keeps the limit, also when the cluster is started again without being told it', (t) => {
+test('the client limit persists across a restart without the flag', (t) => {
   const clientLimit = { ratePerSecond: 50, burst: 100, perByte: undefined };
   const topology = plannedTopology('c', undefined, { clientLimit }, PORTS);
   const read = parseTopology(JSON.parse(JSON.stringify(topology)));
@@ -25,7 +25,7 @@ test('the cluster file keeps the limit, also when the cluster is started again w
   t.is(plannedTopology('c', undefined, {}, PORTS).clientLimit, undefined);
 });
 
-test('a limit in a cluster file that makes no sense is refused', (t) => {
+test('an invalid client limit in a cluster file is rejected', (t) => {
   const topology = plannedTopology('c', undefined, {}, PORTS);
   for (const clientLimit of [
     7,

@@ -6,16 +6,16 @@ import { Help, type Command } from 'commander';
 import { COMMANDS } from '../../src/bin/commands.js';
 import { wholeProgram } from '../../src/bin/program.js';
 
-/** In modules, of which one can see whether they are loaded; `cli.js` runs the same in one file. */
+/** The unbundled CLI, which lets the test observe the modules that are loaded. */
 const WHOLE = fileURLToPath(new URL('../../src/bin/whole.js', import.meta.url));
 
-/** Names, at the end of the process, the packages that were loaded of those that take long. */
+/** Preload script that prints, on exit, which of the slow-loading packages were loaded. */
 const AT_EXIT = `import modules from 'node:module';
 const heavy = ['@grpc/grpc-js', '@grpc/proto-loader', 'classic-level', 'msgpackr', 'pino', 'prom-client'];
 const isLoaded = (name) => Object.keys(modules._cache).some((path) => path.includes('/node_modules/' + name + '/'));
 process.once('exit', () => process.stderr.write(JSON.stringify(heavy.filter(isLoaded))));`;
 
-test('a command is known before anything is loaded that talks to a cluster', async (t) => {
+test('--help loads no networking or storage packages', async (t) => {
   const watched = ['--import', `data:text/javascript,${encodeURIComponent(AT_EXIT)}`, WHOLE];
   const run = promisify(execFile);
   const help = await run(process.execPath, [...watched, '--help']);
@@ -24,10 +24,10 @@ test('a command is known before anything is loaded that talks to a cluster', asy
   const status = await run(process.execPath, [...watched, 'get', 'key', '--nodes', '127.0.0.1:1']).catch(
     (error: unknown) => error as { stderr: string },
   );
-  t.regex(status.stderr, /"@grpc\/grpc-js"/, 'the look at what is loaded sees it');
+  t.regex(status.stderr, /"@grpc\/grpc-js"/, 'the preload script detects a loaded package');
 });
 
-test('the help lists each command with what its file says that it takes', async (t) => {
+test('each usage line in --help matches the arguments that its command defines', async (t) => {
   const { commands } = await wholeProgram(COMMANDS);
   const help = new Help();
   t.deepEqual(
@@ -36,7 +36,7 @@ test('the help lists each command with what its file says that it takes', async 
   );
 });
 
-test('no option says its default twice', async (t) => {
+test('no option shows its default twice in --help', async (t) => {
   const program = await wholeProgram(COMMANDS);
   const help = new Help();
   const everything = (command: Command): Command[] => [command, ...command.commands.flatMap(everything)];
@@ -44,4 +44,11 @@ test('no option says its default twice', async (t) => {
     .flatMap(({ options }) => options.map((option) => help.optionDescription(option)))
     .filter((text) => text.split('(default:').length > 2);
   t.deepEqual(twice, []);
+});
+
+test('--help lists every command under a task heading', async (t) => {
+  const help = (await wholeProgram(COMMANDS)).helpInformation();
+  t.regex(help, /^Run a local cluster:\n {2}up /m);
+  t.regex(help, /^Read and write keys:\n {2}put /m);
+  t.notRegex(help, /^Commands:/m);
 });

@@ -13,13 +13,13 @@ function throughJson(value: unknown): unknown {
   return fromJson(JSON.parse(JSON.stringify(toJson(value))) as Json);
 }
 
-test('any JSON value comes back as it was, also one that looks like a marked value', (t) => {
+test('any JSON value round-trips, including one that looks like a tagged value', (t) => {
   const marked = fc.constantFrom('$bytes', '$date', '$map', '$object', '$undefined');
   const value = fc.oneof(fc.jsonValue(), fc.dictionary(marked, fc.jsonValue(), { maxKeys: 1 }));
   fc.assert(fc.property(value, (json) => t.deepEqual(throughJson(json), json)));
 });
 
-test('what JSON has no word for comes back as it was', (t) => {
+test('types that JSON cannot represent round-trip as tagged values', (t) => {
   for (const value of [
     new Uint8Array([0, 255, 128]),
     new Date('2026-01-02T03:04:05.678Z'),
@@ -37,13 +37,13 @@ test('what JSON has no word for comes back as it was', (t) => {
     /a"b/giu,
     [new TypeError('wrong', { cause: new Set([1]) })],
   ]) {
-    // As it is read again by whoever gets it: the codec knows the classes of errors.
+    // Pass the value through the codec, as a reader would: the codec restores error classes.
     const { bytes, encoding } = codec.encode(throughJson(value));
     t.deepEqual(codec.decode(bytes, encoding), codec.decode(codec.encode(value).bytes, encoding));
   }
 });
 
-test('a marked value that is not well formed is refused', (t) => {
+test('a malformed tagged value is rejected', (t) => {
   for (const json of [
     { $bytes: 'no base64!' },
     { $bytes: 1 },
@@ -68,7 +68,7 @@ test('a line survives export and import', (t) => {
   t.deepEqual(parseLine(line), pair);
 });
 
-test('numbers that JSON would change are refused, and every number that is exported is taken', (t) => {
+test('numbers that would lose precision are rejected, and every exported number is accepted', (t) => {
   const imported = (text: string): unknown => parseLine(`{"key":"k","value":${text}}`).value;
   for (const text of ['12345678901234567890', '-9007199254740993', '[1,{"a":9007199254740993}]', '1e400', '-1E+999']) {
     t.throws(() => imported(text), { message: /would come back as/ }, text);
@@ -84,7 +84,7 @@ test('numbers that JSON would change are refused, and every number that is expor
   t.is(imported(`"${'\\n'.repeat(1_000_000)}12345678901234567890"`), `${'\n'.repeat(1_000_000)}12345678901234567890`);
 });
 
-test('a value of small parts survives export and import, although its line is long', async (t) => {
+test('a value with many small elements survives export and import despite its long line', async (t) => {
   const value = Array.from({ length: 500_000 }, () => new Map());
   const line = formatLine({ key: 'k', value });
   const lines: Line[] = [];
@@ -92,7 +92,7 @@ test('a value of small parts survives export and import, although its line is lo
   t.is((parseLine(lines[0]!.text!).value as unknown[]).length, value.length);
 });
 
-test('a line that cannot be used says why', (t) => {
+test('an invalid line is rejected with the reason', (t) => {
   t.throws(() => parseLine('{"key"'), { message: /not JSON/ });
   t.throws(() => parseLine('["k", 1]'), { message: /not an object/ });
   t.throws(() => parseLine('{"key": "", "value": 1}'), { message: /must not be empty/ });
@@ -108,7 +108,7 @@ async function collect(chunks: readonly string[]): Promise<Line[]> {
   return lines;
 }
 
-test('lines end at LF only, however the stream is cut', async (t) => {
+test('lines split on LF only, regardless of chunk boundaries', async (t) => {
   const text = Buffer.from('one\ntwo \u2028 é\r\n\nlast').toString('latin1');
   const whole = await collect([text]);
   t.deepEqual(
@@ -131,7 +131,7 @@ test('a line that is not UTF-8 has no text, and the next one is read', async (t)
   );
 });
 
-test('a line without an end is refused before it fills the memory', async (t) => {
+test('an endless line is rejected before it exhausts memory', async (t) => {
   await t.throwsAsync(collect(Array.from({ length: 65 }, () => 'x'.repeat(1024 * 1024))), {
     message: /Line 1 is longer/,
   });

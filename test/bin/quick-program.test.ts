@@ -9,7 +9,7 @@ import test, { type ExecutionContext } from 'ava';
 const SOURCES = fileURLToPath(new URL('../../../src/bin/', import.meta.url));
 const COMPILED_PROGRAM = fileURLToPath(new URL('../../src/bin/compiled-program.js', import.meta.url));
 
-/** A checkout in which each program says its name, and preparing it says so too. */
+/** Creates a fake checkout whose programs and prepare script print their names when they run. */
 async function checkout(t: ExecutionContext): Promise<string> {
   const root = await mkdtemp(join(tmpdir(), 'fulcrum-quick-'));
   t.teardown(() => rm(root, { recursive: true, force: true }));
@@ -31,7 +31,7 @@ async function fulcrum(root: string, ...args: readonly string[]): Promise<string
   return stdout.trim().split('\n');
 }
 
-test('the commands of every day run from one file, without a look at the rest of the checkout', async (t) => {
+test('put, get, del and scan run from the quick bundle without preparing the checkout', async (t) => {
   const root = await checkout(t);
   for (const command of ['get', 'put', 'del', 'scan'])
     t.deepEqual(await fulcrum(root, command, 'k'), [`quick ${command} k`]);
@@ -39,7 +39,7 @@ test('the commands of every day run from one file, without a look at the rest of
   t.deepEqual(await fulcrum(root, 'get', '--help'), ['prepared', 'whole get --help']);
 });
 
-test('the checkout is prepared again once a source of that file has changed or is gone', async (t) => {
+test('the checkout is rebuilt if a source of the quick bundle is changed or deleted', async (t) => {
   const root = await checkout(t);
   await writeFile(join(root, 'src/source.ts'), 'changed');
   t.deepEqual(await fulcrum(root, 'get', 'k'), ['prepared', 'quick get k']);
@@ -47,7 +47,7 @@ test('the checkout is prepared again once a source of that file has changed or i
   t.deepEqual(await fulcrum(root, 'get', 'k'), ['prepared', 'quick get k']);
 });
 
-test('what V8 made of the file is kept, and neither a damaged nor an outdated copy is taken for it', async (t) => {
+test('the V8 code cache is saved, and a corrupt or stale cache is ignored', async (t) => {
   const root = await checkout(t);
   const folder = join(root, 'dist/src/bin');
   const caches = async (): Promise<string[]> => (await readdir(folder)).filter((name) => name.endsWith('.cache'));
@@ -56,8 +56,8 @@ test('what V8 made of the file is kept, and neither a damaged nor an outdated co
   t.truthy(first);
   await writeFile(join(folder, first!), 'damaged');
   t.deepEqual(await fulcrum(root, 'get', 'k'), ['quick get k']);
-  t.true((await stat(join(folder, first!))).size > 'damaged'.length, 'it was made anew');
-  // As long as before, which is all that V8 compares.
+  t.true((await stat(join(folder, first!))).size > 'damaged'.length, 'the cache was regenerated');
+  // Keep the source length unchanged, because V8 validates its cache by length only.
   await writeFile(join(folder, 'quick.cjs'), `console.log('other', ...process.argv.slice(2));`);
   t.deepEqual(await fulcrum(root, 'get', 'k'), ['other get k']);
   t.is((await caches()).length, 2);

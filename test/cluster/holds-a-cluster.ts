@@ -1,4 +1,4 @@
-/** Starts a cluster, pauses one node, says which processes there are, and waits to be ended. */
+/** Test fixture that starts a cluster, pauses one node, prints the pids and waits to be killed. */
 import { dirname } from 'node:path';
 import { startCluster } from '../../cluster/index.js';
 

@@ -3,7 +3,7 @@ import { isLocal, plannedTopology, localTopology } from '../../cluster/planned-t
 
 const noPorts = { grpc: [], http: [] };
 
-test('a new cluster takes what was asked for', (t) => {
+test('a new cluster uses the requested settings', (t) => {
   const plan = plannedTopology('fresh', undefined, { nodes: 5, replicas: 3, policy: 'PA/EL' }, noPorts);
   t.is(plan.name, 'fresh');
   t.is(plan.nodes.length, 5);
@@ -11,7 +11,7 @@ test('a new cluster takes what was asked for', (t) => {
   t.is(plan.policy, 'PA/EL');
 });
 
-test('an existing cluster keeps its name, shape, ids and folders, and takes the ports', (t) => {
+test('an existing cluster keeps its name, settings, IDs and folders but uses the new ports', (t) => {
   const before = localTopology({ name: 'kept', nodes: 2, policy: 'PC/EL' });
   const renamed = {
     ...before,
@@ -26,14 +26,14 @@ test('an existing cluster keeps its name, shape, ids and folders, and takes the 
 });
 
 for (const wanted of [{ nodes: 5 }, { replicas: 2 }, { policy: 'PA/EL' }] as const) {
-  test(`asking for ${JSON.stringify(wanted)} where the data has another shape is refused`, (t) => {
+  test(`${JSON.stringify(wanted)} is rejected if it conflicts with the existing cluster`, (t) => {
     t.throws(() => plannedTopology('any', localTopology({ name: 'kept' }), wanted, noPorts), {
       message: /belongs to a cluster of 3 nodes, 3 replicas and policy PC\/EC; you asked for .*choose another folder/,
     });
   });
 }
 
-test('a cluster on several machines is not started as a whole', (t) => {
+test('a multi-machine cluster cannot be started locally', (t) => {
   const local = localTopology({ name: 'wide' });
   const wide = {
     ...local,

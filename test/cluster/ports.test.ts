@@ -22,20 +22,20 @@ async function occupy(port = 0): Promise<{ port: number; server: Server }> {
   return { port: (server.address() as AddressInfo).port, server };
 }
 
-test('random ports are different and below those of outgoing connections', async (t) => {
+test('random ports are distinct and below the ephemeral range', async (t) => {
   const ports = await randomFreePorts(20);
   t.is(new Set(ports).size, 20);
   t.true(ports.every((port) => port >= 20_000 && port < 32_768));
 });
 
-test('of a run of free ports, each belongs to who drew it', async (t) => {
+test('every port in a consecutive range is reserved for the calling process', async (t) => {
   const first = await randomPortRun(4);
   const others = [0, 1, 2, 3].map((index) => first + index);
   t.true(others.every((port) => !claimPort(port)));
   t.deepEqual(await Promise.all(others.map((port) => isFree(port))), [true, true, true, true]);
 });
 
-test('a port of a living process is not drawn again, also where nobody listens on it; that of a dead one is', async (t) => {
+test('a port reservation holds while its owner is alive and can be taken over afterwards', async (t) => {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-test-'));
   t.teardown(() => rm(folder, { recursive: true }));
   const other = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)']);
@@ -43,7 +43,7 @@ test('a port of a living process is not drawn again, also where nobody listens o
   await writeFile(join(folder, '20001'), String(other.pid));
   t.false(claimPort(20_001, folder));
   t.true(claimPort(20_002, folder));
-  t.false(claimPort(20_002, folder), 'its own');
+  t.false(claimPort(20_002, folder), 'reserved by this process');
   const ended = once(other, 'exit');
   other.kill('SIGKILL');
   await ended;
@@ -51,7 +51,7 @@ test('a port of a living process is not drawn again, also where nobody listens o
   t.is(await readFile(join(folder, '20001'), 'utf8'), String(process.pid));
 });
 
-test('where no claims can be kept, or one is damaged, ports are given all the same', async (t) => {
+test('a port is still available if its reservation is unwritable or corrupt', async (t) => {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-test-'));
   t.teardown(() => rm(folder, { recursive: true }));
   await writeFile(join(folder, 'file'), '');
@@ -60,7 +60,7 @@ test('where no claims can be kept, or one is damaged, ports are given all the sa
   t.true(claimPort(20_003, folder));
 });
 
-test('a claim that is a link to another file leaves that file alone', async (t) => {
+test('reserving a port does not write through a symlink', async (t) => {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-test-'));
   t.teardown(() => rm(folder, { recursive: true }));
   await writeFile(join(folder, 'precious'), 'kept');
@@ -70,7 +70,7 @@ test('a claim that is a link to another file leaves that file alone', async (t) 
   t.is(await readFile(join(folder, '20004'), 'utf8'), String(process.pid));
 });
 
-test('a port that is listened to is not free, and is skipped', async (t) => {
+test('a port with a listener is not free and is skipped', async (t) => {
   const { port, server } = await occupy();
   t.false(await isFree(port));
   t.true((await nextFreePort(port, new Set())) > port);
@@ -83,7 +83,7 @@ test('a port that was chosen before is skipped', async (t) => {
   t.true(next > port);
 });
 
-test('a cluster keeps its ports, except one that is taken, which is named', async (t) => {
+test('a cluster keeps its ports, and a taken port is replaced and reported', async (t) => {
   const before = { grpc: await randomFreePorts(2), http: await randomFreePorts(2) };
   const existing = localTopology({ name: 'kept', nodes: 2, ports: before });
   const { server } = await occupy(before.grpc[1]);
@@ -94,7 +94,7 @@ test('a cluster keeps its ports, except one that is taken, which is named', asyn
   t.deepEqual(ports.moved, [{ index: 1, server: 'gRPC', taken: before.grpc[1]!, used: ports.grpc[1]! }]);
 });
 
-test('one more node has the next ports of its host, and the usual ones where it is the first there', async (t) => {
+test('a new node gets the next ports on its host, or the defaults if it is the first there', async (t) => {
   const first = await randomPortRun(8);
   const others = [0, 1].map((index) => ({
     address: `127.0.0.1:${first + index}`,

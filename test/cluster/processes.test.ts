@@ -19,7 +19,7 @@ async function folder(t: { teardown: (run: () => Promise<void>) => void }): Prom
 
 const run = { node: 'n1', incarnation: '00000000000000ab', address: '127.0.0.1:1', http: '127.0.0.1:2' };
 
-test('a process runs, is paused, goes on, and is gone', async (t) => {
+test('processState follows a process through pause, resume and exit', async (t) => {
   const child = spawn('sleep', ['60']);
   const pid = child.pid!;
   t.is(processState(pid), 'running');
@@ -33,7 +33,7 @@ test('a process runs, is paused, goes on, and is gone', async (t) => {
   t.is(processStart(pid), undefined);
 });
 
-test('the run file of a process that runs is found, until it is removed', async (t) => {
+test('a running node is found by its run file until the file is removed', async (t) => {
   const path = await folder(t);
   t.is(runningNode(path), undefined);
   await writeRunFile(path, run);
@@ -50,7 +50,7 @@ test('a run file whose pid now belongs to another process is stale', async (t) =
   t.is(runningNode(path), undefined);
 });
 
-test('a run file that is damaged counts as none', async (t) => {
+test('a corrupt run file is treated as missing', async (t) => {
   const path = await folder(t);
   for (const content of ['', 'null', '{"pid":', '{"pid":"1","start":"x"}']) {
     await writeFile(join(path, 'run.json'), content);
@@ -58,7 +58,7 @@ test('a run file that is damaged counts as none', async (t) => {
   }
 });
 
-test('the tail of a log is its last lines, JSON made readable', async (t) => {
+test('logTail returns the last lines and formats JSON entries', async (t) => {
   const path = await folder(t);
   t.deepEqual(logTail(path), []);
   closeSync(openLog(path));
@@ -72,7 +72,7 @@ test('the tail of a log is its last lines, JSON made readable', async (t) => {
   t.deepEqual(logTail(path, 2), ['second', '2026-01-01T00:00:00Z error The node failed: disk full']);
 });
 
-test('whoever makes progress is waited for as long as it takes, whoever makes none is not', async (t) => {
+test('waitFor extends its timeout while there is progress and times out otherwise', async (t) => {
   let steps = 0;
   const answer = await waitFor(
     () => ((steps += 1) > 60 ? 'done' : undefined),

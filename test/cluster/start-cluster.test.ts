@@ -30,7 +30,7 @@ test.serial('a cluster answers, and stop() ends its processes and removes its fo
   t.false(existsSync(dirname(cluster.file)));
 });
 
-test.serial('kill, restart, pause and resume do what they say, and the data survives', async (t) => {
+test.serial('data survives killing, restarting, pausing and resuming nodes', async (t) => {
   const cluster = await startCluster();
   t.teardown(() => cluster.stop());
   const client = await cluster.connect();
@@ -57,7 +57,7 @@ test.serial('kill, restart, pause and resume do what they say, and the data surv
   await t.throwsAsync(cluster.pause('n3'), { message: /n3 is not running/ });
 });
 
-test.serial('restarts of one node that are asked for at once happen one after the other', async (t) => {
+test.serial('concurrent restarts of one node run in sequence', async (t) => {
   await using cluster = await startCluster({ nodes: 1 });
   await (await cluster.connect()).put('key', 'kept');
   const [first] = cluster.nodes;
@@ -69,7 +69,7 @@ test.serial('restarts of one node that are asked for at once happen one after th
   const { pid } = cluster.nodes[0]!;
   await cluster.stop();
   await restarting;
-  t.is(cluster.nodes[0]!.pid, pid, 'none is started behind the back of a cluster that stops');
+  t.is(cluster.nodes[0]!.pid, pid, 'no node starts while the cluster is stopping');
 });
 
 test.serial('several clusters run side by side', async (t) => {
@@ -82,7 +82,7 @@ test.serial('several clusters run side by side', async (t) => {
   t.deepEqual(await Promise.all(values), [0, 1]);
 });
 
-test.serial('a folder that was given is kept, and found again', async (t) => {
+test.serial('an explicit data folder is kept after stop() and can be reused', async (t) => {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-test-'));
   t.teardown(() => rm(folder, { recursive: true }));
   {
@@ -94,7 +94,7 @@ test.serial('a folder that was given is kept, and found again', async (t) => {
   t.is((await (await again.connect()).get('key')).value, 'kept');
 });
 
-test.serial('numbers that make no cluster are refused', async (t) => {
+test.serial('invalid node and replica counts are rejected', async (t) => {
   await t.throwsAsync(startCluster({ nodes: 2, replicas: 3 }), {
     code: 'INVALID_ARGUMENT',
     message: /3 replicas need/,
@@ -113,7 +113,7 @@ test.serial('a node that cannot start is reported with the end of its log', asyn
 });
 
 for (const signal of ['SIGKILL', 'SIGINT'] as const) {
-  test.serial(`when the process is ended by ${signal}, its nodes end and its folder is removed`, async (t) => {
+  test.serial(`when the parent receives ${signal}, its nodes exit and its folder is removed`, async (t) => {
     const program = fileURLToPath(new URL('./holds-a-cluster.js', import.meta.url));
     const child = spawn(process.execPath, [program], { stdio: ['ignore', 'pipe', 'inherit'] });
     t.teardown(() => child.kill('SIGKILL'));

@@ -17,7 +17,7 @@ function problem(document: unknown): string {
   return 'none';
 }
 
-test('a local topology has three nodes on consecutive ports, and every key on each of them', (t) => {
+test('the default local topology has three nodes on consecutive ports and three replicas', (t) => {
   const topology = localTopology({ name: 'local' });
   t.is(topology.replicas, 3);
   t.is(topology.policy, 'PC/EC');
@@ -28,26 +28,26 @@ test('with fewer nodes than the default replicas, every node is a replica', (t) 
   t.is(localTopology({ name: 'local', nodes: 2 }).replicas, 2);
 });
 
-test('a topology survives its own JSON', (t) => {
+test('a topology round-trips through JSON', (t) => {
   const topology = localTopology({ name: 'local', nodes: 5, replicas: 3, policy: 'PA/EL' });
   t.deepEqual(parseTopology(JSON.parse(JSON.stringify(topology))), topology);
 });
 
-test('a field that is not known is refused, with those that are: it may be one that was misspelt', (t) => {
+test('an unknown field is rejected with a list of the valid fields', (t) => {
   t.regex(problem({ ...valid, clientLimits: {} }), /"clientLimits" is not known; the fields here are .*clientLimit,/);
   t.regex(problem({ ...valid, nodes: [{ ...node, rack: 1 }] }), /"nodes\[0\]\.rack" is not known/);
 });
 
 for (const [what, document, expected] of [
-  ['a document that is no object', [], /the file must be an object/],
+  ['a document that is not an object', [], /the file must be an object/],
   ['a name with a slash', { ...valid, name: 'a/b' }, /"name" must be .*"a\/b"/],
   ['an unknown policy', { ...valid, policy: 'CA' }, /"policy" must be .*one of PC\/EC.*"CA"/],
   ['a missing name', { ...valid, name: undefined }, /"name" is missing: the name of the cluster/],
   ['no nodes', { ...valid, nodes: [] }, /1 to 30 nodes, not \[\]/],
-  ['nodes that are no list', { ...valid, nodes: {} }, /"nodes" must be a list/],
+  ['a nodes field that is not an array', { ...valid, nodes: {} }, /"nodes" must be a list/],
   ['more replicas than nodes', { ...valid, replicas: 2 }, /2 replicas need at least 2 nodes, and there are 1/],
   [
-    'a fraction of a replica',
+    'a fractional replica count',
     { ...valid, replicas: 0.5 },
     /"replicas" must be the number of nodes that keep each key.*not 0\.5/,
   ],
@@ -75,13 +75,13 @@ test('two nodes must not share an id or a folder', (t) => {
   t.is(pair({ folder: 'n1', address: 'db2:7401' }), 'none', 'on another machine');
 });
 
-test('a node that does not exist is refused with the names of those that do', (t) => {
+test('an unknown node ID is rejected with a list of the valid IDs', (t) => {
   const topology = localTopology({ name: 'local' });
   t.is(nodeNamed(topology, 'n2').folder, 'n2');
   t.throws(() => nodeNamed(topology, 'n9'), { instanceOf: FulcrumError, message: /no node "n9".*n1, n2, n3/ });
 });
 
-test('an address is host:port, an IPv6 host in brackets', (t) => {
+test('addresses parse as host:port, with IPv6 hosts in brackets', (t) => {
   t.deepEqual(parseAddress('[::1]:7401'), { host: '::1', port: 7401 });
   t.deepEqual(parseAddress('db-1.example:1'), { host: 'db-1.example', port: 1 });
   t.deepEqual(parseAddress('shop_db_1:65535'), { host: 'shop_db_1', port: 65_535 });
@@ -90,7 +90,7 @@ test('an address is host:port, an IPv6 host in brackets', (t) => {
   }
 });
 
-test('a node may be reached by clients and dial its peers through something that stands between', (t) => {
+test('a node can advertise a proxy address and dial its peers through proxies', (t) => {
   const detoured = { ...node, advertise: '127.0.0.1:9001', dial: { n2: '127.0.0.1:9002' } };
   const other = { id: 'n2', address: '127.0.0.1:7402', http: '127.0.0.1:7502' };
   const topology = parseTopology({ ...valid, nodes: [detoured, other] });
@@ -105,7 +105,7 @@ test('a node may be reached by clients and dial its peers through something that
   );
 });
 
-test('a cluster file may say which share of the requests is sampled', (t) => {
+test('a cluster file can set the fraction of sampled requests', (t) => {
   t.is(parseTopology({ ...valid, counterfactuals: 0.25 }).counterfactuals, 0.25);
   t.is(parseTopology(valid).counterfactuals, undefined);
   t.is(localTopology({ name: 'local', counterfactuals: 0 }).counterfactuals, 0);
@@ -118,7 +118,7 @@ test('a cluster file may say which share of the requests is sampled', (t) => {
 
 const tls = { ca: 'ca.pem', cert: '{id}.pem', key: '{id}.key', client: { cert: 'client.pem', key: 'client.key' } };
 
-test('a cluster file may name certificates, and plans keep them', (t) => {
+test('TLS settings in a cluster file are preserved when the cluster is planned again', (t) => {
   t.is(parseTopology(valid).tls, undefined);
   t.deepEqual(parseTopology({ ...valid, tls }).tls, tls);
   t.deepEqual(parseTopology({ ...valid, tls: { ...tls, name: 'kv.example' } }).tls, { ...tls, name: 'kv.example' });
@@ -127,21 +127,21 @@ test('a cluster file may name certificates, and plans keep them', (t) => {
 });
 
 for (const [what, wrong, expected] of [
-  ['TLS that is switched on only', true, /"tls" must be an object \{ ca, cert, key, client.*not true/],
+  ['a tls field that is a boolean', true, /"tls" must be an object \{ ca, cert, key, client.*not true/],
   [
-    'TLS without an authority',
+    'TLS without a CA',
     { ...tls, ca: undefined },
     /"tls\.ca" is missing: the file with the certificate of the authority/,
   ],
-  ['a certificate that is no path', { ...tls, cert: 7 }, /"tls\.cert" must be the file.*not 7/],
-  ['a key without a name', { ...tls, key: '' }, /"tls\.key" must be the file/],
+  ['a certificate that is not a path', { ...tls, cert: 7 }, /"tls\.cert" must be the file.*not 7/],
+  ['an empty key path', { ...tls, key: '' }, /"tls\.key" must be the file/],
   [
-    'TLS without anything for clients',
+    'TLS without a client certificate',
     { ...tls, client: undefined },
     /"tls\.client" is missing: what clients show.*\{ cert, key \}/,
   ],
   ['a client without a key', { ...tls, client: { cert: 'c.pem' } }, /"tls\.client\.key" is missing: the file/],
-  ['a name that is none', { ...tls, name: 'a b' }, /"tls\.name" must be the name.*"a b"/],
+  ['an invalid TLS server name', { ...tls, name: 'a b' }, /"tls\.name" must be the name.*"a b"/],
 ] as const) {
   test(`${what} is refused with a message that names it`, (t) => {
     t.regex(problem({ ...valid, tls: wrong }), expected);

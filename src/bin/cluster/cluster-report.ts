@@ -1,4 +1,4 @@
-/** What `up` says of a cluster that runs. */
+/** The cluster summary that `fulcrum up` prints. */
 import { readinessAt } from '../../../cluster/processes/readiness.js';
 import { folderOf, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { clientAddress } from '../../core/cluster-file/topology.js';
@@ -10,10 +10,7 @@ import { shortPath, textTable } from '../terminal/text-table.js';
 
 export type ClusterReport = Awaited<ReturnType<typeof reportNow>>;
 
-/**
- * What there is to say of a cluster, with the policy that the nodes remember: it may have been changed since the
- * cluster file was written.
- */
+/** Builds the cluster summary. The policy comes from the nodes, because the cluster file may be out of date. */
 export async function reportNow(
   cluster: ClusterFile,
   pids: ReadonlyMap<string, number>,
@@ -37,7 +34,10 @@ export async function reportNow(
   return { name, policy, replicas, file: cluster.file, nodes: rows };
 }
 
-/** The newest of what nodes say, settled where every one says so; undefined where no node answers. */
+/**
+ * Returns the reported policy with the highest epoch, marked as settled only if every responding node is settled.
+ * Returns undefined if no node responded.
+ */
 export function standOf(stands: readonly (PolicyStand | undefined)[]): PolicyStand | undefined {
   const known = stands.filter((stand) => stand !== undefined);
   if (known.length === 0) return undefined;
@@ -45,7 +45,7 @@ export function standOf(stands: readonly (PolicyStand | undefined)[]): PolicySta
   return { policy, epoch, settled: known.every(({ settled }) => settled) };
 }
 
-/** The policy and its stand, as one node says them to operators. */
+/** Extracts the policy status from a node's report. */
 export function standIn({ policy, policyEpoch: epoch, policySettled: settled }: NodeReport): PolicyStand {
   return { policy, epoch, settled };
 }

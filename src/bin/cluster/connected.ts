@@ -1,14 +1,12 @@
-/** The cluster that a command's options name, for as long as the command needs it. */
+/** Opens a client or admin connection for the duration of a command. */
 import { connect, connectAdmin, type Admin, type Client, type ConnectOptions } from '../../index.js';
 import type { NodesOptions } from '../arguments.js';
 import { locateNodes, locateStore } from './located-cluster.js';
 
-/**
- * Timeouts for commands that keep a cluster busy on purpose, in milliseconds: waiting in line is no reason to give up.
- */
+/** Longer timeouts for bulk commands, which saturate the cluster and must tolerate queueing delays. */
 export const BULK_TIMEOUTS = { timeoutMs: 30_000, attemptTimeoutMs: 10_000 } as const;
 
-/** The connection is closed whatever happens. */
+/** Calls `run` with a connected client and always closes the client afterwards. */
 export async function withClient<T>(
   options: NodesOptions,
   run: (client: Client) => Promise<T>,
@@ -22,7 +20,7 @@ export async function withClient<T>(
   }
 }
 
-/** Asks the nodes themselves, and lets go of them whatever happens. */
+/** Calls `run` with an admin client and always closes the client afterwards. */
 export async function withAdmin<T>(options: NodesOptions, run: (admin: Admin) => Promise<T>): Promise<T> {
   const admin = await connectAdmin(await locateNodes(options));
   try {

@@ -1,4 +1,4 @@
-/** Whether a server in front of the cluster may listen where it is asked to. */
+/** Prevents an unprotected server from listening on a non-loopback address. */
 import { invalidArgument } from '../../core/errors.js';
 import { exposureProblem } from '../../core/exposure.js';
 
@@ -8,8 +8,10 @@ interface DoorPlace {
 }
 
 /**
- * Throws INVALID_ARGUMENT where others would reach what is not protected. `server`: such as `The gateway`; `isOpen`: nobody
- * is asked who he is.
+ * Throws INVALID_ARGUMENT if other machines could reach the server without TLS or authentication, unless `--insecure`
+ * is set.
+ * @param server - the server's name in the message, such as `The gateway`
+ * @param isOpen - whether the cluster accepts unauthenticated clients
  */
 export function refuseExposed(
   server: string,
@@ -20,7 +22,7 @@ export function refuseExposed(
   if (insecure === true || (isSecured && !isOpen)) return;
   const mend = isSecured
     ? 'Add a first user: npx fulcrum user add NAME --read ""'
-    : 'Make certificates first: npx fulcrum certs create';
+    : 'Create certificates first: npx fulcrum certs create';
   const problem = exposureProblem(server, host, mend);
   if (problem !== undefined) throw invalidArgument(`${problem}. Nothing was started.`);
 }

@@ -1,4 +1,4 @@
-/** The cluster file of a node that joins a running cluster: what the others say of themselves, and the node itself. */
+/** Builds the cluster file for `fulcrum node --join` from the running cluster's membership plus the new node. */
 import { existsSync } from 'node:fs';
 import { connect as dial } from 'node:net';
 import { once } from 'node:events';
@@ -16,17 +16,17 @@ import type { MemberReport } from '../../ports/admin.js';
 import { connectAdmin } from '../../index.js';
 
 interface JoinOptions {
-  /** Where a node of the cluster is reached. */
+  /** Address of any existing node. */
   readonly at: HostPort;
   readonly id: string;
-  /** Where the others reach the new one; by default the address from which this machine reaches them. */
+  /** Host at which peers reach the new node. Default: the local address of a connection to the existing node. */
   readonly host?: string | undefined;
   readonly file: string;
 }
 
 /**
- * The cluster file as it was written when the node joined first, or a new one. Throws INVALID_ARGUMENT where something
- * has to be copied first.
+ * Returns the cluster file from an earlier join, or writes a new one. Throws INVALID_ARGUMENT if neither the cluster
+ * secret nor certificates have been copied to this machine.
  */
 export async function joinedCluster({ at, id, host, file }: JoinOptions): Promise<ClusterFile> {
   const path = resolve(file);
@@ -61,7 +61,7 @@ async function newNode(id: string, host: string, others: readonly NodeTopology[]
   return { id, address: formatAddress({ host, port: grpc }), http: formatAddress({ host, port: http }), folder: id };
 }
 
-/** The address of this machine that the node there sees. */
+/** Returns the local IP address that this machine uses to connect to `at`. */
 async function addressTowards(at: HostPort): Promise<string> {
   const socket = dial(at);
   try {
@@ -77,7 +77,7 @@ async function addressTowards(at: HostPort): Promise<string> {
 
 function secretMissing(file: string): FulcrumError {
   const message =
-    `The nodes of a cluster know each other by a secret: copy ${SECRET_FILE} of another node into ${dirname(file)}, or its ` +
-    'certificates into certs/ there. Nothing was started.';
+    `Joining requires the cluster's credentials: copy ${SECRET_FILE} from another node into ${dirname(file)}, or copy ` +
+    'certificates into certs/ in that folder. Nothing was started.';
   return invalidArgument(message);
 }

@@ -10,7 +10,7 @@ import type { ClusterOptions, NodesOptions } from '../arguments.js';
 
 export const FOLDER_DEFAULT = '.fulcrum';
 
-/** The cluster of --cluster, FULCRUM_CLUSTER or the current folder. Throws INVALID_ARGUMENT where there is none. */
+/** Reads the cluster file at --cluster, FULCRUM_CLUSTER or .fulcrum. Throws INVALID_ARGUMENT if it is missing. */
 export async function locateCluster(options: ClusterOptions): Promise<ClusterFile> {
   const path = clusterPath(options.cluster ?? FOLDER_DEFAULT);
   const cluster = await readClusterFile(path);
@@ -26,12 +26,12 @@ interface Located extends Credentials {
   readonly nodes: readonly string[];
 }
 
-/** Whether the nodes are those of a cluster file, and not of --nodes or FULCRUM_URL. */
+/** Whether the node addresses come from a cluster file rather than --nodes or FULCRUM_URL. */
 export function isByClusterFile({ nodes, cluster }: NodesOptions): boolean {
   return nodes === undefined && (cluster !== undefined || !process.env['FULCRUM_URL']);
 }
 
-/** The nodes and credentials that the options name, as {@link connect} takes them. */
+/** Resolves the command's options to node addresses and credentials for {@link connect}. */
 export async function locateNodes(options: NodesOptions): Promise<Located> {
   const given = await givenCredentials(options);
   if (options.nodes !== undefined) return { nodes: options.nodes, ...given };
@@ -40,14 +40,14 @@ export async function locateNodes(options: NodesOptions): Promise<Located> {
   return { nodes: cluster.topology.nodes.map(clientAddress), ...(given ?? (await clientCredentials(cluster))) };
 }
 
-/** Where a client finds its keys: nodes, or another store that only FULCRUM_URL names. */
+/** Like {@link locateNodes}, but FULCRUM_URL may also point to another engine, such as Cassandra. */
 export async function locateStore(options: NodesOptions): Promise<Located | { readonly url: string }> {
   const url = process.env['FULCRUM_URL'];
   const isNamed = options.nodes !== undefined || options.cluster !== undefined;
   return url && !isNamed && !isConnectionString(url) ? { url } : locateNodes(options);
 }
 
-/** What a server on this machine shows: the certificate of a node that lies here; undefined: there is none. */
+/** Returns the first node certificate found on this machine, if any, for use as a server certificate. */
 export async function servedTls(options: NodesOptions): Promise<Tls | undefined> {
   const path = clusterPath(options.cluster ?? FOLDER_DEFAULT);
   const cluster = options.nodes === undefined ? await readClusterFile(path) : undefined;
@@ -58,7 +58,10 @@ export async function servedTls(options: NodesOptions): Promise<Tls | undefined>
   return undefined;
 }
 
-/** What --tls-ca, --tls-cert and --tls-key name; undefined: none of them is given. Throws INVALID_ARGUMENT. */
+/**
+ * Loads the files from --tls-ca, --tls-cert and --tls-key. Returns undefined if no TLS option is set, and throws
+ * INVALID_ARGUMENT if only some are.
+ */
 export async function givenCredentials({
   tlsCa,
   tlsCert,
@@ -70,6 +73,6 @@ export async function givenCredentials({
   const given = { '--tls-ca': tlsCa, '--tls-cert': tlsCert, '--tls-key': tlsKey };
   const missing = Object.entries(given).flatMap(([option, file]) => (file === undefined ? [option] : []));
   if (missing.length === 3 && tlsName === undefined) return undefined;
-  const message = `TLS takes --tls-ca, --tls-cert and --tls-key together, and ${missing.join(' and ')} is missing.`;
-  throw invalidArgument(`${message} Nothing was dialled.`);
+  const message = `TLS requires --tls-ca, --tls-cert and --tls-key together; ${missing.join(' and ')} ${missing.length === 1 ? 'is' : 'are'} missing.`;
+  throw invalidArgument(`${message} No connection was attempted.`);
 }

@@ -1,4 +1,4 @@
-/** Changes the members of a cluster, and its file with them. */
+/** Applies a membership change, waits for the rebalance and updates the cluster file. */
 import { topologyAfter } from '../../../cluster/planned-topology.js';
 import { writeClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import type { MemberChange, Members } from '../../index.js';
@@ -7,7 +7,7 @@ import { startProgress } from '../terminal/progress.js';
 import { withAdmin } from './connected.js';
 import { isByClusterFile, locateCluster } from './located-cluster.js';
 
-/** Resolves once the keys have moved. `title`: of the progress bar. */
+/** Resolves when rebalancing is complete. `title` labels the progress bar. */
 export async function changeMembers(title: string, change: MemberChange, options: NodesOptions): Promise<Members> {
   const progress = startProgress(title, 100, '%');
   const onProgress = (done: number): void => progress.update(Math.floor(done * 100));
@@ -18,7 +18,7 @@ export async function changeMembers(title: string, change: MemberChange, options
   return members;
 }
 
-/** Brings the cluster file up to a change that is made, where the nodes were found by one. */
+/** Records a completed membership change in the cluster file, if the command used one. */
 export async function recordChange(change: MemberChange, { replicas }: Members, options: NodesOptions): Promise<void> {
   if (!isByClusterFile(options)) return;
   const { file, topology } = await locateCluster(options);

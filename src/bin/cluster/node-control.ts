@@ -1,4 +1,4 @@
-/** One node of a cluster on this machine: found by its run file, and started again. */
+/** Finds a local node through its run file, and starts or waits for the node. */
 import { spawnNode } from '../../../cluster/processes/node-child.js';
 import {
   awaitReady,
@@ -34,8 +34,8 @@ export function notRunning(id: string, output: Output): void {
 }
 
 /**
- * Starts a node by whoever runs the cluster in the foreground, so that its Ctrl-C ends this node too; else from here.
- * Resolves to the pid once the node is ready, or listens.
+ * Starts a node and returns its pid once it reaches the `until` state. If a foreground `fulcrum up` is running, that
+ * process spawns the node, so that Ctrl-C stops this node too.
  */
 export async function startAgain(cluster: ClusterFile, node: NodeTopology, until: Awaited = 'ready'): Promise<number> {
   const supervisor = runningSupervisor(cluster);
@@ -49,7 +49,7 @@ export async function startAgain(cluster: ClusterFile, node: NodeTopology, until
   return awaitNode(cluster, node, until);
 }
 
-/** Resolves to the pid of a node, whoever started it, once it is ready, or listens. `onLearnt`: is told its share, 0 to 1. */
+/** Returns a node's pid once the node reaches the `until` state. `onLearnt` receives catch-up progress (0 to 1). */
 export async function awaitNode(
   cluster: ClusterFile,
   node: NodeTopology,

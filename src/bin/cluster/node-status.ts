@@ -1,4 +1,4 @@
-/** How a node of a cluster on this machine does, as its process, its run file and its HTTP side say. */
+/** Determines a node's status from its run file, process state and /readyz response. */
 import { processState } from '../../../cluster/processes/process-state.js';
 import { readinessAt } from '../../../cluster/processes/readiness.js';
 import { runningNode } from '../../../cluster/processes/run-file.js';
@@ -17,14 +17,14 @@ export interface ProcessStatus {
   readonly pid: number | null;
   readonly state: NodeState;
   readonly ready: boolean;
-  /** What it takes part in; absent where it does not answer. */
+  /** The node's membership phase. Absent if the node does not respond. */
   readonly phase?: MemberPhase | undefined;
-  /** Whether it has yet to get its first keys; absent where it does not answer. */
+  /** Whether the node is still receiving its initial data. Absent if the node does not respond. */
   readonly joining?: boolean | undefined;
-  /** Why it is not ready. */
+  /** Why the node is not ready. */
   readonly reason?: string | undefined;
   readonly peers: NodeReadiness['peers'];
-  /** Absent, like `repair`, where the node does not answer. */
+  /** The node's policy status. Absent, like `repair`, if the node does not respond. */
   readonly policy?: NodeReadiness['stand'] | undefined;
   readonly repair?: NodeReadiness['repair'] | undefined;
 }
@@ -37,7 +37,7 @@ export async function nodeStatus(cluster: ClusterFile, node: NodeTopology): Prom
     return { id, address, http, pid, state: 'paused', ready: false, reason: 'paused by a signal', peers: [] };
   }
   const readiness = await readinessAt<NodeReadiness>(http);
-  // Another program may have taken the port: only an answer in this node's name counts.
+  // Check the node and cluster names, because another process may hold the port.
   if (readiness?.node !== id || readiness.cluster !== cluster.topology.name) {
     const state = pid === null ? 'down' : 'silent';
     return { id, address, http, pid, state, ready: false, reason: `no answer from ${http}`, peers: [] };

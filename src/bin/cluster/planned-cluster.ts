@@ -1,4 +1,4 @@
-/** The cluster on this machine that a cluster file describes, or that it is to describe from now on. */
+/** Plans a local cluster's topology and ports from the command's options and the cluster file, if one exists. */
 import { randomBytes } from 'node:crypto';
 import { plannedNodes, plannedTopology, type WantedShape } from '../../../cluster/planned-topology.js';
 import { choosePorts, type MovedPort } from '../../../cluster/processes/ports.js';
@@ -17,10 +17,10 @@ interface Plan {
   readonly moved: readonly MovedPort[];
 }
 
-/** Throws INVALID_ARGUMENT where the file describes another one than is wanted. */
+/** Throws INVALID_ARGUMENT if the requested settings conflict with the existing cluster file. */
 export async function planCluster(file: string, wanted: Wanted): Promise<Plan> {
   const existing = (await readClusterFile(file))?.topology;
-  // Refuses before any port is looked for.
+  // Validate the settings before searching for ports.
   plannedTopology('planned', existing, wanted, { grpc: [], http: [] });
   const wishes = { grpcFirst: wanted.grpcPort, httpFirst: wanted.httpPort };
   const ports = await choosePorts(plannedNodes(existing, wanted), existing && withWellKnownPorts(existing), wishes);

@@ -1,7 +1,7 @@
 import { NODE_EXIT } from '../../../cluster/processes/node-exit.js';
 import { FulcrumError, messageOf, type ErrorCode } from '../../core/errors.js';
 
-/** Why a node could not start, in words for whoever started it, and the exit code that says so. */
+/** A node startup error, with the exit code that the process should return. */
 export class StartFailure extends FulcrumError {
   constructor(
     readonly exitCode: number,
@@ -13,14 +13,14 @@ export class StartFailure extends FulcrumError {
   }
 }
 
-/** The cluster file or the id are of no use. */
+/** Converts a rejection into a {@link StartFailure} for an invalid configuration. */
 export async function configured<T>(work: Promise<T>): Promise<T> {
   return work.catch((error: unknown) => {
     throw new StartFailure(NODE_EXIT.badConfiguration, 'INVALID_ARGUMENT', error);
   });
 }
 
-/** The data folder or the store in it cannot be used: its own message says why. */
+/** Converts a rejection into a {@link StartFailure} for an unusable data folder, keeping the message. */
 export async function opened<T>(work: Promise<T>): Promise<T> {
   return work.catch((error: unknown) => {
     const code = error instanceof FulcrumError ? error.code : 'UNAVAILABLE';
@@ -28,24 +28,24 @@ export async function opened<T>(work: Promise<T>): Promise<T> {
   });
 }
 
-/** What a cluster file does not say of a node that has a part of the data. */
+/** Returns the error for a node that is in the stored membership but missing from the cluster file. */
 export function unknownMember(id: string, folder: string): StartFailure {
   const message =
-    `The data in ${folder} belongs to a cluster with a node ${id}, which the cluster file does not name. Nothing was ` +
-    `changed. Put it back into the file; while the cluster works, \`npx fulcrum remove ${id}\` takes it out of both.`;
+    `The data in ${folder} belongs to a cluster with a node ${id}, which is missing from the cluster file. Nothing was ` +
+    `changed. Add the node back to the file. To decommission it, run \`npx fulcrum remove ${id}\` while the cluster is up.`;
   return new StartFailure(NODE_EXIT.folderUnusable, 'INVALID_ARGUMENT', undefined, message);
 }
 
-/** The server cannot listen at this address, most often because another program does. */
+/** Converts a failure to listen, usually a port conflict, into a {@link StartFailure}. */
 export async function listening<T>(server: string, address: string, work: Promise<T>): Promise<T> {
   return work.catch((error: unknown) => {
-    // The command was asked for what cannot be, and says so itself.
+    // Usage errors already have a suitable message.
     if (error instanceof FulcrumError && error.code === 'INVALID_ARGUMENT') throw error;
     if (!isTaken(error)) {
-      const message = `The ${server} server cannot listen at ${address}: ${messageOf(error)}. Nothing was changed. Where that is no address of this machine, "listen" in the cluster file names one.`;
+      const message = `The ${server} server cannot listen at ${address}: ${messageOf(error)}. Nothing was changed. If this is not a local address, set "listen" in the cluster file to one that is.`;
       throw new StartFailure(NODE_EXIT.badConfiguration, 'UNAVAILABLE', error, message);
     }
-    const message = `The ${server} address ${address} is taken by another program. Nothing was changed. End it, or choose another port.`;
+    const message = `The ${server} address ${address} is taken by another program. Nothing was changed. Stop that program, or choose another port.`;
     throw new StartFailure(NODE_EXIT.portTaken, 'UNAVAILABLE', error, message);
   });
 }

@@ -1,4 +1,4 @@
-/** `up` in the foreground: looks after its nodes until it is told to stop, and then stops them in order. */
+/** Supervises the nodes of a foreground `fulcrum up` and shuts them down on a stop signal. */
 import { spawnNode, type NodeChild } from '../../../cluster/processes/node-child.js';
 import { describeExit, NODE_EXIT, type Exit } from '../../../cluster/processes/node-exit.js';
 import { awaitReady, withTail } from '../../../cluster/processes/readiness.js';
@@ -15,14 +15,14 @@ import type { NodeTopology } from '../../core/cluster-file/topology.js';
 import { STOP_SIGNALS } from '../stop-signals.js';
 import type { Output } from '../terminal/output.js';
 
-/** Starts a cluster through `start` and stays until a signal ends it. A second signal kills the nodes at once. */
+/** Starts a cluster with `start` and runs until a stop signal. A second signal kills the nodes immediately. */
 export async function supervise(
   output: Output,
   start: (supervisor: Supervisor) => Promise<ClusterFile>,
 ): Promise<void> {
   const supervisor = new Supervisor(output);
   const told = supervisor.listen();
-  // What becomes of a start that is broken off by a signal does not matter any more.
+  // If a signal interrupts startup, the result of `start` is ignored.
   const cluster = await Promise.race([start(supervisor), told]).catch((error: unknown) => {
     supervisor.ignoreSignals();
     throw error;
@@ -41,7 +41,7 @@ class Supervisor {
   #cluster: ClusterFile | undefined;
   #stopping = false;
   #onSignal = (): void => undefined;
-  /** The nodes alone do not keep this process alive. */
+  /** Keeps the event loop alive, because the child processes are unref'd. */
   readonly #alive = setInterval(() => undefined, 60_000);
 
   constructor(private readonly output: Output) {}
@@ -63,17 +63,17 @@ class Supervisor {
     for (const signal of STOP_SIGNALS) process.off(signal, this.#onSignal);
   }
 
-  /** Carried out first when the cluster is to stop. */
+  /** Registers a callback to run before the nodes are stopped. */
   beforeStopping(run: () => Promise<void>): void {
     this.#beforeStopping.push(run);
   }
 
-  /** Is to be told of every process that is started. */
+  /** Must be called for every spawned node process. */
   readonly spawned = (child: NodeChild): void => {
     this.#children.set(child.node.id, child);
   };
 
-  /** The nodes are ready: from now on whoever ends is reported, and restarts may be asked for. */
+  /** Starts reporting node exits and accepting restart requests. Called once the nodes are ready. */
   async lookAfter(cluster: ClusterFile): Promise<void> {
     this.#cluster = cluster;
     for (const child of this.#children.values()) this.#watch(child);
@@ -81,7 +81,7 @@ class Supervisor {
     await writeSupervisorFile(cluster);
   }
 
-  /** Stops every node of the cluster, also one that was started by somebody else meanwhile. */
+  /** Stops every node of the cluster, including nodes started by other processes. */
   async stop(): Promise<void> {
     await Promise.all(this.#beforeStopping.map((run) => run()));
     const running = [...this.#children.values()].filter((child) => child.exit === undefined);
@@ -94,10 +94,10 @@ class Supervisor {
     }
     const hard = running.filter((_, i) => clean[i] === false).map((child) => child.node.id);
     if (hard.length > 0) this.output.note(`${hard.join(', ')} did not stop in time and had to be killed.`);
-    this.output.note('Stopped. The data stays; start again with: npx fulcrum up');
+    this.output.note('Stopped. The data is kept; start again with: npx fulcrum up');
   }
 
-  /** Nodes may have come and gone. */
+  /** Rereads the cluster file, because the membership may have changed. */
   get #present(): Promise<ClusterFile | undefined> {
     const cluster = this.#cluster;
     return cluster === undefined
@@ -122,7 +122,7 @@ class Supervisor {
     if (exit.code === NODE_EXIT.removed) return `${said}.`;
     const next = `Start it again with: npx fulcrum restart ${id}`;
     if (exit.code === NODE_EXIT.stopped) return `${said}. ${next}`;
-    return `${this.output.noteStyle.warning(withTail(`${said}; the others go on.`, child.folder))}\n${next}`;
+    return `${this.output.noteStyle.warning(withTail(`${said}; the other nodes keep running.`, child.folder))}\n${next}`;
   }
 
   async #startRequested(): Promise<void> {
@@ -130,7 +130,7 @@ class Supervisor {
     const starts: Promise<void>[] = [];
     for (const node of cluster.topology.nodes) {
       const asked = await takeRestartRequest(folderOf(cluster, node));
-      // None is waited for before the next: a node alone may not become ready.
+      // Start the nodes concurrently: a node may need its peers to become ready.
       if (asked && !this.#stopping) starts.push(this.#start(cluster, node));
     }
     await Promise.all(starts);
@@ -142,7 +142,8 @@ class Supervisor {
     this.#children.set(node.id, child);
     const problem = await awaitReady(child);
     if (this.#stopping) return;
-    if (problem === undefined) this.output.note(`${node.id} ${isKnown ? 'is back' : 'has come'} (pid ${child.pid}).`);
+    if (problem === undefined)
+      this.output.note(`${node.id} ${isKnown ? 'is back' : 'has started'} (pid ${child.pid}).`);
     else this.output.note(this.output.noteStyle.bad(problem.message));
     if (child.exit === undefined) this.#watch(child);
   }

@@ -1,4 +1,4 @@
-/** An L4 balancer in front of a cluster, until it is told to stop. */
+/** `fulcrum balance`: runs a TCP (layer 4) load balancer in front of a cluster. */
 import { Option, type Command } from 'commander';
 import { systemRandom } from '../../adapters/system/system-random.js';
 import { parseAddress, formatAddress } from '../../core/cluster-file/address.js';
@@ -20,12 +20,12 @@ import { textTable } from '../terminal/text-table.js';
 interface BalanceOptions extends ClusterOptions {
   readonly nodes?: readonly string[] | undefined;
   readonly host: string;
-  /** 0: any free one. */
+  /** Port to listen on; 0 picks a free port. */
   readonly port: number;
   readonly strategy: L4Strategy;
   readonly insecure?: boolean;
   readonly maxConnections: number;
-  /** How long connections may go on when the balancer stops, in milliseconds. */
+  /** Grace period for open connections at shutdown, in milliseconds. */
   readonly drain?: number | undefined;
 }
 
@@ -34,28 +34,30 @@ const CONNECTIONS_LIMIT = 1_000_000;
 export function setup(command: Command): void {
   addCluster(command)
     .option('--nodes <addresses>', 'gRPC addresses host:port,… to use instead of a cluster file', parseAddresses)
-    .option('--port <port>', 'where to listen; 0: any free one', wholeNumber(0, 65_535), L4_PORT)
-    .option('--host <host>', 'name or address of this machine, to let others connect', '127.0.0.1')
-    .option('--insecure', 'let other machines connect although nodes have no TLS')
+    .option('--port <port>', 'port to listen on; 0 picks a free port', wholeNumber(0, 65_535), L4_PORT)
+    .option('--host <host>', 'host name or address to listen on', '127.0.0.1')
+    .option('--insecure', 'accept connections from other machines even if the nodes have no TLS')
     .addOption(
-      new Option('--strategy <name>', 'which node gets a connection').choices(L4_STRATEGIES).default(L4_STRATEGIES[0]),
+      new Option('--strategy <name>', 'how to choose the node for a new connection')
+        .choices(L4_STRATEGIES)
+        .default(L4_STRATEGIES[0]),
     )
     .option(
       '--max-connections <number>',
-      'open at once; further ones are closed at once',
+      'maximum number of open connections; excess connections are closed',
       wholeNumber(1, CONNECTIONS_LIMIT),
       L4_CONNECTIONS_MAX,
     )
     .option(
       '--drain <duration>',
-      `how long open connections may go on once it is told to stop (default: ${L4_DRAIN_MS / 1_000}s)`,
+      `grace period for open connections at shutdown (default: ${L4_DRAIN_MS / 1_000}s)`,
       parseDuration,
     )
     .addHelpText(
       'after',
       example('balance', 'balance --port 0 --strategy round-robin', 'balance --nodes a:7401,b:7401'),
     )
-    .addHelpText('after', '\nWith --json each event is one line; the last one has the counts.')
+    .addHelpText('after', '\nWith --json, each event is one line and the last line has the totals.')
     .action(perform(balance));
 }
 
@@ -83,30 +85,30 @@ async function balance(options: BalanceOptions, output: Output): Promise<void> {
   const following = options.nodes === undefined ? follow(balancer, options) : undefined;
   const signal = await toldToStop(() => balancer.cut());
   clearInterval(following);
-  const draining = `Draining for ${drain / 1_000} s at most; Ctrl-C again cuts.`;
+  const draining = `Draining for up to ${drain / 1_000} s; press Ctrl-C again to close all connections.`;
   output.event({ event: 'stopping', signal, drainMs: drain }, draining);
   await balancer.stop(drain);
   const stats = balancer.stats();
   output.event({ event: 'stopped', stats }, ...stoppedLines(stats, output.style));
 }
 
-/** Nodes may come and go: the cluster file says so. */
+/** Polls the cluster file and updates the backends when the membership changes. */
 function follow(balancer: L4Balancer, options: BalanceOptions): NodeJS.Timeout {
   return setInterval(() => {
     backendsOf(options).then(
       (backends) => balancer.use(backends),
-      // A file that cannot be read now may be later.
+      // If the file is unreadable, keep the current backends until the next poll.
       () => undefined,
     );
   }, FOLLOW_PERIOD_MS);
 }
 
-/** The nodes themselves: where clients are sent may be this very balancer. Throws INVALID_ARGUMENT. */
+/** Returns the nodes' direct addresses, because their advertised addresses may point at this balancer. */
 async function backendsOf(options: BalanceOptions): Promise<L4Backend[]> {
   if (options.nodes !== undefined) {
     const names = new Set(options.nodes);
     if (names.size === options.nodes.length) return [...names].map((name) => ({ name, address: parseAddress(name)! }));
-    throw invalidArgument('--nodes names an address twice; each may be given once.');
+    throw invalidArgument('--nodes contains the same address twice. Remove the duplicate.');
   }
   const { topology } = await locateCluster(options);
   return topology.nodes.map(({ id, address, http }) => ({
@@ -152,7 +154,7 @@ function eventLine(event: L4Event, { good, bad, warning }: Style): string {
     case 'nodeRemoved':
       return `${warning('gone')}  ${event.node} has left the cluster`;
     case 'notAccepted':
-      return `${warning('lost')}  a connection could not be taken: ${event.reason}`;
+      return `${warning('lost')}  could not accept a connection: ${event.reason}`;
   }
 }
 
@@ -163,10 +165,10 @@ function stoppedLines({ connections: all, bytes: passed, nodes }: L4Stats, style
   const { tooMany, noNode } = all.refused;
   return [
     '',
-    textTable(['node', 'connections', 'not opened', 'cut when out', 'from clients', 'to clients'], rows, style),
+    textTable(['node', 'connections', 'failed', 'cut (node down)', 'from clients', 'to clients'], rows, style),
     '',
     `  ${connections(all.total)}, ${bytesText(passed.up)} from clients, ${bytesText(passed.down)} to clients; ` +
-      `tried again elsewhere ${all.retried}, refused ${tooMany + noNode} (too many ${tooMany}, no node ready ${noNode})`,
+      `retried on another node ${all.retried}, refused ${tooMany + noNode} (too many ${tooMany}, no node ready ${noNode})`,
   ];
 }
 

@@ -1,4 +1,4 @@
-/** For operators of a keyspace of Apache Cassandra, whose address `connect` takes like that of a cluster. */
+/** `fulcrum cassandra`: creates and maintains the keyspace for the Apache Cassandra engine. */
 import { InvalidArgumentError, type Command } from 'commander';
 import { BUCKETS_DEFAULT, BUCKETS_MAX } from '../../adapters/cassandra/schema.js';
 import { initKeyspace, sweepKeyspace } from '../../adapters/cassandra/upkeep.js';
@@ -17,22 +17,23 @@ const COPIES_DEFAULT = 3;
 const ADDRESS = 'cassandra://NAME:PASSWORD@HOST,HOST/KEYSPACE';
 
 export function setup(command: Command): void {
-  addJson(
-    command.command('init <address>').description('make the keyspace and its tables; what is there stays as it is'),
-  )
-    .option('--copies <number>', 'of each key: 3, or by datacenter, eu=3,us=3', parseCopies, COPIES_DEFAULT)
+  addJson(command.command('init <address>').description('create the keyspace and its tables if they do not exist'))
+    .option(
+      '--copies <number>',
+      'replication factor, such as 3, or per datacenter: eu=3,us=3',
+      parseCopies,
+      COPIES_DEFAULT,
+    )
     .option(
       '--buckets <number>',
-      'partitions that keep the order of keys: one for each million',
+      'partitions of the key index used by scans; allow one per million keys',
       wholeNumber(1, BUCKETS_MAX),
       BUCKETS_DEFAULT,
     )
-    .option('--tables-only', 'the keyspace is there already')
+    .option('--tables-only', 'create the tables in an existing keyspace')
     .action(perform(init));
   addJson(
-    command
-      .command('sweep <address>')
-      .description('take deleted keys out of the order of keys, which scans read; needs every replica'),
+    command.command('sweep <address>').description('remove deleted keys from the key index; requires every replica'),
   ).action(perform(sweep));
   command.addHelpText(
     'after',
@@ -56,14 +57,14 @@ async function sweep(address: string, _options: unknown, output: Output): Promis
     progress.stop();
     output.result(
       swept,
-      `${swept.removed} of ${swept.examined} keys had no value any more and were taken out of the order`,
+      `Removed ${swept.removed} of ${swept.examined} keys from the key index because they have no value`,
     );
   } finally {
     progress.stop();
   }
 }
 
-/** `3`, or `eu=3,us=2`. */
+/** Parses a replication factor: `3`, or per datacenter, `eu=3,us=2`. */
 function parseCopies(text: string): ReadonlyMap<string, number> | number {
   if (/^[1-9]$/.test(text)) return Number(text);
   const pairs = text.split(',').map((pair) => /^([\w.-]+)=([1-9])$/.exec(pair));

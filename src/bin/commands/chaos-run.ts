@@ -1,4 +1,4 @@
-/** `fulcrum chaos run`, `scenarios` and `sdk`: faults in clusters of their own, judged. */
+/** `fulcrum chaos run`, `scenarios` and `sdk`: inject faults into temporary clusters and check the results. */
 import { join } from 'node:path';
 import { Option, type Command } from 'commander';
 import { renderVerdicts } from '../../../chaos/check.js';
@@ -34,43 +34,44 @@ const REPORT_FOLDER_DEFAULT = 'fulcrum-chaos';
 const SECONDS_MAX = 3_600;
 
 const EXIT_CODES_OF_RUN = `
-A run is judged, so that these exit codes are its own:
-  0  every promise held
-  1  a promise was broken
-  2  wrong usage, or the scenario cannot be read
+This command overrides the general exit codes:
+  0  all guarantees held
+  1  a guarantee was violated
+  2  usage error or unreadable scenario
   3  undecided: no fault took effect, nothing could be checked, or the search budget ran out`;
 
 const SCENARIO_FILES = `
-A scenario is a file of lines such as these; what is wrong with one is told with its number:
+A scenario file has one directive per line (explanations on the right):
   title My own
-  policy PC/EC PA/EL                      one run for each; "each": all four
+  policy PC/EC PA/EL                      one run per policy; "each" runs all four
   workload register counters              register, counters, deletes, sessions, latency
   nodes 3
-  seconds 60                              --seconds stretches all times
-  at 10s for 20s  partition n1 | n2 n3    taken back after "for", else by "heal" or the end
+  seconds 60                              --seconds scales all times
+  at 10s for 20s  partition n1 | n2 n3    without "for", lasts until "heal" or the end
   from 35s to 50s every 4s for 1s  pause n2
   at 55s  heal
-Actions (\`chaos partition --help\` has more ways to write a partition):
+
+Actions (see \`chaos partition --help\` for the partition syntax):
   ${ACTION_USAGES.join('\n  ')}`;
 
 export function addRuns(chaos: Command): void {
-  addJson(chaos.command('run').argument('<scenario>', 'one of `fulcrum chaos scenarios`, or a file of your own'))
-    .description('start a cluster, run a workload while faults come and go, and judge what happened')
-    .option('--policy <policy>', "PC/EC, PC/EL, PA/EC or PA/EL (default: each of the scenario's)", parsePolicy)
+  addJson(chaos.command('run').argument('<scenario>', 'a name from `fulcrum chaos scenarios`, or a scenario file'))
+    .description('run a workload under faults on a temporary cluster and check the history')
+    .option('--policy <policy>', 'PC/EC, PC/EL, PA/EC or PA/EL (default: every policy in the scenario)', parsePolicy)
     .option(
       '--seconds <n>',
-      "how long; the scenario's times are stretched to it (default: its own)",
+      'duration of the run; fault times are scaled to fit (default: from the scenario)',
       wholeNumber(5, SECONDS_MAX),
     )
-    .option('--seed <n>', 'what the callers do (default: 7)', wholeNumber(0, 2 ** 31 - 1))
-    .option('--report <folder>', 'where the report goes (default: fulcrum-chaos)')
+    .option('--seed <n>', 'random seed for the workload (default: 7)', wholeNumber(0, 2 ** 31 - 1))
+    .option('--report <folder>', 'output folder for reports (default: fulcrum-chaos)')
     .addOption(
       new Option(
         '--toxiproxy <which>',
-        'carries the links (default: the installed one, else the embedded one)',
+        'Toxiproxy implementation (default: installed if available, otherwise embedded)',
       ).choices(['installed', 'embedded']),
     )
-    .addOption(new Option('--engine <which>', 'whose nodes are tried (default: fulcrum)').choices(ENGINES))
+    .addOption(new Option('--engine <which>', 'database to test (default: fulcrum)').choices(ENGINES))
     .addHelpText('after', SCENARIO_FILES)
     .addHelpText('after', EXIT_CODES_OF_RUN)
     .addHelpText(
@@ -85,14 +86,12 @@ export function addRuns(chaos: Command): void {
       perform((scenario: string, options: ChaosRunOptions, output: Output) => chaosRun(scenario, options, output)),
     );
   addJson(chaos.command('scenarios'))
-    .description('list the scenarios that `chaos run` knows')
+    .description('list the built-in scenarios')
     .addHelpText('after', example('chaos scenarios'))
     .action(perform(listScenarios));
   addJson(chaos.command('sdk'))
-    .description(
-      'compare clients with and without breakers and hedging, while one node is slow, dead, flapping or mute',
-    )
-    .option('--seed <n>', 'what the callers do (default: 7)', wholeNumber(0, 2 ** 31 - 1))
+    .description('compare clients with and without circuit breakers and hedging while one node is faulty')
+    .option('--seed <n>', 'random seed for the workload (default: 7)', wholeNumber(0, 2 ** 31 - 1))
     .addHelpText('after', EXIT_CODES_OF_RUN)
     .addHelpText('after', example('chaos sdk', 'chaos sdk --json'))
     .action(perform(compareSdk));
@@ -103,10 +102,7 @@ interface Reported {
   readonly folder: string;
 }
 
-/**
- * Runs a scenario under each of its policies, or the one that is asked for. `run`: stands in for the real thing in
- * tests.
- */
+/** Runs a scenario under each of its policies, or under `--policy`. Tests can replace the runner with `run`. */
 export async function chaosRun(
   name: string,
   options: ChaosRunOptions,
@@ -163,7 +159,7 @@ function linesOf(report: ReportData, verdicts: string, folder: string, { style }
   ];
 }
 
-/** The report without what only the page draws. */
+/** Returns the `--json` document: the report without the chart data. */
 function documentOf({ moments, groups: _, ...report }: ReportData, folder: string): object {
   return { ...report, moments: moments.length, folder };
 }
@@ -201,7 +197,7 @@ async function listScenarios(_options: object, output: Output): Promise<void> {
   );
 }
 
-/** What breakers and hedging are worth while one node misbehaves. */
+/** Measures the effect of circuit breakers and hedging while one node is faulty. */
 async function compareSdk(options: { readonly seed?: number | undefined }, output: Output): Promise<ExitCode> {
   const { seed = SEED_DEFAULT } = options;
   const { sides, broken, undecided } = await compareClients({
@@ -214,7 +210,7 @@ async function compareSdk(options: { readonly seed?: number | undefined }, outpu
     { callTimeoutMs: CALL_TIMEOUT_MS, sides, broken, undecided },
     textTable(head, sides.map(rowOf), output.style),
     `  success: answered within ${CALL_TIMEOUT_MS} ms. Reads and writes at QUORUM through both clients at the same time.`,
-    problems.length === 0 ? output.style.good('  Every promise held.') : output.style.bad(problems.join('\n')),
+    problems.length === 0 ? output.style.good('  All guarantees held.') : output.style.bad(problems.join('\n')),
   );
   if (broken.length > 0) return EXIT.notFound;
   return undecided.length > 0 ? EXIT.failed : EXIT.done;

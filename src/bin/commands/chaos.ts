@@ -1,4 +1,4 @@
-/** `fulcrum chaos`: faults in a running cluster of this machine, and runs of scenarios. */
+/** `fulcrum chaos`: injects and removes faults in a running local cluster. */
 import { InvalidArgumentError, type Command } from 'commander';
 import { ChaosControls } from '../../../chaos/chaos-controls.js';
 import { readChaosFile, type ChaosFile } from '../../../chaos/chaos-file.js';
@@ -34,23 +34,23 @@ const KB_PER_SECOND_MAX = 10_000_000;
 const PPM_OF_PERCENT = 10_000;
 
 interface LatencyOptions extends ClusterOptions {
-  /** By how much the delay may vary, in milliseconds. */
+  /** Maximum variation of the delay, in milliseconds. */
   readonly jitter?: number | undefined;
 }
 
 interface SkewOptions extends ClusterOptions {
-  /** How much too fast the clock runs, in millionths. */
+  /** Clock drift in parts per million; a positive value makes the clock run fast. */
   readonly drift?: number | undefined;
 }
 
 const EXPRESSIONS = `
-Expressions, several with commas between them:
-  n1 | n2 n3     sides that do not reach each other
-  n1 > n2        nothing gets from n1 to n2; the other way it does
-  isolate n2     n2 reaches no other node, and none reaches it
-  bridge n3      the others fall into two halves that only n3 reaches
-  ring           every node reaches its two neighbours only
-\`clients\` stands for all clients: clients > n1`;
+Expressions (combine several with commas):
+  n1 | n2 n3     block all traffic between the groups
+  n1 > n2        block traffic from n1 to n2, in that direction only
+  isolate n2     block all traffic between n2 and the other nodes
+  bridge n3      split the other nodes into two halves that both reach n3
+  ring           every node reaches only its two neighbours
+Use \`clients\` for all clients: clients > n1`;
 
 export function setup(chaos: Command): void {
   chaos
@@ -62,11 +62,11 @@ export function setup(chaos: Command): void {
   addNetworkFaults(chaos);
   addProcessFaults(chaos);
   addCluster(chaos.command('heal'))
-    .description('take every fault back: join the network, resume and start nodes, set clocks and disks right')
+    .description('remove all faults: restore the network, resume and restart nodes, reset clocks and disks')
     .addHelpText('after', example('chaos heal', 'chaos heal --json'))
     .action(perform(heal));
   addCluster(chaos.command('status'))
-    .description('show the faults in force, and which Toxiproxy carries the links')
+    .description('show the active faults and the Toxiproxy in use')
     .addHelpText('after', example('chaos status', 'chaos status --json'))
     .action(perform(status));
   addFaultsInside(chaos);
@@ -74,8 +74,8 @@ export function setup(chaos: Command): void {
 }
 
 function addNetworkFaults(chaos: Command): void {
-  addCluster(chaos.command('partition').argument('<expression>', 'who does not reach whom'))
-    .description('cut the network as the expression says, instead of as it was cut before')
+  addCluster(chaos.command('partition').argument('<expression>', 'the links to block (see below)'))
+    .description('partition the network, replacing any previous partition')
     .addHelpText('after', EXPRESSIONS)
     .addHelpText(
       'after',
@@ -87,9 +87,9 @@ function addNetworkFaults(chaos: Command): void {
       ),
     );
   addWay(chaos.command('latency'))
-    .argument('<time>', 'such as 100ms; 0ms: none', parseDurationOrZero)
-    .description('delay data from one to the other')
-    .option('--jitter <time>', 'up to this much more or less, such as 20ms', parseDurationOrZero)
+    .argument('<time>', 'delay, such as 100ms; 0ms removes it', parseDurationOrZero)
+    .description('delay traffic in one direction')
+    .option('--jitter <time>', 'maximum random variation of the delay, such as 20ms', parseDurationOrZero)
     .addHelpText('after', example('chaos latency n1 n2 100ms', 'chaos latency "*" "*" 20ms --jitter 5ms --json'))
     .action(
       perform((from: string, to: string, ms: number, options: LatencyOptions, output: Output) =>
@@ -97,8 +97,8 @@ function addNetworkFaults(chaos: Command): void {
       ),
     );
   addWay(chaos.command('bandwidth'))
-    .argument('<rate>', 'KB/s for each connection', wholeNumber(1, KB_PER_SECOND_MAX))
-    .description('limit the rate of data from one to the other')
+    .argument('<rate>', 'limit in KB/s per connection', wholeNumber(1, KB_PER_SECOND_MAX))
+    .description('limit bandwidth in one direction')
     .addHelpText('after', example('chaos bandwidth n1 n2 100', 'chaos bandwidth clients n1 50 --json'))
     .action(
       perform((from: string, to: string, kbPerSecond: number, options: ClusterOptions, output: Output) =>
@@ -106,7 +106,7 @@ function addNetworkFaults(chaos: Command): void {
       ),
     );
   addWay(chaos.command('resets'))
-    .description('break every connection that carries data from one to the other')
+    .description('reset every connection that carries data from the sender to the receiver')
     .addHelpText('after', example('chaos resets n1 n2', 'chaos resets clients n1 --json'))
     .action(
       perform((from: string, to: string, options: ClusterOptions, output: Output) =>
@@ -116,8 +116,8 @@ function addNetworkFaults(chaos: Command): void {
 }
 
 function addWay(command: Command): Command {
-  const sender = 'who sends: a node, `clients` for all clients, or `*` for every node';
-  return addCluster(command.argument('<from>', sender).argument('<to>', 'who receives'));
+  const sender = 'sender: a node ID, `clients` for all clients, or `*` for all nodes';
+  return addCluster(command.argument('<from>', sender).argument('<to>', 'receiver, in the same format'));
 }
 
 function addProcessFaults(chaos: Command): void {
@@ -127,16 +127,16 @@ function addProcessFaults(chaos: Command): void {
       .addHelpText('after', example(`chaos ${name} n2`, `chaos ${name} n2 --json`))
       .action(perform(action));
   };
-  add('kill', 'end a node at once with SIGKILL, as a crash would', killNode);
-  add('pause', 'let a node stand still with SIGSTOP: it keeps its connections and answers nothing', pauseNode);
-  add('resume', 'let a paused node go on', resumeNode);
+  add('kill', 'kill a node with SIGKILL to simulate a crash', killNode);
+  add('pause', 'pause a node with SIGSTOP; its connections stay open but it does not respond', pauseNode);
+  add('resume', 'resume a paused node', resumeNode);
 }
 
 function addFaultsInside(chaos: Command): void {
   addNode(chaos.command('skew'))
-    .argument('<offset>', 'such as +1h or -500ms; 0: right', parseOffset)
-    .description('set the clock of a node wrong by so much; its monotonic time and the other nodes stay as they are')
-    .option('--drift <percent>', 'how much too fast it then runs, such as 5% or -1%', parseDrift)
+    .argument('<offset>', 'clock offset, such as +1h or -500ms; 0 resets it', parseOffset)
+    .description("offset a node's wall clock; its monotonic clock is unaffected")
+    .option('--drift <percent>', 'make the clock run fast or slow, such as 5% or -1%', parseDrift)
     .addHelpText('after', example('chaos skew n2 +1h', 'chaos skew n2 0 --drift 5%', 'chaos skew n2 0 --json'))
     .action(
       perform((id: string, offsetMs: number, options: SkewOptions, output: Output) =>
@@ -146,8 +146,8 @@ function addFaultsInside(chaos: Command): void {
       ),
     );
   addNode(chaos.command('disk'))
-    .argument('<state>', 'stalled; a time such as 200ms that every write takes longer; or healthy', parseDisk)
-    .description('let the disk of a node stand still or be slow: writes wait in memory, unsynced and unanswered')
+    .argument('<state>', '"stalled", "healthy", or a delay per write such as 200ms', parseDisk)
+    .description("stall or slow a node's disk; delayed writes stay in memory, unacknowledged")
     .addHelpText('after', example('chaos disk n2 stalled', 'chaos disk n2 200ms', 'chaos disk n2 healthy --json'))
     .action(
       perform((id: string, fault: DiskFault, options: ClusterOptions, output: Output) =>
@@ -165,7 +165,7 @@ function parseOffset(text: string): number {
 function parseDrift(text: string): number {
   const percent = Number(/^([+-]?\d+(?:\.\d+)?)%?$/.exec(text)?.[1]);
   if (Number.isFinite(percent) && Math.abs(percent) <= 100) return percent * PPM_OF_PERCENT;
-  throw new InvalidArgumentError('It must be a share such as 5% or -1%.');
+  throw new InvalidArgumentError('It must be a percentage such as 5% or -1%.');
 }
 
 function parseDisk(text: string): DiskFault {
@@ -173,7 +173,7 @@ function parseDisk(text: string): DiskFault {
   return { stalled, writeDelayMs: stalled || text === 'healthy' ? 0 : parseDuration(text) };
 }
 
-/** Carries out what changes the network, and says how it is now. */
+/** Applies a network change and prints the active network faults. */
 async function changeNetwork(
   options: ClusterOptions,
   output: Output,
@@ -183,7 +183,7 @@ async function changeNetwork(
   const { name, nodes: targets } = cluster.topology;
   const network = await networkOf(cluster);
   if (network === undefined) {
-    const message = `The links of cluster ${name} run directly, so that nothing can be cut or delayed. Start it with proxies: npx fulcrum down && npx fulcrum up --chaos`;
+    const message = `Cluster ${name} runs without proxies, so network faults cannot be injected. Restart it with proxies: npx fulcrum down && npx fulcrum up --chaos`;
     throw refusedForGood('UNAVAILABLE', message);
   }
   await change(
@@ -198,7 +198,7 @@ async function changeNetwork(
   output.result({ faults }, faultTable(faults, output));
 }
 
-/** undefined where the links run directly. */
+/** Attaches to the cluster's proxies. Returns undefined if the cluster has none. */
 async function networkOf(cluster: ClusterFile): Promise<Network | undefined> {
   const file = readChaosFile(cluster);
   return file === undefined ? undefined : Network.attach(file.url, cluster.topology);
@@ -230,10 +230,10 @@ async function changeInside(
 ): Promise<void> {
   const cluster = await locateCluster(options);
   const state = await change(nodeNamed(cluster.topology, id).address, await clientCredentials(cluster));
-  output.result(state, `${id}: ${healthText(state) ?? 'clock and disk are as they should be'}`);
+  output.result(state, `${id}: ${healthText(state) ?? 'clock and disk are healthy'}`);
 }
 
-/** Everything back as it was: the network, paused nodes, nodes that are down. */
+/** Removes all faults, resumes paused nodes and restarts stopped ones. */
 async function heal(options: ClusterOptions, output: Output): Promise<void> {
   const cluster = await locateCluster(options);
   const processes = processesOf(cluster);
@@ -244,11 +244,11 @@ async function heal(options: ClusterOptions, output: Output): Promise<void> {
   const started = nodes.map(({ id }) => id).filter((id) => processes.state(id) === 'down');
   await makeWhole({ targets: nodes, processes, network, credentials: await clientCredentials(cluster) });
   const did = [
-    faults.length === 0 ? '' : `${faults.length} network fault${faults.length === 1 ? '' : 's'} taken back`,
+    faults.length === 0 ? '' : `${faults.length} network fault${faults.length === 1 ? '' : 's'} removed`,
     resumed.length === 0 ? '' : `${resumed.join(', ')} resumed`,
     started.length === 0 ? '' : `${started.join(', ')} started`,
   ].filter((part) => part !== '');
-  const line = `Cluster ${name} is whole: every node reaches every other one`;
+  const line = `Cluster ${name} is healed: all nodes are connected`;
   output.result({ name, healed: faults, resumed, started }, did.length === 0 ? line : `${line} (${did.join('; ')})`);
 }
 
@@ -280,13 +280,13 @@ async function status(options: ClusterOptions, output: Output): Promise<void> {
 }
 
 function describeProxies(toxiproxy: Pick<ChaosFile, 'kind' | 'url'> | null): string {
-  if (toxiproxy === null) return 'links run directly (`fulcrum up --chaos` puts proxies into them)';
-  const kind = { embedded: 'the embedded Toxiproxy', installed: 'toxiproxy-server', given: 'the Toxiproxy given' };
+  if (toxiproxy === null) return 'no proxies (start with `fulcrum up --chaos` to inject network faults)';
+  const kind = { embedded: 'the embedded Toxiproxy', installed: 'toxiproxy-server', given: 'an external Toxiproxy' };
   return `links run through ${kind[toxiproxy.kind]} at ${toxiproxy.url}`;
 }
 
 function faultTable(faults: readonly PlacedToxic[], output: Output): string {
-  if (faults.length === 0) return '  no fault in the network';
+  if (faults.length === 0) return '  no network faults';
   const rows = faults.map((fault) => [
     fault.label.replace(/-\d+-\d+$/, ''),
     `${fault.from} > ${fault.to}`,

@@ -18,15 +18,15 @@ interface CheckOptions {
   readonly html?: string | undefined;
 }
 
-/** Home replicas that a key can have: more are no ground to judge a receipt by. */
+/** The largest replication factor that `--replicas` accepts. */
 const REPLICAS_MAX = 9;
 
 const EXIT_CODES_OF_CHECK = `
-A history is judged, and nothing is sent, so that these exit codes are its own:
-  0  every checker found it valid
-  1  at least one checker refuted it
-  2  it was not judged: the file cannot be read as a history, or the page not be written
-  3  undecided: nothing in it could be checked, or the search budget ran out`;
+This command overrides the general exit codes:
+  0  the history passed every checker
+  1  a checker found a violation
+  2  the history could not be read, or the HTML page could not be written
+  3  undecided: nothing could be checked, or the search budget ran out`;
 
 const EXIT_OF: Readonly<Record<Outcome, ExitCode>> = {
   valid: EXIT.done,
@@ -35,26 +35,26 @@ const EXIT_OF: Readonly<Record<Outcome, ExitCode>> = {
 };
 
 export function setup(command: Command): void {
-  addJson(command.argument('<file>', 'a history: NDJSON, or a register log of Jepsen; "-": standard input'))
-    .option('--replicas <n>', 'home replicas of a key, to judge receipts by', wholeNumber(1, REPLICAS_MAX))
+  addJson(command.argument('<file>', 'history as NDJSON or a Jepsen register log, or "-" for standard input'))
+    .option('--replicas <n>', 'replicas per key, used to check receipts', wholeNumber(1, REPLICAS_MAX))
     .option(
       '--budget <n>',
-      'states searched for each key before it is undecided',
+      'maximum states to search per key before reporting "undecided"',
       wholeNumber(1, Number.MAX_SAFE_INTEGER),
     )
-    .option('--html <file>', 'write the timeline of the first counterexample as a page')
+    .option('--html <file>', 'write the timeline of the first counterexample as an HTML page')
     .addHelpText('after', EXIT_CODES_OF_CHECK)
     .addHelpText('after', example('check history.ndjson --replicas 3', 'check etcd_000.log --html counterexample.html'))
     .action(perform(checkFile));
 }
 
-/** Judges a recorded history. Whatever keeps it from that is INVALID_ARGUMENT: any other exit code is a judgement. */
+/** Checks a recorded history. Unexpected errors become INVALID_ARGUMENT, because the other exit codes are verdicts. */
 async function checkFile(file: string, options: CheckOptions, output: Output): Promise<ExitCode> {
   try {
     return await judge(file, options, output);
   } catch (cause) {
     if (cause instanceof FulcrumError) throw cause;
-    throw invalidArgument(`${file} cannot be judged: ${messageOf(cause)}`, cause);
+    throw invalidArgument(`${file} cannot be checked: ${messageOf(cause)}`, cause);
   }
 }
 
@@ -93,5 +93,5 @@ function parse(lines: readonly string[], file: string): HistoryEvent[] {
   const isLog = lines.some((line) => /^INFO\s+jepsen/.test(line));
   const events = isLog ? parseJepsenRegisterLog(lines) : parseHistory(lines);
   if (events.length > 0) return events;
-  throw invalidArgument(`${file} holds no operation`);
+  throw invalidArgument(`${file} contains no operations`);
 }

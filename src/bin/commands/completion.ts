@@ -1,4 +1,4 @@
-/** Scripts that make `fulcrum` a command of a shell, and complete its commands, options, levels, policies and nodes. */
+/** `fulcrum completion`: prints a shell script that defines the `fulcrum` command and its tab completion. */
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -9,7 +9,7 @@ import { addJson } from '../arguments.js';
 import { perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
 
-/** How each shell that there is a script for takes it. */
+/** The command that loads the script, for each supported shell. */
 const EVALUATED = {
   bash: 'eval "$(npx fulcrum completion bash)"',
   zsh: 'eval "$(npx fulcrum completion zsh)"',
@@ -20,11 +20,12 @@ type Shell = keyof typeof EVALUATED;
 const SHELLS = Object.keys(EVALUATED) as readonly Shell[];
 
 const WHAT = `
-Put the line into ~/.bashrc, ~/.zshrc or ~/.config/fish/config.fish, with the path of the command instead of "npx
-fulcrum", to have it in every shell. Node names are those of the cluster that commands would use.`;
+The script also lets you run "fulcrum" without npx. To load it in every shell,
+add the line to ~/.bashrc, ~/.zshrc or ~/.config/fish/config.fish, replacing
+"npx fulcrum" with the command's full path.`;
 
 export function setup(command: Command): void {
-  addJson(command.addArgument(new Argument('<shell>', 'whose script to print').choices(SHELLS)))
+  addJson(command.addArgument(new Argument('<shell>', 'the shell to generate the script for').choices(SHELLS)))
     .addHelpText('after', `\nExample:\n${SHELLS.map((shell) => `  $ ${EVALUATED[shell]}`).join('\n')}`)
     .addHelpText('after', WHAT)
     .action(
@@ -35,7 +36,7 @@ export function setup(command: Command): void {
     );
 }
 
-/** The line that makes `fulcrum` a command of the shell that this person uses; bash's where that is another one. */
+/** Returns the command that loads completion in the user's shell, falling back to bash. */
 export function setupLine(): string {
   const own = basename(process.env['SHELL'] ?? '');
   return EVALUATED[SHELLS.find((shell) => shell === own) ?? 'bash'];
@@ -45,11 +46,11 @@ export function setupLine(): string {
 const WORDS = new URL('../completion.json', import.meta.url);
 const LAUNCHER = fileURLToPath(new URL('../../../../src/bin/fulcrum.mjs', import.meta.url));
 
-/** What the scripts look for when they are asked. */
+/** Placeholders that the scripts expand at completion time. */
 const NODES = '@nodes';
 const FILES = '@files';
 
-/** What an option or an argument takes, by the name of its place (`--id <node>`); nothing: whatever the person thinks of. */
+/** Completions by value name, such as `node` in `--id <node>`. Other values are not completed. */
 const TAKES: Readonly<Record<string, readonly string[]>> = {
   level: LEVELS,
   policy: POLICIES,
@@ -61,11 +62,11 @@ const TAKES: Readonly<Record<string, readonly string[]>> = {
 };
 
 interface CommandWords {
-  /** `get`, or `chaos pause`. */
+  /** The full command name, such as `get` or `chaos pause`. */
   readonly path: string;
   readonly about: string;
   readonly options: readonly OptionWords[];
-  /** What stands behind it without a name: subcommands, or what its arguments may be. */
+  /** Positional completions: subcommands or argument values. */
   readonly words: readonly string[];
 }
 
@@ -76,7 +77,7 @@ interface OptionWords {
   readonly hasValue: boolean;
 }
 
-/** What Tab offers for each command. The build writes it down: to load every command would hold up each new shell. */
+/** Collects each command's completions. Runs at build time, because loading all commands would slow shell startup. */
 export function completionWords(program: Command): CommandWords[] {
   return program.commands.flatMap((command) => [
     wordsOf(command, ''),
@@ -106,7 +107,7 @@ function wordsOf(command: Command, before: string): CommandWords {
   };
 }
 
-/** Quotes a text for any of the shells. */
+/** Quotes a string for bash, zsh and fish. */
 function quoted(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }
@@ -115,7 +116,7 @@ const ZSH_FIRST = `(( $+functions[compdef] )) || { autoload -Uz compinit && comp
 autoload -Uz bashcompinit && bashcompinit
 `;
 
-/** A script of what bash 3.2 has, which macOS comes with; zsh runs it by its bashcompinit. */
+/** Generates a script compatible with bash 3.2, which macOS ships. zsh runs it through bashcompinit. */
 function bashScript(commands: readonly CommandWords[], first: string): string {
   const top = commands.filter(({ path }) => !path.includes(' ')).map(({ path }) => path);
   const groups = commands.filter(({ path }) => commands.some((one) => one.path.startsWith(`${path} `)));

@@ -15,13 +15,15 @@ interface ConflictsOptions extends NodesOptions {
 const SHOWN_CHARACTERS = 32;
 
 const WHAT = `
-Under PA both sides of a partition take writes. When they meet again the highest ballot wins; what was acknowledged and
-lost is kept here for 7 days, values up to 4 KiB each. "certain": the winner did not know the lost write; "possible":
-nothing tells, as for a write whose key has been written many times since.`;
+Under a PA policy, both sides of a partition accept writes. After the partition,
+the write with the highest ballot wins. Discarded writes that were acknowledged
+are listed for 7 days, with values of up to 4 KiB.
+  certain    the winning write had not seen the discarded one
+  possible   unknown, for example because the key was written many times since`;
 
 export function setup(command: Command): void {
   addNodes(command)
-    .option('--limit <number>', 'conflicts at most (default: 1000)', wholeNumber(1, 1_000_000))
+    .option('--limit <number>', 'maximum number of conflicts to list (default: 1000)', wholeNumber(1, 1_000_000))
     .addHelpText('after', WHAT)
     .addHelpText('after', example('conflicts', 'conflicts --json | jq .conflicts[].key'))
     .action(perform(listConflicts));
@@ -31,7 +33,7 @@ async function listConflicts(options: ConflictsOptions, output: Output): Promise
   const ledger = await withAdmin(options, (admin) => admin.conflicts({ limit: options.limit }));
   const { conflicts, more, missing } = ledger;
   if (missing.length > 0 && !output.json)
-    output.note(output.noteStyle.warning(`${missing.join(', ')} did not answer: what only they saw is missing.`));
+    output.note(output.noteStyle.warning(`${missing.join(', ')} did not answer, so the list may be incomplete.`));
   output.result({ conflicts: conflicts.map(documentOf), more, missing }, ...linesOf(ledger, output));
 }
 
@@ -45,11 +47,11 @@ function linesOf({ conflicts, more }: ConflictLedger, { style }: Output): string
     conflict.heldBy.join(', '),
     new Date(conflict.seenAtMs).toISOString(),
   ]);
-  const table = textTable(['key', 'lost', 'kept', 'lost unseen', 'held by', 'seen'], rows, style);
-  return more ? [table, 'There are more: --limit says how many are listed.'] : [table];
+  const table = textTable(['key', 'lost', 'kept', 'certainty', 'held by', 'seen'], rows, style);
+  return more ? [table, 'There are more conflicts. Raise --limit to list them.'] : [table];
 }
 
-/** A value that was too long to be kept whole is absent. */
+/** Converts a conflict for `--json`. Values that were too large to retain are omitted. */
 function documentOf({ discarded, winner, seenAtMs, ...rest }: ReportedConflict): object {
   const seenAt = new Date(seenAtMs).toISOString();
   return { ...rest, seenAt, discarded: sideDocument(discarded), winner: sideDocument(winner) };

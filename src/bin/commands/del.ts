@@ -12,8 +12,8 @@ interface DelOptions extends ClientFlags {
 
 export function setup(command: Command): void {
   addClient(command.argument('<key>'))
-    .option('--expect <version>', 'only if this version is there')
-    .option('--op-id <name>', 'a name for this deletion: sent again under it, it is carried out once, for 24 hours')
+    .option('--expect <version>', 'delete only if the key has this version')
+    .option('--op-id <name>', 'idempotency key: repeating the deletion within 24 hours applies it only once')
     .addHelpText(
       'after',
       example('del greeting', 'del greeting --json', 'del lock --expect mf0x3k1q2w.0.0.9f3a5c1d2e4b6a78'),

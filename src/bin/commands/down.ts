@@ -14,7 +14,7 @@ export function setup(command: Command): void {
     .action(perform(down));
 }
 
-/** Stops whoever runs the cluster in the foreground, and every node that still runs then. */
+/** Stops the foreground supervisor, if any, and then the remaining nodes and proxies. */
 async function down(options: ClusterOptions, output: Output): Promise<void> {
   const cluster = await locateCluster(options);
   const { name, nodes } = cluster.topology;
@@ -35,5 +35,5 @@ async function down(options: ClusterOptions, output: Output): Promise<void> {
 function describe(name: string, stopped: readonly string[], killed: readonly string[]): string {
   if (stopped.length === 0) return `Cluster ${name} was not running`;
   const hard = killed.length === 0 ? '' : `; ${killed.join(', ')} did not stop in time and had to be killed`;
-  return `Cluster ${name} stopped (${stopped.join(', ')})${hard}. The data stays.`;
+  return `Cluster ${name} stopped (${stopped.join(', ')})${hard}. The data is kept.`;
 }

@@ -1,4 +1,4 @@
-/** Composition root of the HTTP gateway, from its client to its end. */
+/** `fulcrum gateway`: connects to the cluster and runs the HTTP gateway until a stop signal. */
 import { Option, type Command } from 'commander';
 import { nextFreePort } from '../../../cluster/processes/ports.js';
 import { hostsIn } from '../../adapters/cluster-file/certificate-files.js';
@@ -36,24 +36,35 @@ interface GatewayOptions extends ClientFlags {
 const PORT_MAX = 65_535;
 const MEBIBYTES_MAX = 1_024 * 1_024;
 const MEBIBYTE = 1024 * 1024;
-/** Small values fill the cache by number before they fill it by bytes. */
+/** Limits the number of cache entries, which the byte limit alone would not do for small values. */
 const ENTRIES_PER_MEBIBYTE = 2_000;
 
 export function setup(command: Command): void {
   addClient(command)
     .option(
       '--port <number>',
-      `where to listen, 0: any (default: the first free from ${GATEWAY_PORT_FIRST} on)`,
+      `port to listen on; 0 picks a free port (default: the first free port from ${GATEWAY_PORT_FIRST})`,
       wholeNumber(0, PORT_MAX),
     )
-    .option('--host <address>', 'address to listen on; anything but this machine serves others too', '127.0.0.1')
-    .option('--insecure', 'let other machines use it without TLS and without users')
-    .option('--allow-host <name>', 'a further name under which it answers, such as of a proxy in front', collect)
-    .addOption(age('--max-age', 'how long a value is given without asking the cluster').default(1_000, '1s'))
-    .addOption(age('--stale-while-revalidate', 'how much longer, while it is asked for again behind').default(0))
-    .addOption(age('--stale-if-error', 'how much longer, where the cluster cannot answer').default(0))
-    .option('--watch', 'drop what others have changed at once: nodes tell of every key that changes')
-    .option('--cache-size <mebibytes>', 'what the cache may hold', wholeNumber(1, MEBIBYTES_MAX), 64)
+    .option('--host <address>', 'host name or address to listen on', '127.0.0.1')
+    .option('--insecure', 'accept connections from other machines without TLS or authentication')
+    .option(
+      '--allow-host <name>',
+      "additional Host header to accept, such as a reverse proxy's name (repeatable)",
+      collect,
+    )
+    .addOption(age('--max-age', 'how long a cached value is served as fresh').default(1_000, '1s'))
+    .addOption(
+      age(
+        '--stale-while-revalidate',
+        'how long after --max-age a value is served while it is refreshed in the background',
+      ).default(0),
+    )
+    .addOption(
+      age('--stale-if-error', 'how long after --max-age a value is served if the cluster is unavailable').default(0),
+    )
+    .option('--watch', 'watch the cluster and invalidate cached values as soon as they change')
+    .option('--cache-size <mebibytes>', 'maximum cache size in MiB', wholeNumber(1, MEBIBYTES_MAX), 64)
     .addHelpText(
       'after',
       example(
@@ -64,8 +75,8 @@ export function setup(command: Command): void {
     )
     .addHelpText(
       'after',
-      '\nCursors and their seal: FULCRUM_CURSOR_SECRET, the same for all gateways, keeps others from making cursors up.\n' +
-        'The page at / shows how the cache does. Ctrl-C ends it once the answers under way are given.',
+      '\nTo prevent forged page cursors, set the same FULCRUM_CURSOR_SECRET on all gateways.\n' +
+        'The page at / shows cache statistics. Ctrl-C finishes in-flight requests and exits.',
     )
     .action(perform(gateway));
 }
@@ -145,7 +156,7 @@ function tell({ port }: Gateway, client: Client, { host }: GatewayOptions, isSec
     dim('  Try next'),
     `  curl -X PUT ${url}/kv/greeting -H content-type:application/json -d '{"hello":"world"}'`,
     `  curl -i ${url}/kv/greeting`,
-    `  ${url}/  ${dim('how the cache does')}`,
+    `  ${url}/  ${dim('cache statistics')}`,
     '',
   );
 }

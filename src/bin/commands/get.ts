@@ -21,7 +21,7 @@ async function get(key: string, options: ClientFlags, output: Output): Promise<E
   return result.found ? EXIT.done : EXIT.notFound;
 }
 
-/** Text and bytes exactly as they were stored, so that they survive a pipe; a terminal gets what it can show. */
+/** Prints text and bytes unchanged to a pipe or file, and a safe, truncated form to a terminal. */
 function printValue({ key, found, value, version, receipt }: GetResult, output: Output): void {
   if (output.json) {
     const shown = found ? toJson(value) : null;

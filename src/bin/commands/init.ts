@@ -25,21 +25,21 @@ interface InitOptions {
 
 export function setup(command: Command): void {
   addJson(command.argument('<hosts...>', 'a host or host:port for each node'))
-    .option('--file <file>', 'where to write it', 'cluster.json')
-    .option('--name <name>', 'of the cluster (default: cluster- and six digits)')
-    .option('--replicas <number>', 'home replicas of each key (default: 3)', wholeNumber(1, NODES_MAX))
+    .option('--file <file>', 'cluster file to write', 'cluster.json')
+    .option('--name <name>', 'cluster name (default: "cluster-" and a random suffix)')
+    .option('--replicas <number>', 'replicas per key (default: 3)', wholeNumber(1, NODES_MAX))
     .option('--policy <policy>', 'PC/EC, PC/EL, PA/EC or PA/EL (default: PC/EC)', parsePolicy)
     .addHelpText('after', example('init db1 db2 db3', 'init 10.0.0.1:7401 10.0.0.2:7401 10.0.0.3:7401 --name shop'))
     .action(perform(init));
 }
 
-/** `hosts`: a host or host:port for each node. Nothing is overwritten. */
+/** Writes a cluster file with one node per host or host:port. Never overwrites an existing file. */
 async function init(hosts: readonly string[], options: InitOptions, output: Output): Promise<void> {
   const file = resolve(options.file);
   const tls = existsSync(resolve(dirname(file), CERTIFICATE_FILES.ca)) ? CERTIFICATE_FILES : undefined;
   const topology = { ...topologyOf(hosts, options, schemaFor(file)), ...(tls === undefined ? {} : { tls }) };
   if (existsSync(file)) {
-    const message = `${options.file} is there already, and was left as it is. Name another file with --file.`;
+    const message = `${options.file} already exists and was not changed. Choose another file with --file.`;
     throw invalidArgument(message);
   }
   const cluster = await writeClusterFile(file, topology);
@@ -66,15 +66,13 @@ function topologyOf(hosts: readonly string[], options: InitOptions, $schema: str
   return parseTopology({ $schema, name, policy, replicas, nodes });
 }
 
-/**
- * The address that was given; without a port, the first that no other node has on that host. Throws INVALID_ARGUMENT.
- */
+/** Parses a host or host:port. A bare host gets the first gRPC port that no other node on that host uses. */
 function addressOf(text: string, isFree: (address: string) => boolean): HostPort {
   const given = parseAddress(text);
   if (given !== undefined) return given;
   const host = parseAddress(formatAddress({ host: text.replace(/^\[|\]$/g, ''), port: GRPC_PORT_FIRST }))?.host;
   if (host === undefined) {
-    const message = `${JSON.stringify(text)} is no host: name one such as db1, 10.0.0.1 or db1:7401 for each node.`;
+    const message = `${JSON.stringify(text)} is not a valid host. Use a form such as db1, 10.0.0.1 or db1:7401.`;
     throw invalidArgument(message);
   }
   let port = GRPC_PORT_FIRST;
@@ -82,19 +80,19 @@ function addressOf(text: string, isFree: (address: string) => boolean): HostPort
   return { host, port };
 }
 
-/** The HTTP port is as far from the gRPC port as with the defaults. */
+/** Derives the HTTP port from the gRPC port, using the offset between the default ports. */
 function httpPortOf(port: number): number {
   const distance = HTTP_PORT_FIRST - GRPC_PORT_FIRST;
   return port + distance <= 65_535 ? port + distance : port - distance;
 }
 
-/** On many machines their own name stands for loopback, where nobody else would reach the node. */
+/** Returns 0.0.0.0 for a host name, because many machines resolve their own name to loopback. */
 function listenAt(host: string): string | undefined {
   const isName = /[A-Za-z]/.test(host) && !host.includes(':') && host !== 'localhost';
   return isName ? '0.0.0.0' : undefined;
 }
 
-/** Where the package is installed beside the file, editors find the schema in it. */
+/** Returns the relative `$schema` path for editors, if fulcrum-kv can be resolved from the file's folder. */
 function schemaFor(file: string): string | undefined {
   try {
     const schema = createRequire(file).resolve('fulcrum-kv/cluster.schema.json');
@@ -117,7 +115,7 @@ function nextSteps({ file, topology }: ClusterFile, shown: string): string[] {
     '',
     `Then, from any of them   npx fulcrum status --cluster ${shown}`,
     topology.tls === undefined
-      ? `They start once there are certificates   npx fulcrum certs create --cluster ${shown}`
+      ? `Before starting, create certificates   npx fulcrum certs create --cluster ${shown}`
       : 'Each machine needs certs/ca.pem, the certificate and key of its node, and those of its clients.',
   ];
 }

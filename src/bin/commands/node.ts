@@ -13,8 +13,9 @@ import { memberTable } from './members/members.js';
 const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 
 const JOINING = `
-With --join the folder needs the cluster.secret of another node, or certs/ with certificates. The cluster file is written there;
-the same command starts the node again later.`;
+The node logs to standard error. Before using --join, copy cluster.secret from
+another node, or certs/, into the folder of --config. The cluster file is then
+written there. Use the same command to restart the node later.`;
 
 interface NodeOptions {
   readonly config: string;
@@ -28,11 +29,14 @@ interface NodeOptions {
 export function setup(command: Command): void {
   addJson(command)
     .requiredOption('--id <node>', "this node's id in the cluster file")
-    .option('--config <file>', 'cluster file: the same on every machine', 'cluster.json')
-    .option('--join <host:port>', 'become a new node of the cluster that a node there belongs to', parseHostPort)
-    .option('--host <host>', 'with --join: where the others reach this node (default: as they see this machine)')
-    .addOption(new Option('--log-level <level>', 'least level that is logged').choices(LOG_LEVELS).default('info'))
-    .option('--insecure', 'let other machines reach it without TLS, and do everything')
+    .option('--config <file>', 'cluster file; use the same one on every machine', 'cluster.json')
+    .option('--join <host:port>', 'join a running cluster through the node at this address', parseHostPort)
+    .option('--host <host>', 'with --join: the host at which peers reach this node (default: detected)')
+    .addOption(new Option('--log-level <level>', 'minimum level to log').choices(LOG_LEVELS).default('info'))
+    .option(
+      '--insecure',
+      'accept connections from other machines without TLS; they have full access unless the cluster has users',
+    )
     .addHelpText('after', JOINING)
     .addHelpText('after', example('node --config cluster.json --id n2', 'node --join 10.0.0.1:7401 --id n4'))
     .action(perform(node));
@@ -47,12 +51,12 @@ async function node(options: NodeOptions, output: Output): Promise<void> {
   await running.ended;
 }
 
-/** Gives the node its keys. Asked for again, as after a crash on the way, it goes on; a member stays one. */
+/** Adds the node to the membership and waits for rebalancing. Safe to repeat, for example after a crash. */
 async function join(configFile: string, id: string, output: Output): Promise<void> {
   const { topology } = (await readClusterFile(configFile))!;
   const at = memberAddress(nodeNamed(topology, id));
   const members = await changeMembers(`join as ${id}`, { kind: 'add', node: id, at }, { cluster: configFile });
-  output.event({ node: id, ...members }, `${id} keeps keys now`, ...memberTable(members, output));
+  output.event({ node: id, ...members }, `${id} joined the cluster`, ...memberTable(members, output));
 }
 
 function parseHostPort(text: string): HostPort {

@@ -12,8 +12,10 @@ import { startProgress } from '../terminal/progress.js';
 import { textTable } from '../terminal/text-table.js';
 
 const LATER = `
-A weaker policy holds at once. A stronger one needs every node, and is promised in receipts only once every key whose
-copies differ is settled; Ctrl-C ends the waiting, not the change, and the same command follows it again.`;
+A weaker policy takes effect immediately. A stronger policy requires every node,
+and receipts report its guarantee only after all divergent keys are reconciled
+("settled"). The change continues if you press Ctrl-C; repeat the command to see
+its progress.`;
 
 export function setup(command: Command): void {
   addNodes(command.argument('[policy]', 'PC/EC, PC/EL, PA/EC or PA/EL', parsePolicy))
@@ -31,11 +33,11 @@ async function policy(wanted: Policy | undefined, options: NodesOptions, output:
     const document = { ...policyOf(nodes), nodes: nodes.map(rowOf) };
     if (last === undefined) output.result(document, headline(document, output), table(nodes, output));
     else {
-      const settled = last.keys > 0 ? `; ${last.keys} copies that differed were settled` : '';
+      const settled = last.keys > 0 ? `; ${last.keys} divergent copies were reconciled` : '';
       const said =
         before.policy === last.policy
           ? `The policy is ${last.policy}`
-          : `The policy is ${last.policy} now, after ${before.policy}`;
+          : `The policy changed from ${before.policy} to ${last.policy}`;
       output.result(
         { ...document, before: before.policy, keysSettled: last.keys },
         `${said}${settled}.`,
@@ -45,7 +47,7 @@ async function policy(wanted: Policy | undefined, options: NodesOptions, output:
   });
 }
 
-/** The policy, where at least one node has answered. */
+/** Returns the cluster's policy status. At least one node must have responded. */
 function policyOf(nodes: readonly NodeStatus[]): PolicyStand {
   return standOf(nodes.map(({ report }) => report && standIn(report)))!;
 }
@@ -59,14 +61,14 @@ async function change(admin: Admin, wanted: Policy): Promise<PolicyStep> {
   }
 }
 
-/** Every node remembers its policy; the file says it to whoever starts the cluster again, and to nodes that are new. */
+/** Saves the policy in the cluster file for `up` and for new nodes. Existing nodes persist it themselves. */
 async function remember(options: NodesOptions, wanted: Policy): Promise<void> {
   const { file, topology } = await locateCluster(options);
   if (topology.policy !== wanted) await writeClusterFile(file, { ...topology, policy: wanted });
 }
 
 function headline({ policy: now, epoch, settled }: PolicyStand, { style }: Output): string {
-  const claim = settled ? '' : style.warning(', not settled yet: receipts do not claim what it promises');
+  const claim = settled ? '' : style.warning(', not settled yet: receipts still report the weaker guarantee');
   return `${style.bold(now)}  epoch ${epoch}${claim}`;
 }
 

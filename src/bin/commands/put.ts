@@ -11,7 +11,7 @@ import { showWritten } from '../terminal/receipt-line.js';
 
 interface PutOptions extends ClientFlags {
   readonly jsonValue?: boolean | undefined;
-  /** "-": standard input. */
+  /** Path of the file that holds the value, or "-" for standard input. */
   readonly file?: string | undefined;
   readonly expect?: string | undefined;
   readonly opId?: string | undefined;
@@ -20,14 +20,21 @@ interface PutOptions extends ClientFlags {
 }
 
 export function setup(command: Command): void {
-  addClient(command.argument('<key>').argument('[value]', 'text; "-" or nothing: the bytes of standard input'))
-    .option('--json-value', 'the value is JSON, such as 42 or {"n":1}, and is stored as what it says')
-    .option('--file <file>', 'store the bytes of this file as they are; "-": of standard input')
-    .option('--expect <version>', 'only if this version is there; "absent": only if the key has no value')
-    .option('--op-id <name>', 'a name for this write: sent again under it, it is carried out once, for 24 hours')
+  addClient(
+    command
+      .argument('<key>')
+      .argument('[value]', 'text to store; omit it or pass "-" to read bytes from standard input'),
+  )
+    .option('--json-value', 'parse the value as JSON, such as 42 or {"n":1}')
+    .option('--file <file>', 'store the bytes of this file; "-" reads standard input')
+    .option(
+      '--expect <version>',
+      'write only if the key has this version; use "absent" to require that it has no value',
+    )
+    .option('--op-id <name>', 'idempotency key: repeating the write within 24 hours applies it only once')
     .option(
       '--ttl <duration>',
-      'how long the value lives, such as 30s or 2h; without it for ever, whatever was there',
+      'time to live, such as 30s or 2h (default: no expiry; clears an existing TTL)',
       parseDuration,
     )
     .addHelpText(
@@ -54,10 +61,7 @@ async function put(key: string, text: string | undefined, options: PutOptions, o
   showWritten(key, stored, `stored ${key}`, output);
 }
 
-/**
- * What is to be stored: the text on the command line, or the bytes of a file or of standard input, as they are; with
- * `jsonValue`, what either says as JSON.
- */
+/** Returns the value to store: the argument as text, or a file or stdin as bytes. `jsonValue` parses it as JSON. */
 async function givenValue(text: string | undefined, { file, jsonValue }: PutOptions): Promise<unknown> {
   if (text !== undefined && file !== undefined)
     throw invalidArgument('Give a value or --file, not both. Nothing was stored.');
@@ -74,7 +78,7 @@ async function bytesOf(file: string | undefined): Promise<Buffer> {
   return readAll(process.stdin, 'standard input');
 }
 
-/** Throws INVALID_ARGUMENT once it is too much for a value, however much more would come. */
+/** Reads the stream, throwing INVALID_ARGUMENT as soon as it exceeds the value size limit. */
 async function readAll(source: AsyncIterable<Buffer>, name: string): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let length = 0;
@@ -105,7 +109,7 @@ function parsed(text: string): unknown {
     return fromJson(parseJson(text));
   } catch (cause) {
     const { message, cause: reason } = cause as Error;
-    const advice = reason instanceof SyntaxError ? ' Text needs quotes of its own in JSON, as in \'"hello"\'.' : '';
+    const advice = reason instanceof SyntaxError ? ' JSON strings need double quotes, as in \'"hello"\'.' : '';
     throw invalidArgument(`The value cannot be used: ${message}. Nothing was stored.${advice}`, cause);
   }
 }

@@ -1,4 +1,4 @@
-/** Composition root of the Redis door, from its client to its end. */
+/** `fulcrum redis`: connects to the cluster and runs the Redis endpoint until a stop signal. */
 import { Option, type Command } from 'commander';
 import { createLogger } from '../../adapters/system/logger.js';
 import { REDIS_PORT } from '../../core/defaults.js';
@@ -18,7 +18,7 @@ interface RedisOptions extends ClientFlags {
   readonly port: number;
   readonly host: string;
   readonly insecure?: boolean;
-  /** How old a cached value may be, in milliseconds; 0: every read asks the cluster. */
+  /** Maximum age of a cached value in milliseconds; 0 disables the cache. */
   readonly maxAge: number;
 }
 
@@ -28,13 +28,13 @@ const PORT_MAX = 65_535;
 
 export function setup(command: Command): void {
   addClient(command)
-    .option('--port <number>', 'where to listen, 0: any', wholeNumber(0, PORT_MAX), REDIS_PORT)
-    .option('--host <address>', 'address to listen on; anything but this machine serves others too', '127.0.0.1')
-    .option('--insecure', 'let other machines use it without TLS and without users')
+    .option('--port <number>', 'port to listen on; 0 picks a free port', wholeNumber(0, PORT_MAX), REDIS_PORT)
+    .option('--host <address>', 'host name or address to listen on', '127.0.0.1')
+    .option('--insecure', 'accept connections from other machines without TLS or authentication')
     .addOption(
-      new Option('--max-age <duration>', 'how long GET may give a value without asking the cluster')
+      new Option('--max-age <duration>', 'how long GET may return a cached value')
         .argParser(parseDurationOrZero)
-        .default(0, 'it always asks'),
+        .default(0, 'no caching'),
     )
     .addHelpText(
       'after',
@@ -46,8 +46,9 @@ export function setup(command: Command): void {
     )
     .addHelpText(
       'after',
-      '\nThen: redis-cli SET greeting hello. Where the cluster has users: AUTH NAME SECRET, or redis://NAME:SECRET@127.0.0.1.\n' +
-        'Ctrl-C ends it once the answers under way are given.',
+      '\nTry it with: redis-cli SET greeting hello\n' +
+        'If the cluster has users, send AUTH NAME SECRET or use redis://NAME:SECRET@127.0.0.1.\n' +
+        'Ctrl-C finishes in-flight requests and exits.',
     )
     .action(perform(redis));
 }
@@ -60,11 +61,11 @@ async function redis(options: RedisOptions, output: Output): Promise<void> {
   const nearCache = maxAgeMs === 0 ? undefined : { maxAgeMs, maxBytes: CACHE_BYTES, maxEntries: CACHE_ENTRIES };
   const connectAs = (token: string): Promise<Client> => connect({ ...located, level, name: 'redis', nearCache, token });
   const opening = openRedisDoor({ connectAs, host, port, tls, log }, (nobody) =>
-    refuseExposed('The Redis door', options, tls !== undefined, nobody !== undefined),
+    refuseExposed('The Redis endpoint', options, tls !== undefined, nobody !== undefined),
   );
   const door = await listening('redis', address, opening);
   tell({ ...options, port: door.port }, tls !== undefined && !isLoopback(host), door.nobody, output);
-  if (options.insecure === true) output.exposed('The Redis door', host, 'read and change every key');
+  if (options.insecure === true) output.exposed('The Redis endpoint', host, 'read and change every key');
   await toldToStop();
   await door.close();
 }

@@ -10,9 +10,9 @@ import { example, perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
 import { fitted } from '../terminal/terminal-text.js';
 
-/** Items that are shown at most: they are kept in memory until all are there. */
+/** Upper bound for `--limit`, because all items are buffered in memory before printing. */
 const ITEMS_MAX = 100_000;
-/** Width of a terminal that does not say it. */
+/** Fallback width if the terminal does not report one. */
 const COLUMNS = 80;
 
 interface ScanOptions extends ClientFlags {
@@ -28,18 +28,14 @@ interface ScanOptions extends ClientFlags {
 
 export function setup(command: Command): void {
   addClient(command)
-    .option('--keys-only', 'print each key on a line of its own, without the values')
-    .option('--prefix <text>', 'only keys that begin with this')
-    .option('--from <key>', 'the least key, itself included')
-    .option('--to <key>', 'keys less than this')
-    .option('--reverse', 'the greatest key first')
-    .option('--limit <number>', 'items at most', wholeNumber(1, ITEMS_MAX), PAGE_ITEMS)
-    .option('--cursor <cursor>', 'go on where an earlier scan with the same options ended')
-    .option(
-      '--offset <number>',
-      'leave out this many items; costs as much as listing them',
-      wholeNumber(0, PAGE_OFFSET_MAX),
-    )
+    .option('--keys-only', 'print one key per line, without values')
+    .option('--prefix <text>', 'list only keys with this prefix')
+    .option('--from <key>', 'start of the key range (inclusive)')
+    .option('--to <key>', 'end of the key range (exclusive)')
+    .option('--reverse', 'list keys in descending order')
+    .option('--limit <number>', 'maximum number of items', wholeNumber(1, ITEMS_MAX), PAGE_ITEMS)
+    .option('--cursor <cursor>', 'resume an earlier scan that had the same options')
+    .option('--offset <number>', 'skip this many items; costs as much as listing them', wholeNumber(0, PAGE_OFFSET_MAX))
     .addHelpText(
       'after',
       example(
@@ -49,7 +45,10 @@ export function setup(command: Command): void {
         'scan --from 2024 --to 2025 --reverse --json',
       ),
     )
-    .addHelpText('after', '\nA terminal shows one line of each; a pipe or a file gets them whole.')
+    .addHelpText(
+      'after',
+      '\nThe output is NDJSON that "fulcrum import" reads. Long lines are truncated only on a terminal.',
+    )
     .action(perform(scan));
 }
 
@@ -64,23 +63,21 @@ async function scan(options: ScanOptions, output: Output): Promise<void> {
   if (!process.stdout.write(text)) await once(process.stdout, 'drain');
   const { nextCursor, level } = pagination;
   const count = `${items.length} ${items.length === 1 ? 'item' : 'items'} at ${level}`;
-  output.note(
-    nextCursor === undefined ? `${count}, and nothing follows` : `${count}; go on with --cursor ${nextCursor}`,
-  );
+  output.note(nextCursor === undefined ? `${count}; end of scan` : `${count}; continue with --cursor ${nextCursor}`);
 }
 
 function documentOf(item: ScanItem): object {
   return { ...item, value: toJson(item.value) };
 }
 
-/** A terminal shows each item in one of its own lines, as far as that goes. */
+/** Formats one line per item. On a terminal, lines with values are truncated to its width. */
 function linesOf(items: readonly ScanItem[], keysOnly: boolean): string[] {
   const lines = items.map((item) => (keysOnly ? `${item.key}\n` : formatLine(item)));
   const { isTTY, columns } = process.stdout;
   return isTTY && !keysOnly ? lines.map((line) => `${fitted(line.trimEnd(), columns || COLUMNS)}\n`) : lines;
 }
 
-/** A short page is not the end: pages are read until there are as many items as were asked for. */
+/** Reads pages until the limit is reached or no cursor is returned. A short page does not end the scan. */
 async function readItems(client: Client, options: ScanOptions): Promise<Page> {
   const { prefix, from, to, reverse, level, limit } = options;
   const range: PageOptions = { prefix, from, to, reverse, level };

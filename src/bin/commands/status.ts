@@ -10,10 +10,10 @@ import type { Output, Style } from '../terminal/output.js';
 import { textTable } from '../terminal/text-table.js';
 
 const EXIT_CODES_OF_STATUS = `
-The nodes are judged, so that these exit codes are its own:
+This command overrides the general exit codes:
   0  every node is ready
-  1  some are, some are not
-  3  none is ready`;
+  1  only some nodes are ready
+  3  no node is ready`;
 
 export function setup(command: Command): void {
   addCluster(command)
@@ -28,7 +28,7 @@ async function status(options: ClusterOptions, output: Output): Promise<ExitCode
   const nodes = await Promise.all(cluster.topology.nodes.map((node) => nodeStatus(cluster, node)));
   const stand = standOf(nodes.map(({ policy }) => policy));
   const { policy, epoch, settled } = stand ?? { policy: cluster.topology.policy, epoch: null, settled: null };
-  const claim = settled === false ? output.style.warning(' (being settled: fulcrum policy)') : '';
+  const claim = settled === false ? output.style.warning(' (change in progress: see fulcrum policy)') : '';
   output.result(
     { name, policy, policyEpoch: epoch, policySettled: settled, replicas, file: cluster.file, nodes },
     `${output.style.bold(name)}  ${policy}${claim}, ${replicas} replicas of each key`,
@@ -75,11 +75,11 @@ function policyOf({ policy: stand }: ProcessStatus, style: Style): string {
   return stand.settled ? said : `${said} ${style.warning(`settled ${percent(stand.settlingProgress)}`)}`;
 }
 
-/** What it is doing now: a node that was away compares with each of the others in turn until nothing differs. */
+/** Formats the node's anti-entropy status: indexing keys, comparing with a peer, or idle. */
 function repairOf({ repair }: ProcessStatus, style: Style): string {
   if (repair === undefined) return '-';
-  if (!repair.treesComplete) return style.warning(`reading its keys (${repair.keysScanned})`);
-  const mended = repair.mended === 0 ? '' : `, ${repair.mended} keys mended`;
+  if (!repair.treesComplete) return style.warning(`indexing keys (${repair.keysScanned})`);
+  const mended = repair.mended === 0 ? '' : `, ${repair.mended} keys repaired`;
   return repair.comparing === null ? `idle${mended}` : `${repair.comparing} ${percent(repair.progress)}${mended}`;
 }
 

@@ -16,10 +16,10 @@ interface TopOptions extends NodesOptions {
   readonly once?: boolean | undefined;
 }
 
-/** A node tells once a second; one that says nothing for longer does not answer. */
+/** How long to wait for every node's first sample. Nodes send one sample per second. */
 const FIRST_SAMPLES_MS = 4 * LIVE_PERIOD_MS;
 
-/** Another screen, without a cursor; and back (xterm control sequences). */
+/** xterm control sequences. ENTER switches to the alternate screen and hides the cursor; LEAVE reverses that. */
 const ENTER = '\u001b[?1049h\u001b[?25l';
 const LEAVE = '\u001b[?25h\u001b[?1049l';
 const HOME = '\u001b[H';
@@ -29,9 +29,9 @@ const CTRL_C = '\u0003';
 
 export function setup(command: Command): void {
   addNodes(command, 'of the nodes to watch instead of a cluster file')
-    .option('--once', 'print one second and end')
+    .option('--once', 'print one sample and exit')
     .addHelpText('after', example('top', 'top --once', 'top --json | head -5'))
-    .addHelpText('after', '\nWith --json each second is one line. On a terminal, q ends it.')
+    .addHelpText('after', '\nWith --json, prints one line per second. On a terminal, press q to quit.')
     .action(perform(top));
 }
 
@@ -50,7 +50,7 @@ async function nodesOf(options: TopOptions): Promise<Omit<ClusterWatchOptions, '
   const given = await givenCredentials(options);
   if (options.nodes !== undefined) return { nodes: options.nodes.map((address) => ({ address })), credentials: given };
   const cluster = await locateCluster(options);
-  // The node itself: what clients are given may be a proxy that is cut, or a balancer that leads anywhere.
+  // Dial the nodes directly: their client addresses may point at a faulty proxy or a load balancer.
   const nodes = cluster.topology.nodes.map(({ id, address }) => ({ id, address }));
   return { nodes, credentials: given ?? (await clientCredentials(cluster)) };
 }
@@ -81,7 +81,7 @@ async function showUntilTold(watch: ClusterWatch, output: Output): Promise<void>
   }
 }
 
-/** A terminal that is drawn again and again in place; where there is none, the lines are printed one after another. */
+/** Redraws the terminal in place. If stdout is not a terminal, prints one frame after another. */
 class LiveScreen {
   readonly #out = process.stdout;
   readonly #in = process.stdin;
@@ -98,7 +98,7 @@ class LiveScreen {
     this.#out.write(`${HOME}${rows.map((row) => row + END_OF_LINE).join('\n')}${REST_OF_SCREEN}`);
   }
 
-  /** q or Ctrl-C was pressed. */
+  /** Registers the callback for the q and Ctrl-C keys. */
   onQuit(quit: () => void): void {
     this.#quit = quit;
   }

@@ -1,4 +1,4 @@
-/** The six steps of the console's tour in the terminal, on a cluster of its own that is gone afterwards. */
+/** `fulcrum tour`: runs the console's guided tour in the terminal, on a temporary cluster. */
 import type { Command } from 'commander';
 import { startChaosCluster, type ChaosCluster } from '../../../chaos/chaos-cluster.js';
 import { readClusterFile } from '../../adapters/cluster-file/cluster-file.js';
@@ -16,7 +16,7 @@ export function setup(command: Command): void {
   addJson(command).addHelpText('after', example('tour', 'tour --json')).action(perform(tour));
 }
 
-/** Throws where a step cannot be finished; the cluster is stopped whatever happens. */
+/** Runs the tour and always stops the cluster afterwards. Throws if a step fails. */
 async function tour(_options: object, output: Output): Promise<void> {
   output.note('Starting a cluster of three nodes, with a proxy in every link …');
   await using cluster = await startChaosCluster({ nodes: 3 });
@@ -60,7 +60,7 @@ function bullet({ text, isWarning }: TourFact, { style }: Output): string {
   return `  ${mark} ${wrapped(text, '    ').join('\n').trimStart()}`;
 }
 
-/** Lines of whole words, however long a word is. */
+/** Word-wraps and indents text without splitting long words. */
 function wrapped(text: string, indent = '   '): string[] {
   const room = WIDTH - indent.length;
   const lines = text.match(new RegExp(`\\S{${room},}|\\S.{0,${room - 1}}(?= |$)`, 'gs')) ?? [];

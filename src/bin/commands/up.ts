@@ -1,4 +1,4 @@
-/** Plans the cluster, starts its nodes and stays, or with --detach leaves them running. */
+/** `fulcrum up`: starts a local cluster and supervises it, or leaves it in the background with --detach. */
 import { mkdir } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import type { Command } from 'commander';
@@ -53,13 +53,13 @@ interface UpOptions extends ClusterOptions {
   readonly grpcPort?: number;
   readonly httpPort?: number;
   readonly detach?: boolean;
-  /** False: no console. */
+  /** Set to false by --no-console. */
   readonly console?: boolean;
   readonly consoleHost?: string;
   readonly consolePort?: number;
   readonly insecure?: boolean;
   readonly chaos?: boolean;
-  /** Takes --chaos back: what `npm start` says is said for it. */
+  /** Overrides --chaos, which `npm start` always passes. */
   readonly direct?: boolean;
 }
 
@@ -67,32 +67,29 @@ const port = wholeNumber(1, 65_535);
 
 export function setup(command: Command): void {
   addCluster(command)
-    .option('--nodes <number>', 'node processes (default: 3)', wholeNumber(1, NODES_MAX))
-    .option('--replicas <number>', 'home replicas of each key (default: 3)', wholeNumber(1, REPLICAS_MAX))
+    .option('--nodes <number>', 'number of nodes (default: 3)', wholeNumber(1, NODES_MAX))
+    .option('--replicas <number>', 'replicas per key (default: 3)', wholeNumber(1, REPLICAS_MAX))
     .option('--policy <policy>', 'PC/EC, PC/EL, PA/EC or PA/EL (default: PC/EC)', parsePolicy)
     .option(
       '--counterfactuals <share>',
-      'share of requests, 0 to 1, whose cost at the other levels is found out (default: 0.01; npm start: 0.2)',
+      'fraction of requests (0 to 1) sampled to compare consistency levels (default: 0.01; npm start: 0.2)',
       parseShare,
     )
     .option(
       '--client-limit <rate[:burst]>',
-      'requests a second that each node allows each client, and at once (default: no limit)',
+      'requests per second and burst size allowed per client on each node (default: no limit)',
       parseClientLimit,
     )
-    .option('--folder <folder>', 'where cluster.json and the data live (default: .fulcrum)')
+    .option('--folder <folder>', 'folder for cluster.json and the data (default: .fulcrum)')
     .option('--grpc-port <port>', 'first gRPC port of a new cluster (default: 7401)', port)
     .option('--http-port <port>', 'first HTTP port of a new cluster (default: 7501)', port)
-    .option('--no-console', 'do not serve the console, the live page of this cluster (never with --detach)')
-    .option('--console-port <port>', 'port of the console (default: the first free one from 7600)', port)
-    .option(
-      '--console-host <host>',
-      'name or address of this machine, to let others use the console (default: 127.0.0.1)',
-    )
+    .option('--no-console', 'do not serve the web console (implied by --detach)')
+    .option('--console-port <port>', 'port of the console (default: the first free port from 7600)', port)
+    .option('--console-host <host>', 'host name or address on which the console listens (default: 127.0.0.1)')
     .option('--insecure', 'let other machines use the console without TLS')
-    .option('--chaos', 'put a proxy into every link, for `fulcrum chaos` and the console (npm start does)')
-    .option('--direct', 'no proxies, also where --chaos is given: npm start -- --direct')
-    .option('--detach', 'return once every node is ready, leaving them running')
+    .option('--chaos', 'route all connections through proxies for fault injection (set by npm start)')
+    .option('--direct', 'override --chaos and use no proxies, as in: npm start -- --direct')
+    .option('--detach', 'run the nodes in the background and exit once they are ready')
     .addHelpText('after', example('up', 'up --nodes 5 --policy PA/EL', 'up --detach --json', 'up --chaos'))
     .action(perform(up));
 }
@@ -105,7 +102,7 @@ async function up(asked: UpOptions, output: Output): Promise<void> {
   // Proxies that outlived their nodes still hold the gRPC ports.
   if (existing !== undefined) await endProxies(existing);
   if (options.detach === true) return upDetached(file, options, output);
-  // Every process has been told to end: what the console is still waiting for does not come any more.
+  // Exit explicitly afterwards: the console may still have requests pending to the stopped nodes.
   await upInForeground(file, options, output);
   process.exit();
 }
@@ -134,19 +131,19 @@ async function upInForeground(file: string, options: UpOptions, output: Output):
         report,
         ...describe(report, output),
         ...(console === undefined ? [] : [`  ${output.style.bold('Console')}  ${console.url}`, '']),
-        `  Ctrl-C stops every node; the data stays.`,
+        '  Ctrl-C stops every node; the data is kept.',
       );
       return cluster;
     });
   } finally {
-    // The nodes have ended: until then they talked through the proxies.
+    // Stop the proxies last, because the nodes use them while shutting down.
     const cluster = janitor === undefined ? undefined : await readClusterFile(file);
     if (cluster !== undefined) await endProxies(cluster);
     await janitor?.finish();
   }
 }
 
-/** A cluster without its console is better than none: where it cannot listen, that is said and no more. */
+/** Starts the web console. On failure, prints a message and lets the cluster run without it. */
 async function openConsole(
   cluster: ClusterFile,
   links: ProxiedLinks | undefined,
@@ -158,7 +155,7 @@ async function openConsole(
     const isExposed = consoleHost !== undefined && !isLoopback(consoleHost);
     const tls = isExposed ? await servedTls({ cluster: cluster.file }) : undefined;
     if (isExposed && tls === undefined && insecure !== true) {
-      const mend = `Make certificates first: npx fulcrum certs create${flagFor(cluster)}`;
+      const mend = `Create certificates first: npx fulcrum certs create${flagFor(cluster)}`;
       throw invalidArgument(exposureProblem('The console', consoleHost, mend)!);
     }
     const running = await startConsole({ cluster, network: links?.network, host: consoleHost, port: consolePort, tls });
@@ -170,14 +167,14 @@ async function openConsole(
   }
 }
 
-/** A cluster that runs already: with --detach, make sure that all of it does; in the foreground there is no joining. */
+/** Handles `up` on a running cluster: starts any stopped nodes with --detach, and fails otherwise. */
 async function joinRunning(cluster: ClusterFile, options: UpOptions, output: Output): Promise<void> {
-  // Refuses a cluster of another shape.
+  // Throws if the requested settings differ from the running cluster's.
   plannedTopology(cluster.topology.name, cluster.topology, options, { grpc: [], http: [] });
   const flag = flagFor(cluster);
   if (options.chaos === true && readChaosFile(cluster) === undefined) {
     throw startFailure(
-      `Cluster ${cluster.topology.name} runs already, without proxies. Stop it first: npx fulcrum down${flag}`,
+      `Cluster ${cluster.topology.name} is already running without proxies. Stop it first: npx fulcrum down${flag}`,
     );
   }
   if (options.detach !== true) {
@@ -196,11 +193,11 @@ async function joinRunning(cluster: ClusterFile, options: UpOptions, output: Out
 }
 
 interface Started extends StartedCluster {
-  /** undefined where links run directly. */
+  /** The proxies, or undefined without --chaos. */
   readonly links: ProxiedLinks | undefined;
 }
 
-/** What ends what is started here with this process; nothing where it is to live on. */
+/** Hooks that tie child processes to this process's lifetime. Omitted with --detach. */
 interface Parent {
   readonly spawned: (child: NodeChild) => void;
   readonly janitor: Janitor | undefined;
@@ -227,7 +224,7 @@ async function start(file: string, options: UpOptions, output: Output, parent?: 
   }
 }
 
-/** Proxies for the links with --chaos; undefined: they run directly. */
+/** Starts the proxies if --chaos is set; otherwise returns undefined. */
 async function linksFor(file: string, options: UpOptions, parent?: Parent): Promise<ProxiedLinks | undefined> {
   if (options.chaos !== true) return undefined;
   const folder = resolve(dirname(file));
@@ -251,7 +248,7 @@ function describe(report: ClusterReport, output: Output): string[] {
     ...(process.env.npm_command === undefined
       ? []
       : [
-          dim('  Once in each shell: fulcrum without npx, several times as fast, and completed by Tab'),
+          dim('  For tab completion and a faster fulcrum command without npx, run once per shell:'),
           `  ${setupLine()}`,
           '',
         ]),
@@ -262,7 +259,7 @@ function describeMove(topology: Topology, { index, server, taken, used }: MovedP
   return `Port ${taken} is taken: ${topology.nodes[index]!.id} uses ${used} for ${server}.`;
 }
 
-/** What the other commands need to find this cluster from the current folder. */
+/** Returns the `--cluster` flag that other commands need, or an empty string for the default folder. */
 function flagFor(cluster: { readonly file: string }): string {
   return shortPath(dirname(cluster.file)) === FOLDER_DEFAULT ? '' : ` --cluster ${shortPath(cluster.file)}`;
 }

@@ -16,16 +16,13 @@ interface WatchCommandOptions extends ClientFlags {
 
 export function setup(command: Command): void {
   addClient(command)
-    .argument('[prefix]', 'of the keys; every key without it')
-    .option('--snapshot', 'begin with what there is')
-    .option(
-      '--cursor <cursor>',
-      'go on after a change that an earlier watch of the same prefix told, within three hours',
-    )
+    .argument('[prefix]', 'key prefix to watch (default: all keys)')
+    .option('--snapshot', 'print the current values before the changes')
+    .option('--cursor <cursor>', 'resume an earlier watch of the same prefix; cursors are valid for three hours')
     .addHelpText('after', example('watch user/', 'watch user/ --snapshot --json', 'watch user/ --cursor WzE2…'))
     .addHelpText(
       'after',
-      "\nEach key's last value comes for certain, those in between perhaps. With --json each line has its cursor.",
+      '\nThe latest value of each key is always delivered; intermediate values may be\nskipped. With --json, each line includes its cursor.',
     )
     .action(perform(watch));
 }
@@ -46,7 +43,7 @@ async function watch(prefix: string | undefined, options: WatchCommandOptions, o
       if (!process.stdout.write(lineOf(change, output))) await once(process.stdout, 'drain');
     }
   });
-  if (last !== undefined) output.note(`Go on with --cursor ${last}`);
+  if (last !== undefined) output.note(`Continue with --cursor ${last}`);
 }
 
 function lineOf(change: WatchedChange, { json, style }: Output): string {

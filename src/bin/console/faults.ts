@@ -1,4 +1,4 @@
-/** The console's hands on the faults of a cluster. The truth about them is in its proxies, processes and nodes. */
+/** Lets the console inject and list network faults. The proxies are the source of truth; no state is kept here. */
 import { ChaosControls } from '../../../chaos/chaos-controls.js';
 import type { ChaosTarget } from '../../../chaos/faults/fault.js';
 import { EVERY_NODE } from '../../../chaos/faults/link-faults.js';

@@ -1,4 +1,4 @@
-/** The console's view of node processes, and the hands of whoever hurts them, through their run files. */
+/** Observes, kills, pauses and restarts local node processes for the console and `fulcrum chaos`. */
 import type { Processes } from '../../../chaos/faults/fault.js';
 import { healthText, nodeHealth } from '../../../chaos/faults/node-faults.js';
 import { awaitLinks } from '../../../cluster/processes/readiness.js';
@@ -25,7 +25,7 @@ export function observerOf(cluster: ClusterFile, credentials?: Credentials): Obs
         }),
       ),
     inside: async (id) => {
-      // Nothing can be made wrong in the others.
+      // Only nodes started in chaos mode support clock and disk faults.
       const health =
         chaos === true ? await nodeHealth(nodeNamed(cluster.topology, id).address, credentials) : undefined;
       return health === undefined ? undefined : healthText(health);
@@ -33,7 +33,7 @@ export function observerOf(cluster: ClusterFile, credentials?: Credentials): Obs
   };
 }
 
-/** Of a node that answers. */
+/** Maps a responding node's status to the state that the console displays. */
 function shownOf({ ready, phase, joining }: ProcessStatus): NodeObservation['state'] {
   if (joining === true) return 'joining';
   if (phase === 'in doubt' || phase === 'learning') return 'learning';
@@ -49,7 +49,7 @@ export function processesOf(cluster: ClusterFile): Processes & ProcessFaults {
     throw invalidArgument(`Node ${id} is not running. Nothing was done.`);
   };
   const starting = new Map<string, Promise<unknown>>();
-  /** Whoever heals while the node is being started waits for that start. */
+  /** Starts a node. Concurrent calls for the same node, such as a heal during a restart, share one start. */
   const start = async (id: string): Promise<void> => {
     const begun = starting.get(id) ?? startAgain(cluster, nodeNamed(cluster.topology, id));
     starting.set(id, begun);

@@ -1,4 +1,4 @@
-/** The console's operator: asks the nodes of a cluster through their Admin service. */
+/** Implements the console's policy and conflict operations through the nodes' Admin service. */
 import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { AdminClient } from '../../adapters/grpc/admin/admin-client.js';
 import { MsgpackValueCodec } from '../../adapters/wire/value-codec.js';
@@ -10,9 +10,9 @@ import type { ReportedConflict, ReportedSide } from '../../ports/admin.js';
 import { standIn, standOf } from '../cluster/cluster-report.js';
 
 const ASK_TIMEOUT_MS = 1_000;
-/** A stronger policy settles every key whose copies differ. */
+/** Long, because changing to a stronger policy reconciles every key whose replicas differ. */
 const CHANGE_TIMEOUT_MS = 60_000;
-/** Entries asked of each node. */
+/** Number of conflicts requested from each node. */
 const PAGE = 1_000;
 const VALUE_SHOWN_MAX = 60;
 
@@ -43,7 +43,7 @@ export function operatorOf(cluster: ClusterFile, credentials?: Credentials): Ope
   };
 }
 
-/** What those nodes said that could be asked. Rejects where none could. */
+/** Returns the successful responses. Rejects with the first error if every request failed. */
 async function answered<T>(asked: readonly Promise<T>[]): Promise<[T, ...T[]]> {
   const ended = await Promise.allSettled(asked);
   const [first, ...rest] = ended.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));

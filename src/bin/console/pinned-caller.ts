@@ -1,12 +1,12 @@
-/** A client of one node alone, as a caller beside it would be: what that node refuses is refused. */
+/** A client pinned to one node, without failover, so that the console shows that node's own responses. */
 import type { NodeCaller } from '../../console/ports.js';
 import { refusedForGood, type FulcrumError } from '../../core/errors.js';
 import { connect, type Client } from '../../index.js';
 import type { Credentials } from '../../ports/tls.js';
 
-/** A caller who is shown what happens wants to know soon, in milliseconds. */
+/** Short, so that the console shows failures promptly. */
 const TIMEOUT_MS = 2_000;
-/** Pause between two attempts to reach a node that cannot be reached. */
+/** Minimum delay before reconnecting to an unreachable node. */
 const RECONNECT_MS = 500;
 
 export interface PinnedCaller extends NodeCaller {
@@ -22,7 +22,7 @@ export function pinnedCaller(node: string, address: string, credentials?: Creden
       discover: false,
       name: `console-${node}`,
       timeoutMs: TIMEOUT_MS,
-      // What is tried again, or kept back, is not what the node said.
+      // Retries, circuit breaking and hedging would hide the node's actual response.
       retryBudget: false,
       breaker: false,
       hedge: false,

@@ -1,6 +1,6 @@
 /**
- * tour.json beside the cluster file: the policy that the console's tour has to put back. It is there only while a tour
- * is going; whoever starts a cluster that was killed in the middle of one finds it.
+ * Restores the policy after an interrupted guided tour. While a tour runs, tour.json next to the cluster file holds the
+ * original policy; `fulcrum up` checks for that file at startup.
  */
 import { readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -22,7 +22,7 @@ export function policyNoteOf(cluster: ClusterFile): PolicyNote {
   };
 }
 
-/** Changes the policy back, once the nodes are ready. Where that fails, it is said, and the next start tries again. */
+/** Restores the saved policy, if any. The nodes must be ready. A failure is printed and retried at the next start. */
 export async function putBackPolicy(cluster: ClusterFile, output: Output): Promise<void> {
   const before = noted(cluster);
   if (before === undefined) return;
@@ -31,11 +31,10 @@ export async function putBackPolicy(cluster: ClusterFile, output: Output): Promi
     const { policy } = await operator.policy();
     if (policy !== before) await operator.changePolicy(before);
     await policyNoteOf(cluster).clear();
-    if (policy !== before)
-      output.note(`A guided tour was broken off and had left ${policy}: the policy is ${before} again.`);
+    if (policy !== before) output.note(`An interrupted guided tour left the policy at ${policy}. Restored ${before}.`);
   } catch (error) {
     const why = messageOf(error);
-    output.note(`The policy was ${before} before a guided tour that was broken off. It could not be put back: ${why}`);
+    output.note(`Could not restore policy ${before} after an interrupted guided tour: ${why}`);
   } finally {
     await operator.close();
   }

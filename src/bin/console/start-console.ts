@@ -1,4 +1,4 @@
-/** Composition root of the console: the cluster it shows, its clock, its token and its server. */
+/** Connects the web console to a local cluster and starts its HTTP server. */
 import { checkLinearizability } from '../../../chaos/checkers/linearizability.js';
 import { pairOperations } from '../../../chaos/checkers/operation.js';
 import type { Judge } from '../../console/ports.js';
@@ -21,30 +21,30 @@ import { pinnedCaller, type PinnedCaller } from './pinned-caller.js';
 
 const CONSOLE_PORT_FIRST = 7600;
 const TOKEN_BYTES = 24;
-/** Steps of the canary's judge, a tenth of a second at most: beyond it the verdict is `undecided`. */
+/** Search budget of the live linearizability check (about 100 ms). If it runs out, the verdict is `undecided`. */
 const JUDGE_BUDGET = 4_000;
 
 interface StartConsoleOptions {
   readonly cluster: ClusterFile;
-  /** The proxies in its links; undefined where these are direct. */
+  /** The cluster's proxies, or undefined if it runs without them. */
   readonly network: Network | undefined;
   readonly host?: string | undefined;
   /** Certificates for browsers on other machines. */
   readonly tls?: Tls | undefined;
-  /** 0: any free one; by default the first free one from {@link CONSOLE_PORT_FIRST} on. */
+  /** Port to listen on; 0 picks a free port. Default: the first free port from {@link CONSOLE_PORT_FIRST}. */
   readonly port?: number | undefined;
 }
 
 export interface RunningConsole {
-  /** Holds the token. */
+  /** The console's URL, including its access token. */
   readonly url: string;
   close(): Promise<void>;
 }
 
-/** How often is looked whether nodes have come or gone. */
+/** Interval at which the cluster file is polled for membership changes. */
 const LOOK_MS = 1_000;
 
-/** Rejects with the error of the socket where it cannot listen. */
+/** Starts the console. Rejects with the socket error if the server cannot listen. */
 export async function startConsole(options: StartConsoleOptions): Promise<RunningConsole> {
   const { host, port } = options;
   let shown = await shownCluster(options);
@@ -67,7 +67,7 @@ export async function startConsole(options: StartConsoleOptions): Promise<Runnin
     await before.console.close();
     await before.close();
   };
-  // What is only half there, as the proxies of a node that comes, is there when it is looked again.
+  // Ignore errors and retry at the next poll: a joining node's proxies may not exist yet.
   const timer = setInterval(() => {
     following ??= follow()
       .then(nothing, nothing)
@@ -78,7 +78,7 @@ export async function startConsole(options: StartConsoleOptions): Promise<Runnin
     close: async () => {
       clearInterval(timer);
       await following;
-      // A tour that was left half-way is put back through the callers and the operator.
+      // Close the server first: rolling back an unfinished tour needs the clients to be open.
       await server.close();
       await shown.close();
     },
@@ -87,7 +87,7 @@ export async function startConsole(options: StartConsoleOptions): Promise<Runnin
 
 function nothing(): void {}
 
-/** The console of the nodes that there are, and what it holds open. */
+/** Creates a console for the current set of nodes, with a function that closes its connections. */
 async function shownCluster({
   cluster,
   network,
@@ -129,7 +129,7 @@ async function shownCluster({
   return { console, nodes: nodes.map(({ id }) => id), close };
 }
 
-/** The harness's own checker, on the canary's history. */
+/** Runs the chaos harness's linearizability checker on the history of the console's canary workload. */
 export const judge: Judge = (events) => {
   const { verdict, checkedOperations, violations } = checkLinearizability(pairOperations(events), {
     budget: JUDGE_BUDGET,

@@ -1,15 +1,15 @@
-/** Whether two stores hold the same values under the same keys, to live for as long. */
+/** Compares the keys, values and expiry times of two stores for `fulcrum copy --verify`. */
 import { isDeepStrictEqual } from 'node:util';
 import { compareKeys } from '../../core/scan/key-range.js';
 import type { Client, Entry, GetResult } from '../../index.js';
 
 const KEYS_TOGETHER = 256;
-/** By how much the clocks of two stores, and the time that a copy takes, may shift an expiry. */
+/** Tolerance when comparing expiry times, to allow for clock skew and copy latency. */
 const EXPIRY_MS = 5_000;
 
 interface Comparison {
   compared: number;
-  /** Keys that only the first store has, that only the second one has, and that have another value or expiry there. */
+  /** Keys that exist only in the source. `extra` lists keys that exist only in the destination. */
   readonly missing: readonly string[];
   readonly extra: readonly string[];
   readonly different: readonly string[];
@@ -17,7 +17,7 @@ interface Comparison {
 
 type Finding = 'same' | 'missing' | 'extra' | 'different';
 
-/** Keys that differ are looked at a second time at the end: a change may have been on its way. */
+/** Compares all keys, then rechecks the mismatches, because a change may have been in flight. */
 export async function compareStores(from: Client, to: Client, tell: (compared: number) => void): Promise<Comparison> {
   const doubtful: string[] = [];
   let compared = 0;
@@ -52,7 +52,7 @@ function resultOf(entry: Entry<GetResult>): GetResult {
   throw entry.error;
 }
 
-/** In order, each once. */
+/** Yields the sorted union of both stores' keys. */
 async function* keysOfBoth(from: Client, to: Client): AsyncGenerator<string> {
   const [here, there] = [keysOf(from), keysOf(to)];
   let [one, other] = await Promise.all([here.next(), there.next()]);

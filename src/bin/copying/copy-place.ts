@@ -1,4 +1,4 @@
-/** How far a copy has come, in a file: whoever ends it, also by a crash, the next one goes on from there. */
+/** The checkpoint file that lets `fulcrum copy` resume after an interruption or a crash. */
 import { createHash } from 'node:crypto';
 import { readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
@@ -6,7 +6,7 @@ import { resolve } from 'node:path';
 export class CopyPlace {
   readonly file: string;
 
-  /** One for each pair of stores, in the current folder. Addresses may hold passwords: only a digest of them is in its name. */
+  /** Uses one file per pair of stores in the working directory, named by a hash because URLs may contain passwords. */
   constructor(from: string, to: string) {
     const digest = createHash('sha256')
       .update(JSON.stringify([from, to]))
@@ -14,7 +14,7 @@ export class CopyPlace {
     this.file = resolve(`fulcrum-copy-${digest.slice(0, 12)}.cursor`);
   }
 
-  /** undefined: nothing was copied yet, or all was. */
+  /** Returns the saved watch cursor, or undefined if there is no copy to resume. */
   async read(): Promise<string | undefined> {
     try {
       return await readFile(this.file, 'utf8');
@@ -29,7 +29,7 @@ export class CopyPlace {
     await rename(`${this.file}.part`, this.file);
   }
 
-  /** Everything is there. */
+  /** Deletes the checkpoint after a completed copy. */
   async remove(): Promise<void> {
     await rm(this.file, { force: true });
   }

@@ -1,12 +1,12 @@
-/** Brings what there is, and then what changes, from one store to another, each key's states in their order. */
+/** Copies a snapshot and then subsequent changes from one store to another, preserving the order per key. */
 import { refusedForGood } from '../../core/errors.js';
 import type { Client, WatchedChange } from '../../index.js';
 import type { CopyPlace } from './copy-place.js';
 
-/** Keys that may wait while others are written, which is done together. */
+/** Maximum number of keys buffered while a batch is being written. A full buffer applies backpressure to the watch. */
 const KEYS_TOGETHER = 256;
 
-/** Writes so far; of a key that changes meanwhile there may be several. */
+/** Counts of completed writes. A key that changes during the copy may be counted more than once. */
 interface Written {
   put: number;
   deleted: number;
@@ -22,14 +22,14 @@ interface StoreCopyParts {
 export class StoreCopy {
   readonly written: Written = { put: 0, deleted: 0 };
   readonly #end = new AbortController();
-  /** What is to be written next: the last state of each key. */
+  /** The next batch: the latest change of each key. */
   #next = new Map<string, WatchedChange>();
   #writing: Promise<void> | undefined;
   #failure: Error | undefined;
 
   constructor(private readonly parts: StoreCopyParts) {}
 
-  /** Ends once everything is there that was there before. `until`: goes on with what changes, until it is aborted. */
+  /** Copies until the destination has caught up or, if `until` is given, until that signal is aborted. */
   async run(until?: AbortSignal): Promise<void> {
     const cursor = await this.parts.place.read();
     const begin = cursor === undefined ? { snapshot: true } : { cursor };
@@ -53,14 +53,14 @@ export class StoreCopy {
       if (this.#next.size >= KEYS_TOGETHER) await this.#writing;
       // Another batch would save a cursor that lies past the keys that failed.
       if (this.#failure !== undefined) return;
-      // Behind those that came before it, so that the last one's cursor is behind them all.
+      // Move the key to the end of the map, so that the last entry has the batch's newest cursor.
       this.#next.delete(change.key);
       this.#next.set(change.key, change);
       this.#writing ??= this.#write();
     }
   }
 
-  /** Never rejects. */
+  /** Writes batches until the buffer is empty. Stores an error in `#failure` instead of rejecting. */
   async #write(): Promise<void> {
     try {
       while (this.#next.size > 0) {

@@ -1,15 +1,15 @@
-/** How far a node's heap may grow between two full collections of its garbage. */
+/** Tunes how much a node's V8 heap may grow between full garbage collections. */
 import { setFlagsFromString } from 'node:v8';
 
-/** Four times what is alive: the most that V8 would choose by itself. */
+/** Lets the heap reach four times its live size, the largest factor that V8 would choose automatically. */
 const GROWTH_PERCENT = 300;
 
 /**
- * Records are kept outside the heap, so the heap is small, and V8 counts the short-lived bytes of frames against it: a
- * node that takes many writes would go through all of it every second and find next to nothing.
+ * Makes full garbage collections less frequent. Records live off-heap, so the heap is small, and V8 counts short-lived
+ * frame buffers against it. A write-heavy node would otherwise run an almost useless full collection every second.
  *
- * To be called once the program is loaded. V8 refuses code that was compiled under other flags, so the flag is also taken
- * back before that of this run is kept (src/bin/compiled-program.ts).
+ * Call this after the program has loaded. V8 rejects a code cache created under different flags, so the flag is reset
+ * on exit before src/bin/compiled-program.ts saves the cache.
  */
 export function letHeapGrow(): void {
   setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT}`);

@@ -1,4 +1,4 @@
-/** Who is in the cluster when a node starts, by its data and by its cluster file. */
+/** Derives a node's view of the membership from its stored metadata and the cluster file. */
 import { memberAddress, type Topology } from '../../core/cluster-file/topology.js';
 import type { ProcessId } from '../../core/register/ballot.js';
 import type { Layout } from '../../core/members/layout.js';
@@ -11,8 +11,8 @@ import { unknownMember } from '../cluster/start-failure.js';
 export type Cluster = NodeOptions['cluster'];
 
 /**
- * The members with whom the data came about; where there is none yet, those of the cluster file. Where they are reached
- * is always taken from the file: its addresses may have changed since the cluster was told.
+ * Returns the stored membership, or the cluster file's for a new node. Addresses in the file take precedence over
+ * stored ones, which may be out of date.
  */
 export function clusterOf(
   { nodes: listed, ...topology }: Topology,
@@ -28,7 +28,7 @@ export function clusterOf(
   return { name, policy, nodes, replicas, addresses };
 }
 
-/** The addresses at which a node reaches the others, by the cluster file. */
+/** Returns the address that this node dials for each peer, applying its `dial` overrides. */
 export function dialledBy(self: string, topology: Topology): { readonly [node: string]: string } {
   const addresses = topology.nodes.map(({ id, address }) => [id, address] as const);
   return { ...Object.fromEntries(addresses), ...topology.nodes.find(({ id }) => id === self)?.dial };
@@ -38,7 +38,7 @@ function addressesIn(nodes: Topology['nodes']): Layout['addresses'] {
   return Object.fromEntries(nodes.map((node) => [node.id, memberAddress(node)]));
 }
 
-/** What clients are told: who keeps keys, where they reach them, and by which policy. */
+/** Builds the handshake message for clients: the members, their addresses and the policy. */
 export function helloOf({ layout, lost, epochs, stand, now }: Node, self: ProcessId, topology: Topology): Hello {
   const { nodes, replicas, addresses, move } = layout;
   const own = addressesIn(topology.nodes);

@@ -1,4 +1,4 @@
-/** The program of a node process (src/bin/node-process.ts). */
+/** Main function of a spawned node process. src/bin/node-process.ts runs its bundle. */
 import { parseArgs } from 'node:util';
 import { NODE_EXIT } from '../../../cluster/processes/node-exit.js';
 import { createLogger } from '../../adapters/system/logger.js';
@@ -10,7 +10,7 @@ const { values } = parseArgs({
   options: {
     config: { type: 'string', default: '' },
     id: { type: 'string', default: '' },
-    /** End when standard input ends: the parent holds its other end and never writes. */
+    /** Exit when standard input closes, which means that the parent process has exited. */
     'with-parent': { type: 'boolean', default: false },
   },
 });

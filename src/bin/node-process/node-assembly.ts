@@ -1,4 +1,4 @@
-/** The parts of one node, started in order and stopped in the opposite one. */
+/** Starts a node's components in dependency order and stops them in reverse order. */
 import { removeRunFile, writeRunFile } from '../../../cluster/processes/run-file.js';
 import { nodeNamed, type Topology } from '../../core/cluster-file/topology.js';
 import { formatAddress, hostOf, parseAddress } from '../../core/cluster-file/address.js';
@@ -47,24 +47,24 @@ import { listening, opened } from '../cluster/start-failure.js';
 interface AssemblyOptions {
   readonly self: ProcessId;
   readonly topology: Topology;
-  /** The topology as the cluster file has it by now: nodes may have come. */
+  /** Returns the current contents of the cluster file, which may list nodes added since startup. */
   readonly present: () => Topology;
-  /** The data folder; absolute. */
+  /** Absolute path of the data folder. */
   readonly folder: string;
-  /** What it shows over gRPC; undefined: connections are plain. */
+  /** The node's TLS certificate, or undefined for plaintext connections. */
   readonly tls?: Tls | undefined;
-  /** The secret by which the nodes of this cluster know each other where connections are plain. */
+  /** The shared secret with which nodes authenticate each other without TLS. */
   readonly secret: Uint8Array;
   readonly log: Log;
-  /** The disk failed: the process must end. */
+  /** Called on a disk failure. The process must exit. */
   readonly onFatal: (error: Error) => void;
-  /** A peer knows that this node has forgotten something: it has to start anew, and to learn. */
+  /** Called when a peer reveals that this node has lost data. The node must restart as a learner. */
   readonly onDoubt: (doubt: string) => void;
-  /** The cluster goes on without this node. */
+  /** Called when this node has been removed from the cluster. */
   readonly onRemoved: () => void;
 }
 
-/** How often what health checks are answered is brought up to date, in milliseconds. */
+/** Interval at which the gRPC health status is refreshed. */
 const HEALTH_PERIOD_MS = 100;
 
 type Step = () => unknown;
@@ -74,7 +74,7 @@ interface NodeMaking {
   readonly links: GrpcLinks;
   readonly memory: NodeMemory;
   readonly cluster: Cluster;
-  /** Clients are told of it. */
+  /** Notifies clients of a policy or membership change. */
   readonly announce: () => void;
 }
 
@@ -89,15 +89,15 @@ export class NodeAssembly {
   readonly #options: AssemblyOptions;
   readonly #identity: NodeIdentity;
   readonly #ground: NodeGround;
-  /** What undoes each step that was done, in the order of the steps. */
+  /** Cleanup callbacks for the completed startup steps, in startup order. */
   readonly #undo: Step[] = [];
-  /** For whoever watches. */
+  /** Recent changes, served to watches. */
   readonly #changes: ChangeLog;
   #stopping = false;
   #stamper: FolderStamper | undefined;
   #isWhole = false;
   #doubt: string | undefined;
-  /** For clients in this process; undefined until it listens. */
+  /** Transport for in-process clients. Undefined until the node listens. */
   pipes: OwnPipes | undefined;
   #refusals = (): ReadonlyMap<string, string> => new Map();
 
@@ -109,7 +109,7 @@ export class NodeAssembly {
     this.#identity = { cluster: topology.name, node: self.node, pid: process.pid, incarnation: self.incarnation };
   }
 
-  /** Resolves once the node listens. Throws a StartFailure, with nothing left open. */
+  /** Resolves once the node listens. On failure, closes all components and throws a StartFailure. */
   async start(): Promise<{ readonly address: string; readonly http: string }> {
     try {
       return await this.#start();
@@ -119,7 +119,7 @@ export class NodeAssembly {
     }
   }
 
-  /** Stops taking requests, finishes those under way, and closes everything. */
+  /** Stops accepting requests, finishes those in flight and closes all components. */
   async stop(): Promise<void> {
     this.#stopping = true;
     for (let step = this.#undo.pop(); step !== undefined; step = this.#undo.pop()) await step();
@@ -149,7 +149,7 @@ export class NodeAssembly {
     node.start(users);
     users.start();
     this.#undo.push(() => Promise.resolve(users.stop()));
-    // Before the servers: requests under way are finished while their answers can still be sent.
+    // The node stops before the servers do, so that in-flight requests can still be answered.
     this.#undo.push(() => node.stop());
     this.#keepHealth(node, grpc);
     const real = { address: grpc.address, http: `${hostOf(nodeNamed(topology, self.node).http)}:${http.port}` };
@@ -174,20 +174,20 @@ export class NodeAssembly {
     return store;
   }
 
-  /** A damaged store is put aside: the other nodes know what it held. */
+  /** Moves a corrupt store aside and opens an empty one. The node then recovers its data from its peers. */
   async #beginAnew(options: NodeStoreOptions, error: unknown): Promise<LogStore> {
     const { topology, log } = this.#options;
     if (!(error instanceof DamagedStore) || topology.nodes.length === 1) throw error;
     const aside = await setAside(options.folder);
     log.error(
       { error: error.message, aside },
-      'The store is damaged. It was put aside, and this node learns from the others',
+      'The store is damaged and was moved aside; recovering data from the other nodes',
     );
     this.#doubt = 'its disk was damaged';
     return openNodeStore(options);
   }
 
-  /** What the disk remembers. */
+  /** Loads the node's persistent metadata, flagging possible data loss if the store was corrupt. */
   async #remember(store: Store): Promise<NodeMemory> {
     const memory = await readMemory(store, this.#options.topology.policy);
     return { ...memory, doubt: memory.doubt ?? this.#doubt };

@@ -1,4 +1,4 @@
-/** The clock and the disk of one node: the machine's, or where it is started for chaos, ones that can be made wrong. */
+/** Provides a node's clock and store, wrapped for fault injection if the node runs in chaos mode. */
 import { FaultyStore } from '../../adapters/disk/faulty-store.js';
 import { SkewedClock } from '../../adapters/system/skewed-clock.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
@@ -9,9 +9,9 @@ import type { LoggedStore } from '../../ports/store.js';
 
 export interface NodeGround {
   readonly clock: Clock;
-  /** The store whose disk can be made wrong; to be asked for once. */
+  /** Wraps the store for disk fault injection in chaos mode. Call it only once. */
   store(real: LoggedStore): LoggedStore;
-  /** Undefined where the node was not started for chaos. */
+  /** The fault injection controls, or undefined outside chaos mode. */
   readonly chaos: NodeChaos | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** The Redis port of a node, where its cluster file names one. */
+/** Runs a node's built-in Redis endpoint, if the cluster file configures one. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { parseAddress } from '../../core/cluster-file/address.js';
@@ -10,10 +10,10 @@ import type { RedisDoor } from '../redis-door.js';
 import type { OwnClientParts } from './own-client.js';
 
 const PAUSE_MS = 250;
-/** Any key tells whether the cluster answers. */
+/** An arbitrary key that is read to check that the cluster responds. */
 const PROBED = 'redis';
 
-/** Opens once the cluster answers, and is tried again until then. Returns what closes it. */
+/** Opens the endpoint in the background, retrying until the cluster responds. Returns a function that closes it. */
 export function openNodeDoor(
   { topology: { nodes } }: ClusterFile,
   self: NodeTopology,
@@ -29,19 +29,19 @@ export function openNodeDoor(
   const open = async (): Promise<RedisDoor | undefined> => {
     for (let said = ''; !end.signal.aborted;) {
       try {
-        // The door's programs are loaded only here: most nodes have none.
+        // Load the Redis modules lazily, because most nodes have no Redis endpoint.
         const [{ openRedisDoor }, { connectOwn }] = await Promise.all([
           import('../redis-door.js'),
           import('./own-client.js'),
         ]);
         const connectAs = (token: string): ReturnType<typeof connectOwn> =>
           connectOwn({ self, nodes, tls, pipes }, 'redis', token);
-        // A node that has just been started refuses everybody at first.
+        // Probe before listening, because a node rejects all requests just after it starts.
         const door = await openRedisDoor({ connectAs, ...where }, (nobody) => nobody?.get(PROBED).then(nothing));
         log.info({ redis }, 'The node speaks Redis');
         return door;
       } catch (error) {
-        // The cluster behind the door may only be starting.
+        // The cluster may still be starting. Retry, and log only when the error changes.
         if (said !== messageOf(error)) log.warn({ redis, error }, 'The Redis port is not open yet');
         said = messageOf(error);
         await sleep(PAUSE_MS, undefined, { signal: end.signal, ref: false }).catch(() => undefined);

@@ -1,4 +1,4 @@
-/** A node's store: a log, and its records in LevelDB behind that. */
+/** Opens a node's storage: a write-ahead log (WAL) in front of LevelDB. */
 import { join } from 'node:path';
 import { openLevelStore } from '../../adapters/disk/level-store.js';
 import { openLogFiles } from '../../adapters/disk/log-files.js';
@@ -18,7 +18,7 @@ export interface NodeStoreOptions extends Pick<
   readonly folder: string;
 }
 
-/** Throws {@link FulcrumError} when the folder is in use, cannot be written, is damaged, or of a later version. */
+/** Throws {@link FulcrumError} if the folder is locked, not writable, corrupt or in a newer format. */
 export async function openNodeStore({ folder, ...options }: NodeStoreOptions): Promise<LogStore> {
   const store = await openLevelStore({ folder: join(folder, 'store') });
   const logFolder = join(folder, 'log');
@@ -36,7 +36,7 @@ export async function openNodeStore({ folder, ...options }: NodeStoreOptions): P
   }
 }
 
-/** What the node remembers of itself and the others. */
+/** Reads the node's persistent metadata about itself and its peers. */
 export function readMemory(store: Store, policy: Policy): Promise<NodeMemory> {
   return new Promise((resolve, reject) => {
     store.notes('meta', '', '', MEMORY_NOTES_MAX, (error, notes) => {

@@ -1,4 +1,4 @@
-/** The users as a node process keeps them: known again at its next start, also where it then reaches nobody. */
+/** Caches the users in users.json, so that a restarted node can authenticate clients without reaching its peers. */
 import { join } from 'node:path';
 import { rootToken } from '../../adapters/cluster-file/cluster-secret.js';
 import { readIfThere, writeFileAtomic } from '../../adapters/disk/private-files.js';
@@ -16,13 +16,13 @@ export async function keepUsers(folder: string, secret: Uint8Array, given: Given
     ...given,
     tokens: userTokens,
     root: userTokens.hash(rootToken(secret)),
-    // A file that cannot be read must not open the cluster to everybody.
+    // Let read errors propagate: treating an unreadable file as missing would disable authentication.
     known: (await readIfThere(file))?.toString(),
     keep: (users) => {
       const write = (): Promise<void> => writeFileAtomic(file, users);
       kept = kept
         .then(write)
-        .catch((error: unknown) => given.log.error({ error }, `The users cannot be kept in ${file}`));
+        .catch((error: unknown) => given.log.error({ error }, `Could not save the users to ${file}`));
     },
   });
 }

@@ -1,4 +1,4 @@
-/** Clients in the process of a node, which ask it without leaving the process, and the others as everybody does. */
+/** Creates clients inside a node's process. They call the local node directly and other nodes over gRPC. */
 import { GrpcPipeTransport } from '../../adapters/grpc/grpc-pipe.js';
 import { changesLater } from '../../adapters/grpc/watch/later.js';
 import { hmacCursorSeal } from '../../adapters/system/cursor-seal.js';
@@ -15,11 +15,11 @@ export interface OwnClientParts {
   readonly self: NodeTopology;
   readonly nodes: readonly NodeTopology[];
   readonly tls: Tls | undefined;
-  /** Of the node as it is now; undefined: it is being started. */
+  /** Returns the node's current in-process transport, or undefined while the node is starting. */
   readonly pipes: () => OwnPipes | undefined;
 }
 
-/** Rejects as `connect` does. `token`: who it is for. */
+/** Connects an in-process client that authenticates with `token`. Rejects with the same errors as `connect`. */
 export function connectOwn(
   { self, nodes, tls, pipes }: OwnClientParts,
   name: string,

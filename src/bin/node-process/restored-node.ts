@@ -1,4 +1,4 @@
-/** The data folder of a node that was never started, filled from a backup. It appears whole or not at all. */
+/** Builds a new node's data folder from a backup in a temporary location, then renames it into place atomically. */
 import { readdir, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { folderOf, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
@@ -21,7 +21,7 @@ export class RestoredNode {
     private readonly store: LoggedStore,
   ) {}
 
-  /** Throws INVALID_ARGUMENT where the node has data already. */
+  /** Creates the temporary folder and its store. Throws INVALID_ARGUMENT if the node already has data. */
   static async begin(cluster: ClusterFile, node: NodeTopology): Promise<RestoredNode> {
     const folder = folderOf(cluster, node);
     await refuseData(node.id, folder);
@@ -33,14 +33,14 @@ export class RestoredNode {
     return new RestoredNode(node.id, folder, draft, store);
   }
 
-  /** Resolves once it is durable. */
+  /** Writes a batch and resolves once it is durable. */
   write(batch: StoreBatch): Promise<void> {
     return new Promise((resolve, reject) => {
       this.store.write(batch, (error) => (error === null ? resolve() : reject(error)));
     });
   }
 
-  /** Gives the node the cluster's users, so that it asks who somebody is from its first moment on. */
+  /** Saves the cluster's users, so that the node requires authentication from its first start. */
   keepUsers(users: string): Promise<void> {
     return writeUsers(this.draft, users);
   }
@@ -49,7 +49,7 @@ export class RestoredNode {
     return this.store.close();
   }
 
-  /** Puts the data in its place, after {@link close}: from now on the node has it. */
+  /** Renames the temporary folder to the node's data folder. Call {@link close} first. */
   async appear(): Promise<void> {
     await rename(this.draft, this.folder);
     await syncFolder(dirname(this.folder));
@@ -69,7 +69,7 @@ async function refuseData(id: string, folder: string): Promise<void> {
   });
   if (found.length === 0) return;
   const message =
-    `Node ${id} has data already, in ${folder}. Nothing was changed. Restore into a new cluster, with --cluster and the ` +
-    'name of another folder, or move this data away first.';
+    `Node ${id} already has data in ${folder}. Nothing was changed. Restore into another folder with --cluster, ` +
+    'or move this data away first.';
   throw invalidArgument(message);
 }

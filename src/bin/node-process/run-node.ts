@@ -1,4 +1,4 @@
-/** Composition root of one node: its folder, store, links, servers and log, wired together. */
+/** Runs one node: loads its configuration, starts its components and handles signals and crashes. */
 import { NODE_EXIT } from '../../../cluster/processes/node-exit.js';
 import { logFileOf } from '../../../cluster/processes/node-log.js';
 import {
@@ -28,9 +28,9 @@ interface RunNodeOptions {
   readonly id: string;
   /** Default `info`. */
   readonly logLevel?: 'debug' | 'info' | 'warn' | 'error' | undefined;
-  /** Others than this machine may reach it without TLS. */
+  /** Accept connections from other machines without TLS. */
   readonly insecure?: boolean | undefined;
-  /** End when standard input ends. */
+  /** Stop when standard input closes, which means that the parent process has exited. */
   readonly withParent?: boolean | undefined;
 }
 
@@ -38,13 +38,13 @@ interface RunningNode {
   readonly id: string;
   readonly address: string;
   readonly http: string;
-  /** Resolves once the node has stopped, by a signal, with its parent, or since it is no member any more: the exit code. */
+  /** Resolves with the exit code once the node has stopped after a signal, its parent's exit or its removal. */
   readonly ended: Promise<number>;
 }
 
 /** Resolves once the node listens. Throws a StartFailure with the reason and an exit code. */
 export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
-  // LevelDB asks for nothing of its own: its files would be for everybody to read.
+  // LevelDB sets no restrictive file mode, so its files would otherwise be world-readable.
   process.umask(0o077);
   const { cluster, node } = await configured(findNode(options));
   const tls = await configured(nodeTls(cluster, node.id));
@@ -53,7 +53,7 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
   const secret = await configured(clusterSecret(cluster.file));
   const folder = folderOf(cluster, node);
   const log = logOf(cluster, node, options.logLevel);
-  // What nobody caught has left the process in an unknown state.
+  // An uncaught error leaves the process in an unknown state, so exit.
   const crashed = (error: unknown): void => crash(log, 'The node crashed', error);
   process.on('uncaughtException', crashed).on('unhandledRejection', crashed);
   let exitCode: number = NODE_EXIT.stopped;
@@ -68,10 +68,13 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
       tls,
       secret,
       log,
-      // A node may not answer for what it could not write; what it acknowledged before is on the disk.
-      onFatal: (error) => crash(log, 'The disk failed: the node ends', error),
+      // Exit rather than acknowledge writes that cannot be stored. Earlier acknowledged writes are already durable.
+      onFatal: (error) => crash(log, 'The disk failed; the node is exiting', error),
       onDoubt: (doubt) => {
-        log.warn({ doubt }, 'Another node knows that this one has forgotten something: it starts anew, and learns');
+        log.warn(
+          { doubt },
+          'A peer reports that this node has lost data; restarting to recover it from the other nodes',
+        );
         const again = assemble(systemRandom.hex64());
         const before = assembly;
         assembly = again;
@@ -82,13 +85,13 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
       },
       onRemoved: () => {
         exitCode = NODE_EXIT.removed;
-        leave('it is no member any more: others keep its keys');
+        leave('the node was removed from the cluster');
       },
     });
   const incarnation = systemRandom.hex64();
   let assembly = assemble(incarnation);
   const told = toldToStop((signal) => {
-    log.warn({ signal }, 'A second signal: ending at once');
+    log.warn({ signal }, 'Received a second signal; exiting immediately');
     process.exit(NODE_EXIT.crashed);
   });
   const orphaned = options.withParent === true ? endWithParent() : new Promise<never>(() => undefined);
@@ -98,7 +101,7 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
   const closeDoor = openNodeDoor(cluster, node, () => assembly.pipes, tls, log);
   letHeapGrow();
   const ended = Promise.race([told, orphaned, removed]).then(async (reason) => {
-    log.info({ reason }, 'The node stops');
+    log.info({ reason }, 'The node is stopping');
     await closeDoor();
     await assembly.stop();
     log.info({}, 'The node has stopped');
@@ -117,7 +120,7 @@ function crash(log: Log, message: string, error: unknown): never {
   process.exit(NODE_EXIT.crashed);
 }
 
-/** Resolves once standard input ends. The parent holds the other end, so that this happens however the parent ends. */
+/** Resolves when standard input closes. The parent holds the pipe's other end, so this also detects a SIGKILL. */
 function endWithParent(): Promise<string> {
   return new Promise((resolve) => {
     const gone = (): void => resolve('the parent process has ended');
@@ -126,19 +129,21 @@ function endWithParent(): Promise<string> {
 }
 
 async function refuseExposed({ id, address, http, redis = http, listen }: NodeTopology, file: string): Promise<void> {
-  const mend = `Make certificates first: npx fulcrum certs create --cluster ${file}`;
+  const mend = `Create certificates first: npx fulcrum certs create --cluster ${file}`;
   for (const reached of [address, http, redis]) {
     const problem = exposureProblem(`Node ${id}`, listen ?? hostOf(reached), mend);
     if (problem !== undefined) throw invalidArgument(`${problem}. Nothing was started.`);
   }
 }
 
-/** What others than this machine reach without TLS. */
+/** Returns a warning for each server that other machines can reach without TLS. */
 function exposed({ address, http, listen }: NodeTopology, isSecured: boolean): string[] {
   const grpc = isSecured
     ? undefined
     : exposureWarning('gRPC', listen ?? hostOf(address), 'read, change and administer everything');
-  const status = isSecured ? undefined : exposureWarning('HTTP', listen ?? hostOf(http), 'see how the node does');
+  const status = isSecured
+    ? undefined
+    : exposureWarning('HTTP', listen ?? hostOf(http), "read the node's status and metrics");
   return [grpc, status].filter((one) => one !== undefined);
 }
 

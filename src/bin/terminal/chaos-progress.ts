@@ -1,4 +1,4 @@
-/** Shows a chaos run while it goes on: a bar with live rates on a terminal, else a line for each event. */
+/** Shows the progress of a chaos run: a bar with live rates on a terminal, otherwise one line per event. */
 import cliProgress from 'cli-progress';
 import type { HistoryEvent } from '../../../chaos/history.js';
 import { LiveRates, type Rates } from '../../../chaos/run/live-rates.js';
@@ -12,7 +12,7 @@ const LINE_PERIOD_MS = 5_000;
 const PHASE_LINES: Readonly<Record<Exclude<RunPhase, 'running'>, string>> = {
   starting: 'starting the cluster',
   healing: 'healing',
-  converging: 'waiting until all home replicas hold the same',
+  converging: 'waiting for the replicas to converge',
   checking: 'checking the history',
 };
 

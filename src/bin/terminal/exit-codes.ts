@@ -1,6 +1,6 @@
 import { FulcrumError } from '../../core/errors.js';
 
-/** What the command tells the shell. */
+/** Exit codes of the `fulcrum` command. */
 export const EXIT = {
   done: 0,
   notFound: 1,
@@ -13,11 +13,11 @@ export type ExitCode = (typeof EXIT)[keyof typeof EXIT];
 
 export const EXIT_CODES_HELP = `
 Exit codes:
-  0  done
-  1  not found, or the condition did not hold
-  2  wrong usage: nothing was sent
-  3  failed for certain: nothing was changed
-  4  outcome unknown: a change may have been made, now or later`;
+  0  success
+  1  not found, or the condition was not met
+  2  usage error or invalid input
+  3  definite failure: the failed request was not applied
+  4  outcome unknown: the change may have been applied, or may still be`;
 
 export function exitCodeOf(error: unknown): ExitCode {
   if (!(error instanceof FulcrumError)) return EXIT.failed;

@@ -12,41 +12,41 @@ export interface Style {
   readonly bad: Paint;
 }
 
-/** Where a command says things. With --json, standard output holds one JSON document and nothing else. */
+/** Writes a command's output. With --json, standard output contains only JSON. */
 export class Output {
   readonly style: Style = styleFor(process.stdout);
   readonly noteStyle: Style = styleFor(process.stderr);
 
   constructor(readonly json: boolean) {}
 
-  /** The result: the document with --json, else the lines. */
+  /** Prints the final result: `document` with --json, otherwise `lines`. */
   result(document: unknown, ...lines: readonly string[]): void {
     if (this.json) process.stdout.write(`${JSON.stringify(document, null, process.stdout.isTTY ? 2 : undefined)}\n`);
     else if (lines.length > 0) process.stdout.write(`${lines.join('\n')}\n`);
   }
 
-  /** For a person, while it happens: a part of what there is to say. */
+  /** Prints intermediate text. Does nothing with --json. */
   lines(...lines: readonly string[]): void {
     if (!this.json && lines.length > 0) process.stdout.write(`${lines.join('\n')}\n`);
   }
 
-  /** One of many things that happen: a line of JSON with --json, else the lines. */
+  /** Prints one event of a stream: a line of JSON with --json, otherwise `lines`. */
   event(document: object, ...lines: readonly string[]): void {
     if (this.json) process.stdout.write(`${JSON.stringify(document)}\n`);
     else this.lines(...lines);
   }
 
-  /** For the person at the terminal: on standard error, so that it is in nobody's way. */
+  /** Prints a message on standard error, which keeps it out of piped output. */
   note(line: string): void {
     process.stderr.write(`${line}\n`);
   }
 
-  /** What will go wrong unless somebody does something. */
+  /** Prints a warning on standard error. */
   warning(line: string): void {
     this.note(`${this.noteStyle.warning('warning')} ${line}`);
   }
 
-  /** Says at the start of a server without TLS that others than this machine reach it, where they do. */
+  /** Warns if a server without TLS is reachable from other machines. */
   exposed(...server: Parameters<typeof exposureWarning>): void {
     const warning = exposureWarning(...server);
     if (warning !== undefined) this.warning(`${warning}.`);
@@ -60,7 +60,7 @@ export class Output {
 
 type Format = Parameters<typeof styleText>[0];
 
-/** Colours for a terminal that wants them (https://no-color.org), plain text for everything else. */
+/** Uses colours only on a capable terminal, and honours NO_COLOR (https://no-color.org). */
 function styleFor(stream: NodeJS.WriteStream): Style {
   const wanted = stream.isTTY && !process.env.NO_COLOR && process.env.TERM !== 'dumb';
   const as = (format: Format) => (wanted ? (text: string) => styleText(format, text) : (text: string) => text);

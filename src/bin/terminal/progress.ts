@@ -1,15 +1,15 @@
 import cliProgress from 'cli-progress';
 
-/** How far a long command has come: a bar on standard error where that is a terminal, else nothing. */
+/** A progress bar on standard error. It is silent if standard error is not a terminal. */
 export interface Progress {
-  /** `done` of the total. */
+  /** Sets the amount completed so far. */
   update(done: number): void;
   stop(): void;
 }
 
 const SILENT: Progress = { update: () => undefined, stop: () => undefined };
 
-/** `unit`: what is counted, such as MB. `scale`: how many of what is reported make one unit. No total: only a count. */
+/** Starts a progress bar, or a counter if `total` is unknown. Amounts are divided by `scale` and shown in `unit`. */
 export function startProgress(title: string, total: number | undefined, unit: string, scale = 1): Progress {
   if (!process.stderr.isTTY) return SILENT;
   const whole = total ?? Number.MAX_SAFE_INTEGER;
@@ -29,18 +29,18 @@ export function startProgress(title: string, total: number | undefined, unit: st
   };
 }
 
-/** What a bulk command did, and how fast. */
+/** The duration and throughput of a bulk command. */
 interface Rate {
   readonly seconds: number;
   readonly perSecond: number;
 }
 
-/** `since` and now in milliseconds of performance.now(). */
+/** Returns the elapsed time and rate of `count` items. `since` is a `performance.now()` timestamp. */
 export function rateOf(count: number, since: number): Rate {
   const seconds = (performance.now() - since) / 1_000;
   return { seconds: Number(seconds.toFixed(3)), perSecond: Math.round(count / Math.max(seconds, 0.001)) };
 }
 
 export function describeRate(count: number, { seconds, perSecond }: Rate): string {
-  return `${count.toLocaleString('en-US')} in ${seconds.toFixed(1)} s, ${perSecond.toLocaleString('en-US')} a second`;
+  return `${count.toLocaleString('en-US')} in ${seconds.toFixed(1)} s, ${perSecond.toLocaleString('en-US')} per second`;
 }

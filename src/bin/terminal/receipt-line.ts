@@ -2,7 +2,7 @@ import type { Receipt } from '../../core/receipt.js';
 import type { MutateResult } from '../../index.js';
 import type { Output } from './output.js';
 
-/** A receipt in one line: what was asked, what is vouched for, who answered, what it took. */
+/** Formats a receipt as one line: level, guarantee, acknowledging replicas and server latency. */
 export function receiptLine(receipt: Receipt): string {
   const { level, guarantee, acks, replicas, missing, serverMs } = receipt;
   const who = replicas.length === 0 ? '' : ` (${replicas.join(', ')})`;
@@ -15,7 +15,7 @@ export function receiptLine(receipt: Receipt): string {
   return parts.join(' · ');
 }
 
-/** What became of a write: `done` in words, such as "stored greeting". */
+/** Prints a write's result and receipt. `done` is the summary, such as "stored greeting". */
 export function showWritten(
   key: string,
   { version, existed, receipt }: MutateResult,

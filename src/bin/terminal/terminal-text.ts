@@ -1,20 +1,20 @@
-/** What a terminal gets of values: through a pipe they go whole. */
+/** Makes stored values safe to print on a terminal. Piped output bypasses this module. */
 
-/** Some screens full. */
+/** Maximum number of characters of a value to print: a few screens. */
 const CHARACTERS_MAX = 20_000;
 
-/** A line as far as it has room, and whether that was all. */
+/** Truncates a line to `columns`, ending it with an ellipsis if it was too long. */
 export function fitted(line: string, columns: number): string {
   return line.length <= columns ? line : `${wellFormed(line.slice(0, columns - 1))}…`;
 }
 
 interface Shown {
   readonly text: string;
-  /** What is not shown, and how to get it. */
+  /** Explains what was omitted and how to get the full value. */
   readonly note: string | undefined;
 }
 
-/** Control characters could do anything to a terminal; what is very long pushes everything else out of it. */
+/** Truncates long text, and hides binary data and control characters, which could manipulate the terminal. */
 export function shownValue(content: string | Uint8Array): Shown {
   const text = typeof content === 'string' ? content : decoded(content);
   if (text === undefined || /[^\P{Cc}\t\n\r]/u.test(text)) {
@@ -22,11 +22,11 @@ export function shownValue(content: string | Uint8Array): Shown {
     return { text: '', note };
   }
   if (text.length <= CHARACTERS_MAX) return { text: text.endsWith('\n') ? text : `${text}\n`, note: undefined };
-  const note = `cut after ${CHARACTERS_MAX} of ${text.length} characters: whole with | less, or > FILE`;
+  const note = `truncated to ${CHARACTERS_MAX} of ${text.length} characters: use | less or > FILE for the full value`;
   return { text: `${wellFormed(text.slice(0, CHARACTERS_MAX))}…\n`, note };
 }
 
-/** undefined: it is not UTF-8. */
+/** Decodes UTF-8. Returns undefined if the bytes are invalid. */
 function decoded(bytes: Uint8Array): string | undefined {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
@@ -35,7 +35,7 @@ function decoded(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** The text without half a character at its end. */
+/** Removes a trailing lone surrogate left by truncation. */
 function wellFormed(text: string): string {
   return text.replace(/[\uD800-\uDBFF]$/, '');
 }

@@ -2,7 +2,7 @@ import { relative } from 'node:path';
 import Table from 'cli-table3';
 import type { Style } from './output.js';
 
-/** Aligned columns without lines around them. */
+/** Formats a borderless table with aligned columns. */
 export function textTable(head: readonly string[], rows: readonly (readonly string[])[], style: Style): string {
   const blank = ['top', 'top-mid', 'top-left', 'top-right', 'bottom', 'bottom-mid', 'bottom-left', 'bottom-right'];
   const inner = ['left', 'left-mid', 'mid', 'mid-mid', 'right', 'right-mid'];
@@ -19,7 +19,7 @@ export function textTable(head: readonly string[], rows: readonly (readonly stri
     .join('\n');
 }
 
-/** From the current folder, where that is shorter. */
+/** Returns the path relative to the working directory if it lies inside it; otherwise returns it unchanged. */
 export function shortPath(path: string): string {
   const short = relative('', path);
   return short === '' ? '.' : short.length < path.length && !short.startsWith('..') ? short : path;

@@ -1,4 +1,4 @@
-/** What `fulcrum top` shows of a cluster: lines for a terminal. */
+/** Renders the `fulcrum top` screen as lines of text. */
 import type { ClusterLive } from '../../core/live/cluster-live.js';
 import type { CounterfactualReads, Latency, LevelSample, Traffic } from '../../core/live/live-sample.js';
 import { bytesText } from '../../edge/bytes-text.js';
@@ -11,11 +11,11 @@ export function topView(live: ClusterLive, style: Style): string[] {
     '',
     nodes(live, style),
     '',
-    ...section('Links', 'who hears whom, by the one that asks', style),
+    ...section('Links', "each node's view of its peers", style),
     links(live, style),
     ...hints(live, style),
     '',
-    ...section('Requests', 'of the last second', style),
+    ...section('Requests', 'in the last second', style),
     traffic(live, style),
     '',
     ...counterfactual(live, style),
@@ -49,7 +49,7 @@ function nodes(live: ClusterLive, style: Style): string {
         : `${repair.comparing} ${percent(repair.progress)}`,
     count(repair?.mended),
   ]);
-  return textTable(['node', 'gRPC', 'state', 'up', 'in flight', 'hints kept', 'repair with', 'mended'], rows, style);
+  return textTable(['node', 'gRPC', 'state', 'up', 'in flight', 'hints kept', 'repair with', 'repaired'], rows, style);
 }
 
 function links({ links: all, nodes: known }: ClusterLive, style: Style): string {
@@ -104,7 +104,7 @@ function errors({ errors: byCode }: Traffic, style: Style): string {
 }
 
 function counterfactual({ counterfactual: all, staleness }: ClusterLive, style: Style): string[] {
-  if (all.share === 0) return section('What every level would have given', 'not sampled in this cluster', style);
+  if (all.share === 0) return section('Comparison of consistency levels', 'not sampled in this cluster', style);
   const what = `${percent(all.share)} of the requests of the last ${all.windowSeconds} s: ${all.reads} reads, ${all.writes} writes`;
   const rows = all.levels.map(({ level, reads, writes }, index) => {
     const { predicted, measured, calibrationError } = staleness[index]!;
@@ -127,7 +127,7 @@ function counterfactual({ counterfactual: all, staleness }: ClusterLive, style: 
   ]);
   const head = ['', 'read p50 / p99', 'fails', 'stale', 'versions', 'ms behind'];
   return [
-    ...section('What every level would have given', what, style),
+    ...section('Comparison of consistency levels', what, style),
     textTable(
       [...head, 'write p50 / p99', 'fails', 'predicted / measured stale', 'off by'],
       [...rows, ...replicas],

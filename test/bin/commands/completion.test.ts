@@ -9,7 +9,7 @@ import test from 'ava';
 const CLI = fileURLToPath(new URL('../../../src/bin/cli.js', import.meta.url));
 const run = promisify(execFile);
 
-/** What bash would offer for the last of these words, in a folder with a cluster of three nodes. */
+/** Returns bash's completions for the last word, in a folder with a three-node cluster file. */
 const COMPLETE = `
 eval "$script"
 COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1))
@@ -34,13 +34,13 @@ async function offered(...words: readonly string[]): Promise<string[]> {
   return stdout.split('\n').filter((word) => word !== '');
 }
 
-test('bash completes commands, and those of chaos', async (t) => {
+test('bash completes commands and chaos subcommands', async (t) => {
   t.deepEqual(await offered('ga'), ['gateway']);
   t.true((await offered('')).includes('up'));
   t.deepEqual(await offered('chaos', 'pa'), ['partition', 'pause']);
 });
 
-test('bash completes the options of the command that is there', async (t) => {
+test('bash completes the options of the current command', async (t) => {
   t.deepEqual(await offered('put', 'key', '--j'), ['--json', '--json-value']);
   t.deepEqual(await offered('get', 'key', '--json-v'), []);
   t.deepEqual(await offered('chaos', 'latency', 'n1', 'n2', '--ji'), ['--jitter']);
@@ -56,7 +56,7 @@ test('bash completes levels, policies, files and the names of nodes', async (t) 
   t.deepEqual(await offered('kill', '--cluster', 'nowhere', ''), []);
 });
 
-test('the script makes fulcrum a command where the shell has none, and leaves one that it has', async (t) => {
+test('the completion script defines fulcrum only if the shell has no such command', async (t) => {
   const env = { PATH: process.env.PATH, script };
   const made = await run('bash', ['--norc', '-c', 'eval "$script"; fulcrum --version'], { cwd: folder, env });
   t.regex(made.stdout, /^\d+\.\d+\.\d+/);
@@ -64,7 +64,7 @@ test('the script makes fulcrum a command where the shell has none, and leaves on
   t.is((await run('bash', ['--norc', '-c', own], { cwd: folder, env })).stdout, 'own\n');
 });
 
-test('there is a script for zsh and for fish, and for no other shell', async (t) => {
+test('completion supports zsh and fish and rejects unknown shells', async (t) => {
   for (const shell of ['zsh', 'fish']) {
     const { stdout } = await run(process.execPath, [CLI, 'completion', shell]);
     t.regex(stdout, /fulcrum\.mjs/, shell);

@@ -1,13 +1,13 @@
 import test from 'ava';
 import { fitted, shownValue } from '../../../src/bin/terminal/terminal-text.js';
 
-test('a line is cut where the terminal ends, and not in the middle of a character', (t) => {
+test('a line is truncated to the terminal width without splitting a character', (t) => {
   t.is(fitted('12345', 5), '12345');
   t.is(fitted('123456', 5), '1234…');
   t.is(fitted('123😀56', 5), '123…');
 });
 
-test('a terminal gets a text with its line ended, and the beginning of a very long one', (t) => {
+test('text for a terminal ends with a newline and is truncated if very long', (t) => {
   t.deepEqual(shownValue('hello'), { text: 'hello\n', note: undefined });
   t.deepEqual(shownValue('two\nlines\n'), { text: 'two\nlines\n', note: undefined });
   const long = shownValue('x'.repeat(1_000_000));
@@ -15,7 +15,7 @@ test('a terminal gets a text with its line ended, and the beginning of a very lo
   t.regex(long.note!, /of 1000000 characters/);
 });
 
-test('a value that could change the terminal is not shown on it', (t) => {
+test('a value with control characters is not printed on a terminal', (t) => {
   t.is(shownValue(Buffer.from('naïve\ttext')).text, 'naïve\ttext\n');
   for (const value of [Buffer.from([0xff, 0xd8]), Buffer.from('\u001b[2J'), '\u001b[2J', Buffer.from([0])]) {
     const { text, note } = shownValue(value);

@@ -15,7 +15,7 @@ function shown(...samples: readonly Parameters<typeof sampleOf>[1][]): string {
   return topView(clusterLive(watched), style).join('\n');
 }
 
-test('the essentials are there: policy, nodes, links, levels, and what they would have given', (t) => {
+test('top shows the policy, nodes, hints, traffic and level comparison', (t) => {
   const text = shown({});
   t.regex(text, /^test {2}policy PA\/EL \(epoch 2, settled\), default level ONE, conflicts 1 \(\+1\)/);
   t.regex(text, /n1 +127\.0\.0\.1:7401 +ready +1 s +3 +7 +n2 50\.0 % +5\n/);
@@ -27,19 +27,19 @@ test('the essentials are there: policy, nodes, links, levels, and what they woul
   t.regex(text, /ONE at n1 +5\.\d\d ms/);
 });
 
-test('links are a table of who hears whom, and a silent node is shown as such', (t) => {
+test('top shows peer connectivity as a table and marks unresponsive nodes', (t) => {
   const text = shown({}, undefined, undefined);
   t.regex(text, /n2 +127\.0\.0\.1:7402 +silent/);
   t.regex(text, /from +to n1 +to n2 +to n3\n/);
   t.regex(text, /n1 +alive 0\.50 ms +dead phi -/);
 });
 
-test('a policy that is being settled says how far it is', (t) => {
+test('top shows the progress of a policy change', (t) => {
   const policy = { policy: 'PC/EC', epoch: 3, settled: false, settlingProgress: 0.25, defaultLevel: 'QUORUM' } as const;
   t.regex(shown({ policy }), /policy PC\/EC \(epoch 3, settling, 25\.0 % done here\)/);
 });
 
-test('where nothing is sampled that is said, and where nobody answers, too', (t) => {
+test('top reports when sampling is off and when no node answers', (t) => {
   const { counterfactual } = sampleOf(1);
   t.regex(shown({ counterfactual: { ...counterfactual, share: 0 } }), /not sampled in this cluster/);
   t.regex(shown(undefined), /no node answers/);

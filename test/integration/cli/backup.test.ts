@@ -26,7 +26,7 @@ interface BackedUp {
   readonly written: { readonly parts: number };
 }
 
-/** What is in the records, as a text each. Ballots rise where nodes make sure of a key: versions stay. */
+/** Returns each record's contents as text. Omits ballots, which can increase while the version stays the same. */
 async function recordsOf(client: Client, token: string): Promise<readonly string[]> {
   const addresses = client.cluster.nodes.map(({ address }) => address);
   const reader = new RecordReader(addresses, (one) => new AdminClient(one, new MsgpackValueCodec(), { token }));
@@ -51,7 +51,7 @@ async function recordsOf(client: Client, token: string): Promise<readonly string
   });
 }
 
-/** The value of a key in the backup of this folder. */
+/** Returns a key's value from the backup in this folder. */
 async function backedUp(folder: string, key: string): Promise<unknown> {
   let found: unknown;
   await readBackup(filesIn(folder), async (entries) => {
@@ -63,14 +63,14 @@ async function backedUp(folder: string, key: string): Promise<unknown> {
   return found;
 }
 
-/** Ends well, and has said this. */
+/** Asserts that the command succeeds and returns its output. */
 async function saidBy<T>(t: ExecutionContext, finished: Promise<Finished>): Promise<T> {
   const { code, out, err } = await finished;
   t.is(code, 0, `${out}\n${err}`);
   return JSON.parse(out) as T;
 }
 
-/** Counts up in one key until it is told to stop. */
+/** Increments one key in a loop until it is stopped. */
 class Counting {
   acknowledged = 0;
   #isEnough = false;
@@ -90,7 +90,7 @@ class Counting {
   }
 }
 
-test('a backup taken under load with a node down becomes clusters of other sizes, equal in every record', async (t) => {
+test('a backup taken under load with a node down restores identical records into clusters of other sizes', async (t) => {
   t.timeout(400_000);
   const folder = await workFolder(t);
   const run = cliIn(folder);
@@ -132,7 +132,7 @@ test('a backup taken under load with a node down becomes clusters of other sizes
     const restored = await connect({ cluster: file, timeoutMs: 30_000 });
     t.teardown(() => restored.close());
     t.is(restored.cluster.nodes.length, Number(nodes));
-    t.deepEqual(await recordsOf(restored, ada), records, 'and the user who reads them may');
+    t.deepEqual(await recordsOf(restored, ada), records, 'the restored user can read the restored records');
 
     const nobody = connect({ nodes: restored.cluster.nodes.map(({ address }) => address) });
     t.like(await t.throwsAsync(nobody, { instanceOf: FulcrumError }), { code: 'UNAUTHENTICATED' });
@@ -141,7 +141,7 @@ test('a backup taken under load with a node down becomes clusters of other sizes
     await restored.create('new', 1);
   }
 
-  // The third machine was forgotten: it knows that its empty log is not the one that has its seat, and learns.
+  // The third node is not restored. Its WAL ID differs from the one in the membership configuration, so it catches up.
   const file = join(folder, 'three', 'cluster.json');
   await writeClusterFile(file, localTopology({ name: 'three', nodes: 3 }));
   for (const id of ['n1', 'n2']) await saidBy(t, run('restore', 'b', '--cluster', 'three', '--id', id, '--json'));
@@ -153,7 +153,7 @@ test('a backup taken under load with a node down becomes clusters of other sizes
   t.deepEqual(await recordsOf(healed, ada), records);
 });
 
-test('a backup that may lack what a node beyond a partition acknowledged says so, and is refused at ALL', async (t) => {
+test('a backup during a partition warns about the missing node, and fails at level ALL', async (t) => {
   t.timeout(400_000);
   const folder = await workFolder(t);
   const run = cliIn(folder);
@@ -194,7 +194,7 @@ test('neither a backup nor a restore is faster than --rate allows', async (t) =>
     const limited = run(command, 'b', '--cluster', where, '--rate', '100000', '--json');
     const { keys, seconds } = await saidBy<{ keys: number; seconds: number }>(t, limited);
     t.is(keys, KEYS.length);
-    // A lower bound, which no busy machine can break.
+    // Assert only a lower bound on the duration, so that a slow machine cannot fail the test.
     t.true(seconds >= 4, `${command} of 400 kB took ${seconds} s`);
   }
 });

@@ -1,4 +1,4 @@
-/** Faults from the command line, in a cluster that `up` started. */
+/** Tests `fulcrum chaos` against a cluster started with `fulcrum up`. */
 import test from 'ava';
 import { processState } from '../../../cluster/processes/process-state.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
@@ -13,7 +13,7 @@ interface Status {
   readonly faults: readonly { readonly label: string; readonly from: string; readonly to: string }[];
 }
 
-test.serial('a cluster started with --chaos is cut, slowed, hurt, shown and healed', async (t) => {
+test.serial('chaos injects, lists and heals network and process faults', async (t) => {
   const folder = await workFolder(t);
   const fulcrum = cliIn(folder);
   t.is((await fulcrum('up', '--chaos', '--detach', ...(await ownPorts()))).code, 0);
@@ -56,7 +56,7 @@ test.serial('a cluster started with --chaos is cut, slowed, hurt, shown and heal
   if (toxiproxy?.kind !== 'given') await t.throwsAsync(fetch(`${toxiproxy?.url}/version`));
 });
 
-test.serial('a cluster whose links run directly says how to start one that can be cut', async (t) => {
+test.serial('a network fault on a cluster without proxies fails and suggests up --chaos', async (t) => {
   const folder = await workFolder(t);
   const fulcrum = cliIn(folder);
   await fulcrum('up', '--detach', '--nodes', '2', ...(await ownPorts()));
@@ -78,7 +78,7 @@ test.serial('a cluster whose links run directly says how to start one that can b
 });
 
 for (const signal of ['SIGINT', 'SIGKILL'] as const) {
-  test.serial(`in the foreground the proxies end with up, also by ${signal}`, async (t) => {
+  test.serial(`the proxies exit when a foreground up receives ${signal}`, async (t) => {
     const folder = await workFolder(t);
     const up = new RunningCli(folder, [
       'up',

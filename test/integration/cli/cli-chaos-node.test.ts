@@ -4,7 +4,7 @@ import { cliIn, ownPorts, workFolder } from './run-cli.js';
 
 const workplace = async (t: ExecutionContext): Promise<ReturnType<typeof cliIn>> => cliIn(await workFolder(t));
 
-test.serial('a clock and a disk are made wrong, shown, and set right by heal', async (t) => {
+test.serial('clock and disk faults are injected, listed and removed by heal', async (t) => {
   t.timeout(240_000);
   const cli = await workplace(t);
   const up = await cli('up', '--nodes', '1', '--chaos', '--detach', ...(await ownPorts()));
@@ -25,7 +25,7 @@ test.serial('a clock and a disk are made wrong, shown, and set right by heal', a
   t.is((await cli('chaos', 'disk', 'n7', 'stalled')).code, 2);
 });
 
-test.serial('a cluster that was not started for chaos keeps its clocks', async (t) => {
+test.serial('clock faults are rejected on a cluster started without --chaos', async (t) => {
   t.timeout(240_000);
   const cli = await workplace(t);
   t.is((await cli('up', '--nodes', '1', '--detach', ...(await ownPorts()))).code, 0);

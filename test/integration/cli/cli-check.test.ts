@@ -26,7 +26,7 @@ function get(process: string, time: number, value: string): HistoryEvent[] {
 
 const GOOD = [...put('c1', 0, 'a'), ...put('c1', 2, 'b'), ...get('c2', 4, 'b')];
 const STALE = [...put('c1', 0, 'a'), ...put('c1', 2, 'b'), ...get('c2', 4, 'a')];
-/** Overlapping operations enough for a budget of one. */
+/** A history with enough overlapping operations to exhaust a search budget of 1. */
 const HARD = Array.from({ length: 6 }, (_, index) => put(`c${index}`, 0, String(index)))
   .flatMap(([invoke]) => [invoke!])
   .concat(
@@ -47,7 +47,7 @@ async function withFile(
   return { folder, check: (...args) => cliIn(folder)('check', 'history', ...args) };
 }
 
-test('a history that every checker finds valid is exit code 0', async (t) => {
+test('check exits with 0 for a valid history', async (t) => {
   const { check } = await withFile(t, serializeHistory(GOOD));
   const { code, out, err } = await check('--replicas', '3');
   t.deepEqual([code, err], [0, '']);
@@ -55,7 +55,7 @@ test('a history that every checker finds valid is exit code 0', async (t) => {
   t.regex(out, /Verdict: valid/);
 });
 
-test('a refuted history is exit code 1, with the counterexample as text and as a page', async (t) => {
+test('check exits with 1 for a violation and shows the counterexample as text and HTML', async (t) => {
   const { check, folder } = await withFile(t, serializeHistory(STALE));
   const { code, out } = await check('--html', 'why.html');
   t.is(code, 1);
@@ -77,7 +77,7 @@ test('--json prints the verdicts as one document', async (t) => {
   t.is(verdicts.find(({ checker }) => checker === 'linearizability')?.verdict, 'invalid');
 });
 
-test('a register log of Jepsen is judged too', async (t) => {
+test('check accepts a Jepsen register log', async (t) => {
   const line = (process: number, type: string, operation: string): string =>
     `INFO  jepsen.util - ${process}\t:${type}\t${operation}`;
   const write = [line(0, 'invoke', ':write\t3'), line(0, 'ok', ':write\t3')];
@@ -88,13 +88,13 @@ test('a register log of Jepsen is judged too', async (t) => {
   t.is((await bad.check()).code, 1);
 });
 
-test('a history that is too hard for the budget is exit code 3', async (t) => {
+test('check exits with 3 if the search budget runs out', async (t) => {
   const { check } = await withFile(t, serializeHistory(HARD));
   const { code, out } = await check('--budget', '1');
   t.is(code, 3, out);
 });
 
-test('what is no history is exit code 2, and says what is wrong with it', async (t) => {
+test('check exits with 2 and explains why a file is not a history', async (t) => {
   const { check } = await withFile(t, '{"type":"invoke"}\n');
   const { code, err } = await check();
   t.is(code, 2);
@@ -106,9 +106,9 @@ test('what is no history is exit code 2, and says what is wrong with it', async 
   t.regex(missing.err, /nowhere cannot be judged: ENOENT/);
 });
 
-test('a line that no history has is exit code 2, from a file and from standard input', async (t) => {
+test('check exits with 2 for an oversized line in a file or on standard input', async (t) => {
   const { folder, check } = await withFile(t, '');
-  // As large as what was once called undecided; it takes no room on the disk.
+  // The 1 GiB file is sparse, so it takes no disk space.
   await truncate(join(folder, 'history'), 1024 ** 3);
   const fromFile = await check();
   t.is(fromFile.code, 2);
@@ -120,7 +120,7 @@ test('a line that no history has is exit code 2, from a file and from standard i
   t.regex(piped.stderr.toString(), /Line 1 is longer than 64 MiB/);
 });
 
-test('a page that cannot be written is exit code 2, not a judgement', async (t) => {
+test('check exits with 2 if the HTML page cannot be written', async (t) => {
   const { check } = await withFile(t, serializeHistory(STALE));
   const { code, err } = await check('--html', 'nowhere/why.html');
   t.is(code, 2);
@@ -132,7 +132,7 @@ test('a history is read from standard input', async (t) => {
   t.is((await new RunningCli(folder, ['check', '-'], serializeHistory(GOOD)).finished).code, 0);
 });
 
-test('a stale read without receipts is exit code 3, with the remedy', async (t) => {
+test('check exits with 3 and suggests a remedy for a stale read without receipts', async (t) => {
   const { check } = await withFile(t, serializeHistory(STALE.map(({ receipt: _, ...event }) => event)));
   const { code, out } = await check();
   t.is(code, 3);

@@ -21,7 +21,7 @@ interface Shown {
 
 const shown = ({ out }: Finished): Shown => JSON.parse(out) as Shown;
 
-test.serial('put --expect stores on the expected version only, and exits with 1 where it is not there', async (t) => {
+test.serial('put --expect writes only if the version matches, and exits with 1 otherwise', async (t) => {
   const first = await run('put', 'lock', 'ann', '--expect', 'absent');
   t.is(first.code, 0);
   const second = await run('put', 'lock', 'bob', '--expect', 'absent');
@@ -40,7 +40,7 @@ test.serial('del --expect deletes the expected version only', async (t) => {
   t.is((await run('get', 'gone')).code, 1);
 });
 
-test.serial('put --op-id is carried out once, and another value under the name is refused', async (t) => {
+test.serial('put --op-id applies a write once and rejects a different value with the same ID', async (t) => {
   const first = shown(await run('put', 'order', '7', '--op-id', 'order-123'));
   const again = shown(await run('put', 'order', '7', '--op-id', 'order-123'));
   t.is(again.version, first.version);
@@ -49,7 +49,7 @@ test.serial('put --op-id is carried out once, and another value under the name i
   t.deepEqual([other.code, shown(other).error.code], [3, 'OP_MISMATCH']);
 });
 
-test.serial('put --ttl makes a value that goes away, and takes durations only', async (t) => {
+test.serial('put --ttl makes the value expire and rejects invalid durations', async (t) => {
   t.is((await run('put', 'short', 'x', '--ttl', '900ms')).code, 0);
   t.true(await waitUntil(async () => (await run('get', 'short')).code === 1, 60_000));
   for (const ttl of ['30', 's', '0s', '-1s', '1w', '1 s']) t.is((await run('put', 'short', 'x', '--ttl', ttl)).code, 2);

@@ -15,12 +15,12 @@ test('a real data set is the same after import and export, sorted by key, with t
 
   const runImport = (): Promise<Finished> => new RunningCli(folder, ['import', 'words.ndjson', ...nodes]).finished;
   let imported = await runImport();
-  // A node that stands still for a moment seems to have another clock.
+  // Retry, because a node that stalls briefly on a busy machine can appear to have clock skew.
   while (/CLOCK_SKEW.*Importing again is safe/s.test(imported.err)) imported = await runImport();
   t.is(imported.code, 0, imported.err);
   t.regex(
     imported.out,
-    new RegExp(`^imported ${lines.length.toLocaleString('en-US')} in .* s, [0-9,]+ a second$`, 'm'),
+    new RegExp(`^imported ${lines.length.toLocaleString('en-US')} in .* s, [0-9,]+ per second$`, 'm'),
   );
   t.log(imported.out.trim());
   const exported = await new RunningCli(folder, ['export', 'out.ndjson', ...nodes, '--json']).finished;

@@ -5,7 +5,7 @@ import { readClusterFile } from '../../../src/adapters/cluster-file/cluster-file
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
 import { cliIn, RunningCli, workFolder } from './run-cli.js';
 
-test('init writes a cluster file for given hosts and says what to do with it, and overwrites nothing', async (t) => {
+test('init writes a cluster file, prints the next steps and never overwrites a file', async (t) => {
   const folder = await workFolder(t);
   const run = cliIn(folder);
   const written = await run('init', 'db1', 'db2:7411', '10.0.0.3', '10.0.0.3', '::1', '--name', 'shop');
@@ -33,7 +33,7 @@ test('init writes a cluster file for given hosts and says what to do with it, an
   t.regex(wrong.err, /"http:\/\/db1" is no host/);
 });
 
-test('what init writes for this machine starts with up', async (t) => {
+test('up starts a local cluster from a file written by init', async (t) => {
   t.timeout(120_000);
   const folder = await workFolder(t);
   const run = cliIn(folder);
@@ -45,7 +45,7 @@ test('what init writes for this machine starts with up', async (t) => {
   t.is((await run('put', 'greeting', 'hello')).code, 0);
 });
 
-test('a node listens where its file says, not where others reach it', async (t) => {
+test('a node binds to its listen address instead of its public address', async (t) => {
   t.timeout(120_000);
   const folder = await workFolder(t);
   const [grpc, http] = await randomFreePorts(2);

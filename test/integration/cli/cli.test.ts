@@ -13,7 +13,7 @@ test.before(async () => {
   cluster = await sharedCluster();
 });
 
-/** Runs a command against the cluster of this file. */
+/** Runs a command against the cluster that these tests share. */
 function run(command: string, ...args: readonly string[]): Promise<Finished> {
   return new RunningCli(process.cwd(), [command, ...args, '--cluster', cluster.file]).finished;
 }
@@ -49,7 +49,7 @@ test.serial('put and get print one JSON document with key, value, version and re
   t.is(shown(get).receipt.level, 'ALL');
 });
 
-test.serial('a key without a value is exit code 1, with nothing on standard output', async (t) => {
+test.serial('get exits with 1 and prints nothing on standard output for a missing key', async (t) => {
   const get = await run('get', 'never-put');
   t.deepEqual([get.code, get.out], [1, '']);
   t.regex(get.err, /never-put has no value/);
@@ -58,7 +58,7 @@ test.serial('a key without a value is exit code 1, with nothing on standard outp
   t.deepEqual([shown(json).found, shown(json).value], [false, null]);
 });
 
-test.serial('del removes a value, and is done too where there is none', async (t) => {
+test.serial('del removes a value and also succeeds for a missing key', async (t) => {
   await run('put', 'gone', 'soon');
   const first = await run('del', 'gone', '--json');
   t.deepEqual([first.code, shown(first).existed], [0, true]);
@@ -67,7 +67,7 @@ test.serial('del removes a value, and is done too where there is none', async (t
   t.deepEqual([second.code, shown(second).existed], [0, false]);
 });
 
-test.serial('a text is printed as it is, and a value on standard input is stored byte for byte', async (t) => {
+test.serial('text is printed unchanged, and standard input is stored byte for byte', async (t) => {
   await pipe('two\nlines\n', 'put', 'text', '-');
   t.is((await run('get', 'text')).out, 'two\nlines\n');
   await pipe('no newline', 'put', 'text');
@@ -101,7 +101,7 @@ test.serial('a value may be JSON, on the command line or in a file, and a file i
   t.is((await run('get', 'refused')).code, 1);
 });
 
-test.serial('a value that begins with a dash is a value after --', async (t) => {
+test.serial('put accepts a value that starts with a dash after --', async (t) => {
   t.is((await new RunningCli(process.cwd(), ['put', '--cluster', cluster.file, '--', 'dash', '-1']).finished).code, 0);
   t.is((await run('get', 'dash')).out, '-1');
 });
@@ -112,7 +112,7 @@ test.serial('a structured value is printed as JSON', async (t) => {
   t.deepEqual(JSON.parse((await run('get', 'object')).out), { list: [1, { $bigint: '2' }] });
 });
 
-test.serial('wrong usage is exit code 2, says what is wrong, and is JSON with --json', async (t) => {
+test.serial('a usage error exits with 2 and explains the problem, as JSON with --json', async (t) => {
   for (const [args, expected] of [
     [['get'], /missing required argument 'key'/i],
     [['get', 'a', 'b'], /too many arguments/i],
@@ -140,7 +140,7 @@ test.serial('wrong usage is exit code 2, says what is wrong, and is JSON with --
   }
 });
 
-test.serial('nobody at the addresses is exit code 3, a definite failure', async (t) => {
+test.serial('a command exits with 3 if no node is reachable', async (t) => {
   const put = await new RunningCli(process.cwd(), ['put', 'a', 'b', '--nodes', '127.0.0.1:1', '--json']).finished;
   t.is(put.code, 3);
   t.deepEqual([shown(put).error.code, shown(put).error.definite], ['UNAVAILABLE', true]);
@@ -203,12 +203,12 @@ test.serial('status shows every node, ready, with the peers it reaches', async (
   );
 });
 
-test.serial('FULCRUM_CLUSTER names the cluster', async (t) => {
+test.serial('FULCRUM_CLUSTER selects the cluster', async (t) => {
   const child = new RunningCli(process.cwd(), ['status', '--json'], undefined, { FULCRUM_CLUSTER: cluster.file });
   t.is((JSON.parse((await child.finished).out) as { name: string }).name, cluster.name);
 });
 
-test.serial('import stops at a line that cannot be used, or goes on with --skip-invalid', async (t) => {
+test.serial('import stops at an invalid line, or skips it with --skip-invalid', async (t) => {
   const folder = await workFolder(t);
   const file = join(folder, 'lines.ndjson');
   await writeFile(file, '{"key":"i1","value":1}\n\n{"key":\n{"key":"i2","value":{"$bytes":"AQI="}}\n');
@@ -222,7 +222,7 @@ test.serial('import stops at a line that cannot be used, or goes on with --skip-
   t.deepEqual(shown(await run('get', 'i2', '--json')).value, { $bytes: 'AQI=' });
 });
 
-test.serial('import refuses a value that would not come back whole, or skips it', async (t) => {
+test.serial('import rejects or skips a value that would not round-trip', async (t) => {
   const lines = '{"key":"w1","value":{"__proto__":1}}\n{"key":"w2","value":2}\n';
   const stopped = await pipe(lines, 'import', '-', '--json');
   t.is(stopped.code, 2);
@@ -232,13 +232,13 @@ test.serial('import refuses a value that would not come back whole, or skips it'
   t.like(JSON.parse(skipping.out), { imported: 1, skippedLines: [1] });
 });
 
-test.serial('put refuses more than a value from standard input, however much more would come', async (t) => {
+test.serial('put rejects standard input as soon as it exceeds the value size limit', async (t) => {
   const { code, err } = await pipe(new Uint8Array(3 * 1024 * 1024), 'put', 'large', '-');
   t.is(code, 2);
   t.regex(err, /standard input holds more/);
 });
 
-test.serial('of two lines with one key the later one wins', async (t) => {
+test.serial('import keeps the later of two lines with the same key', async (t) => {
   const lines = Array.from({ length: 500 }, (_, i) => `{"key":"same","value":${i}}\n`).join('');
   t.is((await pipe(lines, 'import', '-')).code, 0);
   t.is((await run('get', 'same')).out, '499\n');

@@ -1,4 +1,4 @@
-/** `fulcrum-client`, as a project would have it that only connects. */
+/** Tests the `fulcrum-client` package as installed in a project that only connects to a cluster. */
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import test from 'ava';
@@ -47,7 +47,7 @@ interface LockFile {
   readonly packages: Readonly<Record<string, { readonly hasInstallScript?: boolean }>>;
 }
 
-test('the client alone is a small package without native code, which compiles and works', async (t) => {
+test('fulcrum-client is small, has no native code, and works in a TypeScript project', async (t) => {
   t.timeout(180_000);
   const folder = await temporaryFolder(t);
   await run(process.execPath, [join(CHECKOUT, 'scripts', 'pack-client.mjs'), folder]);

@@ -21,7 +21,7 @@ interface Report {
   }[];
 }
 
-/** `up` in the foreground, ready. */
+/** Runs `up` in the foreground and waits until the cluster is ready. */
 async function upInForeground(
   t: ExecutionContext,
   folder: string,
@@ -81,7 +81,7 @@ test.serial('a stale run file does not make a stopped cluster look alive', async
   t.like(JSON.parse((await fulcrum('kill', 'n1', '--json')).out), { changed: false });
 });
 
-test.serial('a cluster that does not run is told how to start, and status says so by its exit code', async (t) => {
+test.serial('commands on a stopped cluster explain how to start it, and status exits with a failure', async (t) => {
   const folder = await workFolder(t);
   const fulcrum = cliIn(folder);
   await fulcrum('up', '--detach', '--nodes', '1', ...(await ownPorts()));
@@ -93,7 +93,7 @@ test.serial('a cluster that does not run is told how to start, and status says s
   }
 });
 
-test.serial('another shape than the data has is refused, and says what to do', async (t) => {
+test.serial('up rejects settings that conflict with the existing data and suggests a remedy', async (t) => {
   const folder = await workFolder(t);
   const fulcrum = cliIn(folder);
   await fulcrum('up', '--detach', '--nodes', '1', ...(await ownPorts()));
@@ -105,7 +105,7 @@ test.serial('another shape than the data has is refused, and says what to do', a
   t.regex(stopped.err, /belongs to a cluster of 1 node, 1 replica and policy PC\/EC; you asked for .*PA\/EL/);
 });
 
-test.serial('a taken port is named and the next free one used', async (t) => {
+test.serial('up reports a taken port and uses the next free one', async (t) => {
   const folder = await workFolder(t);
   const grpc = await randomPortRun(3);
   const http = grpc + 2;
@@ -135,7 +135,7 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
   });
 }
 
-test.serial('a signal during the start ends what was started', async (t) => {
+test.serial('a signal during startup stops the nodes that were already spawned', async (t) => {
   const folder = await workFolder(t);
   const up = new RunningCli(folder, ['up', ...(await ownPorts())]);
   t.true(
@@ -155,7 +155,7 @@ test.serial('when up is killed its nodes end too', async (t) => {
   t.true(await waitUntil(() => allGone(report), WAIT_MS));
 });
 
-test.serial('in the foreground a node that dies is reported, restarted on request, and down ends all', async (t) => {
+test.serial('a foreground up reports a dead node, restarts it on request and exits on down', async (t) => {
   const folder = await workFolder(t);
   const fulcrum = cliIn(folder);
   const { up, report } = await upInForeground(t, folder);
@@ -173,7 +173,7 @@ test.serial('in the foreground a node that dies is reported, restarted on reques
   t.is(processState(restarted.pid), 'gone');
 });
 
-test.serial('a data folder that cannot be made is named, and no node is left running', async (t) => {
+test.serial('up reports a data folder that cannot be created and leaves no node running', async (t) => {
   const folder = await workFolder(t);
   await mkdir(join(folder, '.fulcrum'));
   await writeFile(join(folder, '.fulcrum', 'n2'), 'a file where a folder belongs');
@@ -200,7 +200,7 @@ test.serial('up prints a table, the policy and three commands that work', async 
   for (const command of commands) t.is((await cliIn(folder)(...command)).code, 0);
 });
 
-test.serial('a node runs by hand from a cluster file, and says why it cannot', async (t) => {
+test.serial('fulcrum node runs from a cluster file and explains startup failures', async (t) => {
   const folder = await workFolder(t);
   const fulcrum = cliIn(folder);
   await fulcrum('up', '--detach', '--nodes', '1', ...(await ownPorts()));

@@ -7,7 +7,7 @@ import { cliIn, ownPorts, RunningCli, workFolder } from './run-cli.js';
 const WAIT_MS = 60_000;
 const MINUTES_4 = 240_000;
 
-/** `up` in the foreground, ready, with ports of its own. */
+/** Runs `up` in the foreground on reserved ports and waits until the cluster is ready. */
 async function up(t: ExecutionContext, ...args: string[]) {
   t.timeout(MINUTES_4);
   const folder = await workFolder(t);
@@ -50,7 +50,7 @@ test.serial('up --chaos serves a console that cuts links, and kills nodes and st
   t.true(nodes.every((node) => node.state === 'up') && links.every((link) => link.state === 'up'));
 });
 
-test.serial('the console shows a node that comes, and cuts its links; one that has left is gone', async (t) => {
+test.serial('the console shows an added node, can cut its links, and drops a removed node', async (t) => {
   const { console: address, fulcrum } = await up(t, '--chaos');
   const { state, control } = talkTo(address!);
   const shows = (nodes: string): Promise<boolean> =>
@@ -82,10 +82,10 @@ test.serial('the console and fulcrum chaos show each other’s faults, and each 
 });
 
 for (const signal of ['SIGINT', 'SIGKILL'] as const) {
-  test.serial(`a tour that is broken off by ${signal} has no effect on the policy after the next start`, async (t) => {
+  test.serial(`the next start restores the policy after ${signal} interrupts a tour`, async (t) => {
     const { cli, console: address, fulcrum } = await up(t, '--chaos', '--policy', 'PA/EL');
     const { control } = talkTo(address!);
-    // On a busy machine a step may wait in vain; then it is taken back, and taken again.
+    // On a busy machine a tour step may time out and roll back, so retry it.
     const isCut = async (): Promise<boolean> => {
       const toured = await control({ do: 'tour', step: 3, page: 'test' });
       const { cluster, sides } = (await toured.json()) as ConsoleView;
@@ -102,7 +102,7 @@ for (const signal of ['SIGINT', 'SIGKILL'] as const) {
   });
 }
 
-test.serial('--direct takes --chaos back, and --no-console leaves the console out', async (t) => {
+test.serial('--direct overrides --chaos, and --no-console disables the console', async (t) => {
   const { console: address } = await up(t, '--chaos', '--direct', '--nodes', '1');
   t.false((await talkTo(address!).state()).cluster.canCut);
   t.is((await up(t, '--no-console', '--nodes', '1')).console, undefined);

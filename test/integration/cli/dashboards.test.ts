@@ -15,7 +15,7 @@ interface Panel {
   readonly targets?: readonly { readonly expr: string }[];
 }
 
-/** Every name under which the page has samples, and the labels that were seen on it. */
+/** Maps each metric name on a /metrics page to its label names. */
 function exported(page: string): Map<string, Set<string>> {
   const names = new Map<string, Set<string>>();
   const labelsOf = (name: string): Set<string> => {
@@ -40,7 +40,7 @@ test('every metric and label that the dashboard and the alerts name is exported 
   const origins = [...cluster.nodes.map(({ http }) => `http://${http}`), gateway.url];
   const pages = origins.map(async (origin) => (await fetch(`${origin}/metrics`)).text());
   const metrics = exported((await Promise.all(pages)).join('\n'));
-  // Prometheus adds it; a node that keeps nothing for anybody shows no target.
+  // Prometheus adds the `instance` label, and `target` appears only while a node holds hints.
   const known = (name: string): string[] => [
     'instance',
     ...(name === 'fulcrum_target_hints' ? ['target'] : []),
@@ -58,7 +58,7 @@ test('every metric and label that the dashboard and the alerts name is exported 
   }
 });
 
-test('every panel of the dashboard shows something, says what, and has an id of its own', async (t) => {
+test('every dashboard panel has a query, a label and a unique ID', async (t) => {
   const { panels } = JSON.parse(await read('grafana.json')) as { panels: readonly Panel[] };
   t.is(new Set(panels.map(({ id }) => id)).size, panels.length);
   for (const { type, title, description, targets } of panels.filter((panel) => panel.type !== 'row')) {
@@ -70,7 +70,7 @@ test('every panel of the dashboard shows something, says what, and has an id of 
   }
 });
 
-test('every alert says how bad it is, what happened, and what that means', async (t) => {
+test('every alert has a severity, a summary and a description', async (t) => {
   const alerts = (await read('alerts.yml')).split('- alert: ').slice(1);
   t.true(alerts.length >= 10);
   for (const alert of alerts) {

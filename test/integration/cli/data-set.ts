@@ -2,11 +2,11 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 
 const WORDS = '/usr/share/dict/words';
-/** One of so many is taken: enough for many batches and pages. */
+/** Sampling step through the word list. The sample is large enough for many batches and pages. */
 const EACH = 8;
 const GENERATED = 13_000;
 
-/** Words from all over the list of Debian's wamerican where it is installed, otherwise as many made-up ones. */
+/** Returns a sample of Debian's wamerican word list, or generated words if it is not installed. */
 export async function words(): Promise<readonly string[]> {
   if (existsSync(WORDS)) {
     const all = (await readFile(WORDS, 'utf8')).split('\n').filter((word) => word !== '');

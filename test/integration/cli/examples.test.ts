@@ -1,4 +1,4 @@
-/** The programs of examples/, run as a reader runs them. */
+/** Runs the programs in examples/ as a user would. */
 import { spawn } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { basename } from 'node:path';
@@ -8,7 +8,7 @@ import test from 'ava';
 const FOLDER = fileURLToPath(new URL('../../../examples/', import.meta.url));
 const PATIENCE_MS = 240_000;
 
-/** What each of them is there to show. */
+/** The expected output of each example. */
 const SHOWN: Readonly<Record<string, readonly RegExp[]>> = {
   'session-store': [
     /without a session [1-9]\d* of 60/,
@@ -51,12 +51,12 @@ function run(program: string): Promise<Ended> {
 
 const programs = readdirSync(FOLDER).filter((name) => name.endsWith('.js'));
 
-test('every example says what it is to show', (t) => {
+test('every example has an expected output', (t) => {
   t.deepEqual(programs.map((name) => basename(name, '.js')).sort(), Object.keys(SHOWN).sort());
 });
 
 for (const name of Object.keys(SHOWN)) {
-  test.serial(`${name} runs to its end and shows what it is for`, async (t) => {
+  test.serial(`the example ${name} finishes and prints its expected output`, async (t) => {
     t.timeout(PATIENCE_MS + 10_000);
     const { code, output } = await run(`${FOLDER}${name}.js`);
     t.is(code, 0, output);

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import test from 'ava';
 import { CHECKOUT, installed, outputOf, run, temporaryFolder } from './plain-project.js';
 
-/** What the compiler wrote: this file runs from two folders below it. */
+/** The compiler's output folder. */
 const BUILT = fileURLToPath(new URL('../../../', import.meta.url));
 
 const PROGRAM = `

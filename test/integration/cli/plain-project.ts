@@ -1,4 +1,4 @@
-/** A project that has a package of ours installed and nothing else, as strict as one can be. */
+/** Creates a strict TypeScript project whose only dependency is a Fulcrum package. */
 import { execFile } from 'node:child_process';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -22,14 +22,14 @@ export const COMPILER_OPTIONS = {
   skipLibCheck: false,
 };
 
-/** Gone with the test. */
+/** Creates a temporary folder that is deleted after the test. */
 export async function temporaryFolder(t: ExecutionContext): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-package-'));
   t.teardown(() => rm(folder, { recursive: true, force: true }));
   return folder;
 }
 
-/** Installs the tarball into a new project below `folder`, and returns where that is. */
+/** Installs the tarball into a new project inside `folder` and returns the project's path. */
 export async function installed(tarball: string, folder: string): Promise<string> {
   const project = join(folder, 'plain');
   await mkdir(project);
@@ -48,7 +48,7 @@ export async function outputOf(program: string, project: string, ...args: readon
   return JSON.parse(stdout);
 }
 
-/** What the compiler or the program said is the reason, not that its exit code was not 0. */
+/** Reports a failed process's output, which is more useful than its exit code. */
 export function withOutput(error: Error & { readonly stdout?: string; readonly stderr?: string }): never {
   throw new Error(`${error.message}\n${error.stdout ?? ''}${error.stderr ?? ''}`, { cause: error });
 }

@@ -24,7 +24,7 @@ interface Stored {
 
 const documentOf = ({ out }: Finished): object => JSON.parse(out) as object;
 
-test.serial('policy shows and changes what every node works under; a restart keeps it, and up says so', async (t) => {
+test.serial('policy shows and changes the policy, which survives a restart and is reported by up', async (t) => {
   const fulcrum = await upWith(t, '--policy', 'PC/EC');
   t.regex((await fulcrum('policy')).out, /PC\/EC {2}epoch 1\n(.*\n)*.*n3 +PC\/EC +1 +yes/);
   const weaker = documentOf(await fulcrum('policy', 'pa/el', '--json')) as PolicyDocument;
@@ -49,14 +49,14 @@ test.serial('policy shows and changes what every node works under; a restart kee
 });
 
 test.serial(
-  'a stronger policy is refused while a node is down, naming it; the ledger says who is missing',
+  'with a node down, a stronger policy is refused, and policy and conflicts both name the node',
   async (t) => {
     const fulcrum = await upWith(t, '--policy', 'PA/EC');
     t.regex((await fulcrum('conflicts')).out, /No acknowledged write was discarded/);
     await fulcrum('kill', 'n2');
     for (;;) {
       const { code, err } = await fulcrum('policy', 'PC/EC');
-      // Until the others have noticed, the change waits for the node that is gone: it is not refused at once.
+      // Until its peers detect that the node is down, the change waits instead of failing immediately.
       if (code === 3 && /n2 cannot be reached.*Nothing was changed/.test(err)) break;
       t.log(code, err);
       t.is((await fulcrum('policy', 'PA/EL')).code, 0);

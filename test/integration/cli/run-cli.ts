@@ -35,7 +35,7 @@ export class RunningCli {
     this.child = spawn(process.execPath, [CLI, ...args], { cwd: folder, env, stdio: 'pipe' });
     this.child.stdout?.setEncoding('latin1').on('data', (text: string) => (this.out += text));
     this.child.stderr?.setEncoding('utf8').on('data', (text: string) => (this.err += text));
-    // A command may end without having read everything.
+    // Ignore EPIPE: a command may exit without reading all of its input.
     this.child.stdin?.on('error', () => undefined).end(input);
     this.finished = once(this.child, 'close').then(([code]) => {
       const out = Buffer.from(this.out, 'latin1').toString('utf8');
@@ -43,10 +43,10 @@ export class RunningCli {
     });
   }
 
-  /** Waits until standard output or standard error holds this. */
+  /** Waits until standard output or standard error matches the pattern. */
   async says(pattern: RegExp, timeoutMs = 60_000): Promise<void> {
     if (await waitUntil(() => pattern.test(this.out) || pattern.test(this.err), timeoutMs)) return;
-    throw new Error(`The command never said ${String(pattern)}. It said:\n${this.out}\n${this.err}`);
+    throw new Error(`The command never printed ${String(pattern)}. Its output:\n${this.out}\n${this.err}`);
   }
 }
 
@@ -54,8 +54,8 @@ export class RunningCli {
 const NODES_MAX = 8;
 
 /**
- * Flags of `up`: first ports of this test's own, with free ones behind them. Clusters on the default ports are left
- * alone, and so are those of other tests, also where a node of theirs is down just now.
+ * Returns `up` flags for port ranges reserved for this test, to avoid the default ports and those of other tests'
+ * nodes, even nodes that are temporarily down.
  */
 export async function ownPorts(): Promise<string[]> {
   const first = await randomPortRun(2 * NODES_MAX);
@@ -66,7 +66,7 @@ export function cliIn(folder: string) {
   return (...args: readonly string[]): Promise<Finished> => new RunningCli(folder, args).finished;
 }
 
-/** Removed, with the cluster in it stopped first, when the test is over. */
+/** Creates a temporary folder. After the test, stops any cluster in it and deletes it. */
 export async function workFolder(t: { teardown: (run: () => Promise<void>) => void }): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-cli-'));
   t.teardown(async () => {

@@ -11,7 +11,7 @@ interface Document {
   readonly pagination: { readonly nextCursor: string | null; readonly hasMore: boolean };
 }
 
-test.serial('scan explains itself, and nothing found is no failure', async (t) => {
+test.serial('scan has help text and succeeds with an empty result', async (t) => {
   const cluster = await sharedCluster();
   const fulcrum = cliIn(await workFolder(t));
   const help = await fulcrum('scan', '--help');
@@ -22,7 +22,7 @@ test.serial('scan explains itself, and nothing found is no failure', async (t) =
   t.regex(empty.err, /0 items/);
 });
 
-test.serial('scan prints lines that import reads, and goes on by its cursor', async (t) => {
+test.serial('scan prints lines that import reads and resumes from its cursor', async (t) => {
   const cluster = await sharedCluster();
   const fulcrum = cliIn(await workFolder(t));
   const nodes = ['--nodes', cluster.addresses.join(',')];

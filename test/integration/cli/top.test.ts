@@ -16,7 +16,7 @@ function linesOf(cli: RunningCli): ClusterLive[] {
     .map((line) => JSON.parse(line) as ClusterLive);
 }
 
-test('fulcrum top shows what a real cluster does, and what the other levels would have given', async (t) => {
+test("top shows a real cluster's traffic and the comparison of consistency levels", async (t) => {
   await using cluster = await startCluster({ policy: 'PA/EL', counterfactuals: 1 });
   const client = await cluster.connect();
   const where = ['--cluster', cluster.file];
@@ -41,7 +41,7 @@ test('fulcrum top shows what a real cluster does, and what the other levels woul
   const sampled = ({ counterfactual }: ClusterLive): boolean =>
     counterfactual.levels.every(({ reads, writes }) => reads.answered > 0 && writes.answered > 0) &&
     counterfactual.replicas.length === 3;
-  t.true(await shows(sampled), 'what all levels and replicas would have given');
+  t.true(await shows(sampled), 'comparison of all levels and replicas');
   t.true(
     await shows(({ staleness }) =>
       staleness.every(({ predicted, measured }) => predicted !== undefined && measured !== undefined),
@@ -58,9 +58,12 @@ test('fulcrum top shows what a real cluster does, and what the other levels woul
     await shows(({ links }) =>
       links.some(({ node, peer, state }) => node === 'n1' && peer === 'n3' && state !== 'alive'),
     ),
-    'n1 does not hear n3',
+    'n1 cannot reach n3',
   );
-  t.true(await shows(({ levels }) => levels.some(({ reads, writes }) => reads.count + writes.count > 0)), 'it goes on');
+  t.true(
+    await shows(({ levels }) => levels.some(({ reads, writes }) => reads.count + writes.count > 0)),
+    'top keeps reporting',
+  );
   load.isOver = true;
   await lane;
 
@@ -75,7 +78,7 @@ test('fulcrum top shows what a real cluster does, and what the other levels woul
   t.false(once.out.includes('\u001b'));
 });
 
-test('a node tells the same as server-sent events', async (t) => {
+test('a node streams its live statistics as server-sent events', async (t) => {
   await using cluster = await startCluster({ nodes: 1 });
   const ending = new AbortController();
   const response = await fetch(`http://${cluster.nodes[0]!.http}/live`, { signal: ending.signal });
@@ -89,7 +92,7 @@ test('a node tells the same as server-sent events', async (t) => {
   t.like(JSON.parse(data!), { cluster: cluster.name, node: 'n1', ready: true, policy: { policy: 'PC/EC' } });
 });
 
-test('the library watches a cluster, and follows a node that goes and comes back', async (t) => {
+test("the SDK's cluster watch follows a node through a failure and restart", async (t) => {
   await using cluster = await startCluster();
   const watch = await watchCluster({ cluster: cluster.file });
   t.teardown(() => watch.stop());
@@ -101,7 +104,7 @@ test('the library watches a cluster, and follows a node that goes and comes back
   t.true(await waitUntil(() => watch.isWhole, DEADLINE_MS));
 });
 
-test('fulcrum top without a cluster says so', async (t) => {
+test('top reports an error if there is no cluster', async (t) => {
   const { code, err } = await new RunningCli('.', ['top', '--once', '--nodes', '127.0.0.1:1']).finished;
   t.is(code, 3);
   t.regex(err, /UNAVAILABLE: No node answers at 127\.0\.0\.1:1\. Start the cluster with: npx fulcrum up/);

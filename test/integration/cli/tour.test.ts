@@ -20,7 +20,7 @@ interface Report {
   }[];
 }
 
-test('fulcrum tour takes six steps on a cluster of its own, and what it says really happened', async (t) => {
+test('tour runs six steps on a temporary cluster and reports real results', async (t) => {
   t.timeout(MINUTES_5);
   const folder = await workFolder(t);
   const { code, out, err } = await cliIn(folder)('tour', '--json');
@@ -48,16 +48,16 @@ test('fulcrum tour takes six steps on a cluster of its own, and what it says rea
   t.true(figures(6).some(({ guarantee }) => guarantee === 'linearizable'));
 });
 
-test('Ctrl-C while the network of the tour is cut leaves nothing behind', async (t) => {
+test("Ctrl-C during the tour's partition leaves no processes or data behind", async (t) => {
   t.timeout(MINUTES_5);
   const folder = await workFolder(t);
-  // Its temporary folder is its own, but the ports are those of all tests.
+  // The tour gets a private temporary folder but shares port reservations with the other tests.
   await mkdir(CLAIMS, { recursive: true });
   await symlink(CLAIMS, join(folder, basename(CLAIMS)));
   const cli = new RunningCli(folder, ['tour'], undefined, { TMPDIR: folder });
   t.teardown(() => cli.child.kill('SIGKILL'));
   await cli.says(/nothing passes between them/, MINUTES_5);
-  // Beside it the temporary folder holds what all clusters of the machine share.
+  // Ignore the port reservations, which all clusters on the machine share.
   const files = (await readdir(folder)).map((name) => join(folder, name, 'cluster.json'));
   const cluster = (await readClusterFile(files.find(existsSync)!))!;
   const pids = cluster.topology.nodes.map((node) => runningNode(folderOf(cluster, node))!.pid);

@@ -1,4 +1,4 @@
-/** Makes the certificates of a cluster: an authority, one for each node, and one for each client. */
+/** `fulcrum certs`: creates and renews a cluster's CA, node and client certificates. */
 import { relative } from 'node:path';
 import type { Command } from 'commander';
 import { CERTIFICATE_FILES } from '../../../adapters/cluster-file/certificate-files.js';
@@ -25,21 +25,20 @@ interface CreateOptions extends CertsOptions {
 const DAYS_DEFAULT = 365;
 const DAYS_MAX = 3_650;
 const LATER = `
-They lie in the folder certs beside the cluster file, which names them from then on. A machine needs ca.pem, the
-certificate and the key of its own node, and those of the clients that run there; never ca.key. Nodes notice new ones
-by themselves.`;
+Certificates are written to certs/ next to the cluster file, which is updated to
+use them. Each machine needs ca.pem and the certificates and keys of its own
+node and clients. Never copy ca.key to a node. Nodes reload renewed certificates
+automatically.`;
 
 export function setup(command: Command): void {
-  const create = part(command, 'create', 'make an authority, a certificate for each node, and one for a first client');
+  const create = part(command, 'create', 'create a CA, a certificate for each node and a root client certificate');
   create
-    .option(
-      '--for <host,…>',
-      'the hosts at which the nodes n1, n2, … are reached (default: those in the cluster file)',
-      (text) => text.split(',').map((host) => host.trim()),
+    .option('--for <host,…>', 'host of each node, in order (default: from the cluster file)', (text) =>
+      text.split(',').map((host) => host.trim()),
     )
     .action(perform(createAll));
-  part(command, 'client <name>', 'make a certificate for a client, which names its user').action(perform(addClient));
-  part(command, 'renew', 'sign all certificates anew, for the same keys; nothing has to be restarted').action(
+  part(command, 'client <name>', 'create a client certificate for a user').action(perform(addClient));
+  part(command, 'renew', 'renew all certificates with their existing keys; no restart is needed').action(
     perform(renew),
   );
   command
@@ -51,7 +50,7 @@ function part(command: Command, line: string, about: string): Command {
   const days = wholeNumber(1, DAYS_MAX);
   return addCluster(command.command(line).description(about)).option(
     '--days <number>',
-    'that they hold',
+    'validity period in days',
     days,
     DAYS_DEFAULT,
   );
@@ -70,11 +69,11 @@ async function createAll(options: CreateOptions, output: Output): Promise<void> 
   const shown = relative('', folder.path);
   output.result(
     { folder: folder.path, nodes: Object.fromEntries(nodes), client: ROOT },
-    `wrote ${shown}: an authority, ${[...nodes.keys()].join(', ')}, and ${ROOT}, the first client, who may do everything`,
+    `wrote ${shown}: a CA and certificates for ${[...nodes.keys()].join(', ')} and ${ROOT} (a client with full access)`,
     cluster === undefined
-      ? 'The cluster file that `npx fulcrum init` writes beside it names them.'
-      : `${relative('', file)} names them. Nodes that run without TLS have to be stopped and started.`,
-    `Keep ${shown}/ca.key where no node runs: whoever has it can make certificates.`,
+      ? 'Run `npx fulcrum init` next to the certs folder to write a cluster file that uses these certificates.'
+      : `${relative('', file)} uses these certificates. Stop and start any nodes that are running without TLS.`,
+    `Keep ${shown}/ca.key off the nodes' machines: anyone who has it can issue certificates.`,
   );
 }
 
@@ -82,8 +81,8 @@ async function addClient(name: string, options: CertsOptions, output: Output): P
   const file = pathOf(options);
   const folder = new CertificateFolder(file);
   const isNode = (await readClusterFile(file))?.topology.nodes.some(({ id }) => id === name) === true;
-  const problem = /^[\w][\w.@-]{0,63}$/.test(name) && name !== 'ca' ? undefined : 'is no name for a user';
-  const taken = isNode || folder.has(name) ? 'has a certificate already' : undefined;
+  const problem = /^[\w][\w.@-]{0,63}$/.test(name) && name !== 'ca' ? undefined : 'is not a valid user name';
+  const taken = isNode || folder.has(name) ? 'already has a certificate' : undefined;
   if (problem !== undefined || taken !== undefined) {
     throw invalidArgument(`${JSON.stringify(name)} ${problem ?? taken}. Nothing was changed.`);
   }
@@ -96,7 +95,7 @@ async function renew(options: CertsOptions, output: Output): Promise<void> {
   const renewed = await new CertificateFolder(pathOf(options)).renew(options.days);
   output.result(
     { renewed },
-    `renewed ${renewed.join(', ')}: copy each to where it is used, nothing has to be restarted`,
+    `renewed ${renewed.join(', ')}: copy each certificate to the machine that uses it; no restart is needed`,
   );
 }
 
@@ -104,14 +103,14 @@ function pathOf(options: ClusterOptions): string {
   return clusterPath(options.cluster ?? FOLDER_DEFAULT);
 }
 
-/** The hosts at which clients and the other nodes reach each node, by its id. */
+/** Maps each node ID to the hosts at which clients and peers reach that node. */
 function hostsOf(topology: Topology | undefined, given: readonly string[] | undefined): Map<string, string[]> {
   const ids = topology?.nodes.map(({ id }) => id) ?? given?.map((_, index) => `n${index + 1}`);
   if (ids === undefined || (given !== undefined && given.length !== ids.length)) {
     const message =
       ids === undefined
-        ? 'There is no cluster file here: say at which hosts the nodes are reached, --for 10.0.0.1,10.0.0.2,10.0.0.3.'
-        : `The cluster file has ${ids.length} nodes, ${ids.join(', ')}, and --for names ${given!.length} hosts.`;
+        ? "There is no cluster file here. List the nodes' hosts, such as --for 10.0.0.1,10.0.0.2,10.0.0.3."
+        : `The cluster file has ${ids.length} nodes (${ids.join(', ')}), but --for lists ${given!.length} hosts.`;
     throw invalidArgument(`${message} Nothing was changed.`);
   }
   return new Map(ids.map((id, index) => [id, [...(given ? [given[index]!] : []), ...inFile(topology, id)]]));

@@ -9,32 +9,27 @@ import { textTable } from '../../terminal/text-table.js';
 type AddOptions = NodesOptions & Partial<Grants>;
 
 const LATER = `
-Until there is a first user, whoever reaches the cluster may do everything, and only this machine can reach it. From then
-on everybody has to say who he is, also when the last user was removed: "user open" ends that. Whoever may read the secret
-beside the cluster file is root, and may do everything.`;
-const LAST =
-  'There are no users left, and root alone may do anything. `fulcrum user open` asks nobody any more who he is.';
-const OPEN = 'Whoever reaches a node may do everything.';
-const EXPOSED = 'Root alone may do anything.';
+A local cluster needs no authentication until you add the first user. From then
+on every client must authenticate, even after the last user is removed, until
+you run "user open". Anyone who can read cluster.secret has root access.`;
+const LAST = 'There are no users left, so only root has access. Run `fulcrum user open` to turn authentication off.';
+const OPEN = 'Anyone who can reach a node has full access.';
+const EXPOSED = 'Only root has access.';
 
 export function setup(command: Command): void {
-  const add = part(command, 'add <name>', 'add a user, and print its token, which is kept nowhere else');
+  const add = part(command, 'add <name>', 'add a user and print its token, which is shown only once');
   for (const [right, what] of [
-    ['read', 'may read keys that begin with it'],
-    ['write', 'may put and delete them'],
-    ['admin', 'may do both; with "" administer the cluster'],
+    ['read', 'allow reading keys with this prefix'],
+    ['write', 'allow writing and deleting keys with this prefix'],
+    ['admin', 'allow reading and writing keys with this prefix; on all keys, also cluster administration'],
   ] as const) {
-    add.option(`--${right} <prefix>`, `${what}; "" is every key; can be given several times`, collect);
+    add.option(`--${right} <prefix>`, `${what} (repeatable; "" means all keys)`, collect);
   }
   add.action(perform(addUser));
-  part(command, 'list', 'show who may do what').action(perform(list));
-  part(command, 'remove <name>', 'take a user away; its open streams end').action(perform(remove));
-  part(command, 'rotate <name>', 'print another token for a user; the one it has is good for nothing then').action(
-    perform(rotate),
-  );
-  part(command, 'open', 'ask nobody any more who he is, as before the first user; needs that none is left').action(
-    perform(open),
-  );
+  part(command, 'list', 'list users and their permissions').action(perform(list));
+  part(command, 'remove <name>', 'remove a user and close its open streams').action(perform(remove));
+  part(command, 'rotate <name>', "revoke a user's token and print a new one").action(perform(rotate));
+  part(command, 'open', 'turn authentication off; all users must be removed first').action(perform(open));
   command
     .addHelpText('after', LATER)
     .addHelpText('after', example('user add ada --read shop/ --write shop/carts/', 'user list', 'user remove ada'));
@@ -63,7 +58,7 @@ async function remove(name: string, options: NodesOptions, output: Output): Prom
     await cluster.removeUser(name);
     return (await cluster.users()).users.length === 0;
   });
-  output.result({ name, isLast }, `${name} may do nothing any more`, ...(isLast ? [LAST] : []));
+  output.result({ name, isLast }, `Removed user ${name}`, ...(isLast ? [LAST] : []));
 }
 
 async function open(options: NodesOptions, output: Output): Promise<void> {
@@ -86,8 +81,8 @@ async function list(options: NodesOptions, output: Output): Promise<void> {
       : textTable(['user', 'reads', 'writes', 'administers'], rows, output.style),
     output.style.dim(
       confirmed === null
-        ? 'as the node knew it before it was started: it reaches no majority'
-        : `as a majority has confirmed at ${confirmed}`,
+        ? 'possibly out of date: the node has not reached a majority since it started'
+        : `confirmed by a majority at ${confirmed}`,
     ),
   );
 }

@@ -21,25 +21,31 @@ import type { Output } from '../../terminal/output.js';
 import { describeRate, rateOf, startProgress, type Progress } from '../../terminal/progress.js';
 
 interface BackupOptions extends NodesOptions {
-  /** Bytes a second. */
+  /** Read rate limit in bytes per second. */
   readonly rate?: number;
   readonly level?: 'QUORUM' | 'ALL';
   readonly verify?: boolean;
 }
 
-/** How long a node may list its keys after the others: it may have the only copy of a write at ONE. */
+/** How long to wait for a slow node's key listing. That node may hold the only copy of a write at level ONE. */
 const STRAGGLER_GRACE_MS = 5_000;
 
 const WHAT = `
-Every write that was acknowledged before it began is in it, and the users. Where a node is down or cut off, that holds
-for what a majority acknowledged, and a warning names the node. Into the same folder again, only what has changed is
-written. Needs the right admin on every key. "fulcrum restore" makes a new cluster of it.`;
+A backup contains the users and every write acknowledged before it started. If a
+node is unreachable, the command warns you, and only writes acknowledged by a
+majority are guaranteed. Backing up to the same folder again writes only the
+changed parts. Requires the admin permission on all keys.
+Use "fulcrum restore" to create a cluster from a backup.`;
 
 export function setup(command: Command): void {
-  addNodes(command.argument('<folder>', 'where the backup is kept; "-": standard output, as a tar file'))
-    .option('--rate <bytes>', 'read at most so much a second, such as 10M', parseBytes)
-    .option('--level <level>', 'ALL: fail rather than go on without a node (default: QUORUM)', oneOf(['QUORUM', 'ALL']))
-    .option('--verify', 'read back what is there, every byte of it, and name the files that are damaged or missing')
+  addNodes(command.argument('<folder>', 'backup folder, or "-" to stream a tar file'))
+    .option('--rate <bytes>', 'maximum bytes read per second, such as 10M', parseBytes)
+    .option(
+      '--level <level>',
+      'QUORUM, or ALL to fail if any node is missing (default: QUORUM)',
+      oneOf(['QUORUM', 'ALL']),
+    )
+    .option('--verify', 'check an existing backup and list its damaged or missing files')
     .addHelpText('after', WHAT)
     .addHelpText(
       'after',
@@ -86,10 +92,10 @@ interface Saved {
 
 async function save(client: Client, to: string, options: BackupOptions, progress: Progress): Promise<Saved> {
   const cluster = client.cluster.name;
-  // One that is damaged is written anew.
+  // Ignore a corrupt manifest: the new backup overwrites it.
   const before = to === '-' ? undefined : await manifestIn(to).catch(() => undefined);
   if (before !== undefined && before.cluster !== cluster) {
-    const message = `${to} holds a backup of cluster ${before.cluster}, and this is ${cluster}. Nothing was changed. Choose another folder.`;
+    const message = `${to} holds a backup of cluster ${before.cluster}, not of ${cluster}. Nothing was changed. Choose another folder.`;
     throw invalidArgument(message);
   }
   const { nodes: _, ...credentials } = await locateNodes(options);
@@ -115,7 +121,7 @@ async function save(client: Client, to: string, options: BackupOptions, progress
   }
 }
 
-/** Remembers the manifest of what goes by. */
+/** Passes backup files through and captures the manifest. */
 class NotedFiles {
   manifest: Manifest | undefined;
 
@@ -129,7 +135,7 @@ class NotedFiles {
   }
 }
 
-/** The users, and every key and what is under it, a page at a time. While one is written, the next is read. */
+/** Yields the users record and then every key's record, in pages. Reads one page ahead. */
 async function* entriesOf(
   listing: AsyncIterable<readonly string[]>,
   reader: RecordReader,
@@ -139,7 +145,7 @@ async function* entriesOf(
   let keys = 0;
   const readAhead = (some: readonly string[]): Promise<readonly BackupEntry[]> => {
     const entries = reader.read(some);
-    // Where the listing fails first, nobody waits for this any more.
+    // Prevent an unhandled rejection if the listing fails before this read is awaited.
     entries.catch(() => undefined);
     return entries;
   };
@@ -157,26 +163,26 @@ async function* entriesOf(
   yield await page();
 }
 
-/** Throws UNAVAILABLE as soon as a node is missing, and so before the backup that is there is replaced. */
+/** Throws UNAVAILABLE as soon as a node is missing, before the previous backup is replaced. */
 async function* fromAllNodes<Page>(pages: AsyncIterable<Page>, nodes: ReadonlySet<string>): AsyncGenerator<Page> {
   for await (const page of pages) {
     if (nodes.size > 0) {
       const missing = [...nodes].sort();
       const message =
-        `A backup at ALL cannot do without ${missing.join(', ')}. The backup before is as it was. Try again when all ` +
-        'nodes take part, or leave --level out to get what a majority has.';
+        `A backup at ALL needs every node, but could not read from ${missing.join(', ')}. Any previous backup is unchanged. ` +
+        'Retry when all nodes are available, or omit --level to back up from a majority.';
       throw new FulcrumError({ code: 'UNAVAILABLE', message, definite: true, retryable: true, missing });
     }
     yield page;
   }
 }
 
-/** Says what a backup may lack, whenever it is made or read. */
+/** Warns that a backup may lack some writes if nodes were missing when it was taken. */
 export function warnOfMissing({ missing = [] }: Manifest, output: Output): void {
   if (missing.length === 0) return;
   output.warning(
-    `Keys of this backup were read without ${missing.join(', ')}. It has every write that a majority acknowledged; ` +
-      'a write at ONE, or a degraded one, that had reached no other node is not in it.',
+    `This backup was taken without ${missing.join(', ')}. It has every write that a majority acknowledged, ` +
+      'but no degraded write or write at ONE that reached only the missing nodes.',
   );
 }
 
@@ -192,8 +198,8 @@ async function verify(folder: string, output: Output): Promise<ExitCode> {
     );
     progress.stop();
     const { cluster, begunAt, missing, bytes, parts } = manifest;
-    const what = `${manifest.keys.toLocaleString('en-US')} keys of cluster ${cluster}, ${parts.length} parts, ${megabytes(bytes)}, begun ${begunAt}`;
-    const verdict = problems.length === 0 ? `whole: ${what}` : `DAMAGED: ${what}`;
+    const what = `${manifest.keys.toLocaleString('en-US')} keys of cluster ${cluster}, ${parts.length} parts, ${megabytes(bytes)}, started ${begunAt}`;
+    const verdict = problems.length === 0 ? `intact: ${what}` : `DAMAGED: ${what}`;
     const document = { folder, cluster, begunAt, missing, keys: manifest.keys, bytes, parts: parts.length, problems };
     output.result({ ...document, ...rateOf(keys, since) }, verdict, ...problems.map((problem) => `  ${problem}`));
     warnOfMissing(manifest, output);
@@ -203,11 +209,11 @@ async function verify(folder: string, output: Output): Promise<ExitCode> {
   }
 }
 
-/** Throws INVALID_ARGUMENT where there is no whole backup. */
+/** Reads the backup's manifest. Throws INVALID_ARGUMENT if the folder has no completed backup. */
 export async function manifestThere(folder: string): Promise<Manifest> {
   const manifest = await manifestIn(folder);
   if (manifest !== undefined) return manifest;
-  throw invalidArgument(`There is no backup in ${folder}, or none that came to its end: ${MANIFEST_FILE} is missing.`);
+  throw invalidArgument(`There is no backup in ${folder}, or the backup did not finish: ${MANIFEST_FILE} is missing.`);
 }
 
 function megabytes(bytes: number): string {

@@ -21,15 +21,17 @@ interface CopyOptions extends NodesOptions {
 const NAMED_MAX = 10;
 
 const WHAT = `
-Values and how long they live are copied, while the cluster works: what changes meanwhile, deletions included, comes behind.
-After a crash or Ctrl-C the same command goes on where it was, from a small file in this folder, within three hours.
-With --follow it goes on with every change until told to stop: then let programs write to the other store.`;
+Copies values and their TTLs while the cluster stays online, including writes
+and deletions made during the copy. If it is interrupted, run the same command
+in the same folder within three hours to resume from a checkpoint file.
+To migrate, use --follow, stop the writers, let the copy catch up, and then
+point your applications at the destination.`;
 
 export function setup(command: Command): void {
   addNodes(command)
-    .requiredOption('--to <address>', 'of the other store, as connect() takes it')
-    .option('--follow', 'go on with what changes, until told to stop')
-    .option('--verify', 'copy nothing: compare both, and name the keys that differ')
+    .requiredOption('--to <address>', 'connection string of the destination')
+    .option('--follow', 'keep copying new changes until interrupted')
+    .option('--verify', 'compare source and destination and list the keys that differ, without copying')
     .addHelpText('after', WHAT)
     .addHelpText('after', example('copy --to fulcrum://db9:7401', 'copy --to fulcrum://db9:7401 --verify --json'))
     .action(perform(copy));
@@ -42,7 +44,7 @@ async function copy(options: CopyOptions, output: Output): Promise<ExitCode> {
       const to = await connect({ url: options.to, ...BULK_TIMEOUTS });
       try {
         if (isOneCluster(from, to)) {
-          throw invalidArgument('--to names the cluster that is copied. Nothing was done; name another store');
+          throw invalidArgument('--to points at the source cluster. Nothing was done; choose another destination');
         }
         return options.verify === true ? await verify(from, to, output) : await copyAll(from, to, options, output);
       } finally {
@@ -53,7 +55,7 @@ async function copy(options: CopyOptions, output: Output): Promise<ExitCode> {
   );
 }
 
-/** Each write would be a change to copy, without end. */
+/** Detects a copy of a cluster onto itself, which would loop forever because each write is a new change. */
 function isOneCluster({ cluster: one }: Client, { cluster: other }: Client): boolean {
   const addresses = new Set(one.nodes.map(({ address }) => address));
   return one.name === other.name && other.nodes.some(({ address }) => addresses.has(address));
@@ -63,7 +65,7 @@ async function copyAll(from: Client, to: Client, options: CopyOptions, output: O
   const place = new CopyPlace(from.cluster.name, options.to);
   const isFurther = (await place.read()) !== undefined;
   const follow = options.follow === true ? untilStopped() : undefined;
-  // What is left of one that was ended is not known, nor is what will change.
+  // The total is unknown when resuming or following.
   const total = isFurther || follow !== undefined ? undefined : await countOf(from);
   const since = performance.now();
   const progress = startProgress('copy', total, 'keys');
@@ -95,14 +97,14 @@ async function countOf(store: Client): Promise<number> {
   return count;
 }
 
-/** A cursor may be too old, or the other store may not answer. */
+/** Adds recovery advice to a copy error, such as an expired cursor or an unreachable destination. */
 function stopped(error: unknown, { file }: CopyPlace): unknown {
   if (!(error instanceof FulcrumError)) return error;
   if (error.code === 'INVALID_ARGUMENT') {
-    const message = `${withoutStop(error.message)}. To copy everything anew, remove ${file}; keys that were deleted since are then still there, and --verify names them`;
+    const message = `${withoutStop(error.message)}. To start over, remove ${file}. Keys deleted since the checkpoint then remain in the destination; --verify lists them`;
     return invalidArgument(message, error);
   }
-  const message = `${withoutStop(error.message)}. What was copied stays; the same command goes on from there`;
+  const message = `${withoutStop(error.message)}. The copied data is kept; run the same command to resume`;
   return new FulcrumError({ ...error.toJSON(), message }, { cause: error });
 }
 
@@ -114,11 +116,11 @@ async function verify(from: Client, to: Client, output: Output): Promise<ExitCod
     const differing = Object.entries(found).flatMap(([how, keys]) =>
       keys.slice(0, NAMED_MAX).map((key) => `  ${how}: ${key}`),
     );
-    const counts = `${found.missing.length} missing, ${found.different.length} different, ${found.extra.length} only there`;
+    const counts = `${found.missing.length} missing, ${found.different.length} different, ${found.extra.length} only in the destination`;
     const isSame = differing.length === 0;
     output.result(
       { same: isSame, compared, ...found },
-      isSame ? `the same: ${compared.toLocaleString('en-US')} keys` : `DIFFERENT: of ${compared} keys ${counts}`,
+      isSame ? `identical: ${compared.toLocaleString('en-US')} keys` : `DIFFERENT: of ${compared} keys ${counts}`,
       ...differing,
     );
     return isSame ? EXIT.done : EXIT.notFound;

@@ -10,16 +10,16 @@ import { example, perform } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { describeRate, rateOf, startProgress } from '../../terminal/progress.js';
 
-/** Keys read together: enough to fill the pipes, little enough that large values fit into memory. */
+/** Keys per read batch: enough to keep the connections busy, but few enough that large values fit in memory. */
 const KEYS_TOGETHER = 256;
 
 export function setup(command: Command): void {
-  addClient(command.argument('<file>', 'NDJSON to write; "-": standard output'))
+  addClient(command.argument('<file>', 'NDJSON file to write, sorted by key, or "-" for standard output'))
     .addHelpText('after', example('export backup.ndjson', 'export - | gzip > backup.ndjson.gz'))
     .action(perform(exportFile));
 }
 
-/** Every key and its value, in key order. */
+/** Writes every key and value to the file, in key order. */
 async function exportFile(file: string, options: ClientFlags, output: Output): Promise<void> {
   const since = performance.now();
   const progress = startProgress(`export ${file}`, undefined, 'keys');
@@ -36,7 +36,7 @@ async function exportFile(file: string, options: ClientFlags, output: Output): P
   else output.result({ file, exported, ...rate }, summary);
 }
 
-/** The file appears whole or not at all. Throws INVALID_ARGUMENT where it cannot be made. */
+/** Writes the file atomically. Throws INVALID_ARGUMENT if it cannot be created. */
 async function write(file: string, lines: AsyncIterable<string>): Promise<void> {
   if (file === '-') return pipeline(lines, process.stdout, { end: false });
   const beside = `${file}.${process.pid}.part`;
@@ -52,7 +52,7 @@ async function write(file: string, lines: AsyncIterable<string>): Promise<void> 
   }
 }
 
-/** The lines of many keys at a time. While they are written, the next ones are read. */
+/** Yields NDJSON lines in batches, reading the next batch while the current one is written. */
 async function* linesOf(
   client: Client,
   { level = 'QUORUM' }: ClientFlags,

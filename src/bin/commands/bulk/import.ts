@@ -12,27 +12,32 @@ import { describeRate, rateOf, startProgress } from '../../terminal/progress.js'
 
 const MEGABYTE = 1_000_000;
 const WARNINGS_MAX = 10;
-/** Lines between two looks at the progress bar. */
+/** Number of lines between progress bar updates. */
 const PROGRESS_LINES = 500;
 
 interface ImportOptions extends ClientFlags {
-  /** Writes under way at once. */
+  /** Maximum number of writes in flight. */
   readonly concurrency: number;
   readonly skipInvalid?: boolean;
 }
 
-/** Whether to go on without a line. */
+/** Returns true to skip a failed line, or false to abort the import. */
 type Skip = (line: number, problem: FulcrumError) => boolean;
 
 export function setup(command: Command): void {
-  addClient(command.argument('<file>', 'NDJSON; "-": standard input'))
-    .option('--concurrency <number>', 'writes under way at once', wholeNumber(1, 10_000), 1_024)
-    .option('--skip-invalid', 'go on after a line that cannot be used, instead of stopping there')
+  addClient(
+    command.argument(
+      '<file>',
+      'NDJSON file, or "-" for standard input; each line is {"key": …, "value": …}, with bytes as {"$bytes": "BASE64"}',
+    ),
+  )
+    .option('--concurrency <number>', 'maximum number of writes in flight', wholeNumber(1, 10_000), 1_024)
+    .option('--skip-invalid', 'skip invalid lines instead of stopping at the first one')
     .addHelpText('after', example('import words.ndjson', 'import words.ndjson --level ONE --json'))
     .action(perform(importFile));
 }
 
-/** Sends the lines in order, several at once; stops at the first that cannot be used or stored. */
+/** Imports the lines with concurrent writes. Stops at the first line that fails, unless it may be skipped. */
 async function importFile(file: string, options: ImportOptions, output: Output): Promise<void> {
   const bytes = file === '-' ? undefined : await sizeOf(file);
   const since = performance.now();
@@ -48,7 +53,7 @@ async function importFile(file: string, options: ImportOptions, output: Output):
 
 interface Imported {
   readonly imported: number;
-  /** Numbers of the lines that could not be used. */
+  /** Line numbers of the skipped lines. */
   readonly skipped: readonly number[];
 }
 
@@ -86,7 +91,7 @@ async function importLines(
   }
 }
 
-/** undefined for an empty line, and for one that is skipped. */
+/** Parses a line. Returns undefined if the line is empty or skipped. */
 function usable({ number, text }: Line, skip: Skip): Pair | undefined {
   try {
     if (text === undefined) throw invalidArgument('it is not UTF-8');
@@ -107,14 +112,14 @@ async function sizeOf(file: string): Promise<number> {
   throw invalidArgument(`${file} is a folder; name an NDJSON file.`);
 }
 
-/** Adds how far the import came: running it again from there, or from the beginning, is safe. */
+/** Adds the number of imported lines to an error, with advice to run the import again. */
 function stoppedAt(error: unknown, written: number): unknown {
   if (!(error instanceof FulcrumError)) return error;
-  const message = `${error.message} ${written} lines were stored before; nothing more was sent. Importing again is safe.`;
+  const message = `${error.message} ${written} lines were stored before the import stopped. Importing again is safe.`;
   return new FulcrumError({ ...error.toJSON(), message }, { cause: error });
 }
 
-/** Many writes under way at once, but one after the other where they have the same key: the last line wins. */
+/** Limits the writes in flight and serializes writes to the same key, so that the last line for a key wins. */
 class WriteWindow {
   readonly #underWay = new Map<string, Promise<void>>();
   #failure: Error | undefined;
@@ -127,7 +132,7 @@ class WriteWindow {
     private readonly skip: Skip,
   ) {}
 
-  /** Resolves once the write is under way. Throws what an earlier write failed with. */
+  /** Waits for capacity and starts the write. Throws if an earlier write has failed. */
   async write(line: number, pair: Pair): Promise<void> {
     await this.#underWay.get(pair.key);
     while (this.#underWay.size >= this.options.concurrency)
@@ -136,13 +141,13 @@ class WriteWindow {
     this.#underWay.set(pair.key, this.#put(line, pair));
   }
 
-  /** Waits for every write. Throws what the first failed one failed with. */
+  /** Waits for every write and throws the first failure, if any. */
   async finish(): Promise<void> {
     await this.ended();
     if (this.#failure !== undefined) throw this.#failure;
   }
 
-  /** Waits for every write, whatever becomes of it. */
+  /** Waits for every write, ignoring failures. */
   async ended(): Promise<void> {
     await Promise.all(this.#underWay.values());
   }

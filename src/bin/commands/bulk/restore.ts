@@ -35,21 +35,26 @@ interface RestoreOptions extends ClusterOptions {
   readonly replicas?: number;
   readonly policy?: Policy;
   readonly id?: string;
-  /** Bytes a second. */
+  /** Read rate limit in bytes per second. */
   readonly rate?: number;
 }
 
 const WHAT = `
-Writes the data of a new cluster, of any size, before it is started for the first time: values, versions, expiry and
-users. On several machines: the same backup and cluster file on each, and --id for its node.`;
+Creates the data folders of a new cluster of any size, with the backup's values,
+versions, TTLs and users. Run it before the cluster's first start. For several
+machines, run it on each one with the same backup and cluster file, and --id.`;
 
 export function setup(command: Command): void {
-  addCluster(command.argument('<folder>', 'with a backup; "-": standard input, as "backup -" writes it'))
-    .option('--nodes <number>', 'nodes of a cluster that has no file yet (default: 3)', wholeNumber(1, NODES_MAX))
-    .option('--replicas <number>', 'home replicas of each key (default: 3)', wholeNumber(1, REPLICAS_MAX))
+  addCluster(command.argument('<folder>', 'backup folder, or "-" to read the output of "backup -" from standard input'))
+    .option(
+      '--nodes <number>',
+      'number of nodes, if there is no cluster file yet (default: 3)',
+      wholeNumber(1, NODES_MAX),
+    )
+    .option('--replicas <number>', 'replicas per key (default: 3)', wholeNumber(1, REPLICAS_MAX))
     .option('--policy <policy>', 'PC/EC, PC/EL, PA/EC or PA/EL (default: PC/EC)', parsePolicy)
-    .option('--id <node>', 'only this node, where each has a machine of its own')
-    .option('--rate <bytes>', 'read at most so much a second, such as 10M', parseBytes)
+    .option('--id <node>', 'restore only this node of a multi-machine cluster')
+    .option('--rate <bytes>', 'maximum bytes read per second, such as 10M', parseBytes)
     .addHelpText('after', WHAT)
     .addHelpText(
       'after',
@@ -88,7 +93,7 @@ async function restore(from: string, options: RestoreOptions, output: Output): P
   warnOfMissing(manifest, output);
 }
 
-/** The cluster that `up` would start with these options, or the one of which `--id` is a node. */
+/** Returns the restore target: the existing cluster file, or the cluster that `up` would create. */
 async function clusterFor(options: RestoreOptions): Promise<{ cluster: ClusterFile; isNew: boolean }> {
   const file = clusterPath(options.cluster ?? FOLDER_DEFAULT);
   const existing = await readClusterFile(file);
@@ -100,7 +105,7 @@ async function clusterFor(options: RestoreOptions): Promise<{ cluster: ClusterFi
   }
   if (existing !== undefined && !isLocal(existing.topology)) {
     const [first] = existing.topology.nodes;
-    const message = `Cluster ${existing.topology.name} spans several machines. Restore each node on its own one: --id ${first!.id}`;
+    const message = `Cluster ${existing.topology.name} spans several machines. Restore each node on its own machine: --id ${first!.id}`;
     throw invalidArgument(message);
   }
   const { topology } = await planCluster(file, options);
@@ -108,18 +113,18 @@ async function clusterFor(options: RestoreOptions): Promise<{ cluster: ClusterFi
 }
 
 /**
- * Sessions and running clients of the cluster that was backed up know it by its name: they may have seen more than came
- * back, and are told by another name that this is not it.
+ * Throws if the new cluster has the source cluster's name. Clients and sessions may have seen writes newer than the
+ * backup, and the name is how they detect that this is a different cluster.
  */
 function refuseSameName(manifest: Manifest, { file, topology }: ClusterFile): void {
   if (manifest.cluster !== topology.name) return;
   const message =
-    `The backup is of a cluster ${manifest.cluster}, and the new one has the same name. Sessions that have seen what came ` +
-    `after the backup would take it for the old one. Nothing was changed. Change "name" in ${file}.`;
+    `The new cluster has the same name as the backed-up cluster, ${manifest.cluster}. Sessions that saw newer writes ` +
+    `would mistake it for the original. Nothing was changed. Change "name" in ${file}.`;
   throw invalidArgument(message);
 }
 
-/** Fills the data folders of the new nodes. All of it appears at the end, or nothing does. */
+/** Restores into temporary folders, and renames them into place only after the entire backup has been read. */
 async function fill(
   cluster: ClusterFile,
   wanted: readonly NodeTopology[],
@@ -130,7 +135,7 @@ async function fill(
   const ring = new Ring({ nodes: cluster.topology.nodes.map(({ id }) => id), replicas: cluster.topology.replicas });
   const nodes: RestoredNode[] = [];
   try {
-    // LevelDB's files are for nobody else to read.
+    // Make LevelDB's files readable by their owner only.
     process.umask(0o077);
     for (const node of wanted) nodes.push(await RestoredNode.begin(cluster, node));
     if (from !== '-') refuseSameName(await manifestThere(from), cluster);
@@ -141,7 +146,7 @@ async function fill(
     });
     refuseSameName(manifest, cluster);
     if (problems.length > 0)
-      throw new Error(`The backup is not whole, and nothing was restored: ${problems.join('; ')}`);
+      throw new Error(`The backup is damaged or incomplete, and nothing was restored: ${problems.join('; ')}`);
     const notes = memoryOf(manifest, cluster, ring);
     for (const node of nodes) {
       await node.write({ records: [], notes: notes(node.id) });
@@ -156,10 +161,7 @@ async function fill(
   }
 }
 
-/**
- * Writes each record as it was settled, at every one of its new home replicas, and beside it what a node notes of a new
- * key: where it stands in its Merkle trees.
- */
+/** Writes each record to its replicas in the new cluster, together with the key's Merkle tree index entry. */
 async function write(entries: readonly BackupEntry[], nodes: readonly RestoredNode[], ring: Ring): Promise<void> {
   const records = entries.map(({ key, record }) => ({ key, record: decodeRecord(record) }));
   const users = records.find(({ key }) => key === USERS_KEY)?.record.state?.value;
@@ -177,9 +179,9 @@ async function write(entries: readonly BackupEntry[], nodes: readonly RestoredNo
 }
 
 /**
- * What each node remembers besides. The floor: of keys that have no record everything may have been forgotten that was
- * minted before the end of the backup (PROTOCOL.md rule 17). The seats name the log of every node (rule 18): one whose
- * machine was left out has another one, and learns from the others before it votes.
+ * Builds each restored node's initial metadata. The ballot floor covers all ballots issued before the backup ended,
+ * because tombstones may have been purged (docs/protocol.md rule 17). The membership configuration records every node's
+ * WAL ID (rule 18), so a node that was not restored sees a mismatch and catches up before it votes.
  */
 function memoryOf(manifest: Manifest, { topology }: ClusterFile, ring: Ring): (id: string) => NoteChange[] {
   const time = manifest.clock + CLOCK_BOUND_MS * 1_000;

@@ -1,3 +1,4 @@
+/** `fulcrum add`: adds a node and waits for the rebalance. */
 import type { Command } from 'commander';
 import { readChaosFile } from '../../../../chaos/chaos-file.js';
 import { Network } from '../../../../chaos/network.js';
@@ -18,10 +19,11 @@ import type { Output } from '../../terminal/output.js';
 import { memberTable } from './members.js';
 
 const LATER = `
-Ctrl-C ends the waiting, not the change: the same command with the name of the node follows it again.`;
+Rebalancing continues if you press Ctrl-C. To see its progress again, repeat the
+command with the node's ID.`;
 
 export function setup(command: Command): void {
-  addCluster(command.argument('[node]', 'its name (default: the next number)'))
+  addCluster(command.argument('[node]', 'ID of the new node (default: the next in sequence, such as n4)'))
     .addHelpText('after', LATER)
     .addHelpText('after', example('add', 'add n4 --json'))
     .action(perform(add));
@@ -31,9 +33,9 @@ async function add(id: string | undefined, options: ClusterOptions, output: Outp
   const before = await locateCluster(options);
   const node = isLocal(before.topology) ? await started(before, id) : startedElsewhere(before, id);
   const change = { kind: 'add', node: node.id, at: memberAddress(node) } as const;
-  // The node belongs to the cluster of the file, whichever one FULCRUM_URL names.
+  // Pass the cluster file explicitly, because FULCRUM_URL may point at a different cluster.
   const members = await changeMembers(`add ${node.id}`, change, { ...options, cluster: before.file });
-  output.result({ node: node.id, ...members }, `${node.id} keeps keys now`, ...memberTable(members, output));
+  output.result({ node: node.id, ...members }, `${node.id} joined the cluster`, ...memberTable(members, output));
 }
 
 async function started(before: ClusterFile, id: string | undefined): Promise<NodeTopology> {
@@ -42,19 +44,19 @@ async function started(before: ClusterFile, id: string | undefined): Promise<Nod
   return node;
 }
 
-/** Throws INVALID_ARGUMENT, unless the cluster file names it. */
+/** Returns a remote node's entry in the cluster file. Throws INVALID_ARGUMENT if there is none. */
 function startedElsewhere({ file, topology }: ClusterFile, id: string | undefined): NodeTopology {
   const known = topology.nodes.find((node) => node.id === id);
   if (known !== undefined) return known;
   const name = id ?? nextId(topology);
   const [{ address } = { address: 'HOST:PORT' }] = topology.nodes;
   throw invalidArgument(
-    `Cluster ${topology.name} spans several machines. Start the node on its own: ` +
-      `npx fulcrum node --join ${address} --id ${name}. Or name it in ${file}, start it with that, and ask again.`,
+    `Cluster ${topology.name} spans several machines. On the new machine, run: ` +
+      `npx fulcrum node --join ${address} --id ${name}. Or add the node to ${file}, start it and repeat this command.`,
   );
 }
 
-/** The node that the cluster file names already, or has from now on. */
+/** Returns the node's entry in the cluster file, adding one if necessary. */
 async function planned(
   { file, topology }: ClusterFile,
   id: string | undefined,

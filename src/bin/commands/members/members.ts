@@ -8,19 +8,19 @@ import type { Output, Style } from '../../terminal/output.js';
 import { textTable } from '../../terminal/text-table.js';
 
 interface MembersOptions extends NodesOptions {
-  /** true: only asked what it would cost. */
+  /** Comma-separated node IDs, or `true` for a dry run. */
   readonly acceptLoss?: string | true;
 }
 
 const LOSS = `
-Where most copies of some keys are on disks that are lost, --accept-loss tells what it would cost to go on without them. With the
-names of their nodes it is done.`;
+Use --accept-loss only if a majority of some keys' replicas are permanently lost.
+Run it without node IDs first to see which data you would lose.`;
 
 export function setup(command: Command): void {
   addNodes(command)
     .option(
       '--accept-loss [nodes]',
-      'what these nodes remembered is gone for good; without names: what that would cost',
+      "declare these nodes' data permanently lost (may lose acknowledged writes); omit the IDs for a dry run",
     )
     .addHelpText('after', LOSS)
     .addHelpText('after', example('members', 'members --accept-loss', 'members --accept-loss n2,n3'))
@@ -36,11 +36,11 @@ async function members({ acceptLoss, ...options }: MembersOptions, output: Outpu
 
 async function accept(lost: readonly string[], options: NodesOptions, output: Output): Promise<void> {
   const known = await withAdmin(options, (admin) => admin.changeMembers({ kind: 'accept-loss', lost }));
-  const said = `The loss of ${lost.join(', ')} is accepted: keys go on with what the others have`;
+  const said = `The loss of ${lost.join(', ')} is accepted: the cluster continues with the remaining nodes' data`;
   output.result({ accepted: true, lost, ...known }, said, ...memberTable(known, output));
 }
 
-/** What is told after every change, too. */
+/** Formats the membership table, with the status of any rebalance or rolling upgrade. */
 export function memberTable({ nodes, replicas, wanted, wireVersion }: Members, { style }: Output): string[] {
   const rows = nodes.map((node) => [
     node.id,
@@ -50,7 +50,7 @@ export function memberTable({ nodes, replicas, wanted, wireVersion }: Members, {
     releaseCell(node),
     node.reason,
   ]);
-  const going = wanted === null ? [] : [`on the way to ${wanted.nodes.join(', ')}, ${replicasOf(wanted.replicas)}`];
+  const going = wanted === null ? [] : [`rebalancing to ${wanted.nodes.join(', ')}, ${replicasOf(wanted.replicas)}`];
   const highest = Math.max(...nodes.map((node) => node.wireVersion));
   const held =
     highest === wireVersion ? [] : [`wire version ${wireVersion} is used until every node speaks ${highest}`];

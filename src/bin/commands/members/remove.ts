@@ -1,3 +1,4 @@
+/** `fulcrum remove`: decommissions a node and waits for the rebalance. */
 import type { Command } from 'commander';
 import { addNodes, type NodesOptions } from '../../arguments.js';
 import { withAdmin } from '../../cluster/connected.js';
@@ -7,11 +8,12 @@ import type { Output } from '../../terminal/output.js';
 import { memberTable } from './members.js';
 
 const LATER = `
-Its keys move to the others first; then it ends by itself, and its folder stays. A node that is dead for good can be removed
-as well. Ctrl-C ends the waiting, not the change: the same command follows it again.`;
+The node exits once its keys have moved; its data folder is kept. You can also
+remove a node that is permanently down. Rebalancing continues if you press
+Ctrl-C; repeat the command to see its progress.`;
 
 export function setup(command: Command): void {
-  addNodes(command.argument('<node>', 'its name, such as n4'))
+  addNodes(command.argument('<node>', 'node ID, such as n4'))
     .addHelpText('after', LATER)
     .addHelpText('after', example('remove n4', 'remove n4 --json'))
     .action(perform(remove));
@@ -21,11 +23,11 @@ async function remove(id: string, options: NodesOptions, output: Output): Promis
   const change = { kind: 'remove', node: id } as const;
   const before = await withAdmin(options, (admin) => admin.members());
   if (before.nodes.every((node) => node.id !== id)) {
-    // The node may have left while nobody waited.
+    // An interrupted `remove` may have completed without updating the cluster file.
     await recordChange(change, before, options);
     output.result({ node: id, ...before }, `There is no ${id} in the cluster`, ...memberTable(before, output));
     return;
   }
   const members = await changeMembers(`remove ${id}`, change, options);
-  output.result({ node: id, ...members }, `${id} keeps no keys any more`, ...memberTable(members, output));
+  output.result({ node: id, ...members }, `${id} was removed from the cluster`, ...memberTable(members, output));
 }

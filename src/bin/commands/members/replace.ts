@@ -10,9 +10,11 @@ import type { Output } from '../../terminal/output.js';
 import { startProgress } from '../../terminal/progress.js';
 
 const LATER = `
-The node is ended, and started again with an empty folder under its name: it learns from the others what it has to know, and
-then takes part again. What was in its folder lies beside it. On a machine of its own, start the node with an empty folder.
-Refused where some keys have no majority without the node. Ctrl-C ends the waiting: the same command follows it again.`;
+Kills the node, renames its data folder and restarts it empty. The node recovers
+its data from the other replicas before it votes again. The command is refused
+if some keys would have no majority without the node. Recovery continues if you
+press Ctrl-C; repeat the command to see its progress.
+For a node on another machine, start it there with an empty data folder.`;
 
 export function setup(command: Command): void {
   addNode(command).addHelpText('after', LATER).addHelpText('after', example('replace n3')).action(perform(replace));
@@ -20,14 +22,14 @@ export function setup(command: Command): void {
 
 async function replace(id: string, options: ClusterOptions, output: Output): Promise<void> {
   const { cluster, node, run } = await findNode(id, options);
-  // The node belongs to the cluster of the file, whichever one FULCRUM_URL names.
+  // Pass the cluster file explicitly, because FULCRUM_URL may point at a different cluster.
   const { nodes } = await withAdmin({ cluster: cluster.file }, async (admin) => {
     await admin.checkReplaceable(id);
     return admin.members();
   });
   const isLearning = nodes.find((one) => one.id === id)?.state === 'learning';
   let aside: string | null = null;
-  if (isLearning) output.note(`${id} learns already, and goes on with that`);
+  if (isLearning) output.note(`${id} is already recovering its data; waiting for it to finish`);
   else {
     if (run !== undefined) await endNow(run);
     aside = await putAside(folderOf(cluster, node));
@@ -38,12 +40,12 @@ async function replace(id: string, options: ClusterOptions, output: Output): Pro
   const pid = await awaitNode(cluster, node, 'ready', onLearnt).finally(() => progress.stop());
   output.result(
     { node: id, pid, aside },
-    `${id} has learnt from the others what it has to know, and takes part again (pid ${pid})`,
-    ...(aside === null ? [] : [`Its folder before is ${aside}`]),
+    `${id} recovered its data from the other replicas and is voting again (pid ${pid})`,
+    ...(aside === null ? [] : [`Its old data folder was moved to ${aside}`]),
   );
 }
 
-/** Resolves with where the folder is now; null: there was none. Throws where it cannot be moved, as a mount point cannot. */
+/** Renames the folder and returns its new path, or null if it did not exist. Fails for a mount point. */
 async function putAside(folder: string): Promise<string | null> {
   const aside = `${folder}.before-${new Date().toISOString().replaceAll(/[:.]/g, '-')}`;
   try {
@@ -52,7 +54,7 @@ async function putAside(folder: string): Promise<string | null> {
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
     if (code === 'ENOENT') return null;
-    const message = `${folder} cannot be put aside (${code}). Its node is down, with the data it had: empty the folder, and restart it.`;
+    const message = `${folder} cannot be renamed (${code}). The node is stopped and its data is unchanged. Empty the folder and restart the node.`;
     throw new Error(message, { cause });
   }
 }

@@ -7,7 +7,7 @@ import type { Output } from '../../terminal/output.js';
 import { memberTable } from './members.js';
 
 export function setup(command: Command): void {
-  addNodes(command.argument('<number>', 'how many nodes keep each key', wholeNumber(1, REPLICAS_MAX)))
+  addNodes(command.argument('<number>', 'new number of replicas per key', wholeNumber(1, REPLICAS_MAX)))
     .addHelpText('after', example('replicas 5', 'replicas 3 --json'))
     .action(perform(changeReplicas));
 }
