@@ -27,15 +27,17 @@ async function runtimeExports(release: Release): Promise<string[]> {
 /** Reads only the first column of `--help`, without the names of placeholders. */
 async function commandsAndFlags(release: Release, path: readonly string[]): Promise<string[]> {
   const { stdout } = await release.run(...path, '--help');
-  const terms = (heading: string): string[] => {
-    const section = stdout.split('\n\n').find((text) => text.startsWith(`${heading}:\n`)) ?? '';
-    return section.match(/(?<=^ {2})\S+( \S+)*/gm) ?? [];
+  const terms = (heading: RegExp): string[] => {
+    const sections = stdout.split('\n\n').filter((text) => heading.test(text));
+    return sections.join('\n').match(/(?<=^ {2})\S+( \S+)*/gm) ?? [];
   };
   const command = ['fulcrum', ...path].join(' ');
-  const lines = terms('Options').flatMap((term) =>
+  const lines = terms(/^Options:\n/).flatMap((term) =>
     term.match(/(?<=^|, )-[\w-]+/g)!.map((flag) => `${command} ${flag}${/[<[]/.test(term) ? ' VALUE' : ''}`),
   );
-  for (const name of terms('Commands').map((term) => term.split(/[ |]/)[0]!)) {
+  // The top-level help groups its commands under task headings.
+  const commandHeading = path.length === 0 ? /^(?!Options|Exit codes).+:\n/ : /^Commands:\n/;
+  for (const name of terms(commandHeading).map((term) => term.split(/[ |]/)[0]!)) {
     if (name !== 'help') lines.push(...(await commandsAndFlags(release, [...path, name])));
   }
   return lines;

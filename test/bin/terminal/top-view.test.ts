@@ -21,7 +21,7 @@ test('top shows the policy, nodes, hints, traffic and level comparison', (t) => 
   t.regex(text, /n1 +127\.0\.0\.1:7401 +ready +1 s +3 +7 +n2 50\.0 % +5\n/);
   t.regex(text, /hints {2}n1 for n3: 7 \(700 B\)/);
   t.regex(text, /QUORUM +reads +0 .* UNAVAILABLE 1\n/);
-  t.regex(text, /What every level would have given {2}1\.00 % of the requests of the last 30 s: 1 reads, 1 writes/);
+  t.regex(text, /Comparison of consistency levels {2}1\.00 % of the requests of the last 30 s: 1 reads, 1 writes/);
   t.regex(text, /ONE +1\.\d\d ms \/ 1\.\d\d ms +0 % +100 % +2\.0 +30 \(max 30\)/);
   t.regex(text, /ALL +- +100 % +- /);
   t.regex(text, /ONE at n1 +5\.\d\d ms/);

@@ -123,7 +123,7 @@ test('a backup taken under load with a node down restores identical records into
   await session.put('key/8', 'after the backup');
   await client.close();
 
-  t.regex((await run('restore', 'b', '--cluster', cluster.file)).err, /has data already/);
+  t.regex((await run('restore', 'b', '--cluster', cluster.file)).err, /already has data/);
   for (const nodes of ['5', '1']) {
     const file = join(folder, nodes, 'cluster.json');
     await saidBy(t, run('restore', 'b', '--cluster', nodes, '--nodes', nodes, '--json'));

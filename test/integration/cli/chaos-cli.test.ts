@@ -62,10 +62,10 @@ test.serial('a network fault on a cluster without proxies fails and suggests up 
   await fulcrum('up', '--detach', '--nodes', '2', ...(await ownPorts()));
   const { code, err } = await fulcrum('chaos', 'partition', 'n1 | n2');
   t.is(code, 3);
-  t.regex(err, /links of cluster .* run directly.*npx fulcrum down && npx fulcrum up --chaos/);
+  t.regex(err, /Cluster .* runs without proxies.*npx fulcrum down && npx fulcrum up --chaos/);
   const { out } = await fulcrum('chaos', 'latency', 'n1', 'n2', '10ms', '--json');
   t.is((JSON.parse(out) as { error: { code: string } }).error.code, 'UNAVAILABLE');
-  t.regex((await fulcrum('up', '--chaos', '--detach')).err, /runs already, without proxies/);
+  t.regex((await fulcrum('up', '--chaos', '--detach')).err, /is already running without proxies/);
   t.is((await fulcrum('chaos', 'pause', 'n2')).code, 0);
   t.is((await fulcrum('chaos', 'heal')).code, 0);
   t.is((JSON.parse((await fulcrum('chaos', 'status', '--json')).out) as Status).toxiproxy, null);

@@ -103,7 +103,7 @@ test('check exits with 2 and explains why a file is not a history', async (t) =>
   t.is((await empty.check()).code, 2);
   const missing = await cliIn(empty.folder)('check', 'nowhere');
   t.is(missing.code, 2);
-  t.regex(missing.err, /nowhere cannot be judged: ENOENT/);
+  t.regex(missing.err, /nowhere cannot be checked: ENOENT/);
 });
 
 test('check exits with 2 for an oversized line in a file or on standard input', async (t) => {

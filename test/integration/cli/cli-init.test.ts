@@ -26,11 +26,11 @@ test('init writes a cluster file, prints the next steps and never overwrites a f
   const text = await readFile(join(folder, 'cluster.json'), 'utf8');
   const again = await run('init', 'db1', '--json');
   t.is(again.code, 2);
-  t.regex(again.out, /cluster\.json is there already/);
+  t.regex(again.out, /cluster\.json already exists/);
   t.is(await readFile(join(folder, 'cluster.json'), 'utf8'), text);
   const wrong = await run('init', 'http://db1', '--file', 'other.json');
   t.is(wrong.code, 2);
-  t.regex(wrong.err, /"http:\/\/db1" is no host/);
+  t.regex(wrong.err, /"http:\/\/db1" is not a valid host/);
 });
 
 test('up starts a local cluster from a file written by init', async (t) => {

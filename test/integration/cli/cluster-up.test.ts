@@ -127,7 +127,7 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     const { code, err } = await up.finished;
     t.is(code, 0);
     t.regex(err, /Stopping n1, n2/);
-    t.regex(err, /Stopped\. The data stays/);
+    t.regex(err, /Stopped\. The data is kept/);
     t.true(allGone(report));
     for (const { id } of report.nodes) {
       t.regex(await readFile(join(folder, '.fulcrum', id, 'node.log'), 'utf8'), /The node has stopped/);
@@ -161,7 +161,7 @@ test.serial('a foreground up reports a dead node, restarts it on request and exi
   const { up, report } = await upInForeground(t, folder);
   await fulcrum('kill', 'n2');
   await up.says(
-    /n2 \(pid \d+\) was ended by SIGKILL; the others go on\.\nThe end of its log:\n.*npx fulcrum restart n2/s,
+    /n2 \(pid \d+\) was terminated by SIGKILL; the other nodes keep running\.\nThe end of its log:\n.*npx fulcrum restart n2/s,
   );
   t.is((await fulcrum('put', 'key', 'value')).code, 0);
   const restarted = JSON.parse((await fulcrum('restart', 'n2', '--json')).out) as { pid: number };

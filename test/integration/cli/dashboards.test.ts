@@ -58,7 +58,7 @@ test('every metric and label that the dashboard and the alerts name is exported 
   }
 });
 
-test('every dashboard panel has a query, a label and a unique ID', async (t) => {
+test('every dashboard panel has a query, a description and a unique ID', async (t) => {
   const { panels } = JSON.parse(await read('grafana.json')) as { panels: readonly Panel[] };
   t.is(new Set(panels.map(({ id }) => id)).size, panels.length);
   for (const { type, title, description, targets } of panels.filter((panel) => panel.type !== 'row')) {

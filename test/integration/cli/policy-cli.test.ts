@@ -38,7 +38,7 @@ test.serial('policy shows and changes the policy, which survives a restart and i
   t.is((await fulcrum('down')).code, 0);
   t.like(documentOf(await fulcrum('up', '--detach', '--json')), { policy: 'PA/EL' });
   const stronger = await fulcrum('policy', 'PC/EC');
-  t.regex(stronger.out, /The policy is PC\/EC now, after PA\/EL/);
+  t.regex(stronger.out, /The policy changed from PA\/EL to PC\/EC/);
   t.like((documentOf(await fulcrum('put', 'another', 'value', '--json')) as Stored).receipt, {
     policy: 'PC/EC',
     guarantee: 'linearizable',

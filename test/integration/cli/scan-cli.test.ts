@@ -34,10 +34,10 @@ test.serial('scan prints lines that import reads and resumes from its cursor', a
   t.is(first.code, 0, first.err);
   t.is(first.out.split('\n')[0], '{"key":"user/00","value":{"n":0}}');
   t.is(first.out.trimEnd().split('\n').length, 5);
-  const cursor = /5 items at QUORUM; go on with --cursor (\S+)/.exec(first.err)![1]!;
+  const cursor = /5 items at QUORUM; continue with --cursor (\S+)/.exec(first.err)![1]!;
   const second = await fulcrum('scan', '--prefix', 'user/', '--cursor', cursor, ...nodes);
   t.is(second.out.trimEnd().split('\n').length, 7);
-  t.regex(second.err, /7 items at QUORUM, and nothing follows/);
+  t.regex(second.err, /7 items at QUORUM; end of scan/);
 
   const json = await fulcrum(
     'scan',

@@ -104,11 +104,11 @@ test('the command says what it balances, what happens to nodes, and at its end w
   t.is(code, 0, err);
   t.is(await caller.over, 'ECONNRESET', 'the drain is over');
   t.regex(out, new RegExp(`${addresses[0]} +1 +0 +0 +5 B +5 B\n`));
-  t.regex(out, /1 connection, 5 B from clients, 5 B to clients; tried again elsewhere 0, refused 0/);
+  t.regex(out, /1 connection, 5 B from clients, 5 B to clients; retried on another node 0, refused 0/);
 });
 
 test('wrong usage is refused before anything listens', async (t) => {
   const twice = await startBalance(t, '--nodes', 'a:1,a:1').finished;
   t.is(twice.code, 2);
-  t.regex(twice.err, /INVALID_ARGUMENT: --nodes names an address twice/);
+  t.regex(twice.err, /INVALID_ARGUMENT: --nodes contains the same address twice/);
 });

@@ -22,7 +22,7 @@ test('what would listen beyond this machine without TLS does not start, unless i
       const cli = new RunningCli('.', [...args, '--host', host, '--insecure']);
       t.teardown(() => void cli.child.kill('SIGKILL'));
       if (host === ANYWHERE)
-        await cli.says(/warning The (gateway|balancer|Redis door) listens beyond this machine.*without TLS/);
+        await cli.says(/warning The (gateway|balancer|Redis endpoint) listens beyond this machine.*without TLS/);
       else await cli.says(/127\.0\.0\.1:\d+/);
       cli.child.kill('SIGTERM');
       t.is((await cli.finished).err.includes('without TLS'), host === ANYWHERE, `${command} at ${host}`);

@@ -137,7 +137,7 @@ test.serial('the command works by addresses with certificates, from options or f
   t.is((await cli(['get', 'named', ...nodes], env)).out, 'hello');
   const half = await cli(['get', 'named', ...nodes, '--tls-ca', ca]);
   t.is(half.code, 2);
-  t.regex(half.err, /--tls-cert and --tls-key is missing/);
+  t.regex(half.err, /--tls-cert and --tls-key are missing/);
   const none = await cli(['get', 'named', ...nodes]);
   t.is(none.code, 3);
   t.regex(none.err, /no certificate is shown/);

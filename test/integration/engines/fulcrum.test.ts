@@ -19,5 +19,5 @@ test.serial('Fulcrum: a cluster is not copied onto itself', async (t) => {
   const args = ['copy', '--nodes', addresses.join(','), '--to', `fulcrum://${addresses[0]}`];
   const { code, err } = await new RunningCli(await workFolder(t), args).finished;
   t.is(code, 2, err);
-  t.regex(err, /--to names the cluster that is copied/);
+  t.regex(err, /--to points at the source cluster/);
 });

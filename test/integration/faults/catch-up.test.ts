@@ -44,7 +44,7 @@ test.serial('a node that was down catches up while it serves, and status shows h
     nodes.some(({ repair }) => repair !== undefined && repair.mended > 0),
     out,
   );
-  t.regex((await cliIn('.')('status', '--cluster', cluster.file)).out, /\d+ keys mended/);
+  t.regex((await cliIn('.')('status', '--cluster', cluster.file)).out, /\d+ keys repaired/);
 
   await until(async () => {
     const entries = await one.getMany(keys, { level: 'ONE', timeoutMs: 30_000 });

@@ -40,7 +40,7 @@ test.serial('members cannot be exchanged under the data, nor by a node that come
   stale.stderr.setEncoding('utf8').on('data', (text: string) => (said += text));
   const [code] = (await once(stale, 'close')) as [number];
   t.is(code, 11, said);
-  t.regex(said, /belongs to a cluster with a node n3, which the cluster file does not name. Nothing was changed/);
+  t.regex(said, /belongs to a cluster with a node n3, which is missing from the cluster file. Nothing was changed/);
   await cluster.restart('n2');
   t.is((await client.put('all', 'are back', { level: 'ALL' })).receipt.acks, 3);
 });

@@ -24,7 +24,7 @@ test('a node is added, another removed, a lost one replaced, and the cluster sta
 
   t.like(documentOf(await done('add', '--json')), { node: 'n4', replicas: 3, wanted: null });
   t.deepEqual(await members(), ['n1 voting', 'n2 voting', 'n3 voting', 'n4 voting']);
-  t.regex((await done('remove', 'n1')).out, /n1 keeps no keys any more/);
+  t.regex((await done('remove', 'n1')).out, /n1 was removed from the cluster/);
   t.deepEqual(await members(), ['n2 voting', 'n3 voting', 'n4 voting']);
   await isKept();
 
@@ -35,7 +35,7 @@ test('a node is added, another removed, a lost one replaced, and the cluster sta
   t.regex((await done('remove', 'n9')).out, /There is no n9 in the cluster/);
 
   await done('kill', 'n3');
-  t.regex((await done('replace', 'n3')).out, /n3 has learnt from the others/);
+  t.regex((await done('replace', 'n3')).out, /n3 recovered its data from the other replicas/);
   t.deepEqual(await members(), ['n2 voting', 'n3 voting', 'n4 voting']);
   await isKept();
 

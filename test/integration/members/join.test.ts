@@ -17,7 +17,7 @@ test('a node joins a running cluster, gets its keys, comes back by the same comm
   const command = ['node', '--join', cluster.addresses[0]!, '--id', 'n4', '--json'];
   const missing = await new RunningCli(folder, command).finished;
   t.is(missing.code, 2);
-  t.regex(missing.out, /copy cluster.secret of another node into/);
+  t.regex(missing.out, /copy cluster.secret from another node into/);
 
   await copyFile(join(dirname(cluster.file), SECRET_FILE), join(folder, SECRET_FILE));
   const first = new RunningCli(folder, command);

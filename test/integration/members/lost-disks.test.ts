@@ -37,8 +37,8 @@ test('with two of three disks wiped, keys stand still until the loss is accepted
   t.is((await refusal(client.get('key/7', { timeoutMs: 1_000 }))).code, 'UNAVAILABLE');
 
   const cost = await members('--accept-loss');
-  t.regex(cost.out, /100 % of the keys stand still: n2, n3 do not take part/);
-  t.regex(cost.out, /To accept that: npx fulcrum members --accept-loss n2,n3/);
+  t.regex(cost.out, /100 % of the keys are unavailable: n2, n3 are not voting/);
+  t.regex(cost.out, /To accept the loss: npx fulcrum members --accept-loss n2,n3/);
   t.deepEqual(JSON.parse((await members('--accept-loss', '--json')).out), {
     accepted: false,
     lost: LOST,
@@ -51,7 +51,7 @@ test('with two of three disks wiped, keys stand still until the loss is accepted
 
   const accepted = await members('--accept-loss', LOST.join());
   t.is(accepted.code, 0, accepted.err);
-  t.regex(accepted.out, /The loss of n2, n3 is accepted: keys go on with what the others have/);
+  t.regex(accepted.out, /The loss of n2, n3 is accepted: the cluster continues with the remaining nodes' data/);
   await areBack;
   for (const { key, value } of entries) t.is((await untilAnswered(() => client.get(key))).value, value, key);
   t.is((await client.put('after', 1, { level: 'ALL' })).receipt.acks, 3);

@@ -47,7 +47,7 @@ test.serial('asked for while the node learns, replace follows that, and does not
   await until(async () => (await admin.members()).nodes[2]!.learnt === 0.5);
 
   const asking = new RunningCli(await workFolder(t), ['replace', 'n3', '--cluster', cluster.file, '--json']);
-  await asking.says(/n3 learns already/);
+  await asking.says(/n3 is already recovering/);
   await cluster.heal();
   t.deepEqual(JSON.parse((await asking.finished).out), { node: 'n3', pid: cluster.nodes[2]!.pid, aside: null });
   t.is((await untilAnswered(() => client.get('kept', { level: 'ALL' }))).value, 1);

@@ -20,7 +20,7 @@ test('one command makes all certificates of a cluster, which a renewal exchanges
   const created = await run('certs', 'create', '--for', ADDRESSES.join(','), '--days', '10', ...at);
   t.is(created.code, 0, created.err);
   t.is((await run('certs', 'client', 'ada', ...at)).code, 0);
-  t.regex((await run('certs', 'client', 'ada', ...at)).err, /"ada" has a certificate already/);
+  t.regex((await run('certs', 'client', 'ada', ...at)).err, /"ada" already has a certificate/);
   const certs = (name: string): string => join(folder, 'certs', name);
   t.is((await stat(certs('n1.key'))).mode & 0o077, 0);
 

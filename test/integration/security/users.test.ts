@@ -169,7 +169,7 @@ test('a user that was removed, or has another token, is out at every node, with 
   t.true(tookMs < IN_FORCE_MS);
 
   const again = await clientWith(t, cluster.addresses, second);
-  t.regex((await run('user', 'remove', 'ada', ...at)).out, /no users left, and root alone.*fulcrum user open/);
+  t.regex((await run('user', 'remove', 'ada', ...at)).out, /no users left, so only root.*fulcrum user open/);
   await until(async () => !(await isServed(again, 'shop/1')));
   const logs = await logsOf(cluster);
   t.regex(logs, /"audit":"ChangeUser","by":"root".*"name":"ada"/);
@@ -177,7 +177,7 @@ test('a user that was removed, or has another token, is out at every node, with 
   await cluster.restart('n1');
   const stranger = connect({ nodes: [cluster.nodes[0]!.address], discover: false });
   t.is((await refused(t, stranger)).code, 'UNAUTHENTICATED', 'it stays closed when the last user is gone');
-  t.regex((await run('user', 'open', ...at)).out, /Whoever reaches a node may do everything/);
+  t.regex((await run('user', 'open', ...at)).out, /Anyone who can reach a node has full access/);
   await clientWith(t, cluster.addresses);
 });
 
