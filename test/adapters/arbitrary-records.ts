@@ -96,7 +96,7 @@ export const mutations: fc.Arbitrary<Mutation> = fc.oneof(
   fc.record({ kind: fc.constant('remove' as const), at: position, count: fc.integer({ min: 1, max: 9 }) }),
 );
 
-/** A damaged copy, never the same bytes. */
+/** Returns a corrupted copy that always differs from the input. */
 export function mutationOf(bytes: Uint8Array, mutation: Mutation): Uint8Array {
   const at = mutation.at % bytes.length;
   switch (mutation.kind) {

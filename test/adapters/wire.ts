@@ -1,4 +1,4 @@
-/** A gRPC server over a store in memory that is no cluster, and clients of it: for tests of the wire alone. */
+/** Helpers for transport tests: a gRPC server backed by an in-memory fake, and clients for it. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   Client,
@@ -52,11 +52,11 @@ interface Stored {
   readonly accepted: Ballot;
 }
 
-/** Answers at once, and says what it was asked. */
+/** A key-value fake that replies synchronously and records its requests. */
 export class FakeKv implements Kv {
   readonly asked: Request[] = [];
   readonly stored = new Map<string, Stored>();
-  /** Given instead of the true answer. */
+  /** If set, returned instead of the real reply. */
   override: Reply | undefined;
 
   execute(request: Request, done: (reply: Reply) => void): void {
@@ -169,16 +169,16 @@ export async function startWire(given: Partial<GrpcServerOptions> = {}): Promise
   return { server, kv, admin, log };
 }
 
-/** Resolves once it holds; fails after ten seconds. */
+/** Waits until the condition is true. Fails after ten seconds. */
 export async function until(holds: () => boolean, what: string): Promise<void> {
   const deadline = performance.now() + 10_000;
   while (!holds()) {
-    if (performance.now() > deadline) throw new Error(`waited in vain until ${what}`);
+    if (performance.now() > deadline) throw new Error(`timed out waiting until ${what}`);
     await sleep(2);
   }
 }
 
-/** A pipe and what has come back on it. */
+/** An SDK connection that records everything it receives. */
 export class TestPipe {
   readonly pipe: Pipe;
   readonly replies = new Map<number, Reply>();
@@ -225,7 +225,7 @@ export function get(key: string): Request {
   return { kind: 'get', key, level: 'QUORUM', allowStale: false, timeoutMs: 10_000 };
 }
 
-/** A client that knows nothing of ours: bytes out, bytes in. */
+/** A gRPC client that sends and receives raw bytes. */
 export class RawClient {
   readonly client: Client;
 
@@ -254,7 +254,7 @@ export class RawClient {
   }
 }
 
-/** With what status the server ended a stream. */
+/** Resolves with the stream's final status. */
 export function ending(call: ClientDuplexStream<Buffer, Buffer>): Promise<StatusObject> {
   return new Promise((resolve) => {
     call.on('status', resolve);

@@ -14,7 +14,7 @@ test.serial('a node that was not started for chaos refuses every fault and says 
     () => setClock(address, { offsetMs: 1, driftPpm: 0 }),
     () => setDisk(address, { stalled: true, writeDelayMs: 0 }),
   ]) {
-    await t.throwsAsync(ask, { code: 'INVALID_ARGUMENT', message: /not started for chaos.*up --chaos/ });
+    await t.throwsAsync(ask, { code: 'INVALID_ARGUMENT', message: /fault injection is not enabled.*up --chaos/ });
   }
   const client = await cluster.connect();
   await client.put('k', 'v');

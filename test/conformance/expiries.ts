@@ -1,4 +1,4 @@
-/** What every store promises of expiries (src/ports/store.ts). */
+/** Conformance tests for a store's expiry index (src/ports/store.ts). */
 import type { Expiry, Store } from '../../src/ports/store.js';
 import type { Check } from './opened-store.js';
 import { oddKeys, recordOf, textRecord, TIME, tombstone } from './records.js';
@@ -17,7 +17,7 @@ export function checkExpiries(check: Check): void {
 }
 
 function checkPages(check: Check): void {
-  check('expiries come in the order of their time, up to one, also after reopening', async (t, { store, reopen }) => {
+  check('expiries are listed in time order up to a cutoff, also after reopening', async (t, { store, reopen }) => {
     const [late, early, middle] = [expiry('a', 30), expiry('b', 10), expiry('c', 20)];
     await put(store, late, early, middle);
     await write(store, [{ key: 'for ever', record: textRecord('1') }]);
@@ -29,7 +29,7 @@ function checkPages(check: Check): void {
     }
   });
 
-  check('expiries are paged without gaps, many at one time and keys of every shape', async (t, { store }) => {
+  check('expiries are paged without gaps, with equal times and unusual keys', async (t, { store }) => {
     const all = oddKeys.map((key, i) => expiry(key, i % 3));
     await put(store, ...all);
     const ordered = [...all].sort(
@@ -47,7 +47,7 @@ function checkPages(check: Check): void {
     }
   });
 
-  check('expiries are no records: they are neither read nor listed', async (t, { store }) => {
+  check('expiry index entries are not visible as records', async (t, { store }) => {
     await put(store, expiry('k', 10));
     t.deepEqual((await list(store)).keys, ['k']);
     const names = [`e${String(TIME + 10).padStart(16, '0')}k`, `${String(TIME + 10)}k`];
@@ -56,7 +56,7 @@ function checkPages(check: Check): void {
 }
 
 function checkForgetting(check: Check): void {
-  check('an expiry that is out of date is gone once it is forgotten, the others stay', async (t, { store, reopen }) => {
+  check('forgetExpiries removes a stale entry and keeps the others', async (t, { store, reopen }) => {
     const [kept, gone] = [expiry('kept', 10), expiry('gone', 10)];
     await put(store, kept, gone);
     await write(store, [{ key: 'gone', record: tombstone }]);
@@ -65,7 +65,7 @@ function checkForgetting(check: Check): void {
     t.deepEqual(await expiring(await reopen(), TIME + 10), [kept]);
   });
 
-  check('a record with another time to live has the new expiry at least', async (t, { store }) => {
+  check("changing a record's TTL adds the new expiry to the index", async (t, { store }) => {
     await put(store, expiry('k', 10));
     await put(store, expiry('k', 99));
     t.true((await expiring(store, TIME + 99)).some(({ expiresAt }) => expiresAt === TIME + 99));
@@ -73,7 +73,7 @@ function checkForgetting(check: Check): void {
     t.deepEqual(await expiring(store, TIME + 99), [expiry('k', 99)]);
   });
 
-  check('a write that comes after forgetting an expiry brings it back', async (t, { store, reopen }) => {
+  check('a write after forgetExpiries restores the index entry', async (t, { store, reopen }) => {
     const again = expiry('k', 10);
     await put(store, again);
     await write(store, [{ key: 'k', record: tombstone }]);

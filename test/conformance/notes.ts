@@ -1,4 +1,4 @@
-/** What every store promises of its notes, of removing records, and of scanning them. */
+/** Conformance tests for a store's metadata entries, record removal and scans. */
 import type { Check } from './opened-store.js';
 import { oddKeys, promiseOnly, textOf, textRecord, tombstone } from './records.js';
 import { list, notes, read, scan, write } from './store-calls.js';
@@ -7,7 +7,7 @@ const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const names = (found: readonly { readonly name: string }[]): string[] => found.map(({ name }) => name);
 
 export function checkNotes(check: Check): void {
-  check('a note is read back, replaced and removed, also after reopening', async (t, { store, reopen }) => {
+  check('a metadata entry can be read, replaced and removed, also after reopening', async (t, { store, reopen }) => {
     await write(store, [], [{ space: 'conflict', name: 'a', bytes: bytes('one') }]);
     await write(store, [], [{ space: 'conflict', name: 'a', bytes: bytes('two') }]);
     const again = await reopen();
@@ -19,7 +19,7 @@ export function checkNotes(check: Check): void {
     t.deepEqual(await notes(again), []);
   });
 
-  check('notes are listed in order, by prefix, after a name, and up to a limit', async (t, { store }) => {
+  check('metadata entries are listed in order, with a prefix, cursor and limit', async (t, { store }) => {
     const all = ['a', 'b/1', 'b/2', 'b/3', 'c'];
     await write(
       store,
@@ -33,7 +33,7 @@ export function checkNotes(check: Check): void {
     t.deepEqual(names(await notes(store, '', 'c')), []);
   });
 
-  check('a prefix finds every name that begins with it, whatever follows it in byte order', async (t, { store }) => {
+  check('a prefix matches metadata names at the edges of the Unicode range', async (t, { store }) => {
     const all = ['b', 'b\ud7ff', 'b\ud7ff1', 'b\ue000', 'b\u{10ffff}', 'b\u{10ffff}\u{10ffff}', 'c'];
     await write(
       store,
@@ -47,7 +47,7 @@ export function checkNotes(check: Check): void {
     t.deepEqual(names(await notes(store, 'b', '', 1)), ['b']);
   });
 
-  check('notes of other spaces, and records, are no notes of this one', async (t, { store }) => {
+  check('a metadata listing excludes records and other namespaces', async (t, { store }) => {
     await write(
       store,
       [{ key: 'a', record: textRecord('a') }],
@@ -78,7 +78,7 @@ export function checkRemoval(check: Check): void {
     }
   });
 
-  check('a scan gives every record, tombstones and promises too, a page at a time', async (t, { store }) => {
+  check('a scan pages through every record, including tombstones and promise-only records', async (t, { store }) => {
     const others = [
       { key: 'deleted', record: tombstone },
       { key: 'promised', record: promiseOnly },

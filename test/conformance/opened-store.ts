@@ -1,4 +1,4 @@
-/** What a check of a store is given. */
+/** The fixture that each store conformance test receives. */
 import type { ExecutionContext } from 'ava';
 import type { Store } from '../../src/ports/store.js';
 

@@ -1,4 +1,4 @@
-/** Records and states for tests of whatever stores or encodes them. */
+/** Sample records and states for store and codec tests. */
 import { randomBytes } from 'node:crypto';
 import { NO_BALLOT, type Ballot } from '../../src/core/register/ballot.js';
 import { OpWindow } from '../../src/core/register/op-window.js';
@@ -58,12 +58,12 @@ export function textRecord(text: string): Record {
 export const tombstone = recordOf({ value: null });
 export const promiseOnly: Record = { promised: ballotAt(7), accepted: NO_BALLOT, state: null, maxOpTime: 5 };
 
-/** Everything about a record but its memo, comparable with deepEqual. */
+/** Converts a record to plain data for deepEqual, without its cached encoding. */
 export function plain(record: Record | undefined): unknown {
   if (record?.state === null || record === undefined) return record;
   const { state } = record;
   const value = state.value === null ? null : Buffer.from(state.value).toString('base64');
-  // Value and window are no fields of a state but read from its packed form, if it has one.
+  // `value` and `window` are getters, so they must be copied explicitly.
   return { ...record, state: Object.assign({}, state, { value, window: state.window.entries() }) };
 }
 
@@ -74,18 +74,18 @@ export function textOf(record: Record | undefined): string | undefined {
 
 export const recordKinds: readonly (readonly [string, Record])[] = [
   ['a promise without a state', promiseOnly],
-  ['a promise above what was accepted', { ...recordOf(), promised: ballotAt(9, 3) }],
-  ['accepted without a promise', { ...recordOf(), promised: NO_BALLOT }],
+  ['a record with a promise above its accepted ballot', { ...recordOf(), promised: ballotAt(9, 3) }],
+  ['an accepted record without a promise', { ...recordOf(), promised: NO_BALLOT }],
   ['a tombstone', tombstone],
   ['a value that expires', recordOf({ expiresAt: TIME + 60_000_000 })],
-  ['a weak and blind state', recordOf({ weak: true, blind: true, owner: null })],
+  ['a state with the weak and blind flags', recordOf({ weak: true, blind: true, owner: null })],
   ['a state owned by another node', recordOf({ owner: { node: 'knöt-東', incarnation: 'ffffffffffffffff' } })],
-  ['an empty window', recordOf({ window: OpWindow.EMPTY })],
-  ['a full window', recordOf({ window: windowOf(16) })],
+  ['an empty deduplication window', recordOf({ window: OpWindow.EMPTY })],
+  ['a full deduplication window', recordOf({ window: windowOf(16) })],
   ['a msgpack value', recordOf({ encoding: 'msgpack' })],
   ['an empty value', recordOf({ value: new Uint8Array(0) })],
   ['a value of one mebibyte', recordOf({ value: new Uint8Array(randomBytes(1024 * 1024)) })],
-  ['the 65536th of a batch', recordOf({ version: { ...versionOf(ballotAt(1, 0xffff_ffff), 0xffff) } })],
+  ['a version with the maximum batch index', recordOf({ version: { ...versionOf(ballotAt(1, 0xffff_ffff), 0xffff) } })],
 ];
 
 export const oddKeys = [

@@ -1,4 +1,4 @@
-/** The calls of a store as promises. */
+/** Promise wrappers for the callback-based Store methods. */
 import type { Record } from '../../src/core/register/register.js';
 import type { KeyPage, KeyRange } from '../../src/core/scan/key-range.js';
 import type { Expiry, Note, NoteChange, RecordPage, Store, StoreChange } from '../../src/ports/store.js';
@@ -30,7 +30,7 @@ export function scan(store: Store, after = '', limit = 1000): Promise<RecordPage
   });
 }
 
-/** The conflict ledger's. */
+/** Lists the metadata entries in the `conflict` namespace. */
 export function notes(store: Store, prefix = '', after = '', limit = 1000): Promise<readonly Note[]> {
   return new Promise((resolve, reject) => {
     store.notes('conflict', prefix, after, limit, (error, found) => {

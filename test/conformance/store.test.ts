@@ -45,7 +45,7 @@ describeStore(test, {
   open: async () => {
     const folder = await mkdtemp(join(tmpdir(), 'fulcrum-store-'));
     return opened(
-      // So small that every check meets checkpoints and segments that are used again.
+      // Small segments make the tests exercise checkpoints and segment reuse.
       () => openedNodeStore(folder, { segmentBytes: 2_000 }),
       () => rm(folder, { recursive: true }),
     );

@@ -1,4 +1,4 @@
-/** What every store promises (src/ports/store.ts), run over any implementation. */
+/** The conformance suite that every Store implementation must pass (src/ports/store.ts). */
 import type { TestFn } from 'ava';
 import type { Record } from '../../src/core/register/register.js';
 import { NO_KEYS } from '../../src/core/scan/key-range.js';
@@ -45,7 +45,7 @@ function checkContents(check: Check): void {
     });
   }
 
-  check('keys of every shape are told apart and listed in byte order', async (t, { store, reopen }) => {
+  check('unusual keys stay distinct and are listed in byte order', async (t, { store, reopen }) => {
     await write(
       store,
       oddKeys.map((key) => ({ key, record: textRecord(key) })),
@@ -59,7 +59,7 @@ function checkContents(check: Check): void {
     }
   });
 
-  check('a key that was never written has no record, and keeps its place', async (t, { store }) => {
+  check('a read returns undefined at the position of each missing key', async (t, { store }) => {
     await write(store, [{ key: 'b', record: textRecord('b') }]);
     t.deepEqual((await read(store, ['a', 'b', 'c', 'b'])).map(textOf), [undefined, 'b', undefined, 'b']);
     t.deepEqual(await read(store, []), []);
@@ -79,7 +79,7 @@ function checkContents(check: Check): void {
     t.is(textOf((await read(await reopen(), ['k']))[0]), 'three');
   });
 
-  check('what is read is not changed by changing what was written or read before', async (t, { store }) => {
+  check('modifying a written or returned buffer does not change the stored value', async (t, { store }) => {
     const value = new TextEncoder().encode('kept');
     await write(store, [{ key: 'k', record: recordOf({ value }) }]);
     value.fill(0);
@@ -91,7 +91,7 @@ function checkContents(check: Check): void {
 }
 
 function checkCalls(check: Check): void {
-  check('nothing calls back before the call returns', async (t, { store }) => {
+  check('callbacks are never invoked synchronously', async (t, { store }) => {
     const returned = { yet: false };
     const done = Promise.all([
       write(store, [{ key: 'k', record: tombstone }]).then(() => returned.yet),
@@ -110,23 +110,26 @@ function checkCalls(check: Check): void {
     t.deepEqual(await done, [true, true, true]);
   });
 
-  check('a batch that cannot be encoded is refused whole, and the next one is written', async (t, { store }) => {
-    const impossible: Record = { ...recordOf(), state: null };
-    await t.throwsAsync(
-      write(store, [
-        { key: 'good', record: textRecord('good') },
-        { key: 'bad', record: impossible },
-      ]),
-      { name: 'CodecError' },
-    );
-    t.deepEqual(await read(store, ['good', 'bad']), [undefined, undefined]);
-    await write(store, [{ key: 'good', record: textRecord('good') }]);
-    t.is(textOf((await read(store, ['good']))[0]), 'good');
-  });
+  check(
+    'a batch with an unencodable record is rejected entirely, and the next batch succeeds',
+    async (t, { store }) => {
+      const impossible: Record = { ...recordOf(), state: null };
+      await t.throwsAsync(
+        write(store, [
+          { key: 'good', record: textRecord('good') },
+          { key: 'bad', record: impossible },
+        ]),
+        { name: 'CodecError' },
+      );
+      t.deepEqual(await read(store, ['good', 'bad']), [undefined, undefined]);
+      await write(store, [{ key: 'good', record: textRecord('good') }]);
+      t.is(textOf((await read(store, ['good']))[0]), 'good');
+    },
+  );
 }
 
 function checkManyAtOnce(check: Check): void {
-  check('a batch of ten thousand records is written and read whole', async (t, { store, reopen }) => {
+  check('a batch of 10,000 records round-trips', async (t, { store, reopen }) => {
     const keys = Array.from({ length: 10_000 }, (_, i) => `k${i}`);
     await write(
       store,
@@ -137,7 +140,7 @@ function checkManyAtOnce(check: Check): void {
   });
 
   check(
-    'readers see every acknowledged write, and listings whole batches, while others write',
+    'concurrent reads see every acknowledged write, and listings see only complete batches',
     async (t, { store }) => {
       const keys = Array.from({ length: 20 }, (_, i) => `k${i}`);
       let acknowledged = 0;
@@ -170,7 +173,7 @@ function checkManyAtOnce(check: Check): void {
     },
   );
 
-  check('many writes at once are all kept, each key with its last write', async (t, { store, reopen }) => {
+  check('concurrent writes leave each key with its last value', async (t, { store, reopen }) => {
     const writes = Array.from({ length: 500 }, (_, i) => ({ key: `k${i % 50}`, record: textRecord(String(i)) }));
     await Promise.all(writes.map((entry) => write(store, [entry])));
     const keys = Array.from({ length: 50 }, (_, i) => `k${i}`);
@@ -181,32 +184,29 @@ function checkManyAtOnce(check: Check): void {
 }
 
 function checkClosing(check: Check): void {
-  check(
-    'closing while reading and writing answers every call, and keeps what was acknowledged',
-    async (t, { store, reopen }) => {
-      const writes = Array.from({ length: 100 }, (_, i) =>
-        write(store, [{ key: `k${i}`, record: textRecord(String(i)) }]),
-      );
-      const others = [
-        ...Array.from({ length: 50 }, () => read(store, ['k1', 'k2'])),
-        ...Array.from({ length: 20 }, () => list(store)),
-      ];
-      const closed = store.close();
-      const outcomes = await Promise.allSettled(writes);
-      await Promise.allSettled(others);
-      await closed;
-      const records = await read(
-        await reopen(),
-        writes.map((_, i) => `k${i}`),
-      );
-      outcomes.forEach((outcome, i) => {
-        if (outcome.status === 'fulfilled') t.is(textOf(records[i]), String(i));
-      });
-      t.true(outcomes.some((outcome) => outcome.status === 'fulfilled'));
-    },
-  );
+  check('close() settles all calls in flight and keeps acknowledged writes', async (t, { store, reopen }) => {
+    const writes = Array.from({ length: 100 }, (_, i) =>
+      write(store, [{ key: `k${i}`, record: textRecord(String(i)) }]),
+    );
+    const others = [
+      ...Array.from({ length: 50 }, () => read(store, ['k1', 'k2'])),
+      ...Array.from({ length: 20 }, () => list(store)),
+    ];
+    const closed = store.close();
+    const outcomes = await Promise.allSettled(writes);
+    await Promise.allSettled(others);
+    await closed;
+    const records = await read(
+      await reopen(),
+      writes.map((_, i) => `k${i}`),
+    );
+    outcomes.forEach((outcome, i) => {
+      if (outcome.status === 'fulfilled') t.is(textOf(records[i]), String(i));
+    });
+    t.true(outcomes.some((outcome) => outcome.status === 'fulfilled'));
+  });
 
-  check('a closed store refuses everything with a definite error, and closes again', async (t, { store }) => {
+  check('a closed store rejects calls with a definite error, and close() is idempotent', async (t, { store }) => {
     await store.close();
     const closed = { name: 'FulcrumError', message: /closed/ };
     t.true(

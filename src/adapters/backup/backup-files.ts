@@ -1,4 +1,4 @@
-/** A backup as a sequence of files, wherever they go to or come from: its parts, and the manifest last. */
+/** Produces and reads a backup as a sequence of files: the part files first, then the manifest. */
 import { isReserved } from '../../core/claim.js';
 import type { Micros } from '../../core/register/ballot.js';
 import { CodecError } from '../wire/codec-error.js';
@@ -10,9 +10,9 @@ interface Contents {
   readonly cluster: string;
   /** The backup's entries, in key order. */
   readonly entries: AsyncIterable<readonly BackupEntry[]>;
-  /** The latest that a clock of its nodes has said. */
+  /** Returns the highest clock value that any node has reported. */
   readonly clock: () => Micros;
-  /** Nodes without which some entries were read; it grows with them. */
+  /** Replicas that did not respond for some keys. The set grows while `entries` is consumed. */
   readonly missing: ReadonlySet<string>;
 }
 
@@ -44,13 +44,13 @@ export async function* backupOf(
 
 export interface ReadBackup {
   readonly manifest: Manifest;
-  /** What is wrong with it, a file each: then not everything was there. */
+  /** One message per damaged, missing or unlisted part file. Empty if the backup is intact. */
   readonly problems: readonly string[];
 }
 
 /**
- * Reads all of it, and hands over the records of every part that is as it was written. Throws {@link CodecError} where the
- * manifest is missing or damaged: nothing tells then what belongs to it.
+ * Reads a backup and passes the entries of each intact part file to `take`. Throws {@link CodecError} if the manifest
+ * is missing or damaged, because completeness cannot be checked without it.
  */
 export async function readBackup(
   files: AsyncIterable<BackupFile>,
@@ -66,7 +66,7 @@ export async function readBackup(
       await take(await unpackPart(file));
     } else damaged.add(file.name);
   }
-  if (manifest === undefined) throw new CodecError(`The backup ends without ${MANIFEST_FILE}: it was broken off`);
+  if (manifest === undefined) throw new CodecError(`The backup is truncated: it ends without ${MANIFEST_FILE}`);
   const listed = new Set(manifest.parts.map(({ file }) => file));
   const lacking = manifest.parts.filter(({ file }) => !whole.has(file));
   const foreign = [...whole].filter((name) => !listed.has(name));

@@ -1,20 +1,20 @@
-/** A backup in a folder. The next one into the same folder writes only the parts that are not there yet. */
+/** Stores a backup in a folder. A later backup to the same folder is incremental: it writes only new part files. */
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PRIVATE_FOLDER, readIfThere, syncFolder, writeFileAtomic } from '../disk/private-files.js';
 import { MANIFEST_FILE, unpackManifest, type Manifest } from './manifest.js';
 import { isPartName, isWhole, type BackupFile } from './parts.js';
 
-/** What was written of a backup. */
+/** Counts the part files that were written rather than reused. */
 interface Written {
   readonly parts: number;
-  /** Size of these parts. */
+  /** Total size of the written part files. */
   readonly bytes: number;
 }
 
 /**
- * The backup that was there stays whole until the manifest of this one takes its place; then its parts go that this one does
- * not have. A part that was damaged meanwhile is written again.
+ * Saves a backup. The previous backup stays valid until the new manifest replaces its manifest; unreferenced part files
+ * are deleted after that. Damaged part files are rewritten.
  */
 export async function saveBackup(folder: string, files: AsyncIterable<BackupFile>): Promise<Written> {
   await mkdir(folder, { recursive: true, mode: PRIVATE_FOLDER });
@@ -23,7 +23,7 @@ export async function saveBackup(folder: string, files: AsyncIterable<BackupFile
   for await (const file of files) {
     const isLast = file.name === MANIFEST_FILE;
     kept.add(file.name);
-    // What it names is durable before it is.
+    // The part files must be durable before the manifest that lists them.
     if (isLast) await syncFolder(folder);
     else if (await isThere(folder, file.name)) continue;
     await writeFileAtomic(join(folder, file.name), file.bytes);
@@ -39,7 +39,9 @@ export async function saveBackup(folder: string, files: AsyncIterable<BackupFile
   return written;
 }
 
-/** Nothing where there is no manifest. Throws a CodecError for one that is damaged. */
+/**
+ * Yields the backup's files, or nothing if the folder has no manifest. Throws a CodecError if the manifest is damaged.
+ */
 export async function* filesIn(folder: string): AsyncGenerator<BackupFile, void, undefined> {
   const manifest = await read(folder, MANIFEST_FILE);
   if (manifest === undefined) return;
@@ -50,7 +52,7 @@ export async function* filesIn(folder: string): AsyncGenerator<BackupFile, void,
   yield manifest;
 }
 
-/** undefined: there is no backup, or none that ever ended. Throws a CodecError for one that is damaged. */
+/** Returns undefined if the folder has no completed backup. Throws a CodecError if the manifest is damaged. */
 export async function manifestIn(folder: string): Promise<Manifest | undefined> {
   const file = await read(folder, MANIFEST_FILE);
   return file && unpackManifest(file.bytes);

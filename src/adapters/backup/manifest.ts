@@ -1,4 +1,4 @@
-/** The manifest of a backup: the file that names all others. It is written last, so that without one there is no backup. */
+/** The manifest lists a backup's part files. It is written last, so its presence marks the backup as complete. */
 import type { Micros } from '../../core/register/ballot.js';
 import { CodecError } from '../wire/codec-error.js';
 import { isPartName, sha256, type BackupFile } from './parts.js';
@@ -7,12 +7,14 @@ export interface Manifest {
   readonly format: number;
   /** Name of the cluster. */
   readonly cluster: string;
-  /** Every write that was acknowledged before this is in it, but see {@link missing}. */
+  /** Start time. The backup contains every write acknowledged before it, except as described for {@link missing}. */
   readonly begunAt: string;
   readonly endedAt: string;
-  /** What the clocks of the nodes said at the end, in microseconds since 1970. */
+  /** The highest node clock at the end of the backup, in microseconds since the Unix epoch. */
   readonly clock: Micros;
-  /** Nodes without which some keys were read: a write that only they had is not in it. Older backups do not say. */
+  /**
+   * Replicas that did not respond for some keys. Writes stored only on them are not backed up. Absent in older backups.
+   */
   readonly missing?: readonly string[];
   readonly keys: number;
   /** Size of all parts. */
@@ -35,7 +37,7 @@ export function packManifest(manifest: Manifest): BackupFile {
   return { name: MANIFEST_FILE, bytes: new TextEncoder().encode(textOf(manifest)) };
 }
 
-/** Throws {@link CodecError} where a byte is not as it was written, and for the format of a later version. */
+/** Throws {@link CodecError} if the manifest is damaged or has an unsupported format version. */
 export function unpackManifest(bytes: Uint8Array): Manifest {
   const text = new TextDecoder().decode(bytes);
   let found: (Manifest & { checksum?: string }) | null;
@@ -49,7 +51,7 @@ export function unpackManifest(bytes: Uint8Array): Manifest {
   if (manifest.format !== FORMAT)
     throw new CodecError(`${MANIFEST_FILE} has format ${manifest.format}; this version of Fulcrum reads ${FORMAT}`);
   if (!manifest.parts.every(({ file }) => isPartName(file)))
-    throw new CodecError(`${MANIFEST_FILE} names files that are no parts`);
+    throw new CodecError(`${MANIFEST_FILE} lists an invalid part file name`);
   return manifest;
 }
 

@@ -1,7 +1,7 @@
 /**
- * Parts of a backup: records in key order, compressed, named by the SHA-256 of the file. A part ends at keys that are
- * chosen by their own hash, and not after so many records: what is written, added or deleted changes the part that it is
- * in, and moves no other's bounds.
+ * A backup part file holds compressed records in key order and is named after its SHA-256 hash. Key hashes determine
+ * the boundaries (content-defined chunking), so adding, changing or deleting a key affects only the part that contains
+ * it.
  */
 import { createHash } from 'node:crypto';
 import { promisify } from 'node:util';
@@ -12,19 +12,19 @@ import { PayloadReader, PayloadWriter } from '../../core/log/payload.js';
 
 export interface BackupEntry {
   readonly key: string;
-  /** The record as nodes keep it on disk (adapters/disk/record-codec), where its bytes say which format they have. */
+  /** The record in the nodes' versioned disk format (adapters/disk/record-codec). */
   readonly record: Uint8Array;
 }
 
-/** One of the files that a backup is made of. */
+/** A part file or the manifest. */
 export interface BackupFile {
   readonly name: string;
   readonly bytes: Uint8Array;
 }
 
-/** Size of the records in a part, before they are compressed, on average. */
+/** Average uncompressed size of a part file. */
 export const PART_BYTES = 4 * 1024 * 1024;
-/** One part in fifty would be larger, and ends here: a part is in memory as a whole. */
+/** Maximum part size as a multiple of the average, because a part must fit in memory. About 2% of parts reach it. */
 const LARGEST = 4;
 const HASHES = 2 ** 32;
 
@@ -41,7 +41,8 @@ export async function* cutIntoParts(
     for (const entry of some) {
       part.push(entry);
       bytes += sizeOf(entry);
-      // The larger a record, the likelier a part ends with it: whatever came before, as much follows on average.
+      // The chance of a boundary is proportional to the record's size, so parts average `partBytes` for any record
+      // size.
       const isLast = hashText(entry.key) / HASHES < sizeOf(entry) / partBytes;
       if (!isLast && bytes < partBytes * LARGEST) continue;
       yield part;
@@ -64,7 +65,7 @@ export async function packPart(entries: readonly BackupEntry[]): Promise<BackupF
   return { name: nameOf(bytes), bytes };
 }
 
-/** The entries of a file that {@link isWhole}. */
+/** Decodes a part file. Verify the file with {@link isWhole} first. */
 export async function unpackPart({ bytes }: BackupFile): Promise<readonly BackupEntry[]> {
   const payload = new PayloadReader(await decompress(bytes));
   return Array.from({ length: payload.count() }, () => ({ key: payload.text(), record: payload.blob()! }));
@@ -74,7 +75,7 @@ export function isPartName(name: string): boolean {
   return /^[0-9a-f]{64}\.part$/.test(name);
 }
 
-/** Whether every byte is as it was written. */
+/** Returns whether the file's content matches the hash in its name. */
 export function isWhole({ name, bytes }: BackupFile): boolean {
   return nameOf(bytes) === name;
 }

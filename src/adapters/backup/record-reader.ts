@@ -1,6 +1,6 @@
 /**
- * Reads records of a cluster through its Admin services, each from a home replica, which asks the others. Nodes may die and
- * come back meanwhile: what one does not answer is asked of another.
+ * Reads records for a backup through the Admin service. Each key is requested from one replica, which queries the
+ * others. A failed request is retried on another replica, so nodes may restart during the backup.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Micros } from '../../core/register/ballot.js';
@@ -11,32 +11,32 @@ import type { BackupEntry } from './parts.js';
 
 interface Source {
   readonly calls: AdminCalls;
-  /** Keys that it is asked for at once: fewer where values are large. */
+  /** Keys per request. The number shrinks if values are large. */
   atOnce: number;
 }
 
 const KEYS_AT_ONCE = 256;
 const STATUS_TIMEOUT_MS = 2_000;
 const RECORDS_TIMEOUT_MS = 30_000;
-/** How long a key may be unreadable, as while a node starts that is needed for a majority. */
+/** How long to retry an unreadable key, for example while a node that the majority needs is starting. */
 const PATIENCE_MS = 30_000;
 const PAUSE_MS = 250;
 
 export class RecordReader {
-  /** The latest that a node's clock has said. */
+  /** The highest clock value that any node has reported. */
   clock: Micros = 0;
   readonly #calls = new Map<string, AdminCalls>();
 
   #ring = new Ring({ nodes: [], replicas: 0 });
   /** Nodes that are ready, by name. */
   #sources = new Map<string, Source>();
-  /** Which of several home replicas is asked: another one after a failure. */
+  /** Selects which of a key's replicas to query. Incremented after a failure. */
   #turn = 0;
   #isClosed = false;
 
   /**
-   * @param addresses - of nodes; others are found when one of them is needed
-   * @param onMissing - is told of each home replica without which a key was read
+   * @param addresses - seed nodes; the other nodes are discovered when needed
+   * @param onMissing - called with each replica that did not respond to a read
    */
   constructor(
     private addresses: readonly string[],
@@ -44,13 +44,16 @@ export class RecordReader {
     private readonly onMissing?: (node: string) => void,
   ) {}
 
-  /** A read that is under way fails, instead of asking again. */
+  /** Closes the connections. Reads in flight fail without a retry. */
   close(): void {
     this.#isClosed = true;
     for (const calls of this.#calls.values()) calls.close();
   }
 
-  /** Reads the keys that have a value, in their order. Throws where one cannot be read for longer than its patience. */
+  /**
+   * Returns the records in the given order, skipping keys without a value. Throws if a key stays unreadable for
+   * `PATIENCE_MS`.
+   */
   async read(keys: readonly string[]): Promise<readonly BackupEntry[]> {
     const found = new Map<string, Uint8Array>();
     const endMs = performance.now() + PATIENCE_MS;
@@ -70,7 +73,7 @@ export class RecordReader {
     });
   }
 
-  /** Resolves with why not all were read, or undefined. */
+  /** Adds records to `found`. Returns an error if some keys could not be read. */
   async #readSome(keys: readonly string[], found: Map<string, Uint8Array>): Promise<Error | undefined> {
     if (this.#sources.size === 0) return nobodyReady(keys[0]!);
     const shares = new Map<Source, string[]>();
@@ -100,7 +103,7 @@ export class RecordReader {
     }
   }
 
-  /** Who is there now, and whose home replicas they are. */
+  /** Refreshes the hash ring and the set of ready nodes. */
   async #look(): Promise<void> {
     const asked = this.addresses.map((address) => this.#callsTo(address).status(STATUS_TIMEOUT_MS));
     const reports = (await Promise.allSettled(asked)).flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
@@ -127,7 +130,7 @@ export class RecordReader {
 
 function nobodyReady(key: string): FulcrumError {
   const message =
-    `None of the home replicas of ${JSON.stringify(key)} is ready. Nothing was changed; back up again when they are, and ` +
-    'what was read is not written again';
+    `No replica of ${JSON.stringify(key)} is ready. Nothing was changed; run the backup again when the replicas ` +
+    'are ready. Part files that were already saved are reused';
   return refusedForNow('UNAVAILABLE', message);
 }

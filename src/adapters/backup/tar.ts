@@ -1,10 +1,10 @@
-/** The files of a backup as a tar file (POSIX ustar), which `tar x` makes a folder of, and `tar c` makes of a folder. */
+/** Streams a backup as a POSIX ustar archive. `tar x` and `tar c` convert between the archive and a backup folder. */
 import { basename } from 'node:path';
 import { CodecError } from '../wire/codec-error.js';
 import type { BackupFile } from './parts.js';
 
 const BLOCK_BYTES = 512;
-/** Where the fields of a header are, and how long. */
+/** Offset and length of the tar header fields. */
 const NAME = [0, 100] as const;
 const SIZE = [124, 12] as const;
 const CHECKSUM = [148, 8] as const;
@@ -20,21 +20,21 @@ export async function* toTar(files: AsyncIterable<BackupFile>): AsyncGenerator<U
   yield new Uint8Array(2 * BLOCK_BYTES);
 }
 
-/** Throws {@link CodecError} for what is no tar file, and where it ends too early. */
+/** Throws {@link CodecError} if the stream is not a tar archive or is truncated. */
 export async function* fromTar(stream: AsyncIterable<Uint8Array>): AsyncGenerator<BackupFile, void, undefined> {
   const input = new Input(stream);
   for (;;) {
     const header = await input.take(BLOCK_BYTES);
     if (header.every((byte) => byte === 0)) break;
     if (numberAt(header, CHECKSUM) !== checksumOf(header))
-      throw new CodecError('This is no tar file, or a damaged one');
+      throw new CodecError('The input is not a tar file, or is damaged');
     const size = numberAt(header, SIZE);
     const bytes = await input.take(size);
     await input.take(paddingOf(size));
     const kind = String.fromCharCode(header[KIND_AT]!);
     if (kind === FILE) yield { name: basename(textAt(header, NAME)), bytes };
   }
-  // Whoever writes it may have more to say, and would fail if nobody listened.
+  // Consume trailing padding so that the writing process does not fail with a broken pipe.
   await input.drain();
 }
 
@@ -51,7 +51,7 @@ function headerOf(name: string, size: number): Uint8Array {
   return header;
 }
 
-/** The sum of all bytes, where those of the checksum itself count as spaces. */
+/** Sums the header bytes, counting the checksum field as spaces. */
 function checksumOf(header: Uint8Array): number {
   const [from, length] = CHECKSUM;
   const isOwn = (at: number): boolean => at >= from && at < from + length;
@@ -73,7 +73,7 @@ function paddingOf(size: number): number {
   return (BLOCK_BYTES - (size % BLOCK_BYTES)) % BLOCK_BYTES;
 }
 
-/** Takes so many bytes of a stream at a time. */
+/** Reads an exact number of bytes at a time from a stream. */
 class Input {
   readonly #stream: AsyncIterator<Uint8Array>;
   #chunks: Uint8Array[] = [];
@@ -86,7 +86,7 @@ class Input {
   async take(length: number): Promise<Uint8Array> {
     while (this.#length < length) {
       const next = await this.#stream.next();
-      if (next.done === true) throw new CodecError('The backup ends too early: it was broken off');
+      if (next.done === true) throw new CodecError('The backup is truncated: the tar file ends too early');
       this.#chunks.push(next.value);
       this.#length += next.value.length;
     }

@@ -1,4 +1,4 @@
-/** A session with the servers, as the rest of this room needs it. The only file that names their driver. */
+/** A minimal CQL session. This is the only file that imports the Cassandra driver. */
 import { lookup } from 'node:dns/promises';
 import type { Client, DseClientOptions, policies as Policies, types as Types } from 'cassandra-driver';
 import { parseAddress } from '../../core/cluster-file/address.js';
@@ -8,29 +8,29 @@ import { timeout } from '../../core/refusals.js';
 import { serverFailure } from './failures.js';
 import type { Place } from './place.js';
 
-/** SERIAL: a read that Paxos puts in its place among the conditional writes. */
+/** SERIAL is a read that Paxos orders with conditional writes. */
 export type CqlLevel = 'ONE' | 'QUORUM' | 'ALL' | 'SERIAL';
 
 export interface Statement {
   readonly text: string;
-  /** Whether it may change the value of a key. */
+  /** Whether the statement can change a key's value. */
   readonly changes: boolean;
 }
 
 export interface CqlAnswer {
   readonly rows: readonly Readonly<Record<string, unknown>>[];
-  /** host:port of the server that was asked. */
+  /** host:port of the coordinating Cassandra node. */
   readonly coordinator: string;
 }
 
 export interface Cql {
-  /** Home replicas of a key, in all datacenters together. */
+  /** The replication factor, summed over all datacenters. */
   readonly replicas: number;
-  /** The datacenter of the servers that are asked. */
+  /** The datacenter that receives this session's requests. */
   readonly datacenter: string;
-  /** Rejects with a FulcrumError that is definite where the statement certainly did nothing. */
+  /** Rejects with a FulcrumError. See failures.ts for which errors are marked definite. */
   run(statement: Statement, values: readonly unknown[], level: CqlLevel, timeoutMs: number): Promise<CqlAnswer>;
-  /** Whether all servers that can be reached have heard of every change of the schema. */
+  /** Returns whether all reachable Cassandra nodes have the same schema version. */
   agreesOnSchema(): Promise<boolean>;
   close(): Promise<void>;
 }
@@ -42,14 +42,14 @@ interface Driver {
 }
 
 /**
- * Statements under way at once; further ones wait here, where one whose time is up was certainly not sent. A server works on
- * 128 at a time, and one that is asked for much more answers nobody in time.
+ * Maximum statements in flight. The rest queue in the client, so one that expires in the queue is known to be unsent. A
+ * Cassandra node executes 128 at a time, and a much larger backlog makes every request time out.
  */
 const STATEMENTS_MAX = 512;
 
 /**
- * @param only - whether no other servers are asked than those that were named
- * @param within - false: the keyspace may not be there yet
+ * @param only - use only the listed hosts, not discovered ones
+ * @param within - select the keyspace; pass false if it may not exist yet
  */
 export async function openCql(place: Place, only: boolean, within = true): Promise<Cql> {
   const driver = await loadDriver();
@@ -69,12 +69,12 @@ async function loadDriver(): Promise<Driver> {
     const loaded = (await import('cassandra-driver')) as unknown as { readonly default: Driver };
     return loaded.default;
   } catch (cause) {
-    const message = `Cassandra is reached through its own driver, which is not installed here: npm install cassandra-driver (${messageOf(cause)})`;
+    const message = `The Cassandra driver could not be loaded. Run: npm install cassandra-driver (${messageOf(cause)})`;
     throw invalidArgument(message, cause);
   }
 }
 
-/** The driver knows servers by the address that it has dialled. */
+/** Resolves a host to ip:port, which is how the driver identifies nodes. */
 async function dialled(host: string): Promise<string> {
   const { host: name, port } = parseAddress(host)!;
   const { address } = await lookup(name).catch((cause: unknown) => {
@@ -86,7 +86,7 @@ async function dialled(host: string): Promise<string> {
   return `${address}:${port}`;
 }
 
-/** The SDK retries what may be, as the same operation; the driver must not do so by itself. */
+/** Builds the driver options. Driver retries are disabled because the SDK retries with the same operation ID. */
 function optionsOf(
   { policies }: Driver,
   place: Place,
@@ -98,7 +98,7 @@ function optionsOf(
   const near = datacenter === undefined ? new RoundRobinPolicy() : new DCAwareRoundRobinPolicy(datacenter);
   return {
     contactPoints: [...hosts],
-    // Of the servers that are found besides only the host is known.
+    // Discovery reports hosts without ports, so assume the first contact point's port.
     protocolOptions: { port: parseAddress(hosts[0])!.port },
     ...(datacenter !== undefined && { localDataCenter: datacenter }),
     ...(within && { keyspace }),
@@ -107,27 +107,27 @@ function optionsOf(
     policies: {
       loadBalancing: allowed ? new AllowListPolicy(near, [...allowed]) : new TokenAwarePolicy(near),
       retry: new policies.retry.FallthroughRetryPolicy(),
-      // By default it would look after a server that was away for long only every ten minutes.
+      // The driver's default reconnection delay grows to ten minutes.
       reconnection: new policies.reconnection.ExponentialReconnectionPolicy(
         RECONNECT_BACKOFF_MIN_MS,
         PIPE_RECONNECT_MAX_MS,
         true,
       ),
     },
-    // A server that is slow is not taken for one that is gone before it leaves all of them without an answer.
+    // Treat a slow connection as dead only if every statement in flight has timed out.
     socketOptions: { defunctReadTimeoutThreshold: STATEMENTS_MAX },
     monitorReporting: { enabled: false },
     encoding: { useBigIntAsLong: true },
   };
 }
 
-/** Is there, but not in the driver's types. */
+/** A driver method that is missing from its type declarations. */
 interface SchemaWatch {
   checkSchemaAgreement(): Promise<boolean>;
 }
 
 interface StoppableHost {
-  /** `waits`: for what is under way. */
+  /** If `waits` is true, requests in flight finish first. */
   shutdown(waits: boolean): Promise<void>;
 }
 
@@ -135,7 +135,7 @@ class DriverSession implements Cql {
   readonly replicas: number;
   readonly datacenter: string;
   readonly #levels: Readonly<Record<CqlLevel, number>>;
-  /** The driver goes on looking for servers that it has struck off its list, and does not end that when it is closed. */
+  /** Hosts that the driver has removed. It keeps reconnecting to them even after shutdown, so `close` stops them. */
   readonly #struckOff: StoppableHost[] = [];
   #underWay = 0;
   readonly #waiting: (() => void)[] = [];
@@ -164,14 +164,14 @@ class DriverSession implements Cql {
     else this.#underWay += 1;
     try {
       const leftMs = Math.ceil(endMs - performance.now());
-      if (leftMs <= 0) throw new FulcrumError(timeout('the request waited for others of this client').error);
+      if (leftMs <= 0) throw new FulcrumError(timeout("the request waited in this client's queue").error);
       const how = { prepare: values.length > 0, consistency, serialConsistency, readTimeout: leftMs };
       const result: Partial<Types.ResultSet> = await this.client.execute(text, [...values], how);
       return { rows: result.rows ?? [], coordinator: result.info?.queriedHost ?? '' };
     } catch (error) {
       throw serverFailure(error, { level, changes });
     } finally {
-      // Whoever waited longest takes the place.
+      // Pass the free slot to the oldest queued statement.
       const next = this.#waiting.shift();
       if (next === undefined) this.#underWay -= 1;
       else next();
@@ -189,7 +189,10 @@ class DriverSession implements Cql {
   }
 }
 
-/** `{ eu: '3', us: '3' }`, or `{ replication_factor: '3' }`; `3/1` where one of three is transient. */
+/**
+ * Sums replication options such as `{ eu: '3', us: '3' }` or `{ replication_factor: '3' }`. `3/1` (one transient
+ * replica) counts as 3.
+ */
 function replicasOf({ metadata }: Client, keyspace: string): number {
   const keyspaces = metadata.keyspaces as unknown as Readonly<
     Record<string, { strategyOptions: Record<string, string> }>

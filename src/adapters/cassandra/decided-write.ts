@@ -1,7 +1,7 @@
 /**
- * A write that Paxos decides: reads the row, makes the next state by the rules that nodes go by too, and swaps it in if
- * nobody came in between, else again. The state remembers the operation, so that it takes effect once however often it is
- * tried.
+ * A write through a lightweight transaction (LWT). It reads the row, computes the next state with the same rules as
+ * Fulcrum nodes, and compare-and-sets it, retrying on conflict. The state records the operation ID, so the write
+ * applies at most once.
  */
 import { isReserved } from '../../core/claim.js';
 import { CLOCK_BOUND_MS, OP_WINDOW_SIZE, OPERATION_LIFETIME_MS } from '../../core/defaults.js';
@@ -35,12 +35,12 @@ export interface DecidedWriteParts {
   readonly policy: Policy;
 }
 
-/** Pause before it is tried again: anywhere up to a bound that doubles, in milliseconds. */
+/** Bounds of the exponential retry backoff, which uses full jitter. */
 const PAUSE_MIN_MS = 5;
 const PAUSE_MAX_MS = 200;
 
 export class DecidedWrite {
-  /** A try was sent and not answered: it may have acted, or may still do. */
+  /** Set if an attempt got no response, so it may have been applied or may still be. */
   #isUnsure = false;
 
   constructor(
@@ -51,27 +51,30 @@ export class DecidedWrite {
 
   async run(): Promise<Reply> {
     try {
-      // What an ordinary read finds is enough to begin with, since Paxos compares whether it is still there.
+      // A QUORUM read is enough for the first attempt, because the transaction checks that the row is unchanged.
       const begun = await this.#try('QUORUM');
       if (begun !== undefined) return begun;
       for (let pauseMs = PAUSE_MIN_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS)) {
         const reply = await this.#try('SERIAL').catch((error: unknown) => this.#unlessBusy(error));
         if (reply !== undefined) return reply;
-        await this.work.pause(this.parts.random.unit() * pauseMs, 'others wrote the key each time');
+        await this.work.pause(
+          this.parts.random.unit() * pauseMs,
+          'every attempt conflicted with another write to the key',
+        );
       }
     } catch (error) {
       if (!this.#isUnsure || !(error instanceof FulcrumError) || !error.definite) throw error;
-      return refusals.outcomeUnknown(`the servers did not say in time whether they took it (${error.message})`);
+      return refusals.outcomeUnknown(`Cassandra did not confirm the write in time (${error.message})`);
     }
   }
 
-  /** Where many decide on one key, Paxos gives up on some: they may try again for as long as they have time. */
+  /** Rethrows the error unless it is a timeout with time left to retry. Paxos contention causes such timeouts. */
   #unlessBusy(error: unknown): undefined {
     const isBusy = error instanceof FulcrumError && error.code === 'TIMEOUT' && this.work.leftMs > PAUSE_MAX_MS;
     if (!isBusy) throw error;
   }
 
-  /** undefined: nothing is known to have changed, and it is to be tried again. */
+  /** Makes one attempt. Returns undefined if the caller should retry. */
   async #try(level: 'QUORUM' | 'SERIAL'): Promise<Reply | undefined> {
     const { operation, key } = this.request;
     const row = await this.work.read(key, level);
@@ -84,7 +87,7 @@ export class DecidedWrite {
       lifetime: OPERATION_LIFETIME_MS * 1_000,
     });
     const [outcome] = outcomes as [(typeof outcomes)[number]];
-    // Whether it may not act is for Paxos to say: a write that it has decided may not be in an ordinary read yet.
+    // Only a SERIAL read may reject the operation, because a QUORUM read can miss a write that Paxos has decided.
     if (level === 'QUORUM' && outcome.kind !== 'applied') return undefined;
     if (outcome.kind === 'op-mismatch') return refusals.opMismatch();
     if (outcome.kind === 'too-old') return this.#tooOld(outcome.floor);
@@ -97,13 +100,13 @@ export class DecidedWrite {
 
   #tooOld(floor: Micros): Reply {
     if (!this.#isUnsure) return refusals.tooOld(floor);
-    return refusals.outcomeUnknown('the key no longer remembers the operation');
+    return refusals.outcomeUnknown("the operation is older than the key's deduplication window");
   }
 
   /**
-   * Whether the row must remember that a condition failed. One that failed fails for good by itself: what an earlier try was
-   * made from is no longer there, and never comes back. But others may send a named write, a look-up is to keep its operation from
-   * acting, and a value that has expired is still what it was.
+   * Returns whether a failed condition must be stored in the row. Usually it need not be: an earlier attempt expects a
+   * revision that never returns. The exceptions are a write with an idempotency key (another client may send it), an
+   * outcome lookup (it must block the operation) and an expired value (its revision is unchanged).
    */
   #mustRecord({ state }: StoredRow, now: Micros): boolean {
     const { name, operation } = this.request;
@@ -111,22 +114,22 @@ export class DecidedWrite {
   }
 
   /**
-   * Paxos gives a write the time at which a server takes it, and of two writes the later one wins whoever was asked first: one
-   * that is decided must not come before what it was made from, or before its own operation.
+   * Waits until the server clock passes `time`. Cassandra timestamps a transaction with the server clock and keeps the
+   * highest timestamp, so the write must be later than both the row it replaces and its operation ID.
    */
   async #comeAfter(time: Micros): Promise<void> {
     const aheadMs = (time - this.parts.time.now()) / 1_000 + 1;
     if (aheadMs <= 0) return;
-    if (aheadMs <= CLOCK_BOUND_MS) return this.work.pause(aheadMs, 'the key was written by a clock that is ahead');
-    const skew = { replica: 'the servers', ahead: aheadMs * 1_000 };
-    throw new FulcrumError(refusals.clockSkew('whoever wrote this key', skew).error);
+    if (aheadMs <= CLOCK_BOUND_MS) return this.work.pause(aheadMs, "the key's timestamp is ahead of Cassandra's clock");
+    const skew = { replica: 'Cassandra', ahead: aheadMs * 1_000 };
+    throw new FulcrumError(refusals.clockSkew('the last writer of this key', skew).error);
   }
 
-  /** The time under which the new state was accepted; undefined: it was not, or nobody said so. */
+  /** Compare-and-sets the row. Returns the write's ballot, or undefined if it was rejected or got no response. */
   async #swap(row: StoredRow, state: State): Promise<Ballot | undefined> {
     const { work, parts, request } = this;
     const { key, operation } = request;
-    // Whoever gave it a value that stays has listed it. One that expires may be swept away by then.
+    // A strongly written value without a TTL is already in the key index. A sweep may remove an expiring one.
     const isListed = row.state?.hasValue === true && row.state.expiresAt === 0 && !row.state.weak;
     if (state.hasValue && !isListed && !isReserved(key)) await parts.order.add(key, 'QUORUM', work.leftMs);
     const revision = revisionOf(operation);
@@ -136,19 +139,22 @@ export class DecidedWrite {
       return rows[0]?.['[applied]'] === true ? await this.#acceptedAfter(row, revision) : undefined;
     } catch (error) {
       if (!(error instanceof FulcrumError) || error.definite) throw error;
-      // The next read settles what became of it, and finds the operation where it took effect.
+      // The next SERIAL read determines the outcome: the row lists the operation if it was applied.
       this.#isUnsure = true;
       return undefined;
     }
   }
 
-  /** A plain write by a clock that is ahead may still hide it: then it has no effect, and is carried out again. */
+  /**
+   * Reads back the write's timestamp. Returns undefined, causing a retry, if an LWW write with a future timestamp hides
+   * it.
+   */
   async #acceptedAfter(before: StoredRow, revision: string): Promise<Ballot | undefined> {
     const look = await this.work.run(READ_REVISION, [this.request.key], 'QUORUM').catch(() => undefined);
     const found = rowOf(look?.rows[0]);
     if (found.revision === revision) return found.accepted;
     if (look !== undefined && found.revision === before.revision) return undefined;
-    // Somebody has written since, or nobody could say: it was accepted after what it was made from.
+    // The row was overwritten or the read failed. The write is at least newer than the row it replaced.
     return acceptedAt(before.accepted.time + 1);
   }
 
@@ -164,7 +170,9 @@ export class DecidedWrite {
     return kind === 'applied' ? { kind: 'mutated', ...answer } : refusals.conditionFailed(answer);
   }
 
-  /** A majority has it. A read of all of it at ALL brings it to the others, or tells that they cannot be reached. */
+  /**
+   * Propagates a majority write with a read at ALL (read repair). Returns the shortfall if a replica is unreachable.
+   */
   async #missingOfAll(): Promise<refusals.Shortfall | undefined> {
     const { work, parts, request } = this;
     const { replicas } = parts.cql;
@@ -178,7 +186,7 @@ export class DecidedWrite {
   }
 }
 
-/** What it goes on from. Where there is no row, all that it ever knew was forgotten. */
+/** Returns the state to apply the operation to. A missing row has no history, so it rejects old operations. */
 function baseOf({ state }: StoredRow, now: Micros): State {
   if (state === null) return State.absent(now - 2 * OPERATION_LIFETIME_MS * 1_000);
   return state.blind ? state.with({ blind: false }) : state;

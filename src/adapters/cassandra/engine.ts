@@ -1,4 +1,4 @@
-/** A keyspace as one node of the SDK: requests go in, replies with receipts come out. Which server is asked is up to its driver. */
+/** Presents a Cassandra keyspace to the SDK as a single node. The driver chooses the server for each request. */
 import { isReserved } from '../../core/claim.js';
 import { CLOCK_BOUND_MS, CONNECT_TIMEOUT_MS } from '../../core/defaults.js';
 import { invalidArgument, type FulcrumError } from '../../core/errors.js';
@@ -24,13 +24,10 @@ export interface KeyspaceParts {
   readonly random: Random;
 }
 
-/**
- * Servers say after 2 s at most what became of a write, as they are configured by default, and whoever has given up before
- * does not hear it.
- */
+/** Timeout per attempt. It exceeds Cassandra's default write timeout of 2 s so that the client receives the outcome. */
 export const ATTEMPT_MS = 2_500;
 
-/** A keyspace that answers. */
+/** Executes SDK requests against an open keyspace. */
 export class Keyspace {
   readonly #rows: KeyRows;
   readonly #order: KeyOrder;
@@ -61,7 +58,7 @@ export class Keyspace {
     this.#mint = new BallotMint(self, CLOCK_BOUND_MS * 1_000, () => random.hex64());
   }
 
-  /** Resolves also where it failed. */
+  /** Executes a request. Failures resolve as error replies. */
   answer(request: Request): Promise<Reply> {
     if (request.kind === 'list') return this.#order.page(request).catch(failureReply);
     if (isReserved(request.key)) return Promise.resolve(refusals.reservedKey());
@@ -95,7 +92,7 @@ export class Keyspace {
 }
 
 class KeyspacePipe implements Pipe {
-  /** The driver has taken what it was handed. */
+  /** Always 0, because requests go directly to the CQL session. */
   readonly queuedBytes = 0;
   #isOpen = true;
 
@@ -112,7 +109,7 @@ class KeyspacePipe implements Pipe {
     }
   }
 
-  /** Whether any server is there. */
+  /** Answers a health probe if any Cassandra node responds. */
   echo(batch: Parameters<Pipe['echo']>[0]): void {
     const { cql, time } = this.keyspace;
     cql.run(LOOK, [], 'ONE', CONNECT_TIMEOUT_MS).then(
@@ -130,7 +127,7 @@ class KeyspacePipe implements Pipe {
   }
 }
 
-/** Hands out the session that is open; once that was closed, another one. */
+/** Uses the existing CQL session for the first connection and opens a new session for each reconnection. */
 class KeyspaceTransport implements PipeTransport {
   #ready: Keyspace | undefined;
 
@@ -166,7 +163,10 @@ class KeyspaceTransport implements PipeTransport {
   }
 }
 
-/** What a client of a keyspace is made of. Rejects where no server answers, or the keyspace is not prepared. */
+/**
+ * Returns the node list and transport for a client. Rejects if Cassandra is unreachable or the keyspace is not
+ * initialized.
+ */
 export async function openKeyspace(
   url: string,
   discover: boolean,
@@ -192,10 +192,10 @@ export async function openKeyspace(
 }
 
 const refusal = invalidArgument(
-  'Cassandra tells nobody what changes: `watch`, and a near cache that watches, need nodes of Fulcrum',
+  'The Cassandra back end does not support `watch` or a near cache with `watch: true`. They need Fulcrum nodes',
 );
 
-/** What a watch is refused with. */
+/** A change transport that rejects every watch. */
 export const noChanges: ChangeTransport & { readonly refusal: FulcrumError } = {
   refusal,
   follow: (_address, _range, _since, listener) => {

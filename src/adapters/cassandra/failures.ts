@@ -1,8 +1,8 @@
-/** What the servers and their driver say, as the errors of the SDK. The only place that reads their codes. */
+/** Maps Cassandra and driver errors to SDK errors. This is the only file that interprets their codes. */
 import { causeOnly } from '../../core/nested-failure.js';
 import { FulcrumError, messageOf, withoutStop, type ErrorCode, type ErrorDetails } from '../../core/errors.js';
 
-/** Of the native protocol, section 9. */
+/** Error codes of the CQL native protocol. */
 const BAD_CREDENTIALS = 0x0100;
 const UNAVAILABLE = 0x1000;
 const OVERLOADED = 0x1001;
@@ -14,31 +14,31 @@ const WRITE_FAILURE = 0x1500;
 const UNAUTHORIZED = 0x2100;
 const INVALID = 0x2200;
 
-/** The fields of the driver's errors that say anything. */
+/** The driver error fields that this module reads. */
 interface Told {
   readonly name?: string;
   readonly code?: number;
-  /** Of UNAVAILABLE. */
+  /** Set on UNAVAILABLE errors. */
   readonly required?: number;
   readonly alive?: number;
-  /** Of timeouts and failures. */
+  /** Set on read and write timeouts and failures. */
   readonly blockFor?: number;
   readonly received?: number;
   readonly isSocketError?: boolean;
   readonly requestNotWritten?: boolean;
-  /** Of NoHostAvailableError, by host:port. */
+  /** Set on NoHostAvailableError: the error for each host:port. */
   readonly innerErrors?: Readonly<Record<string, Error>>;
 }
 
 interface Asked {
   readonly level: string;
-  /** Whether the statement may change the value of a key: then what was sent and not answered may have done so. */
+  /** Whether the statement can change a key's value. If so, a missing response means an unknown outcome. */
   readonly changes: boolean;
 }
 
 /**
- * Definite only where the servers, or the driver, say that nothing was done: a coordinator that refuses before it asks any
- * replica, and a request that was never written to a connection.
+ * Converts a driver error. A write's error is marked definite if the coordinator rejected the request or the driver
+ * never sent it. "Known limits" in docs/cassandra.md lists two rejections after which the write may still be stored.
  */
 export function serverFailure(error: unknown, asked: Asked): FulcrumError {
   if (error instanceof FulcrumError) return error;
@@ -46,18 +46,18 @@ export function serverFailure(error: unknown, asked: Asked): FulcrumError {
   return new FulcrumError(detailsOf(told, why, asked), { cause: error });
 }
 
-/** Whether the servers know no such keyspace, or no such table in it. */
+/** Returns whether the error indicates a missing keyspace or table. */
 export function isUnprepared(error: unknown): error is FulcrumError {
   return error instanceof FulcrumError && (error.cause as Told | undefined)?.code === INVALID;
 }
 
-/** Where nobody could be asked, each server has its own reason. */
+/** Extracts the cause. If no host was available, uses the first host's error. */
 function saidBy(error: unknown): { readonly told: Told; readonly why: string } {
   const told = error as Told;
   const [host, reason] = Object.entries(told.innerErrors ?? {})[0] ?? [];
   if (host === undefined || reason === undefined) return { told, why: messageOf(error) };
   if (reason.name === 'AuthenticationError') return { told: reason, why: reason.message };
-  return { told, why: `${host} says: ${reason.message}` };
+  return { told, why: `${host}: ${reason.message}` };
 }
 
 function detailsOf(told: Told, why: string, asked: Asked): ErrorDetails {
@@ -65,13 +65,16 @@ function detailsOf(told: Told, why: string, asked: Asked): ErrorDetails {
     case UNAVAILABLE:
       return notDone('UNAVAILABLE', tooFew(told, asked), { required: told.required, received: told.alive });
     case BOOTSTRAPPING:
-      return notDone('UNAVAILABLE', 'the server that was asked is still starting', {});
+      return notDone('UNAVAILABLE', 'the Cassandra coordinator is still starting', {});
     case BAD_CREDENTIALS:
-      return never('UNAUTHENTICATED', `the servers do not take this name and password: ${why}`);
+      return never('UNAUTHENTICATED', `Cassandra rejected the user name or password: ${why}`);
     case UNAUTHORIZED:
-      return never('PERMISSION_DENIED', `the servers do not allow it: ${why}. docs/cassandra.md lists what is needed`);
+      return never(
+        'PERMISSION_DENIED',
+        `Cassandra denied access: ${why}. docs/cassandra.md lists the required permissions`,
+      );
     case OVERLOADED:
-      return asked.changes ? unsure(why) : notDone('OVERLOADED', `the servers have too much to do: ${why}`, {});
+      return asked.changes ? unsure(why) : notDone('OVERLOADED', `Cassandra is overloaded: ${why}`, {});
     case READ_TIMEOUT:
     case READ_FAILURE:
     case WRITE_TIMEOUT:
@@ -85,17 +88,17 @@ function detailsOf(told: Told, why: string, asked: Asked): ErrorDetails {
 function withoutCode(told: Told, why: string, asked: Asked): ErrorDetails {
   if (told.name === 'AuthenticationError') return never('UNAUTHENTICATED', withoutStop(why));
   if (told.name === 'NoHostAvailableError' || told.requestNotWritten === true) {
-    return notDone('UNAVAILABLE', `no server could be asked: ${withoutStop(why)}`, {});
+    return notDone('UNAVAILABLE', `no Cassandra node is reachable: ${withoutStop(why)}`, {});
   }
   if (told.name === 'BusyConnectionError') return notDone('OVERLOADED', withoutStop(why), {});
   const isLost = told.isSocketError === true || told.name === 'OperationTimedOutError';
-  if (!isLost && told.code !== undefined) return never('INVALID_ARGUMENT', `the servers refuse the statement: ${why}`);
+  if (!isLost && told.code !== undefined) return never('INVALID_ARGUMENT', `Cassandra rejected the statement: ${why}`);
   if (asked.changes) return unsure(why);
   return notDone(told.isSocketError === true ? 'UNAVAILABLE' : 'TIMEOUT', withoutStop(why), {});
 }
 
 function unanswered({ blockFor: required, received }: Told, { level, changes }: Asked): ErrorDetails {
-  const why = `${received ?? 0} of the ${required ?? 0} replicas that ${level} asks for answered in time`;
+  const why = `${received ?? 0} of the ${required ?? 0} replicas that ${level} requires responded in time`;
   return changes ? { ...unsure(why), required, received } : notDone('TIMEOUT', why, { required, received });
 }
 
@@ -106,7 +109,7 @@ function tooFew({ required, alive }: Told, { level }: Asked): string {
 type Counts = Pick<ErrorDetails, 'required' | 'received'>;
 
 function notDone(code: ErrorCode, why: string, counts: Counts): ErrorDetails {
-  const message = `${why}. Nothing was done; send it again, or ask at a lower level`;
+  const message = `${why}. Nothing was done; retry, or use a lower consistency level`;
   return { code, message, definite: true, retryable: true, ...counts };
 }
 

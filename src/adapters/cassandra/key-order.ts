@@ -1,6 +1,6 @@
 /**
- * The keys in order. Each is in one of several partitions, by its hash, and is there before its value is: a key without
- * a value is found to have none by whoever reads it, one that was missing would never be read.
+ * The ordered key index for scans, hashed into several partitions. A key is indexed before its value is written: a scan
+ * can skip an entry without a value, but would never find a value without an entry.
  */
 import { hashText } from '../../core/hash.js';
 import type { Level } from '../../core/level.js';
@@ -11,11 +11,11 @@ import type { Cql } from './cql.js';
 import { keysBetween, LIST_KEY } from './schema.js';
 import type { ServerClock } from './server-clock.js';
 
-/** How long it is taken for granted that a key which was listed still is. */
+/** How long a client assumes that a key it indexed is still in the index. */
 export const LISTED_FOR_MS = 600_000;
-/** Keys of which that is remembered. */
+/** Capacity of the cache of recently indexed keys. */
 const REMEMBERED_MAX = 100_000;
-/** Beside an even share of what is asked for: the partition with the fewest ends the page. */
+/** Extra keys fetched per partition, because a page ends where the first partition's results run out. */
 const SPARE = 4;
 
 const RANKS: Readonly<Record<Level, number>> = { ONE: 1, QUORUM: 2, ALL: 3 };
@@ -32,7 +32,7 @@ export class KeyOrder {
 
   constructor(private readonly parts: KeyOrderParts) {}
 
-  /** To be awaited before the key is given a value at this level. */
+  /** Adds a key to the index. Await this before writing the key's value at the same level. */
   async add(key: string, level: Level, timeoutMs: number): Promise<void> {
     const { cql, clock, time, buckets } = this.parts;
     const [rank, atMs] = [RANKS[level], clock.monotonicMs()];
@@ -44,7 +44,7 @@ export class KeyOrder {
     this.#listed.set(key, { rank, atMs });
   }
 
-  /** As far as every partition has been read; the next request goes on from there. */
+  /** Returns keys up to the last position that every partition's results cover. The next page continues from there. */
   async page({ level = 'QUORUM', limit, timeoutMs, ...asked }: ListRequest): Promise<ListReply> {
     const { cql, buckets } = this.parts;
     const range = publicRange(asked);

@@ -1,4 +1,4 @@
-/** Keys in rows: reads, and plain writes, which go by their own time, so that the last one wins. */
+/** Reads and writes single keys. Last-writer-wins writes use the operation's timestamp; consensus writes use an LWT. */
 import { FulcrumError, messageOf } from '../../core/errors.js';
 import { defaultLevel, prefersConsistency } from '../../core/policy.js';
 import * as refusals from '../../core/refusals.js';
@@ -16,12 +16,12 @@ export class KeyRows {
 
   constructor(private readonly parts: DecidedWriteParts) {}
 
-  /** Resolves also where it failed. */
+  /** Reads a key. Failures resolve as error replies. */
   get(request: GetRequest): Promise<Reply> {
     return this.#read(request).catch(failureReply);
   }
 
-  /** Likewise. */
+  /** Writes or deletes a key. Failures resolve as error replies. */
   mutate(request: MutateRequest): Promise<Reply> {
     const { key, operation } = request;
     if (operation.form !== 'consensus') return this.#write(request).catch(failureReply);
@@ -52,7 +52,7 @@ export class KeyRows {
     return valueReply(request, { ...row, expired }, receipt, work.serverMicros);
   }
 
-  /** The same statement however often it is sent: all of it follows from the operation. */
+  /** Performs a last-writer-wins write. The statement depends only on the request, so retries are idempotent. */
   async #write(request: MutateRequest): Promise<Reply> {
     const { key, operation, above } = request;
     const work = this.#work(request);
@@ -72,7 +72,7 @@ export class KeyRows {
   }
 }
 
-/** What is no error of the servers is a row that cannot be read. */
+/** Converts an error to a reply. Anything other than a FulcrumError is reported as an unreadable row. */
 export function failureReply(error: unknown): ErrorReply {
   return error instanceof FulcrumError
     ? { kind: 'error', error: error.toJSON() }

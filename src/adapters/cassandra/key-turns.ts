@@ -1,14 +1,14 @@
-/** Decided writes of one key by one client take turns: side by side they would only hold each other up in Paxos. */
+/** Serializes one client's lightweight transactions per key, because concurrent ones would only contend in Paxos. */
 import type { Reply } from '../../core/request.js';
 
 export class DecisionTurns {
-  /** The end of the last one of each key. */
+  /** The last queued transaction for each key. */
   readonly #last = new Map<string, Promise<unknown>>();
   readonly #running = new Map<string, Promise<Reply>>();
 
   /**
-   * Runs once those before it have ended; each ends with its time. `name`: of the operation. A further attempt at the same one
-   * shares its answer, so that none goes on that the caller has been told the end of.
+   * Calls `run` after the key's earlier transactions finish or time out. `name` identifies the operation: a retry
+   * shares the running attempt's reply, so no attempt continues after the caller has a result.
    */
   take(key: string, name: string, run: () => Promise<Reply>): Promise<Reply> {
     const same = this.#running.get(name);

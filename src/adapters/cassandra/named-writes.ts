@@ -1,6 +1,6 @@
 /**
- * Writes under a name given by their caller (PROTOCOL.md rule 20): the claim of the name, a register like any other, fixes
- * which operation it stands for, and keeps what became of it.
+ * Writes with a caller-supplied idempotency key (docs/protocol.md rule 20). The idempotency record is an ordinary
+ * register that binds the key to one operation and stores its outcome.
  */
 import { NO_BALLOT } from '../../core/register/ballot.js';
 import { claimKey, claimPut, parseClaim, type Claim, type ClaimOutcome } from '../../core/claim.js';
@@ -23,7 +23,7 @@ interface NamedWriteParts {
   readonly mint: BallotMint;
 }
 
-/** A claim as it is stored. */
+/** An idempotency record with its stored version. */
 interface Held {
   readonly claim: Claim;
   readonly version: Version;
@@ -54,7 +54,7 @@ export class NamedWrite {
     const { key, operation } = this.request;
     const onlyLooks = isLookUp(operation.mutation);
     const { id, fingerprint } = operation;
-    // Where somebody only looks, and there was nothing, nothing is carried out under the name from here on.
+    // A lookup of an unused idempotency key records "not applied", which blocks any later write with that key.
     const outcome = onlyLooks ? NOT_APPLIED : null;
     const own: Claim = { key, fingerprint, operation: id, shared: onlyLooks, outcome };
     const written = await this.#put(own, 'absent');
@@ -70,13 +70,13 @@ export class NamedWrite {
     return this.#join(held);
   }
 
-  /** Somebody else is carrying it out, or has been lost on the way. */
+  /** Joins an operation that another caller is executing or has abandoned. */
   async #join({ claim, version }: Held): Promise<Reply> {
     if (claim.shared) return this.#execute({ claim, version }, false);
     const shared = { ...claim, shared: true };
     const written = await this.#put(shared, version);
     if (written.kind === 'mutated') return this.#execute({ claim: shared, version: written.version }, false);
-    // It has ended meanwhile, or others have joined: the same call looks again.
+    // The operation finished or another caller joined in the meantime. The retry rereads the record.
     return this.#notClaimed(written);
   }
 
@@ -85,16 +85,18 @@ export class NamedWrite {
     const reply = await this.parts.rows.mutate({ ...this.request, operation, timeoutMs: this.#leftMs });
     if (reply.kind === 'error' && reply.error.code === 'TOO_OLD') {
       if (isFirst) return this.#mintAgain({ claim, version }, reply.error.floor ?? 0);
-      return refusals.outcomeUnknown('the key no longer remembers the operation of this name');
+      return refusals.outcomeUnknown(
+        "the operation with this idempotency key is older than the key's deduplication window",
+      );
     }
     const outcome = claimOutcomeOf(reply);
     if (outcome === undefined) return isFirst ? reply : sharedRefusal(reply);
-    // The write is done whether this can be recorded or not; the key's own window remembers it for a while, too.
+    // The write stands even if storing its outcome fails. The key's deduplication window also holds it for a while.
     await this.#put({ ...claim, outcome }, version);
     return reply;
   }
 
-  /** Only while nobody else has joined: the comparison fails as soon as somebody has. */
+  /** Retries with a new operation ID. The compare-and-set fails if another caller has joined the old one. */
   async #mintAgain({ claim, version }: Held, floor: number): Promise<Reply> {
     const { mint, time } = this.parts;
     const again = { ...claim, operation: mint.mint(this.request.key, time.now(), floor) };
@@ -105,7 +107,6 @@ export class NamedWrite {
 
   async #held(): Promise<Held | Reply> {
     const { rows } = this.parts;
-    // Nothing changes, and what is there is told as it was decided.
     const read = { kind: 'get', key: this.#key, level: 'QUORUM', allowStale: false, timeoutMs: this.#leftMs } as const;
     const reply = await rows.get(read);
     const claim =
@@ -137,7 +138,7 @@ export class NamedWrite {
       : refusals.conditionFailed({ existed: existed === true, ...found });
   }
 
-  /** Whatever happened to the claim, this attempt did not execute the operation. */
+  /** Reports a failure to acquire the idempotency record. This attempt did not execute the operation. */
   #notClaimed(reply: Reply): ErrorReply {
     return refusals.notClaimed(this.name, reply.kind === 'error' ? reply.error : undefined);
   }

@@ -1,7 +1,4 @@
-/**
- * Where a keyspace is and who asks for it, in one text:
- * `cassandra://ada:SECRET@10.0.0.1,10.0.0.2:9042/shop?datacenter=eu`.
- */
+/** Parses a Cassandra connection string, such as `cassandra://ada:SECRET@10.0.0.1,10.0.0.2:9042/shop?datacenter=eu`. */
 import { readFile } from 'node:fs/promises';
 import type { ConnectionOptions } from 'node:tls';
 import { formatAddress, parseAddress } from '../../core/cluster-file/address.js';
@@ -11,33 +8,33 @@ import type { Policy } from '../../core/policy.js';
 const FORM = /^cassandra:\/\/(?:([^:@/]*):([^@/]*)@)?([^@/?]+)\/([A-Za-z][A-Za-z0-9_]{0,47})\/?(?:\?(.*))?$/;
 const PARAMETERS: readonly string[] = ['datacenter', 'policy', 'tls', 'ca', 'cert', 'key', 'name'];
 const PORT = 9042;
-/** What the servers do by themselves, and what they do where every write at QUORUM goes through their Paxos. */
+/** PA/EL is Cassandra's native behaviour. PC/EC runs every QUORUM write as a lightweight transaction. */
 export const KEYSPACE_POLICIES: readonly Policy[] = ['PA/EL', 'PC/EC'];
 
 export interface Place {
-  /** host:port each. */
+  /** Contact points, as host:port. */
   readonly hosts: readonly string[];
   readonly keyspace: string;
-  /** Whose servers are asked; undefined: all. */
+  /** The datacenter to send requests to. If undefined, all datacenters are used. */
   readonly datacenter: string | undefined;
   readonly policy: Policy;
   readonly login: { readonly username: string; readonly password: string } | undefined;
-  /** Undefined: connections are plain. */
+  /** Undefined for plaintext connections. */
   readonly tls: ConnectionOptions | undefined;
 }
 
-/** Throws INVALID_ARGUMENT, which does not repeat the text: there may be a password in it. */
+/** Throws INVALID_ARGUMENT for a malformed string. The error omits the string, which may contain a password. */
 export async function readPlace(text: string): Promise<Place> {
   const [, user, password, hosts = '', keyspace, query] = FORM.exec(text) ?? [];
   if (keyspace === undefined) {
     throw unusable(
-      'it is to be cassandra://NAME:PASSWORD@HOST,HOST:PORT/KEYSPACE?datacenter=NAME; NAME:PASSWORD@ may be left out',
+      'expected cassandra://NAME:PASSWORD@HOST,HOST:PORT/KEYSPACE?datacenter=NAME (NAME:PASSWORD@ is optional)',
     );
   }
   const parameters = parametersOf(query, PARAMETERS);
   const policy = (parameters.get('policy') ?? KEYSPACE_POLICIES[0]) as Policy;
   if (!KEYSPACE_POLICIES.includes(policy))
-    throw unusable(`policy is ${KEYSPACE_POLICIES.join(' or ')} there, not ${policy}`);
+    throw unusable(`Cassandra does not support policy ${policy}. Use ${KEYSPACE_POLICIES.join(' or ')}`);
   return {
     hosts: hosts.split(',').map(addressOf),
     keyspace,
@@ -50,19 +47,21 @@ export async function readPlace(text: string): Promise<Place> {
 
 function addressOf(host: string): string {
   const address = parseAddress(host) ?? parseAddress(`${host}:${PORT}`);
-  if (address === undefined) throw unusable(`${JSON.stringify(host)} is no HOST or HOST:PORT`);
+  if (address === undefined) throw unusable(`${JSON.stringify(host)} is not a valid HOST or HOST:PORT`);
   return formatAddress(address);
 }
 
-/** `tls=true`, or any of the three files; servers must show a certificate that names them, or `name`. */
+/**
+ * `tls=true`, `ca`, `cert`, `key` or `name` enables TLS. Server certificates must match `name`, or else the IP address.
+ */
 async function tlsOf(parameters: URLSearchParams): Promise<ConnectionOptions | undefined> {
   const [ca, cert, key] = await Promise.all(['ca', 'cert', 'key'].map((name) => fileIn(parameters, name)));
   const servername = parameters.get('name') ?? undefined;
   if (parameters.get('tls') !== 'true' && (ca ?? cert ?? key ?? servername) === undefined) {
-    if (parameters.has('tls')) throw unusable('tls is "true", or left out');
+    if (parameters.has('tls')) throw unusable('tls must be "true" or omitted');
     return undefined;
   }
-  if ((cert === undefined) !== (key === undefined)) throw unusable('cert and key go together');
+  if ((cert === undefined) !== (key === undefined)) throw unusable('cert and key must be set together');
   return { rejectUnauthorized: true, ca, cert, key, ...(servername !== undefined && { servername }) };
 }
 
@@ -72,6 +71,6 @@ async function fileIn(parameters: URLSearchParams, name: string): Promise<Buffer
   try {
     return await readFile(path);
   } catch (cause) {
-    throw unusable(`${name} names ${path}, which cannot be read (${(cause as NodeJS.ErrnoException).code})`);
+    throw unusable(`the ${name} file ${path} cannot be read (${(cause as NodeJS.ErrnoException).code})`);
   }
 }

@@ -1,4 +1,6 @@
-/** What the servers vouch for. They do not say who answered, nor what is synced to disk: that is left open, not made up. */
+/**
+ * Builds receipts. Cassandra does not report which replicas responded or synced to disk, so those fields stay empty.
+ */
 import { requiredReplicas, type Level } from '../../core/level.js';
 import type { Policy } from '../../core/policy.js';
 import type { Guarantee, OperationKind, ReceiptShape } from '../../core/receipt.js';
@@ -8,7 +10,7 @@ interface Given {
   readonly level: Level;
   readonly guarantee: Guarantee;
   readonly coordinator: string;
-  /** Statements that were carried out one after the other; each takes at least one round between replicas. */
+  /** Number of sequential statements. Each takes at least one round trip between replicas. */
   readonly rounds: number;
   readonly replayed?: boolean;
   readonly degraded?: boolean;

@@ -1,29 +1,26 @@
-/** A row as the register that is in it, and back. */
+/** Converts between Cassandra rows and register states. */
 import { NO_BALLOT, type Ballot, type Micros } from '../../core/register/ballot.js';
 import type { Operation } from '../../core/register/operation.js';
 import type { State } from '../../core/register/state.js';
 import { formatVersion, versionOf } from '../../core/register/version.js';
 import { decodeState, encodeState } from '../wire/state-codec.js';
 
-/**
- * How long a deletion is remembered, also that of a value that has expired, in seconds: many times as long as an operation
- * may be sent again.
- */
+/** Seconds to retain a deleted or expired value's row. This is much longer than an operation can be retried. */
 const DELETED_FOR_S = 3_600;
-/** The longest time to live that the servers take; what lives longer is judged by its state alone. */
+/** Cassandra's maximum TTL. A longer-lived value gets no row TTL; readers check the expiry time in its state. */
 const TTL_S_MAX = 20 * 365 * 24 * 3_600;
 
-/** What is at a key. */
+/** The decoded row of one key. */
 export interface StoredRow {
-  /** null: nothing, or nothing any more. */
+  /** Null if the row does not exist or has expired. */
   readonly state: State | null;
-  /** What a conditional write compares; null: there is no row. */
+  /** The token that a conditional write compares. Null if there is no row. */
   readonly revision: string | null;
-  /** When it was written, by the order that the servers go by. */
+  /** The row's write timestamp as a ballot. */
   readonly accepted: Ballot;
 }
 
-/** The servers order writes by their time alone. */
+/** Converts a write timestamp to a ballot. The other fields are constant because Cassandra orders by timestamp only. */
 export function acceptedAt(time: Micros): Ballot {
   return time === 0 ? NO_BALLOT : { time, node: 'row', incarnation: '0000000000000001', sub: 0 };
 }
@@ -42,14 +39,14 @@ export function stateCell(state: State): Buffer {
   return Buffer.from(buffer, byteOffset, length);
 }
 
-/** After how many seconds the servers forget a state that is written at `now`; 0: never. */
+/** Returns the row TTL in seconds for a state written at `now`, or 0 for no TTL. */
 export function secondsToKeep({ hasValue, expiresAt }: State, now: Micros): number {
   if (hasValue && expiresAt === 0) return 0;
   const livesS = hasValue ? Math.max(0, Math.ceil((expiresAt - now) / 1e6)) : 0;
   return livesS + DELETED_FOR_S > TTL_S_MAX ? 0 : livesS + DELETED_FOR_S;
 }
 
-/** Differs after every write that changes anything. */
+/** Returns the row revision for an operation. Each operation has a different one. */
 export function revisionOf({ id }: Pick<Operation, 'id'>): string {
   return formatVersion(versionOf(id, 0));
 }

@@ -1,15 +1,15 @@
 /**
- * The tables of a keyspace, and every statement that touches them.
+ * The Cassandra tables and all CQL statements that use them.
  *
- * A register is one cell, `state`, so that of two writes of the same microsecond one wins as a whole. `revision` differs
- * after every write: what a conditional write compares, without sending the value back. Keys in order are a table of their
- * own, spread over so many partitions as `settings` says, because the servers keep order only within one.
+ * A register is stored in one cell, `state`, so two writes with the same timestamp cannot be mixed. `revision` changes
+ * on every write, which lets a conditional write compare without resending the value. Cassandra sorts only within a
+ * partition, so scans use a separate key index whose partition count is in `fulcrum_settings`.
  */
 import { invalidArgument } from '../../core/errors.js';
 import type { Cql, CqlAnswer, Statement } from './cql.js';
 import { isUnprepared } from './failures.js';
 
-/** Of what is stored; a later one may not be readable by this release. */
+/** The schema version. This release refuses keyspaces with any other version. */
 const FORMAT = '1';
 export const BUCKETS_DEFAULT = 16;
 export const BUCKETS_MAX = 1_024;
@@ -20,11 +20,11 @@ const changes = (text: string): Statement => ({ text, changes: true });
 export const READ = reads(
   'SELECT state, revision, writetime(revision) AS written, toUnixTimestamp(now()) AS now FROM fulcrum_values WHERE key = ?',
 );
-/** Last writer wins. No INSERT: that would leave a row behind once the cells are forgotten. */
+/** A last-writer-wins write. It uses UPDATE because INSERT would leave a row marker after the cells expire. */
 export const WRITE = changes(
   'UPDATE fulcrum_values USING TTL ? AND TIMESTAMP ? SET state = ?, revision = ? WHERE key = ?',
 );
-/** By Paxos; `revision` is null where there is no row. */
+/** A lightweight transaction. The expected `revision` is null if the row does not exist. */
 export const DECIDE = changes(
   'UPDATE fulcrum_values USING TTL ? SET state = ?, revision = ? WHERE key = ? IF revision = ?',
 );
@@ -34,15 +34,15 @@ export const LIST_KEY = reads('INSERT INTO fulcrum_keys (bucket, key, listed) VA
 export const LOOK = reads('SELECT toUnixTimestamp(now()) AS now FROM system.local');
 const SETTINGS = reads('SELECT name, value, toUnixTimestamp(now()) AS now FROM fulcrum_settings');
 
-/** For `sweep`: what is there of a key without its value, which has a time to live where it is to be forgotten. */
+/** Lets `sweep` check a row without fetching its value. Only deleted and expiring values have a TTL. */
 export const READ_TTL = reads('SELECT ttl(revision) AS ttl FROM fulcrum_values WHERE key = ?');
 export const LISTED = reads(
   'SELECT key, writetime(listed) AS written FROM fulcrum_keys WHERE bucket = ? AND key > ? LIMIT ?',
 );
-/** A key that was listed anew meanwhile stays. */
+/** Deletes an index entry at its observed timestamp, so a key that was re-indexed in the meantime survives. */
 export const UNLIST = reads('DELETE FROM fulcrum_keys USING TIMESTAMP ? WHERE bucket = ? AND key = ?');
 
-/** The keys of one partition between two bounds; '' is no upper bound. */
+/** Selects a key range from one index partition. An empty `to` means no upper bound. */
 export function keysBetween(to: string, reverse: boolean): Statement {
   const below = to === '' ? '' : ' AND key < ?';
   const order = reverse ? ' ORDER BY key DESC' : '';
@@ -51,13 +51,13 @@ export function keysBetween(to: string, reverse: boolean): Statement {
 
 interface SchemaOptions {
   readonly keyspace: string;
-  /** Copies in each datacenter; undefined: the keyspace is there, and is left as it is. */
+  /** Replication factor per datacenter. If undefined, the keyspace must already exist. */
   readonly replication: ReadonlyMap<string, number> | undefined;
-  /** Partitions over which the order of keys is spread. */
+  /** Number of partitions in the key index. */
   readonly buckets: number;
 }
 
-/** What makes the schema; each may be run again, and leaves what is there as it is. */
+/** Returns the statements that create the schema. They are idempotent and never alter existing objects. */
 export function schemaOf({ keyspace, replication, buckets }: SchemaOptions): string[] {
   const copies = [...(replication ?? [])].map(([datacenter, count]) => `'${datacenter}': ${count}`).join(', ');
   const made = `CREATE KEYSPACE IF NOT EXISTS ${keyspace} WITH replication = {'class': 'NetworkTopologyStrategy', ${copies}}`;
@@ -73,11 +73,11 @@ export function schemaOf({ keyspace, replication, buckets }: SchemaOptions): str
 
 interface KeyspaceSettings {
   readonly buckets: number;
-  /** What the server's clock said, in milliseconds. */
+  /** The server's clock, in milliseconds since the Unix epoch. */
   readonly now: bigint;
 }
 
-/** Throws INVALID_ARGUMENT where the keyspace was not made for this, or by a later release. */
+/** Throws INVALID_ARGUMENT if the keyspace is not initialized or has an unsupported schema version. */
 export async function readSettings(cql: Cql, keyspace: string, timeoutMs: number): Promise<KeyspaceSettings> {
   const ask = async (level: 'ONE' | 'QUORUM'): Promise<CqlAnswer['rows']> => {
     try {
@@ -86,7 +86,7 @@ export async function readSettings(cql: Cql, keyspace: string, timeoutMs: number
       throw isUnprepared(error) ? unprepared(keyspace, error) : error;
     }
   };
-  // One server is enough, but for one that has not heard of them yet.
+  // Fall back to QUORUM if the first replica has not received the settings yet.
   const first = await ask('ONE');
   const rows = first.length > 1 ? first : await ask('QUORUM');
   const settings = new Map(rows.map(({ name, value }) => [name as string, value as string]));
@@ -94,11 +94,11 @@ export async function readSettings(cql: Cql, keyspace: string, timeoutMs: number
   if (format === undefined || !(buckets > 0)) throw unprepared(keyspace);
   if (format === FORMAT) return { buckets, now: rows[0]!['now'] as bigint };
   throw invalidArgument(
-    `the tables of keyspace ${keyspace} have format ${format}, and this release reads ${FORMAT}: update it`,
+    `the tables of keyspace ${keyspace} have format ${format}, but this release reads format ${FORMAT}. Upgrade fulcrum-kv`,
   );
 }
 
 export function unprepared(keyspace: string, cause?: unknown): Error {
-  const message = `keyspace ${keyspace} has no tables of Fulcrum: make them with "fulcrum cassandra init", given the same address`;
+  const message = `keyspace ${keyspace} has no Fulcrum tables. Create them by running "fulcrum cassandra init" with the same URL`;
   return invalidArgument(message, cause);
 }

@@ -1,4 +1,4 @@
-/** The servers' clock as it is known here: what they last said, and this machine's clock since. */
+/** Estimates Cassandra's clock as the last reported server time plus the local time elapsed since. */
 import type { Micros } from '../../core/register/ballot.js';
 import type { Clock } from '../../ports/clock.js';
 
@@ -7,7 +7,7 @@ export class ServerClock {
 
   constructor(private readonly clock: Clock) {}
 
-  /** `now`: what a server has just said, in milliseconds; a moment has passed since. */
+  /** Records a server time in milliseconds. The estimate lags by however long the response was delayed. */
   heard(now: unknown): void {
     if (typeof now === 'bigint') this.#ahead = Number(now) * 1_000 - this.clock.physicalMicros();
   }

@@ -1,4 +1,4 @@
-/** What operators do to a keyspace: make its tables, and take keys out of the order that have had no value for a while. */
+/** Keyspace maintenance: `init` creates the tables, and `sweep` removes deleted and expired keys from the key index. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CONNECT_TIMEOUT_MS, OPERATION_LIFETIME_MS } from '../../core/defaults.js';
 import { refusedForNow, type FulcrumError } from '../../core/errors.js';
@@ -9,23 +9,23 @@ import { readPlace } from './place.js';
 import { rowOf } from './rows.js';
 import { LISTED, READ, readSettings, READ_TTL, schemaOf, UNLIST } from './schema.js';
 
-/** Time for a change of the schema, and for every server to hear of it. */
+/** Timeout for a schema change, and for all nodes to agree on it. */
 const SCHEMA_MS = 30_000;
 const SCHEMA_PAUSE_MS = 250;
 const READ_MS = 10_000;
 const KEYS_TOGETHER = 256;
-/** By then nobody relies any more on a key's having been listed. */
+/** Age in microseconds after which no client still assumes that an index entry exists. */
 const SETTLED = (LISTED_FOR_MS + OPERATION_LIFETIME_MS) * 1_000;
 
 interface InitOptions {
-  /** Copies in each datacenter; undefined: so many in that of the servers that were named. */
+  /** Replication factor per datacenter, or one number for the session's datacenter. */
   readonly copies: ReadonlyMap<string, number> | number;
   readonly buckets: number;
-  /** Whether the keyspace is there already, made by somebody who may. */
+  /** Create only the tables, in an existing keyspace. */
   readonly tablesOnly: boolean;
 }
 
-/** Makes what is missing, and gives the statements that were carried out. */
+/** Creates any missing parts of the schema and returns the executed statements. */
 export async function initKeyspace(url: string, options: InitOptions): Promise<string[]> {
   const place = await readPlace(url);
   const cql = await openCql(place, false, false);
@@ -41,7 +41,7 @@ export async function initKeyspace(url: string, options: InitOptions): Promise<s
   }
 }
 
-/** Carries the statements out in order, and resolves once all servers know what they made. Throws UNAVAILABLE. */
+/** Executes the statements in order, waiting for schema agreement after each. Throws UNAVAILABLE if that times out. */
 export async function changeSchema(cql: Cql, statements: readonly string[]): Promise<void> {
   for (const text of statements) {
     await runOnceKnown(cql, text);
@@ -50,8 +50,8 @@ export async function changeSchema(cql: Cql, statements: readonly string[]): Pro
 }
 
 /**
- * The server that is asked may not have heard yet of the table that the statement before has made, or be too busy to answer in
- * time: each statement leaves what is there as it is, and may be sent again.
+ * Retries an idempotent schema statement. The coordinator may be busy, or may not yet know the table that the previous
+ * statement created.
  */
 async function runOnceKnown(cql: Cql, text: string): Promise<void> {
   const untilMs = performance.now() + SCHEMA_MS;
@@ -68,12 +68,15 @@ async function runOnceKnown(cql: Cql, text: string): Promise<void> {
   }
 }
 
-/** Any server may be asked next, by this command or by clients, and one that has not heard of a change would refuse. */
+/** Waits for schema agreement, because a node with the old schema would reject the next request. */
 async function untilAllKnow(cql: Cql): Promise<void> {
   const untilMs = performance.now() + SCHEMA_MS;
   while (!(await cql.agreesOnSchema())) {
     if (performance.now() > untilMs)
-      throw refusedForNow('UNAVAILABLE', 'not all servers have heard of the last change of the schema yet: ask again');
+      throw refusedForNow(
+        'UNAVAILABLE',
+        'the last schema change has not reached all Cassandra nodes yet. Run the command again',
+      );
     await sleep(SCHEMA_PAUSE_MS);
   }
 }
@@ -83,7 +86,7 @@ interface Swept {
   readonly removed: number;
 }
 
-/** Needs every replica: a value that only one of them has keeps its key. */
+/** Removes keys without a value from the index. Reads at ALL, so a value held by only one replica stays indexed. */
 export async function sweepKeyspace(url: string, tell: (examined: number) => void): Promise<Swept> {
   const place = await readPlace(url);
   const cql = await openCql(place, false);

@@ -1,4 +1,4 @@
-/** One request while it is worked on: its time, and what its receipt will say. */
+/** Tracks one request's deadline and the facts for its receipt. */
 import type { Micros } from '../../core/register/ballot.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { Level } from '../../core/level.js';
@@ -19,10 +19,10 @@ interface WorkParts {
 export class Work {
   readonly #deadlineMs: number;
   readonly #startedMs: number;
-  /** Statements that were carried out. */
+  /** Number of statements executed. */
   rounds = 0;
   coordinator = '';
-  /** The level could not be met, and its caller takes what one replica has. */
+  /** Set if the consistency level could not be met and the read fell back to one replica. */
   isDegraded = false;
 
   constructor(
@@ -55,13 +55,13 @@ export class Work {
     return rowOf(rows[0]);
   }
 
-  /** Resolves after so long. Throws TIMEOUT where the request has no time for it; nothing was done then. */
+  /** Sleeps for `ms`. Throws a definite TIMEOUT if that would pass the request's deadline. */
   async pause(ms: number, why: string): Promise<void> {
     if (ms >= this.leftMs) throw new FulcrumError(refusals.timeout(why).error);
     await new Promise<void>((resolve) => this.parts.clock.setTimer(ms, resolve));
   }
 
-  /** What its receipt says of the work itself. */
+  /** Returns the receipt fields that describe how the request was executed. */
   given(operation: OperationKind) {
     const { level, coordinator, rounds, isDegraded: degraded } = this;
     return { operation, level, coordinator, rounds, degraded };

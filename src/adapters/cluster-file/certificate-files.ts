@@ -1,4 +1,4 @@
-/** The certificates that a cluster file names: where they lie, and when they end. */
+/** Paths and expiry times of the certificates listed in a cluster file. */
 import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
@@ -7,10 +7,10 @@ import { ROOT } from '../../core/rights.js';
 import type { ClusterFile } from './cluster-file.js';
 
 const DAY_MS = 86_400_000;
-/** Sooner than that is worth a warning. */
+/** Warn about certificates that expire within this many days. */
 const RENEW_DAYS = 30;
 
-/** Names of the files, as a cluster file says them. */
+/** Default certificate paths, relative to the cluster file. */
 export const CERTIFICATE_FILES: TlsFiles = {
   ca: 'certs/ca.pem',
   cert: 'certs/{id}.pem',
@@ -18,7 +18,7 @@ export const CERTIFICATE_FILES: TlsFiles = {
   client: { cert: `certs/${ROOT}.pem`, key: `certs/${ROOT}.key` },
 };
 
-/** What this cluster's file names, as far as it is on this machine, and when each ends, in milliseconds since 1970. */
+/** Returns the expiry time (Unix milliseconds) of each of the cluster's certificates that is on this machine. */
 export async function expiries({ file, topology }: ClusterFile): Promise<ReadonlyMap<string, number>> {
   const ends = await Promise.all(
     certificatesOf(topology).map(async (path): Promise<[string, number] | undefined> => {
@@ -32,24 +32,24 @@ export async function expiries({ file, topology }: ClusterFile): Promise<Readonl
   return new Map(ends.filter((end) => end !== undefined));
 }
 
-/** When the certificate ends, in milliseconds since 1970. */
+/** Returns the certificate's expiry time in Unix milliseconds. */
 export function certificateEnd(cert: Uint8Array): number {
   return Date.parse(new X509Certificate(cert).validTo);
 }
 
-/** The names of hosts for which it is good. */
+/** Returns the certificate's DNS subject alternative names. */
 export function hostsIn(cert: Uint8Array): string[] {
   const { subjectAltName = '' } = new X509Certificate(cert);
   return Array.from(subjectAltName.matchAll(/DNS:([^,\s]+)/g), ([, host]) => host!);
 }
 
-/** What to say of certificates that end soon, or have ended. */
+/** Returns a warning for each certificate that has expired or expires soon. */
 export function expiryWarnings(ends: ReadonlyMap<string, number>, nowMs: number): string[] {
   return [...ends]
     .filter(([, endMs]) => endMs - nowMs < RENEW_DAYS * DAY_MS)
     .map(([path, endMs]) => {
-      const when = endMs <= nowMs ? 'has ended' : `ends in ${Math.floor((endMs - nowMs) / DAY_MS)} days`;
-      return `The certificate ${path} ${when}: renew it with \`npx fulcrum certs renew\`, nothing has to be restarted.`;
+      const when = endMs <= nowMs ? 'has expired' : `expires in ${Math.floor((endMs - nowMs) / DAY_MS)} days`;
+      return `The certificate ${path} ${when}: renew it with \`npx fulcrum certs renew\`. No restart is needed.`;
     });
 }
 

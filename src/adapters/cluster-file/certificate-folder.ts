@@ -1,4 +1,4 @@
-/** The folder of certificates beside a cluster file, as `fulcrum certs` makes and renews them. */
+/** Creates and renews the certificates in the `certs` folder next to a cluster file, for `fulcrum certs`. */
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -21,14 +21,14 @@ export class CertificateFolder {
     return existsSync(this.#file(name, 'pem'));
   }
 
-  /** Makes the authority where there is none yet. */
+  /** Returns the certificate authority (CA), creating it if necessary. */
   async authority(title: string): Promise<Certificate> {
     if (this.has(AUTHORITY)) return this.#authority();
     await mkdir(this.path, { recursive: true, mode: PRIVATE_FOLDER });
     return this.#write(AUTHORITY, await newAuthority(title, AUTHORITY_DAYS));
   }
 
-  /** Makes a certificate for the node of this id at these hosts, which is reached from its own machine as well. */
+  /** Issues a node certificate that is valid for the given hosts and for loopback. */
   async addNode(id: string, hosts: readonly string[], days: number): Promise<void> {
     const names = [...new Set([...hosts, ...LOOPBACK])];
     await this.#write(id, await newCertificate(await this.#authority(), id, names, days));
@@ -38,7 +38,7 @@ export class CertificateFolder {
     await this.#write(name, await newCertificate(await this.#authority(), name, [], days));
   }
 
-  /** Signs all but that of the authority anew, for the same keys. Says whose they are. */
+  /** Reissues every certificate except the CA's, keeping the private keys. Returns the renewed names. */
   async renew(days: number): Promise<readonly string[]> {
     const authority = await this.#authority();
     const files = await readdir(this.path);
@@ -59,13 +59,13 @@ export class CertificateFolder {
       return { cert: cert!, key: key! };
     } catch (cause) {
       const message =
-        `Only where the authority and its key are, certificates can be made: ${this.#file(AUTHORITY, 'key')} cannot be ` +
-        'read. Nothing was changed. `npx fulcrum certs create` makes an authority.';
+        `Issuing certificates requires the CA, but ${this.#file(AUTHORITY, 'key')} or its certificate cannot be ` +
+        'read. Nothing was changed. Use the machine that has the CA, or create one with `npx fulcrum certs create`.';
       throw invalidArgument(message, cause);
     }
   }
 
-  /** The key first: whoever reads the two finds that they do not belong together until both are there. */
+  /** Writes the key, then the certificate. A reader in between detects the mismatch and ignores the pair. */
   async #write(name: string, made: Certificate): Promise<Certificate> {
     await writeFileAtomic(this.#file(name, 'key'), made.key);
     await writeFileAtomic(this.#file(name, 'pem'), made.cert);

@@ -1,4 +1,4 @@
-/** The cluster file: a topology as JSON, beside the folders of its nodes. */
+/** Reads and writes the cluster file, which describes the topology in JSON. */
 import { readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
@@ -15,7 +15,7 @@ export interface ClusterFile {
   readonly topology: Topology;
 }
 
-/** undefined where there is no such file. Throws INVALID_ARGUMENT for one that describes no cluster. */
+/** Returns undefined if the file does not exist. Throws INVALID_ARGUMENT if it is unreadable or invalid. */
 export async function readClusterFile(path: string): Promise<ClusterFile | undefined> {
   const file = resolve(path);
   const text = await readIfThere(file).catch((error: unknown) => {
@@ -24,7 +24,7 @@ export async function readClusterFile(path: string): Promise<ClusterFile | undef
   return text === undefined ? undefined : { file, topology: topologyIn(text.toString(), file, warnOnce) };
 }
 
-/** One process may read the same file many times. */
+/** Warnings already emitted. A process may read the same file many times. */
 const warned = new Set<string>();
 
 function warnOnce(warning: string): void {
@@ -33,7 +33,7 @@ function warnOnce(warning: string): void {
   process.emitWarning(warning, { code: 'FULCRUM_UNKNOWN_FIELD' });
 }
 
-/** What the file says by now; where it cannot be read, what it said. */
+/** Rereads the cluster file. Returns the previous topology if the file is unreadable or invalid. */
 export function presentTopology({ file, topology }: ClusterFile): Topology {
   try {
     return topologyIn(readFileSync(file, 'utf8'), file);
@@ -42,7 +42,7 @@ export function presentTopology({ file, topology }: ClusterFile): Topology {
   }
 }
 
-/** Writes the file, keeping its unknown fields, and the secret of the cluster beside it. */
+/** Writes the cluster file, keeping unknown fields, and creates the cluster secret if it is missing. */
 export async function writeClusterFile(path: string, topology: Topology): Promise<ClusterFile> {
   const file = resolve(path);
   await mkdir(dirname(file), { recursive: true, mode: 0o700 });

@@ -1,6 +1,5 @@
 /**
- * The secret by which the nodes of a cluster know each other: a file beside the cluster file, made by whatever needs it
- * first. Nobody types it.
+ * The shared secret with which nodes authenticate each other. It is generated on first use, next to the cluster file.
  */
 import { createHmac, randomBytes } from 'node:crypto';
 import { link, readFile, rm, writeFile } from 'node:fs/promises';
@@ -14,7 +13,7 @@ export const SECRET_FILE = 'cluster.secret';
 
 const SECRET_BYTES = 32;
 
-/** The secret of the cluster whose file this is. Throws INVALID_ARGUMENT where it cannot be read. */
+/** Returns the cluster secret, creating it if necessary. Throws INVALID_ARGUMENT if it cannot be read. */
 export async function clusterSecret(clusterFile: string): Promise<Uint8Array> {
   const file = join(dirname(clusterFile), SECRET_FILE);
   const secret = (await read(file)) ?? (await make(file));
@@ -22,12 +21,12 @@ export async function clusterSecret(clusterFile: string): Promise<Uint8Array> {
   return secret;
 }
 
-/** undefined: there is none, or none yet. */
+/** Returns undefined if the secret file does not exist. */
 export function readSecret(clusterFile: string): Promise<Uint8Array | undefined> {
   return read(join(dirname(clusterFile), SECRET_FILE));
 }
 
-/** The token of the user who may do everything: whoever can read the secret of the nodes can do that anyway. */
+/** Derives the root user's token. Anyone who can read the cluster secret already has full access. */
 export function rootToken(secret: Uint8Array): string {
   return `${ROOT}:${createHmac('sha256', secret).update('fulcrum root').digest('base64url')}`;
 }
@@ -40,10 +39,10 @@ async function read(file: string): Promise<Uint8Array | undefined> {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw unusable(file, (cause as Error).message, cause);
   }
-  throw unusable(file, 'it is not one that Fulcrum has made');
+  throw unusable(file, 'the file does not contain a valid secret');
 }
 
-/** Several processes may come first: whoever has the name first has made the secret, whole. */
+/** Creates the secret atomically. If processes race, the first hard link wins and all of them read that file. */
 async function make(file: string): Promise<Uint8Array> {
   const beside = `${file}.${randomBytes(6).toString('hex')}.tmp`;
   try {
@@ -61,6 +60,6 @@ async function make(file: string): Promise<Uint8Array> {
 }
 
 function unusable(file: string, why: string, cause?: unknown): FulcrumError {
-  const message = `The secret of the cluster, ${file}, cannot be used: ${why}. Copy that of another node there.`;
+  const message = `The cluster secret ${file} cannot be used: ${why}. Copy the file from another node.`;
   return invalidArgument(message, cause);
 }

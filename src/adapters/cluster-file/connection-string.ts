@@ -1,6 +1,7 @@
 /**
- * All that a client needs in one text: `fulcrum://ada:SECRET@db1:7401,db2:7401/?tls=certs`. `tls` names the folder that
- * `fulcrum certs` has made, with the certificate of the user, or of `&cert=NAME`; `&name=` is what nodes are called in theirs.
+ * Parses a connection string such as `fulcrum://ada:SECRET@db1:7401,db2:7401/?tls=certs`. `tls` is the folder created
+ * by `fulcrum certs`, `cert` selects a client certificate other than the user's, and `name` is the expected server
+ * name.
  */
 import { join, resolve } from 'node:path';
 import { parseAddress } from '../../core/cluster-file/address.js';
@@ -16,17 +17,19 @@ interface Connection extends Credentials {
   readonly nodes: readonly string[];
 }
 
-/** Whether it names nodes. */
+/** Returns whether the text has the `fulcrum:` scheme. */
 export function isConnectionString(text: string): boolean {
   return text.startsWith('fulcrum:');
 }
 
-/** Throws INVALID_ARGUMENT, which does not repeat the text: there is a secret in it. */
+/** Throws INVALID_ARGUMENT for a malformed string. The error omits the string, which may contain a token. */
 export async function readConnectionString(text: string): Promise<Connection> {
   const [, user, secret, hosts = '', query] = FORM.exec(text) ?? [];
   const nodes = hosts.split(',');
   if (nodes.some((node) => parseAddress(node) === undefined)) {
-    throw unusable('it is to be fulcrum://NAME:SECRET@HOST:PORT,HOST:PORT/?tls=FOLDER; what is not needed is left out');
+    throw unusable(
+      'expected fulcrum://NAME:SECRET@HOST:PORT,HOST:PORT/?tls=FOLDER (the credentials and tls are optional)',
+    );
   }
   const parameters = parametersOf(query, PARAMETERS);
   const token = user === undefined ? undefined : `${decodedPart(user)}:${decodedPart(secret ?? '')}`;

@@ -1,6 +1,5 @@
 /**
- * Reads the certificates and keys that a program, a cluster file or a command line names. They are checked before anything
- * is dialled: what OpenSSL says of them later helps nobody.
+ * Loads TLS certificates and keys, and validates them before connecting because OpenSSL's handshake errors are obscure.
  */
 import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
@@ -16,32 +15,32 @@ import { dirname, resolve } from 'node:path';
 import type { ClusterFile } from './cluster-file.js';
 import { readSecret, rootToken } from './cluster-secret.js';
 
-/** PEM, as text or as the bytes of a file. */
+/** Mutual TLS settings. Certificates and keys are PEM content (strings or bytes), not paths. */
 export interface TlsOptions {
-  /** The authority, or several, whose signature makes a node believed. */
+  /** One or more CA certificates used to verify nodes. */
   readonly ca: string | Uint8Array;
-  /** What this client shows; where there are authorities in between, with theirs behind it. */
+  /** The client certificate, followed by any intermediate certificates. */
   readonly cert: string | Uint8Array;
   /** The private key of `cert`, without a passphrase. */
   readonly key: string | Uint8Array;
-  /** What the certificates of nodes must name; by default, each the host that is dialled. */
+  /** The name that node certificates must match. Defaults to the host being connected to. */
   readonly name?: string | undefined;
 }
 
-/** How the parts are called where one is wrong: by option, or by file. */
+/** The option names or file paths to use in error messages. */
 type TlsNames = Readonly<Record<'ca' | 'cert' | 'key', string>>;
 
 const TLS: OptionNames<TlsOptions> = { ca: true, cert: true, key: true, name: true };
 const OPTION_NAMES: TlsNames = { ca: 'tls.ca', cert: 'tls.cert', key: 'tls.key' };
 
-/** Throws INVALID_ARGUMENT saying which part is wrong, and what to do. */
+/** Validates TLS options. Throws INVALID_ARGUMENT with the invalid option and the remedy. */
 export function checkedTls(given: TlsOptions, names: TlsNames = OPTION_NAMES): Tls {
   if (given instanceof CurrentTls) return given;
   if (!isObject(given)) throw refusal('tls must be { ca, cert, key, name? }, each in PEM form');
   checkOptions('tls', given, TLS);
   const { name } = given;
   if (name !== undefined && (typeof name !== 'string' || name === '')) {
-    throw refusal('tls.name must be what the certificates of nodes name, or left out');
+    throw refusal("tls.name must be the host name in the nodes' certificates, or omitted");
   }
   const tls = {
     ca: bytesOf(given.ca, names.ca),
@@ -50,13 +49,13 @@ export function checkedTls(given: TlsOptions, names: TlsNames = OPTION_NAMES): T
   };
   certificateIn(tls.ca, names.ca);
   if (!certificateIn(tls.cert, names.cert).checkPrivateKey(keyIn(tls.key, names.key))) {
-    throw refusal(`${names.key} is not the key of ${names.cert}: give the two that were made together`);
+    throw refusal(`${names.key} is not the key of ${names.cert}: use a matching key and certificate`);
   }
   refuseUnusable(tls, names);
   return name === undefined ? tls : { ...tls, name };
 }
 
-/** Whatever else OpenSSL has against them: a key that is too small, an authority in between that is none. */
+/** Runs OpenSSL's own checks, which reject a weak key or a malformed intermediate certificate, for example. */
 function refuseUnusable({ ca, cert, key }: Tls, names: TlsNames): void {
   const [caPem, certPem, keyPem] = [ca, cert, key].map((pem) => Buffer.from(pem));
   try {
@@ -75,8 +74,8 @@ function bytesOf(pem: unknown, name: string): Uint8Array {
 
 function certificateIn(pem: Uint8Array, name: string): X509Certificate {
   try {
-    // The parser takes other forms as well, which a connection does not.
-    if (!Buffer.from(pem).includes('-----BEGIN ')) throw new Error('there is no -----BEGIN in it');
+    // X509Certificate also accepts DER, but TLS connections require PEM.
+    if (!Buffer.from(pem).includes('-----BEGIN ')) throw new Error('the -----BEGIN line is missing');
     return new X509Certificate(pem);
   } catch (cause) {
     throw refusal(`${name} holds no certificate in PEM form, which begins with -----BEGIN CERTIFICATE-----`, cause);
@@ -97,39 +96,39 @@ function isObject(value: unknown): boolean {
 }
 
 function refusal(problem: string, cause?: unknown): FulcrumError {
-  return invalidArgument(`${problem}. Nothing was dialled.`, cause);
+  return invalidArgument(`${problem}. No connection was attempted.`, cause);
 }
 
-/** One side's three files. */
+/** Paths of the CA certificate, certificate and private key. */
 interface TlsPaths extends TlsNames {
   readonly name?: string | undefined;
 }
 
-/** What a node shows to those who dial it, and to those it dials; undefined: connections are plain. */
+/** Loads a node's certificate for inbound and outbound connections. Returns undefined if the cluster has no TLS. */
 export async function nodeTls({ file, topology: { tls } }: ClusterFile, id: string): Promise<Tls | undefined> {
   if (tls === undefined) return undefined;
   const own = (path: string): string => path.replaceAll('{id}', id);
   return readTls({ ca: tls.ca, cert: own(tls.cert), key: own(tls.key), name: tls.name }, dirname(file));
 }
 
-/** What clients show that have this cluster's file: whoever may read the secret beside it is its first user. */
+/** Loads client credentials from a cluster file. A client that can read the cluster secret authenticates as root. */
 export async function clientCredentials({ file, topology: { tls } }: ClusterFile): Promise<Credentials> {
   const shown = tls && (await readTls({ ca: tls.ca, ...tls.client, name: tls.name }, dirname(file)));
-  // Machines that know each other by certificates may have other secrets.
+  // Prefer the root certificate to the token, because with TLS each machine may have a different secret.
   if (shown !== undefined && new X509Certificate(shown.cert).subject === `CN=${ROOT}`) return { tls: shown };
   const secret = await readSecret(file).catch(() => undefined);
   return { tls: shown, token: secret && rootToken(secret) };
 }
 
-/** Paths are relative to `folder`. Throws INVALID_ARGUMENT naming the file that is of no use, and why. */
+/** Loads TLS files relative to `folder`. Throws INVALID_ARGUMENT with the unusable file and the reason. */
 export async function readTls({ ca, cert, key, name }: TlsPaths, folder: string): Promise<Tls> {
   const paths = { ca: resolve(folder, ca), cert: resolve(folder, cert), key: resolve(folder, key) };
-  // One after the other: of several files that are missing, the error names the same one every time.
+  // Read sequentially so that the error is deterministic if several files are missing.
   const files = { ca: await read(paths.ca), cert: await read(paths.cert), key: await read(paths.key), name };
   return new CurrentTls(checkedTls(files, paths), paths);
 }
 
-/** What the three files hold now. Half of a change, or a mistake, is not taken: what was there before goes on. */
+/** Reloads the TLS files when they change. Keeps the previous content if an update is partial or invalid. */
 class CurrentTls implements Tls {
   readonly name: string | undefined;
   readonly #paths: TlsNames;
@@ -178,8 +177,9 @@ async function read(path: string): Promise<Uint8Array> {
   try {
     return await readFile(path);
   } catch (cause) {
-    const why = (cause as NodeJS.ErrnoException).code === 'ENOENT' ? 'is not there' : (cause as Error).message;
-    const message = `TLS needs ${path}, which cannot be read: ${why}. Nothing was dialled. "npx fulcrum certs create" makes certificates.`;
+    const why =
+      (cause as NodeJS.ErrnoException).code === 'ENOENT' ? 'the file does not exist' : (cause as Error).message;
+    const message = `TLS needs ${path}, which cannot be read: ${why}. No connection was attempted. Create certificates with "npx fulcrum certs create".`;
     throw invalidArgument(message, cause);
   }
 }

@@ -1,7 +1,7 @@
 /**
- * A node's data folder says whose it is, so that a node never serves from another's records: its promises
- * would be counted twice (PROTOCOL.md rules 2 and 18). It says so twice, by names and by their fingerprint: either one
- * is enough for a node to know its folder, and only both are enough to trust it. A stamp tells it from its copies (rule 2e).
+ * Records which node owns a data folder. A node must never serve another node's records, because their promises would
+ * count twice (docs/protocol.md rules 2 and 18). The identity file holds the names and their hash: either identifies
+ * the owner, but the folder is trusted only if both match. A stamp distinguishes the folder from its copies (rule 2e).
  */
 import { createHash } from 'node:crypto';
 import { existsSync, writeFileSync, type BigIntStats } from 'node:fs';
@@ -20,7 +20,7 @@ import {
 import { DAMAGED_FOLDER_ADVICE, openFailure } from './store-failures.js';
 
 interface DataFolderOptions {
-  /** Created if it is missing; closed to other users with all that is in it. */
+  /** Created if missing. The folder and its content are restricted to the owner. */
   readonly folder: string;
   readonly cluster: string;
   readonly node: string;
@@ -29,15 +29,15 @@ interface DataFolderOptions {
 interface Identity {
   readonly cluster: string;
   readonly node: string;
-  /** Of this very file, by which earlier versions tell a copy; undefined: written before this was kept. */
+  /** The identity file's inode, which earlier releases use to detect a copy. Absent in old files. */
   readonly inode?: string | undefined;
-  /** Of the two names; undefined: written before this was kept. */
+  /** Hash of the cluster and node names. Absent in old files. */
   readonly fingerprint?: string | undefined;
-  /** See {@link stampOf}; undefined: written before this was kept. */
+  /** See {@link stampOf}. Absent in old files. */
   readonly stamp?: string | undefined;
 }
 
-/** What the file says, and which file it is. */
+/** The identity file's content, with its actual inode and stamp. */
 interface IdentityFile {
   readonly text: string;
   readonly inode: string;
@@ -49,23 +49,23 @@ const DAMAGE_FILE = 'damaged.txt';
 const DATA_PARTS = ['store', 'log'];
 
 export interface DataFolder {
-  /** False: this may be a copy of the folder that the node has voted from, as far as a file system can tell. */
+  /** False if file system metadata suggests that this folder is a copy of the one the node last voted from. */
   readonly isOriginal: boolean;
   /**
-   * Makes this folder the one that the node votes from, with a new stamp: a copy from before is known as such even if it
-   * is written into the files that are here. One call at a time. Throws where somebody else has changed the identity.
+   * Marks this folder as the original with a new stamp, so an older copy is detected even if it is restored in place.
+   * Calls must not overlap. Throws if another process has changed the identity file.
    */
   stamp(): Promise<void>;
 }
 
-/** Throws {@link FulcrumError} for the folder of another node or cluster, and where it cannot be written. */
+/** Throws {@link FulcrumError} if the folder belongs to another node or cluster, or is not writable. */
 export async function openDataFolder(options: DataFolderOptions): Promise<DataFolder> {
   const folder = resolve(options.folder);
   try {
     await mkdir(folder, { recursive: true, mode: PRIVATE_FOLDER });
     await makePrivate(folder);
     const file = join(folder, IDENTITY_FILE);
-    // Data without an identity has come from somewhere else.
+    // A folder with data but no identity file is treated as a copy, not as new.
     const isNew = ![IDENTITY_FILE, ...DATA_PARTS].some((part) => existsSync(join(folder, part)));
     if (isNew) {
       await writeIdentity(file, options);
@@ -75,8 +75,9 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
     let known = await readIdentity(file);
     if (known !== undefined) refuseForeign(folder, known.text, options);
     const stamp = async (): Promise<void> => {
-      // A copy that was put here under a running node must not get its stamp.
-      if (!isDeepStrictEqual(await readIdentity(file), known)) throw new Error(`${file} was changed by somebody else`);
+      // Never stamp a copy that was restored while the node was running.
+      if (!isDeepStrictEqual(await readIdentity(file), known))
+        throw new Error(`${file} was changed by another process`);
       known = await writeIdentity(file, options);
       await syncFolder(folder);
     };
@@ -86,12 +87,12 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
   }
 }
 
-/** Remembers that this folder holds something that cannot be read, for the next process. At once: this one ends. */
+/** Writes a damage marker for the next start. Synchronous because the process is about to exit. */
 export function markDamaged(folder: string, what: string): void {
   writeFileSync(join(folder, DAMAGE_FILE), `${what}\n`, { mode: PRIVATE_FILE, flush: true });
 }
 
-/** What an earlier process could not read; undefined: nothing. */
+/** Returns the damage that an earlier process recorded, or undefined if there is none. */
 export async function foundDamaged(folder: string): Promise<string | undefined> {
   const file = join(folder, DAMAGE_FILE);
   const marker = await readIfThere(file).catch((cause: unknown) => {
@@ -101,7 +102,7 @@ export async function foundDamaged(folder: string): Promise<string | undefined> 
   return marker?.toString();
 }
 
-/** Puts what cannot be read aside, in a folder of its own beside it, whose name is given back. */
+/** Moves the damaged data into a new `damaged-<time>` subfolder and returns its path. */
 export async function setAside(folder: string): Promise<string> {
   const aside = join(folder, `damaged-${new Date().toISOString().replaceAll(/[:.]/g, '-')}`);
   await mkdir(aside, { mode: PRIVATE_FOLDER });
@@ -130,8 +131,8 @@ async function writeIdentity(file: string, owner: Identity): Promise<IdentityFil
 }
 
 /**
- * The inode alone does not tell a file from its copy: ext4 gives that of a deleted file to the next new one. The stamp is
- * a hash, since the numbers of two files may be one flipped bit apart.
+ * Identifies a file by inode and creation time, because ext4 reuses a deleted file's inode. The values are hashed so
+ * that one flipped bit cannot turn one file's stamp into another's.
  */
 function stampOf({ ino, birthtimeNs }: BigIntStats): Omit<IdentityFile, 'text'> {
   return { inode: String(ino), stamp: hashOf([String(ino), String(birthtimeNs)]) };
@@ -161,7 +162,7 @@ function formatIdentity({ cluster, node }: Identity, inode: string, stamp?: stri
   return `${JSON.stringify(identity, null, 2)}\n`;
 }
 
-/** Whether what is left of a damaged file is this node's: the names at its beginning, or their fingerprint. */
+/** Returns whether a damaged identity file still contains this node's names or their fingerprint. */
 function hasTraceOf({ cluster, node }: Identity, text: string): boolean {
   const names = JSON.stringify({ cluster, node }, null, 2).slice(0, -'\n}'.length);
   return text.startsWith(names) || text.includes(hashOf([cluster, node]));
@@ -194,7 +195,7 @@ function wrongFolder(folder: string, found: Identity, wanted: Identity): Fulcrum
 
 function unreadable(folder: string): FulcrumError {
   return invalidArgument(
-    `The data folder ${folder} is damaged: its ${IDENTITY_FILE} does not say whose folder this is. ` +
+    `The data folder ${folder} is damaged: its ${IDENTITY_FILE} does not identify a node. ` +
       `Nothing was changed. ${DAMAGED_FOLDER_ADVICE}.`,
   );
 }

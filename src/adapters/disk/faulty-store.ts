@@ -5,15 +5,14 @@ import type { Expiry, LoggedStore, Store, StoreBatch } from '../../ports/store.j
 const HEALTHY: DiskFault = { stalled: false, writeDelayMs: 0 };
 
 interface Held {
-  /** When the write is handed on, on the monotonic clock. */
+  /** When to pass the write to the real store, on the monotonic clock. */
   readonly dueMs: number;
   readonly hand: () => void;
 }
 
 /**
- * A store whose disk can be made slow, or stand still. Writes wait in memory, in order and unanswered, so that a
- * process which is killed meanwhile has lost them, as a machine does that loses its power before the sync. Reads see
- * what has been written, as ever.
+ * Wraps a store to simulate a slow or stalled disk. Delayed writes queue in memory unacknowledged, so killing the
+ * process loses them like a power failure before fsync. Reads are not delayed.
  */
 export class FaultyStore implements LoggedStore {
   #fault = HEALTHY;
@@ -56,7 +55,7 @@ export class FaultyStore implements LoggedStore {
   readonly notes: Store['notes'] = (...asked) => this.real.notes(...asked);
   readonly expiring: Store['expiring'] = (...asked) => this.real.expiring(...asked);
 
-  /** A node that stops in order writes what it has accepted. */
+  /** Flushes the delayed writes, as a graceful shutdown must. */
   close(): Promise<void> {
     this.set(HEALTHY);
     return this.real.close();
@@ -71,7 +70,7 @@ export class FaultyStore implements LoggedStore {
     }
   }
 
-  /** Everything that is due, in order; where the fault is gone, everything. */
+  /** Passes on the writes that are due, in order, or all writes if the fault has been cleared. */
   #release(): void {
     const { stalled, writeDelayMs } = this.#fault;
     if (stalled) return;

@@ -1,4 +1,4 @@
-/** A node that votes stamps its data folder again and again, so that no older copy passes for it. */
+/** Periodically renews a voter's data folder stamp so that a restored older copy is detected. */
 import { FOLDER_STAMP_PERIOD_MS } from '../../core/defaults.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
@@ -18,16 +18,16 @@ export class FolderStamper {
     this.#last ??= this.#renew();
   }
 
-  /** Resolves once nothing is written any more. */
+  /** Resolves after any stamp write in flight has finished. */
   async stop(): Promise<void> {
     await this.#last;
     this.#next?.cancel();
   }
 
   async #renew(): Promise<void> {
-    // No write depends on the stamp, so a node that is short of room or of file descriptors goes on.
+    // No write depends on the stamp, so running out of disk space or file descriptors here is not fatal.
     await this.folder.stamp().catch((error: unknown) => {
-      this.log.warn({ error: String(error) }, 'The data folder could not be stamped anew. This is tried again');
+      this.log.warn({ error: String(error) }, 'Failed to renew the data folder stamp; will retry');
     });
     this.#next = this.clock.setTimer(FOLDER_STAMP_PERIOD_MS, () => {
       this.#last = this.#renew();

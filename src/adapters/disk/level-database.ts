@@ -1,4 +1,4 @@
-/** A LevelDB folder: how it is tuned, what its keys begin with, and what may go wrong when it is opened. */
+/** Opens a LevelDB database and defines its tuning, key prefixes and startup checks. */
 import { mkdir, readdir } from 'node:fs/promises';
 import { Level } from 'level';
 import { FulcrumError, refusedForGood } from '../../core/errors.js';
@@ -9,39 +9,42 @@ import type { Micros } from '../../core/register/ballot.js';
 import type { Expiry } from '../../ports/store.js';
 import { CodecError } from '../wire/codec-error.js';
 
-/** What a key begins with: one byte of our own costs a third of what a sublevel does. */
+/** Key prefix of records. A one-byte prefix costs a third as much as a sublevel. */
 export const RECORD_PREFIX = 'r';
-/** The first key that is no record any more. */
+/** Exclusive upper bound of the record keys. */
 export const RECORDS_END = 's';
-/** When values expire: the time as digits, then the key. */
+/** Key prefix of the expiry index, followed by the zero-padded expiry time and the key. */
 export const EXPIRY_PREFIX = 'e';
-/** Notes: the space's letter, then the name. */
+/** Key prefix of metadata entries, followed by the namespace index and the name. */
 export const NOTE_PREFIX = 'n';
 const METADATA_PREFIX = 'm';
 
 const FORMAT_KEY = `${METADATA_PREFIX}format`;
 const FORMAT = '3';
-/** Had no log before it: whoever reads only this format would miss what is in the log. */
+/**
+ * The format without a write-ahead log. It is upgraded on open so that a release that ignores the WAL refuses the
+ * store.
+ */
 const FORMAT_BEFORE = '2';
 
 const MEBIBYTE = 1024 * 1024;
 
 export interface LevelTuning {
-  /** Decompressed blocks kept in memory; 64 MiB unless told. Hot registers are cached above the store already. */
+  /** Block cache size; default 64 MiB. Hot records are also cached above the store. */
   readonly cacheBytes?: number | undefined;
-  /** What is kept in memory, and in the log, before it becomes a sorted file; 16 MiB unless told. */
+  /** Memtable size; default 16 MiB. */
   readonly writeBufferBytes?: number | undefined;
-  /** Whether blocks are compressed with Snappy; true unless told. */
+  /** Whether blocks are compressed with Snappy; default true. */
   readonly compression?: boolean | undefined;
 }
 
-/** Keys are UTF-8, so that their order is that of their bytes; values are bytes. */
+/** Keys are UTF-8 and sort bytewise. Values are bytes. */
 export type LevelDatabase = Level<string, Uint8Array> & {
-  /** Every LevelDB has it; the types of `level` leave it out because browsers do not. */
+  /** Available in Node, but omitted from the `level` types because browsers lack it. */
   getSync(key: string): Uint8Array | undefined;
 };
 
-/** Throws {@link FulcrumError} when the folder is in use, cannot be written, is damaged, or of a later version. */
+/** Throws {@link FulcrumError} if the folder is locked, read-only, damaged or in an unsupported format. */
 export async function openLevelDatabase(folder: string, tuning: LevelTuning): Promise<LevelDatabase> {
   let database: LevelDatabase | undefined;
   try {
@@ -56,7 +59,7 @@ export async function openLevelDatabase(folder: string, tuning: LevelTuning): Pr
   }
 }
 
-/** Begins to open by itself, and makes what is missing: only for a folder that was checked. */
+/** The constructor starts opening the database and creates missing files, so verify the folder first. */
 function levelAt(folder: string, tuning: LevelTuning): LevelDatabase {
   return new Level<string, Uint8Array>(folder, {
     keyEncoding: 'utf8',
@@ -69,7 +72,9 @@ function levelAt(folder: string, tuning: LevelTuning): LevelDatabase {
   });
 }
 
-/** LevelDB takes a folder whose root file was lost for an empty one, and forgets what is in it; so it does with a log, or a key of a table. */
+/**
+ * Detects damage that LevelDB would silently turn into data loss: a missing CURRENT file, or a corrupt log or table.
+ */
 async function checkWhole(folder: string): Promise<void> {
   await mkdir(folder, { recursive: true });
   const files = await readdir(folder);
@@ -94,16 +99,16 @@ async function checkFormat(database: LevelDatabase, folder: string): Promise<voi
   );
 }
 
-/** The digits of the largest safe integer. */
+/** Number of digits in Number.MAX_SAFE_INTEGER. */
 const DIGITS = 16;
 const KEY_AT = EXPIRY_PREFIX.length + DIGITS;
 
-/** An expiry as a key of the folder, in the order of their time. */
+/** Returns the index key of an expiry. These keys sort by expiry time. */
 export function expiryKey({ expiresAt, key }: Expiry): string {
   return expiriesFrom(expiresAt) + key;
 }
 
-/** Sorts before every expiry at this time or later, and after all earlier ones. */
+/** Returns the lower bound of the index keys that expire at or after `time`. */
 export function expiriesFrom(time: Micros): string {
   return EXPIRY_PREFIX + String(time).padStart(DIGITS, '0');
 }

@@ -1,15 +1,14 @@
 /**
- * Reads of a LevelDB folder. What is in memory is read at once: getSync takes 4 microseconds a key where a
- * trip to the thread pool takes 30 for the first and as much CPU for every one. What is not would stop the
- * event loop for as long as the disk takes, so a call that has used up its budget goes on in the pool, and
- * while the disk is that slow its successors start there.
+ * Chooses between synchronous and thread pool reads of LevelDB. For cached data getSync takes 4 µs per key, against 30
+ * µs for a thread pool call. Uncached data would block the event loop, so a call that exceeds its time budget finishes
+ * in the thread pool, and the next calls start there.
  */
 import type { LevelDatabase } from './level-database.js';
 
-/** What one call may take of the event loop, which also tells memory from disk. */
+/** How long one call may block the event loop. Exceeding this indicates reads from disk. */
 const SYNC_BUDGET_MS = 2;
 const SYNC_KEYS_MAX = 128;
-/** Calls that go to the pool from the start after one that used up its budget. */
+/** How many calls go directly to the thread pool after one exceeds its budget. */
 const CALLS_IN_POOL = 64;
 
 type Values = (Uint8Array | undefined)[];
@@ -22,7 +21,7 @@ export class LevelReader {
     private readonly monotonicMs = () => performance.now(),
   ) {}
 
-  /** The values under these keys, in order. Rejects as LevelDB does. */
+  /** Returns the keys' values in the given order. LevelDB errors propagate unchanged. */
   async read(keys: readonly string[]): Promise<Values> {
     const values = this.#callsInPool > 0 ? [] : this.#readSync(keys);
     if (this.#callsInPool > 0) this.#callsInPool -= 1;
@@ -30,7 +29,7 @@ export class LevelReader {
     return values.concat(await this.database.getMany(keys.slice(values.length)));
   }
 
-  /** Reads as many as the budget allows. */
+  /** Reads keys synchronously until the time budget is used. */
   #readSync(keys: readonly string[]): Values {
     const values: Values = [];
     const deadline = this.monotonicMs() + SYNC_BUDGET_MS;

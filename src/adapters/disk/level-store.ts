@@ -1,4 +1,4 @@
-/** Records of one node in LevelDB, where its log brings them. */
+/** A node's LevelDB store, which receives the records checkpointed from the write-ahead log. */
 import { closedFailure } from '../../core/errors.js';
 import type { Micros } from '../../core/register/ballot.js';
 import { endOfPrefix, NO_KEYS, type KeyPage, type KeyRange, type DeletedKey } from '../../core/scan/key-range.js';
@@ -37,18 +37,18 @@ interface LevelStoreOptions extends LevelTuning {
   readonly folder: string;
 }
 
-/** Throws {@link FulcrumError} when the folder is in use, cannot be written, is damaged, or of a later version. */
+/** Throws {@link FulcrumError} if the folder is locked, read-only, damaged or in an unsupported format. */
 export async function openLevelStore(options: LevelStoreOptions): Promise<Store> {
   return new LevelStore(await openLevelDatabase(options.folder, options), options.folder);
 }
 
 interface Change {
   readonly key: string;
-  /** null: the key is removed. */
+  /** Null deletes the key. */
   readonly value: Uint8Array | null;
 }
 
-/** Entries that one step of a listing looks at. */
+/** Entries fetched per iterator call when listing keys. */
 const LIST_STEP = 512;
 const LIST_STEP_BYTES = 256 * 1024;
 
@@ -58,7 +58,7 @@ class LevelStore implements Store {
   readonly #database: LevelDatabase;
   readonly #folder: string;
   readonly #reader: LevelReader;
-  /** Resolves when everything handed over has been answered. */
+  /** Resolves when all queued writes have completed. */
   #written = Promise.resolve();
   #failure: Error | undefined;
   #closing: Promise<void> | undefined;
@@ -97,7 +97,7 @@ class LevelStore implements Store {
     this.#change(() => expiries.map((expiry) => ({ key: expiryKey(expiry), value: null })), done);
   }
 
-  /** Waits for the writes that were handed over; whatever comes later is refused. */
+  /** Waits for queued writes and rejects later calls. */
   close(): Promise<void> {
     this.#closing ??= this.#written.then(() => this.#database.close());
     return this.#closing;
@@ -116,13 +116,13 @@ class LevelStore implements Store {
   }
 
   /**
-   * Synced before the next one is begun, as level-log.ts counts on. After a failure no further write is taken: LevelDB
-   * would append it behind a torn record of its log, and drop it when that is read again.
+   * Writes and syncs one batch at a time, which level-log.ts relies on. All writes after a failure are rejected:
+   * LevelDB would append them after a torn log record and drop them on recovery.
    */
   async #write(changes: readonly Change[]): Promise<Error | null> {
     if (this.#failure !== undefined) return this.#failure;
     try {
-      // A chain of calls, since the array form costs three times as much a record.
+      // Use a chained batch, because the array form costs three times as much per record.
       const batch = this.#database.batch();
       for (const { key, value } of changes) {
         if (value === null) batch.del(key);
@@ -209,7 +209,7 @@ class LevelStore implements Store {
 
 const NOTHING = new Uint8Array(0);
 
-/** The expiry of a record is written in the same batch, so that it is as durable as the record. */
+/** Converts a batch to LevelDB changes. Each expiry index entry is written atomically with its record. */
 function changesOf({ records, notes }: StoreBatch): Change[] {
   const changes: Change[] = [];
   for (const { key, record } of records) {
@@ -227,7 +227,7 @@ function noteKey(space: NoteSpace, name: string): string {
 
 function decodeAt<T>(key: string, bytes: Uint8Array, decode: (bytes: Uint8Array) => T): T {
   try {
-    // LevelDB hands out Buffers: the first would make V8 drop all that it has compiled for the records in memory.
+    // LevelDB returns Buffers, which would deoptimize the decoders that V8 compiled for plain Uint8Arrays.
     return decode(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length));
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
@@ -237,19 +237,19 @@ function decodeAt<T>(key: string, bytes: Uint8Array, decode: (bytes: Uint8Array)
   }
 }
 
-/** Makes a page of keys of the records that a store goes through; keeps no values. */
+/** Builds a page of keys from scanned records without retaining their values. */
 export class KeyPageBuilder {
   readonly #keys: string[] = [];
   readonly #deleted: DeletedKey[] = [];
   #last: string | null = null;
-  /** Records, mere promises too. */
+  /** Number of records scanned, including those that hold only a promise. */
   looked = 0;
-  /** Bytes of the records that were looked at. */
+  /** Total size of the scanned records. */
   #readBytes = 0;
   /** Bytes of the keys that the page keeps. */
   #keptBytes = 0;
 
-  /** Whether it ends here: long keys and large values end it early. */
+  /** Returns whether the page has reached its record limit or a byte limit. */
   isFull(limit: number): boolean {
     return this.looked === limit || this.#readBytes > LISTED_BYTES_MAX || this.#keptBytes > LISTED_KEY_BYTES_MAX;
   }
@@ -268,7 +268,7 @@ export class KeyPageBuilder {
     if (state !== null) this.#deleted.push({ key, accepted });
   }
 
-  /** `more`: further records follow in the range. */
+  /** Returns the page. Pass `more` as true if the range has further records. */
   page(more: boolean): KeyPage {
     return { keys: this.#keys, deleted: this.#deleted, through: more ? this.#last : null };
   }

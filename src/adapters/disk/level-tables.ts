@@ -1,8 +1,8 @@
 /**
- * LevelDB's tables, looked at before LevelDB does. Their blocks have checksums, but its binding for Node never has them
- * compared. The checksum of a record does not make up for that: with a wrong bit in a key or an index the record is not found,
- * and the node would vote with an older one, or none (PROTOCOL.md rule 2). The formats are those of doc/table_format.md and
- * db/version_edit.cc in LevelDB; their numbers are written as protocol buffers write them.
+ * Verifies the block checksums of LevelDB's tables before the database opens, which the Node binding never does. Record
+ * checksums are not enough: a flipped bit in a key or index hides the record, so the node would vote with an older one
+ * or none (docs/protocol.md rule 2). LevelDB's doc/table_format.md and db/version_edit.cc define the formats, which use
+ * protobuf-style varints.
  */
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
@@ -10,30 +10,30 @@ import snappy from 'snappyjs';
 import { checksumAt, checksumOf, recordsOf } from './level-log.js';
 import { readIfThere } from './private-files.js';
 
-/** What a record of the manifest says, by its tags; those that are not here are followed by one number. */
+/** Tags in a LevelDB manifest record. Every other tag is followed by a single varint. */
 const COMPARATOR = 1;
 const COMPACTED_UP_TO = 5;
 const TABLE_DELETED = 6;
 const TABLE_ADDED = 7;
 
-/** Where the two blocks are that name the others, and at the end a magic number. */
+/** A table's footer holds the handles of its two index blocks and a magic number. */
 const FOOTER_BYTES = 48;
 const MAGIC = Buffer.from('57fb808b247547db', 'hex');
-/** After each block: how it is compressed 1, checksum 4. */
+/** Block trailer: compression type (1 byte) and checksum (4). */
 const TRAILER_BYTES = 5;
 const SNAPPY = 1;
 
-/** Throws where a table of the store in `folder` is not as it was written. Reads every table through. */
+/** Reads every live table in `folder` and throws if one is corrupt. */
 export async function checkTables(folder: string): Promise<void> {
   for (const number of await tablesOf(folder)) {
     const file = `${String(number).padStart(6, '0')}.ldb`;
-    // LevelDB tells of one that is missing; a process which has the store open may just have merged it.
+    // LevelDB reports missing tables itself, and another process may have just compacted this one away.
     const table = await readIfThere(join(folder, file));
     if (table !== undefined && !isWhole(table)) throw new Error(`corruption: ${file} does not match its checksums`);
   }
 }
 
-/** Those that the manifest names: a crash may have left others, half written. */
+/** Returns the table numbers in the manifest. Other table files may be partial leftovers of a crash. */
 async function tablesOf(folder: string): Promise<ReadonlySet<number>> {
   const named = async (): Promise<string | undefined> => (await readIfThere(join(folder, 'CURRENT')))?.toString();
   const root = await named();
@@ -42,7 +42,7 @@ async function tablesOf(folder: string): Promise<ReadonlySet<number>> {
   if (manifest !== undefined) return tablesIn(manifest);
   // Another process is opening the store.
   if ((await named()) !== root) return new Set();
-  throw new Error('corruption: the file CURRENT names no manifest that is there');
+  throw new Error('corruption: the file CURRENT does not point to an existing manifest');
 }
 
 function tablesIn(manifest: Uint8Array): ReadonlySet<number> {
@@ -52,12 +52,12 @@ function tablesIn(manifest: Uint8Array): ReadonlySet<number> {
       const tag = edit.uint32();
       if (tag === COMPARATOR) edit.bytes();
       else edit.skip();
-      // In the next three, what was skipped is a level.
+      // For the following three tags, the skipped varint is the level.
       if (tag === COMPACTED_UP_TO) edit.bytes();
       else if (tag === TABLE_DELETED) tables.delete(edit.uint32());
       else if (tag === TABLE_ADDED) {
         tables.add(edit.uint32());
-        // Its size, its first key and its last one.
+        // Skip the table's size, smallest key and largest key.
         edit.skip().bytes();
         edit.bytes();
       }
@@ -68,14 +68,16 @@ function tablesIn(manifest: Uint8Array): ReadonlySet<number> {
 function isWhole(table: Buffer): boolean {
   if (table.length < FOOTER_BYTES || !table.subarray(-MAGIC.length).equals(MAGIC)) return false;
   const footer = protobuf.Reader.create(table.subarray(-FOOTER_BYTES));
-  // That of the filters, and that of the keys.
+  // The metaindex block (filters) and the data index block.
   const indexes = [blockAt(table, footer), blockAt(table, footer)];
   return indexes.every(
     (index) => index !== undefined && placesIn(index).every((place) => blockAt(table, place) !== undefined),
   );
 }
 
-/** The block whose place is read next, with how it is compressed as its last byte; undefined: it is not whole. */
+/**
+ * Reads a block handle and returns the block followed by its compression byte, or undefined if the block is corrupt.
+ */
 function blockAt(table: Buffer, place: protobuf.Reader): Buffer | undefined {
   const start = place.uint32();
   const end = start + place.uint32();
@@ -84,16 +86,16 @@ function blockAt(table: Buffer, place: protobuf.Reader): Buffer | undefined {
   return checksumOf(block) === checksumAt(table, end + 1) ? block : undefined;
 }
 
-/** The values of an index: each is the place of a block. */
+/** Returns the block handles stored in an index block. */
 function placesIn(index: Buffer): protobuf.Reader[] {
   const packed = index.subarray(0, -1);
   const block = index.at(-1) === SNAPPY ? snappy.uncompress(packed) : packed;
-  // It ends with places to search from, of four bytes each, and how many they are.
+  // A block ends with its 4-byte restart offsets and their count.
   const restarts = protobuf.Reader.create(block.subarray(-4)).fixed32();
   const entries = protobuf.Reader.create(block.subarray(0, -4 * (restarts + 1)));
   const places: protobuf.Reader[] = [];
   while (entries.pos < entries.len) {
-    // What its key shares with the one before is of no use here.
+    // Skip the length of the prefix shared with the previous key.
     const keyBytes = entries.skip().uint32();
     const valueBytes = entries.uint32();
     const start = entries.skip(keyBytes).pos;

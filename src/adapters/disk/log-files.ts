@@ -1,6 +1,6 @@
 /**
- * The segments of a log as files. Where a file's blocks are there already, a synced write is one trip to the disk, without
- * an entry in the file system's journal: so a file grows by steps of zeros, ahead of what is written to it.
+ * Stores write-ahead log segments as files. Files are preallocated with zeros in steps, so a synced write needs one
+ * disk operation and no file system journal entry.
  */
 import { constants, closeSync, fdatasync, fstatSync, fsyncSync, openSync, readFileSync, write } from 'node:fs';
 import { mkdir, readdir } from 'node:fs/promises';
@@ -14,7 +14,7 @@ import { writeFailure } from './store-failures.js';
 const STEP_BYTES = 1024 * 1024;
 const ZEROS = new Uint8Array(STEP_BYTES);
 
-/** On macOS a synced write may still be in the drive's own memory. */
+/** On macOS an O_DSYNC write may still be in the drive's cache. */
 const NEEDS_FLUSH = process.platform === 'darwin';
 
 const writeBytes = promisify(write);
@@ -43,7 +43,7 @@ export async function openLogFiles(folder: string): Promise<LogDisk> {
 class SegmentFile implements Segment {
   readonly #folder: string;
   readonly #file: number;
-  /** How many bytes the file has. */
+  /** The allocated file size in bytes. */
   #length: number;
   #growth: Promise<void> | undefined;
 
@@ -56,7 +56,7 @@ class SegmentFile implements Segment {
   read(): Uint8Array {
     fsyncSync(this.#file);
     const { buffer, byteOffset, length } = readFileSync(this.#file);
-    // A Buffer makes parts of itself at several times the cost.
+    // `subarray` is several times slower on a Buffer than on a Uint8Array.
     return new Uint8Array(buffer, byteOffset, length);
   }
 
@@ -75,7 +75,7 @@ class SegmentFile implements Segment {
       else if (NEEDS_FLUSH) fdatasync(this.#file, (failure) => done(failure && writeFailure(this.#folder, failure)));
       else done(null);
     });
-    // Whoever needs the room is told if there is none.
+    // Preallocate in the background. If that fails, the write that needs the space reports the error.
     if (end + STEP_BYTES / 2 > this.#length) this.#grow().catch(() => undefined);
   }
 

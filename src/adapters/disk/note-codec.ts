@@ -1,4 +1,4 @@
-/** Hints and entries of the conflict ledger as bytes on disk. */
+/** The disk encoding of hinted handoff entries and recorded write conflicts. */
 import { NODE_NAME_LENGTH_MAX } from '../../core/register/ballot.js';
 import type { Conflict, ConflictSide } from '../../core/repair/conflict-ledger.js';
 import type { KeptHint } from '../../core/repair/hints.js';
@@ -55,8 +55,8 @@ export const noteCodec: NoteCodec = {
 };
 
 function unpacked<K extends NoteMessage['kind']>(bytes: Uint8Array, kind: K): Extract<NoteMessage, { kind: K }> {
-  // The note's bytes are the store's own, and what is unpacked is kept.
+  // Copy the bytes, because the store owns them and the decoded entry keeps references.
   const note = notes.unpack(bytes.slice());
-  if (note.kind !== kind) throw new CodecError(`a note "${note.kind}" where a ${kind} is expected`);
+  if (note.kind !== kind) throw new CodecError(`expected a stored ${kind}, found a ${note.kind}`);
   return note as Extract<NoteMessage, { kind: K }>;
 }

@@ -1,10 +1,10 @@
 /**
- * A replica's record of one key as bytes on disk.
+ * The disk encoding of a replica's record for one key. Numbers are sizes in bytes.
  *
- *   format 1 | checksum 4 | flags 1 | maxOpTime 8 | [promised] | [accepted] | [state]
+ *   record: format 1 | checksum 4 | flags 1 | maxOpTime 8 | [promised] | [accepted] | [state]
+ *   ballot: time 8 | sub 4 | incarnation 8 | name length 1 | name
  *
- * A ballot is: time 8 | sub 4 | incarnation 8 | length of the name 1 | name. One that is none is left out,
- * and so is the promise when it is the accepted ballot, which is the usual case.
+ * Empty ballots are omitted. So is the promised ballot if it equals the accepted one, which is the usual case.
  */
 import { crc32 } from 'node:zlib';
 import { BALLOT_SUB_MAX, isNone, NO_BALLOT, sameBallot, type Ballot } from '../../core/register/ballot.js';
@@ -37,7 +37,7 @@ const KNOWN_FLAGS = 15;
 const CHECKSUM_AT = 1;
 /** The checksum covers everything from here to the end. */
 const FLAGS_AT = 5;
-/** Flags and maxOpTime: in memory a record begins with these. */
+/** Size of the flags and maxOpTime, which start a record in memory (no format byte or checksum). */
 const FIXED_BYTES = 1 + TIME_BYTES;
 const HEAD_BYTES = FLAGS_AT + FIXED_BYTES;
 
@@ -48,9 +48,9 @@ const NAME_AT = NAME_LENGTH_AT + 1;
 
 const allocateBytes = slabAllocator(16 * 1024);
 
-/** Short-lived bytes: write them out or copy them. Throws {@link CodecError} for a record that cannot be. */
+/** Returns bytes in a shared slab; copy them to keep them. Throws {@link CodecError} for an inconsistent record. */
 export function encodeRecord(record: Record): Uint8Array {
-  // A large state lives on as it is: packed, it lets go of the frame and the slab that its value and window are in.
+  // A large state stays in memory. Packing it releases the frame and slab that hold its value and window.
   if (record.state !== null && record.state.size > SHARED_STATE_BYTES_MAX) encodeState(record.state);
   const bytes = allocateBytes(FLAGS_AT + recordBytes(record));
   bytes[0] = FORMAT;
@@ -59,7 +59,7 @@ export function encodeRecord(record: Record): Uint8Array {
   return bytes;
 }
 
-/** Throws {@link CodecError} for anything that {@link encodeRecord} did not make; keeps nothing of `bytes`. */
+/** Throws {@link CodecError} for malformed input. The result holds no reference to `bytes`. */
 export function decodeRecord(bytes: Uint8Array): Record {
   verify(bytes);
   return readRecord(bytes, FLAGS_AT, bytes.length, decodeState);
@@ -76,7 +76,8 @@ export const recordCodec: RecordCodec = {
 
 function recordBytes(record: Record): number {
   const { promised, accepted, state } = record;
-  if ((state === null) !== isNone(accepted)) throw new CodecError('a record has a state exactly where it has accepted');
+  if ((state === null) !== isNone(accepted))
+    throw new CodecError('a record must have both a state and an accepted ballot, or neither');
   const promise = (flagsOf(record) & PROMISED) === 0 ? 0 : ballotBytes(promised);
   return FIXED_BYTES + promise + (state === null ? 0 : ballotBytes(accepted) + stateBytes(state));
 }
@@ -118,7 +119,7 @@ function readRecord(bytes: Uint8Array, start: number, end: number, stateIn: (byt
   return { promised, accepted, state, maxOpTime };
 }
 
-/** Whether there is a value, found without decoding it; false for a tombstone or a mere promise. */
+/** Returns whether the record has a value, without decoding it. False for a tombstone or a promise-only record. */
 export function recordHasValue(bytes: Uint8Array): boolean {
   return (verify(bytes) & HAS_VALUE) !== 0;
 }
@@ -130,7 +131,7 @@ function flagsOf({ promised, accepted, state }: Record): number {
   return hasValue | ACCEPTED | (isNone(promised) ? 0 : PROMISED);
 }
 
-/** The flags of bytes that are whole. */
+/** Verifies the record's header and checksum, and returns its flags. */
 function verify(bytes: Uint8Array): number {
   if (bytes.length < HEAD_BYTES) throw new CodecError('a record is cut short');
   if (bytes[0] !== FORMAT) throw new CodecError(`a record of unknown format ${bytes[0]}`);
@@ -150,7 +151,7 @@ function ballotBytes(ballot: Ballot): number {
 
 function writeBallot(bytes: Uint8Array, at: number, ballot: Ballot): number {
   if (!Number.isInteger(ballot.sub) || ballot.sub < 0 || ballot.sub > BALLOT_SUB_MAX) {
-    throw new CodecError(`not the sub of a ballot: ${ballot.sub}`);
+    throw new CodecError(`invalid ballot sub-counter: ${ballot.sub}`);
   }
   writeTime(bytes, at, ballot.time);
   writeUint32(bytes, at + SUB_AT, ballot.sub);
@@ -163,7 +164,7 @@ function readBallot(bytes: Uint8Array, at: number): Ballot {
   const length = bytes[at + NAME_LENGTH_AT]!;
   if (at + NAME_AT + length > bytes.length) throw new CodecError('a record is cut short');
   const time = readTime(bytes, at);
-  if (time === 0) throw new CodecError('a record spells out a ballot that is none');
+  if (time === 0) throw new CodecError('a record contains a ballot with time 0');
   return {
     time,
     node: unpackName(bytes, at + NAME_AT, length),

@@ -1,19 +1,19 @@
-/** What LevelDB and the file system report, as errors that say what it means for the data and what to do. */
+/** Converts LevelDB and file system failures to errors that state the effect on the data and the remedy. */
 import { FulcrumError, refusedForGood } from '../../core/errors.js';
 
-/** What is to be done about a data folder that cannot be read. */
+/** The remedy for an unreadable data folder. */
 export const DAMAGED_FOLDER_ADVICE =
-  'Move it away and start the node again: it then learns from the other nodes what it held. Keep it until the node votes';
+  'Move the folder away and restart the node, which then recovers its data from its peers. Keep the folder until the node is a voter again';
 
-/** What a store holds is not what was written to it. Nothing was changed. */
+/** Reports corrupt stored data. The store was not modified. */
 export class DamagedStore extends FulcrumError {}
 
-/** An earlier process has come upon something that it could not read. */
+/** Creates the error for damage that an earlier process recorded. */
 export function damagedBefore(message: string): DamagedStore {
   return new DamagedStore({ code: 'UNAVAILABLE', message, definite: true, retryable: false });
 }
 
-/** A failure while a store or its folder was being opened: nothing was changed. */
+/** Creates the error for a store or folder that failed to open. The data is unchanged. */
 export function openFailure(folder: string, cause: unknown): FulcrumError {
   if (cause instanceof DamagedStore) return cause;
   if (isDamage(cause)) {
@@ -24,15 +24,15 @@ export function openFailure(folder: string, cause: unknown): FulcrumError {
   return refusedForGood('UNAVAILABLE', openMessage(folder, cause), cause);
 }
 
-/** A write that failed may be found after a restart; whatever was acknowledged before it is kept. */
+/** Creates the error for a failed write. The write may still appear after a restart; acknowledged writes are kept. */
 export function writeFailure(folder: string, cause: unknown): FulcrumError {
   const reason = isDiskFull(cause) ? 'the disk is full' : innermostMessage(cause);
   return new FulcrumError(
     {
       code: 'UNAVAILABLE',
       message:
-        `The store in ${folder} could not write: ${reason}. Everything acknowledged before is kept, this write may be; ` +
-        `no further one is taken. ${isDiskFull(cause) ? 'Free some space' : 'Check the disk'}, then restart the node.`,
+        `The store in ${folder} could not write: ${reason}. Acknowledged writes are kept, this write may be stored, and ` +
+        `further writes are rejected. ${isDiskFull(cause) ? 'Free some space' : 'Check the disk'}, then restart the node.`,
       definite: false,
       retryable: false,
     },
@@ -58,12 +58,12 @@ function openMessage(folder: string, cause: unknown): string {
     );
   }
   if (isReadOnly(codes, reason)) {
-    return `The folder ${folder} cannot be written: ${reason}. Nothing was changed. Give this user the right to write there.`;
+    return `The folder ${folder} cannot be written: ${reason}. Nothing was changed. Give this user write permission.`;
   }
   if (isDiskFull(cause)) {
-    return `The store in ${folder} cannot be opened: the disk is full. What it holds is kept. Free some space and start again.`;
+    return `The store in ${folder} cannot be opened: the disk is full. Its data is unchanged. Free some space and start again.`;
   }
-  return `The store in ${folder} cannot be opened: ${reason}. What it holds was not changed. Check the folder and the disk.`;
+  return `The store in ${folder} cannot be opened: ${reason}. Its data is unchanged. Check the folder and the disk.`;
 }
 
 function isDamage(cause: unknown): boolean {
@@ -75,19 +75,19 @@ function isReadOnly(codes: readonly string[], reason: string): boolean {
   return denied || /permission denied|read-only file system|operation not permitted/i.test(reason);
 }
 
-/** LevelDB has no code for it: the system's own text is all there is. */
+/** LevelDB has no error code for a full disk, so this also matches the system's message. */
 function isDiskFull(error: unknown): boolean {
   return (
     codesOf(error).includes('ENOSPC') || /no space left on device|disk quota exceeded/i.test(innermostMessage(error))
   );
 }
 
-/** The codes of an error and of what caused it. */
+/** Returns the error codes along the cause chain. */
 function codesOf(error: unknown): string[] {
   return chain(error).flatMap((one) => ('code' in one && typeof one.code === 'string' ? [one.code] : []));
 }
 
-/** What the innermost cause says: abstract-level wraps it into "Database failed to open". */
+/** Returns the root cause's message, which abstract-level hides behind "Database failed to open". */
 function innermostMessage(error: unknown): string {
   return chain(error).at(-1)?.message ?? String(error);
 }

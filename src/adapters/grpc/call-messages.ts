@@ -1,7 +1,7 @@
 /**
- * The messages of a long-lived call that grpc-js serves, taken from the HTTP/2 stream below it and put there. Headers,
- * status, deadline and cancellation stay with grpc-js; what it does for each message (two copies, a promise, a pause of the
- * stream, a second stream on top) costs as much as the HTTP/2 below.
+ * Reads and writes the messages of a long-lived server call directly on its HTTP/2 stream. grpc-js still handles
+ * headers, status, deadline and cancellation. Its per-message work (two copies, a promise, a pause and a wrapper
+ * stream) would cost as much as HTTP/2 itself.
  */
 import type { ServerHttp2Stream } from 'node:http2';
 import { Duplex } from 'node:stream';
@@ -12,21 +12,21 @@ import { MessageReader, withLength } from './messages.js';
 
 interface CallMessageEvents {
   received(message: Buffer): void;
-  /** What has come is no message. Nothing more is told. */
+  /** Called if the input is not a valid gRPC message. No further messages are delivered. */
   broken(why: unknown): void;
-  /** The caller sends no more. */
+  /** Called when the client has finished sending. */
   ended(): void;
 }
 
 export class CallMessages {
   readonly #call: FrameCall;
   readonly #stream: ServerHttp2Stream;
-  /** What had come with the message before, when that one paused the reading. */
+  /** Events that arrived while reading was paused. */
   readonly #held: (() => void)[] = [];
   #isPaused = false;
   #isDiscarding = false;
 
-  /** To be made in the turn in which the call is handed over: nothing has been read of it by then. */
+  /** Construct this synchronously in the call handler, before grpc-js reads any data. */
   constructor(call: FrameCall, events: CallMessageEvents) {
     this.#call = call;
     this.#stream = streamBelow(call);
@@ -50,7 +50,7 @@ export class CallMessages {
     this.#stream.resume();
   }
 
-  /** `taken` is called when the stream has sent this. */
+  /** Calls `taken` after the stream has sent the message. */
   write(message: Buffer, taken: () => void): void {
     const stream = this.#stream;
     if (stream.closed || !stream.writable) return;
@@ -58,7 +58,7 @@ export class CallMessages {
     stream.write(withLength(message), taken);
   }
 
-  /** What is not read waits at the other side. */
+  /** Pauses or resumes reading. A pause applies backpressure to the sender. */
   pause(isPaused: boolean): void {
     if (isPaused === this.#isPaused || this.#isDiscarding) return;
     this.#isPaused = isPaused;
@@ -66,7 +66,7 @@ export class CallMessages {
     else process.nextTick(this.#goOn);
   }
 
-  /** What is still to come is read and thrown away, so that the connection goes on for other calls. */
+  /** Discards all further input so that it does not block other calls on the connection. */
   discard(): void {
     this.pause(false);
     this.#isDiscarding = true;
@@ -79,9 +79,11 @@ export class CallMessages {
   };
 }
 
-/** grpc-js does not offer it. A node's program is bundled with the release that it was tested with. */
+/** Returns the call's HTTP/2 stream from grpc-js internals. The node bundle includes the tested grpc-js version. */
 function streamBelow(call: FrameCall): ServerHttp2Stream {
   const stream = (call as { readonly call?: { readonly stream?: unknown } }).call?.stream;
   if (stream instanceof Duplex) return stream as ServerHttp2Stream;
-  throw new Error('this release of @grpc/grpc-js keeps the stream of a call elsewhere: install it with npm ci');
+  throw new Error(
+    'unsupported @grpc/grpc-js version: the HTTP/2 stream of a call was not found. Reinstall with npm ci',
+  );
 }

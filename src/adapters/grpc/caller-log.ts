@@ -1,18 +1,18 @@
-/** What is wrong with what callers send, in the log: a few lines for each host, and how many more there were. */
+/** Logs invalid client input with a rate limit per host, and counts the suppressed lines. */
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import { peerHost } from './client-identity.js';
 
-/** Lines for each host in a period. */
+/** Maximum log lines per host and period. */
 const LINES_MAX = 5;
 const PERIOD_MS = 60_000;
-/** With more hosts than this, they share their lines. */
+/** Hosts beyond this number share one rate limit. */
 const HOSTS_MAX = 1_000;
 
 interface Host {
   readonly sinceMs: number;
   lines: number;
-  /** Lines that were not written, of this period and of those before that were not told yet. */
+  /** Lines suppressed since the last logged line. */
   leftOut: number;
 }
 
@@ -24,7 +24,7 @@ export class CallerLog {
     private readonly clock: Clock,
   ) {}
 
-  /** `remote`: host:port of the caller. */
+  /** `remote` is the caller's host:port. */
   warn(remote: string, fields: object, message: string): void {
     this.#say('warn', remote, fields, message);
   }

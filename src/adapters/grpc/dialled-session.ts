@@ -1,6 +1,6 @@
 /**
- * gRPC as a caller speaks it, on Node's own HTTP/2: long-lived streams need none of what grpc-js does for each message of
- * a call, which costs more than the HTTP/2 below it. On the wire it is the same ("gRPC over HTTP2", its specification).
+ * A minimal gRPC client on node:http2 for long-lived streams, following the "gRPC over HTTP2" specification. It avoids
+ * the per-message overhead of grpc-js, which costs more than HTTP/2 itself.
  */
 import {
   connect,
@@ -18,7 +18,7 @@ import { FLOW_CONTROL_WINDOW_BYTES, KEEPALIVE_TIME_MS, MESSAGE_BYTES_MAX } from 
 import { MessageReader, withLength } from './messages.js';
 import type { Dialled } from './tls.js';
 
-/** How a call ended: what is read here of a ServiceError of grpc-js. */
+/** A call's final status, with the same `code` and `details` fields as a grpc-js ServiceError. */
 class CallEnd extends Error {
   constructor(
     readonly code: number,
@@ -29,7 +29,7 @@ class CallEnd extends Error {
 }
 
 interface DialledStreamEvents {
-  /** A CodecError that it throws ends the stream. */
+  /** Handles one message. Throwing a CodecError ends the stream. */
   readonly received: (message: Buffer) => void;
   /** Called once, with a {@link CallEnd} or what `received` threw. */
   readonly ended: (why: unknown) => void;
@@ -40,7 +40,7 @@ export class DialledSession {
   readonly #session: ClientHttp2Session;
   readonly #authority: string;
   readonly #authorization: OutgoingHttpHeaders;
-  /** The server has spoken: with TLS, it took what was shown to it. */
+  /** Set when the server's settings arrive. With TLS this means that it accepted the client certificate. */
   #isUp = false;
   #isPinged = false;
 
@@ -50,7 +50,7 @@ export class DialledSession {
     this.#session = connect(`${secure === undefined ? 'http' : 'https'}://${address}`, {
       ...secure,
       settings: { enablePush: false, initialWindowSize: FLOW_CONTROL_WINDOW_BYTES },
-      // Nodes and clients bound what they have under way themselves.
+      // Nodes and clients enforce their own limits on data in flight.
       maxSessionMemory: Number.MAX_SAFE_INTEGER,
     });
     const keepalive = setInterval(() => this.#ping(), KEEPALIVE_TIME_MS).unref();
@@ -58,7 +58,7 @@ export class DialledSession {
       this.#isUp = true;
       this.#session.setLocalWindowSize(FLOW_CONTROL_WINDOW_BYTES);
     });
-    // The session's streams hear of it as well.
+    // Session errors are handled on the individual streams.
     this.#session.on('error', () => undefined);
     this.#session.once('close', () => clearInterval(keepalive));
   }
@@ -84,27 +84,30 @@ export class DialledSession {
     });
   }
 
-  /** Ends it and what is on it: not at once, since Node's memory is corrupted where it still reads what has come (nodejs/node#65093). */
+  /**
+   * Closes the session and its streams. Deferred because destroying it during a read corrupts memory
+   * (nodejs/node#65093).
+   */
   close(): void {
     setRealImmediate(() => this.#session.destroy());
   }
 
-  /** Nothing else notices a machine that is gone. */
+  /** Sends a keepalive ping, which is the only way to detect a host that has disappeared. */
   #ping(): void {
-    // A session that was ended says so only later.
+    // A destroyed session emits `close` later, so the timer can still fire.
     if (this.#session.destroyed) return;
     if (this.#isPinged) this.#session.destroy(new Error('a ping was not answered'));
     else if (this.#isUp) this.#isPinged = this.#session.ping(() => (this.#isPinged = false));
   }
 }
 
-/** One call, with messages both ways. Whoever is told that it has ended closes the session. */
+/** One bidirectional streaming call. The `ended` handler is responsible for closing the session. */
 class DialledStream {
   readonly #stream: ClientHttp2Stream;
   readonly #events: DialledStreamEvents;
   #hasEnded = false;
 
-  /** `lost`: how a call ends of which the server has not said it. */
+  /** `lost` creates the status for a call that ends without one from the server. */
   constructor(stream: ClientHttp2Stream, events: DialledStreamEvents, lost: (reason: string) => CallEnd) {
     this.#stream = stream;
     this.#events = events;
@@ -117,7 +120,7 @@ class DialledStream {
         this.#end(error);
       }
     });
-    // The status is in the trailers, or in the headers where there is nothing else to say.
+    // The status is in the trailers, or in the headers of a trailers-only response.
     for (const event of ['response', 'trailers'])
       stream.on(event, (headers: IncomingHttpHeaders) => {
         const end = endIn(headers);
@@ -129,7 +132,7 @@ class DialledStream {
     stream.on('close', () => this.#end(lost('the other side closed it')));
   }
 
-  /** `taken` is called when the stream has sent this. */
+  /** Calls `taken` after the stream has sent the message. */
   write(message: Buffer, taken: () => void): void {
     this.#stream.write(withLength(message), taken);
   }
@@ -158,7 +161,7 @@ function endIn({
 }: IncomingHttpHeaders): CallEnd | undefined {
   if (code !== undefined) return new CallEnd(Number(code), decoded(String(details ?? 'the server ended it')));
   if (http === undefined || Number(http) === constants.HTTP_STATUS_OK) return undefined;
-  return new CallEnd(status.UNAVAILABLE, `no gRPC server answers there, but one of HTTP, with status ${String(http)}`);
+  return new CallEnd(status.UNAVAILABLE, `expected a gRPC response, but received HTTP status ${String(http)}`);
 }
 
 function decoded(details: string): string {

@@ -8,23 +8,20 @@ import type { FulcrumError } from '../../core/errors.js';
 import { WIRE_VERSION_MAX } from '../../core/wire-version.js';
 
 interface DialOptions {
-  /** host:port. */
+  /** The server's host:port. */
   readonly address: string;
-  /** Plain where it is not given. */
+  /** Defaults to plaintext. */
   readonly dialling?: Dialling | undefined;
   readonly path: string;
-  /** The highest that this side is to speak; all it knows, unless told. */
+  /** The highest wire version to offer. Defaults to the highest supported. */
   readonly wireVersion?: number | undefined;
-  /**
-   * The secret of a link without TLS: the other side has to prove itself, and is proven to, before anything else is
-   * said.
-   */
+  /** The cluster secret, for a peer link without TLS. Both sides prove that they know it before sending any frame. */
   readonly secret?: Uint8Array | undefined;
   /** The first frame of each stream. */
   readonly hello: (bulk: boolean) => Buffer;
-  /** Throwing closes both streams; what was thrown is the reason. */
+  /** Handles one frame. Throwing closes both streams, with the error as the reason. */
   readonly received: (frame: Buffer) => void;
-  /** Called once, unless it was `close` that closed them. */
+  /** Called once when the streams end, unless `close` ended them. */
   readonly closed: (reason: FulcrumError) => void;
 }
 
@@ -44,7 +41,7 @@ export class DialledStreams {
     this.#bulk = this.#open(hellos[1]);
   }
 
-  /** Bytes handed over that the streams have not taken yet. */
+  /** Bytes queued on both streams and not yet sent. */
   get queuedBytes(): number {
     return this.#small.queuedBytes + this.#bulk.queuedBytes;
   }
@@ -88,5 +85,5 @@ export class DialledStreams {
   }
 }
 
-/** Whoever sends looks at `queuedBytes` instead. */
+/** No drain callback is needed, because senders poll `queuedBytes`. */
 function nothing(): void {}

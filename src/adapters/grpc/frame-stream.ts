@@ -1,22 +1,22 @@
 /**
- * Frames on gRPC streams: what both ends of a Pipe or a Link need of gRPC, without the protos, whose loading takes a client
- * longer than its call.
+ * Frame transport and backpressure shared by both ends of the Pipe and Link RPCs. It does not import the protos, which
+ * take longer to load than a client takes to make a call.
  */
 import type { ServerDuplexStream } from '@grpc/grpc-js';
 import { WIRE_VERSION_MIN } from '../../core/wire-version.js';
 import { CodecError } from '../wire/codec-error.js';
 
-/** A stream with more than this waiting is asked for no more, and not read from where it is being served. */
+/** High-water marks of the send queue. Above either one, a server stops sending replies and reading requests. */
 const STREAM_QUEUE_BYTES_HIGH = 1024 * 1024;
 const STREAM_QUEUE_FRAMES_HIGH = 16;
 
-/** Sends frames on one stream and knows how much of them the stream has not taken yet. */
+/** Sends frames on one stream and tracks the size of its send queue. */
 export class FrameStream {
   #queuedBytes = 0;
   #queuedFrames = 0;
   #isBackedUp = false;
 
-  /** @param onRoom - called when a stream that had been backed up takes frames again */
+  /** @param onRoom - called when a backed-up stream has drained */
   constructor(
     private readonly duplex: FrameDuplex,
     private readonly onRoom: () => void,
@@ -58,17 +58,17 @@ interface FrameDuplex {
 export const PIPE_PATH = '/fulcrum.v1.Kv/Pipe';
 export const LINK_PATH = '/fulcrum.v1.Peer/Link';
 
-/** The highest wire version of whoever dials. Those that do not send it speak the first one, and do not read it either. */
+/** Carries the caller's highest wire version. A caller that omits it supports only the minimum version. */
 export const WIRE_VERSION_HEADER = 'fulcrum-wire-version';
 
-/** What is spoken on a stream that was dialled. Throws a CodecError where the sides have nothing in common. */
+/** Negotiates the wire version of an inbound stream. Throws a CodecError if there is no common version. */
 export function agreedWireVersion({ metadata }: Pick<FrameCall, 'metadata'>, own: number): number {
   const theirs = Number(metadata.get(WIRE_VERSION_HEADER)[0] ?? WIRE_VERSION_MIN);
   if (Number.isInteger(theirs) && theirs >= WIRE_VERSION_MIN) return Math.min(theirs, own);
   throw new CodecError(`the caller speaks wire version ${theirs} at most, this node ${WIRE_VERSION_MIN} at least`);
 }
 
-/** Frames are parsed by their handlers, so that a malformed one is answered with a reason. */
+/** An identity codec. Handlers parse frames themselves so that they can explain why one is malformed. */
 export function asIs(bytes: Buffer): Buffer {
   return bytes;
 }

@@ -1,4 +1,4 @@
-/** Errors of this project as gRPC states them, and those of gRPC as this project does: mapped here, once. */
+/** Converts between Fulcrum errors and gRPC statuses. */
 import { Metadata, status, type ServiceError, type StatusObject } from '@grpc/grpc-js';
 import {
   ERROR_CODES,
@@ -36,10 +36,10 @@ const STATUS_OF: Record<ErrorCode, status> = {
 
 const DETAILS_CHARACTERS_MAX = 1_024;
 
-/** A status ends a call with a reason. */
+/** The final status of a gRPC call. */
 export type CallStatus = Pick<StatusObject, 'code' | 'details' | 'metadata'>;
 
-/** The answer to a unary call that failed, with what is certain in the trailing metadata (proto/kv.proto). */
+/** Returns the status for a failed unary call, with the error's details in trailing metadata (proto/kv.proto). */
 export function statusOf(reply: ErrorReply, operationId: string): CallStatus {
   const { error, version, existed } = reply;
   const metadata = new Metadata();
@@ -60,17 +60,17 @@ export function statusOf(reply: ErrorReply, operationId: string): CallStatus {
   return { code: STATUS_OF[error.code], details: detailsOf(error.message), metadata };
 }
 
-/** The end of a call that names no operation. */
+/** Returns the status for an error without an operation ID. */
 export function failure(error: ErrorDetails): CallStatus {
   return statusOf({ kind: 'error', error }, '');
 }
 
-/** Why a call is not carried out, or a stream is closed from this side. */
+/** Returns a definite error status for rejecting a call or closing a stream. */
 export function refusal(code: ErrorCode, reason: string): CallStatus {
   return failure({ code, message: reason, definite: true, retryable: code === 'UNAVAILABLE' || code === 'OVERLOADED' });
 }
 
-/** The error with which a node has answered a call, as {@link statusOf} put it; undefined: gRPC ended the call, no node. */
+/** Decodes an error sent with {@link statusOf}. Returns undefined if the error came from gRPC rather than a node. */
 export function answeredError(error: ServiceError): FulcrumError | undefined {
   const said = (name: string): unknown => error.metadata.get(`fulcrum-${name}`)[0];
   const code = ERROR_CODES.find((one) => one === said('code'));
@@ -79,7 +79,9 @@ export function answeredError(error: ServiceError): FulcrumError | undefined {
   return new FulcrumError({ code, message: error.details, definite, retryable }, { cause: error });
 }
 
-/** What is wrong with a frame is the sender's fault; anything else thrown over it is ours. */
+/**
+ * Returns the status for an error while handling a frame. Malformed input is the sender's fault; the rest is INTERNAL.
+ */
 export function frameRefusal(error: unknown): CallStatus {
   if (error instanceof OversizedMessage)
     return { code: status.RESOURCE_EXHAUSTED, details: error.message, metadata: new Metadata() };
@@ -89,14 +91,14 @@ export function frameRefusal(error: unknown): CallStatus {
   return { code: status.INTERNAL, details: detailsOf(`The frame could not be handled: ${String(error)}`), metadata };
 }
 
-/** A failed stream as one of our errors. `definite`: nothing had been sent on it. */
+/** Converts a stream failure to a FulcrumError. Pass `definite` as true if nothing was sent on the stream. */
 export function fromGrpc(error: unknown, address: string, definite: boolean): FulcrumError {
   if (error instanceof FulcrumError) return error;
   const { code } = error as Partial<ServiceError>;
   return new FulcrumError(
     {
       code: codeOf(code, error),
-      message: `The stream to ${address} is closed: ${withoutStop(saidBy(error))}. ${definite ? 'Nothing was sent on it.' : 'What was unanswered on it may or may not have been carried out.'}`,
+      message: `The stream to ${address} is closed: ${withoutStop(saidBy(error))}. ${definite ? 'Nothing was sent on it.' : 'Requests in flight may or may not have been applied.'}`,
       definite,
       retryable: code !== status.INVALID_ARGUMENT,
     },
@@ -104,7 +106,7 @@ export function fromGrpc(error: unknown, address: string, definite: boolean): Fu
   );
 }
 
-/** What gRPC or a node says, and what that means where certificates are the matter. */
+/** Returns the error's message, with an explanation added for TLS failures. */
 export function saidBy(error: unknown): string {
   const { details } = error as Partial<ServiceError>;
   const said = (details ?? messageOf(error)).replaceAll(/\s+/g, ' ').replace(/\.? Resolution note: ?\.?$/, '');

@@ -23,13 +23,13 @@ interface GrpcLinksOptions {
   readonly process: ProcessId;
   readonly edition: Edition;
   readonly epochs: () => Epochs;
-  /** The members of the cluster, as this node knows them now. */
+  /** Returns this node's current view of the membership. */
   readonly members: () => Membership;
-  /** Where this node reaches some of them instead. */
+  /** Returns address overrides for connecting to particular peers. */
   readonly dial: () => Readonly<{ [node: string]: string }>;
-  /** What this node shows to those it dials; undefined: connections are plain. */
+  /** This node's certificate. Undefined for plaintext connections. */
   readonly tls?: Tls | undefined;
-  /** What nodes know each other by where connections are plain. */
+  /** The cluster secret, which authenticates peers on plaintext connections. */
   readonly secret: Uint8Array;
   readonly clock: Clock;
   readonly random: Random;
@@ -71,8 +71,8 @@ export class GrpcLinks implements PeerTransport {
     if (links.length === 0) return;
     const bytes = encodeRequestFrame(frame, this.#receiver!.position());
     if (bytes.length > FRAME_BYTES_LIMIT) {
-      // The peer would close the link over it, and everything else on it would be lost as well.
-      this.#options.log.error({ kind: frame.kind, bytes: bytes.length }, 'Dropped a frame that no peer would take');
+      // The peer would close the link on an oversized frame, losing all other frames in flight.
+      this.#options.log.error({ kind: frame.kind, bytes: bytes.length }, 'Dropped a frame that exceeds the size limit');
       return;
     }
     const isBulk = frame.kind !== 'heartbeat' && frame.bulk;
@@ -106,13 +106,16 @@ export class GrpcLinks implements PeerTransport {
     }
   }
 
-  /** Why peers refuse this node, by their names. */
+  /** The reason for each peer that rejects this node's link, by peer name. */
   get refusals(): ReadonlyMap<string, string> {
     const refused = [...this.#outbound].map(([peer, link]) => [peer, link.refusal] as const);
     return new Map(refused.filter((one): one is [string, string] => one[1] !== undefined));
   }
 
-  /** The one place that says what the whole cluster may use. Who has not answered yet counts as one of the first version. */
+  /**
+   * Reports the wire version that all nodes support, which gates features during a rolling upgrade. A peer that has not
+   * responded counts as the minimum version.
+   */
   get editions(): Editions {
     const { edition } = this.#options;
     const peers = [...this.#outbound].map(([peer, link]) => [peer, link.edition] as const);
@@ -131,7 +134,7 @@ export class GrpcLinks implements PeerTransport {
     return Promise.resolve();
   }
 
-  /** Whoever dials is believed as where it is dialled itself: no node can pose as another one. */
+  /** Checks that the caller's certificate matches the host of the node it claims to be, to prevent impersonation. */
   #certificateProblem(node: string, call: FrameCall): string | undefined {
     const { tls } = this.#options;
     const address = this.#addresses.get(node);

@@ -1,16 +1,20 @@
-/** How gRPC is set up, on both sides. */
+/** gRPC channel options for clients and servers. */
 import type { ChannelOptions } from '@grpc/grpc-js';
 import { FRAME_BYTES_LIMIT } from '../../core/defaults.js';
 
-/** A frame's envelope and a unary message's other fields, beside the payload. */
+/** Allowance for a frame's envelope or a unary message's non-payload fields. */
 const MESSAGE_SLACK_BYTES = 64 * 1024;
 export const MESSAGE_BYTES_MAX = FRAME_BYTES_LIMIT + MESSAGE_SLACK_BYTES;
-/** A connection that does not answer a ping is closed; nothing else notices a machine that is gone. */
+/**
+ * Keepalive interval. Closing a connection after a missed ping is the only way to detect a host that has disappeared.
+ */
 export const KEEPALIVE_TIME_MS = 10_000;
 const KEEPALIVE_TIMEOUT_MS = 5_000;
-/** HTTP/2 starts with 64 KiB, less than two frames of a busy stream: each further one would wait for an update. */
+/**
+ * HTTP/2's default 64 KiB window holds fewer than two frames of a busy stream, which would stall for window updates.
+ */
 export const FLOW_CONTROL_WINDOW_BYTES = 4 * 1024 * 1024;
-/** Calls at once on one connection: a pipe needs two, the rest are unary. */
+/** Maximum concurrent calls per connection. An SDK connection uses two. */
 const STREAMS_PER_CONNECTION_MAX = 1_024;
 
 const COMMON: ChannelOptions = {
@@ -30,9 +34,11 @@ export const CLIENT_OPTIONS: ChannelOptions = {
   ...COMMON,
   'grpc-node.flow_control_window': FLOW_CONTROL_WINDOW_BYTES,
   'grpc.keepalive_permit_without_calls': 1,
-  /** A connection of its own for each channel. Shared ones share their backoff too: one dead link would hold up the next. */
+  /**
+   * Gives each channel its own connection. Shared connections share backoff, so one failure would delay other channels.
+   */
   'grpc.use_local_subchannel_pool': 1,
-  /** Streams cannot be retried, and grpc-js would keep a copy of what was sent in case. */
+  /** Streams cannot be retried, and with retries enabled grpc-js would buffer a copy of sent messages. */
   'grpc.enable_retries': 0,
   'grpc.enable_http_proxy': 0,
   'grpc.service_config_disable_resolution': 1,

@@ -1,4 +1,4 @@
-/** Pipes of the SDK over gRPC. */
+/** The SDK's transport: multiplexes requests to a node over the Pipe RPC. */
 import type { ProcessId } from '../../core/register/ballot.js';
 import { LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import type { Hello, Pipe, PipeEvents, PipeRequest, PipeTransport } from '../../ports/pipe.js';
@@ -14,7 +14,7 @@ export class GrpcPipeTransport implements PipeTransport {
   readonly #dialling: Dialling;
   #pipes = 0;
 
-  /** `credentials`: what the client shows; without it, connections are plain. */
+  /** Without `credentials`, connections are plaintext. */
   constructor(credentials?: Credentials) {
     this.#dialling = diallingWith(credentials);
   }
@@ -92,7 +92,7 @@ class GrpcPipe implements Pipe {
     if (frame.kind === 'replies') this.#events.replied(frame.replies, frame.clock);
     else this.#events.echoed(frame.ids);
   }
-  /** The first greeting opens the pipe; the other stream's says the same, unless something changed in between. */
+  /** The first hello opens the connection. Later ones, including the second stream's, report cluster changes. */
   #greeted(hello: Hello): void {
     if (this.#isOpen) return this.#events.changed(hello);
     this.#isOpen = true;

@@ -1,4 +1,4 @@
-/** A node's gRPC server: pipes, links, the unary calls, administration, health and reflection. */
+/** A node's gRPC server: SDK streams, peer links, unary calls, administration, health checks and reflection. */
 import { logVerbosity, Server, setLogVerbosity, type UntypedHandleCall } from '@grpc/grpc-js';
 import type { Ballot, Micros } from '../../core/register/ballot.js';
 import type { ChangeSource } from '../../ports/changes.js';
@@ -28,19 +28,19 @@ import { watchHandler } from './watch/watch-server.js';
 export interface GrpcServerOptions extends AdminParts {
   /** host:port to listen on; port 0 takes a free one. */
   readonly address: string;
-  /** Only callers with a certificate of its authority are let in; undefined: connections are plain. */
+  /** Enables mutual TLS, which requires a client certificate signed by the CA. Undefined for plaintext. */
   readonly tls?: Tls | undefined;
   readonly kv: Kv;
-  /** What it takes in. */
+  /** The node's change feed, which serves watches. */
   readonly changes: ChangeSource;
-  /** Who may do what; undefined: everybody everything. */
+  /** Access control. If undefined, every caller has full access. */
   readonly access?: Access | undefined;
   readonly users?: UserService | undefined;
-  /** The node's clock, told to clients with every frame. */
+  /** The node's clock, sent to clients in every reply frame. */
   readonly now: () => Micros;
-  /** Faults inside this node; undefined where it was not started for them. */
+  /** Fault injection. Undefined unless the node was started with chaos enabled. */
   readonly chaos?: NodeChaos | undefined;
-  /** The id of the operation of a unary caller that sent none. */
+  /** Generates an operation ID for a unary request that has none. */
   readonly mint: (key: string) => Ballot;
   /** Takes over the streams that peers open. */
   readonly link: (call: FrameCall) => void;
@@ -51,11 +51,11 @@ export interface GrpcServerOptions extends AdminParts {
 export interface GrpcServer {
   /** host:port with the real port. */
   readonly address: string;
-  /** What health checks are answered, for the server as a whole and for the Kv service. */
+  /** Sets the health check status of the server and of the Kv service. */
   setServing(isServing: boolean): void;
-  /** Tells connected clients what the node says of itself and its cluster by now. */
+  /** Sends the current node and cluster information to connected clients. */
   announce(): void;
-  /** Ends the streams of those who are users no more. */
+  /** Closes streams whose users have lost access. */
   usersChanged(): void;
   stop(): Promise<void>;
 }
@@ -106,7 +106,7 @@ class RunningServer implements GrpcServer {
 
   async listen(): Promise<void> {
     const { address, tls } = this.#options;
-    // grpc-js prints a taken port to stderr as well as reporting it; what is reported is enough.
+    // grpc-js would print a bind failure to stderr in addition to passing it to the callback.
     setLogVerbosity(logVerbosity.NONE);
     const port = await new Promise<number>((resolve, reject) => {
       this.#server.bindAsync(address, serverCredentialsWith(tls), (error, bound) => {
@@ -129,10 +129,10 @@ class RunningServer implements GrpcServer {
     this.#guard.usersChanged();
   }
 
-  /** Who changes what, once it is allowed to. */
+  /** Writes an audit log line for each authorized administrative change request. */
   readonly #audit = (method: string, { name }: Identity, request: unknown): void => {
     if (method.startsWith('Change'))
-      this.#options.log.info({ audit: method, by: name, request }, 'An administrator asks');
+      this.#options.log.info({ audit: method, by: name, request }, 'Administrative change requested');
   };
 
   async stop(): Promise<void> {

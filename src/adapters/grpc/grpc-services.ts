@@ -1,15 +1,14 @@
 /**
- * The services of proto/, as grpc-js wants them. Frames go through untouched: their codecs are ours.
+ * Builds grpc-js service definitions from proto/. Frames pass through as bytes for Fulcrum's own codecs.
  *
- * Made by protobufjs itself: the usual loader also describes every message for reflection, which takes every process that
- * talks to a cluster as long again as all the rest.
+ * This uses protobufjs directly. @grpc/proto-loader also builds reflection descriptors, which doubles the load time.
  */
 import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
 import protobuf from 'protobufjs';
 import { asIs } from './frame-stream.js';
 import { protoSources } from './proto-files.js';
 
-/** How messages look to the code. */
+/** Options for converting protobuf messages to JavaScript objects. */
 export const PROTO_OPTIONS = { longs: Number, enums: String, defaults: true } as const;
 
 const ROOT = loadProtos();
@@ -20,7 +19,7 @@ export const PEER_SERVICE = withFrames(serviceOf('fulcrum.v1.Peer'), 'Link');
 export const ADMIN_SERVICE = serviceOf('fulcrum.v1.Admin');
 export const CHAOS_SERVICE = serviceOf('fulcrum.v1.Chaos');
 
-/** The numbers of the text fields in what this method of the Kv service is asked. */
+/** Returns the field numbers of the strings in a Kv method's request message. */
 export function textFieldsOf(method: string): ReadonlySet<number> {
   const { resolvedRequestType } = ROOT.lookupService(KV_SERVICE_NAME).methods[method]!;
   return new Set(resolvedRequestType!.fieldsArray.filter(({ type }) => type === 'string').map(({ id }) => id));
@@ -71,7 +70,7 @@ function withFrames(service: ServiceDefinition, method: string): ServiceDefiniti
   return { ...service, [method]: definition };
 }
 
-/** The same message goes to many: it is encoded once. */
+/** Caches serialized responses so that a message sent to many clients is encoded once. */
 function withShared(service: ServiceDefinition, method: string): ServiceDefinition {
   const definition = service[method] as MethodDefinition<object, object>;
   const encoded = new WeakMap<object, Buffer>();

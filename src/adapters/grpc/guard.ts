@@ -1,10 +1,10 @@
-/** Who makes a call, and whether it may: for streams as long as they are open. */
+/** Authenticates and authorizes gRPC calls, and rechecks open streams when users change. */
 import type { Metadata, sendUnaryData, UntypedHandleCall } from '@grpc/grpc-js';
 import { ALL_RIGHTS, type Right } from '../../core/rights.js';
 import type { Access, Identity } from '../../ports/access.js';
 import { refusal, type CallStatus } from './grpc-errors.js';
 
-/** What is needed here of the calls of grpc-js. */
+/** The subset of a grpc-js call that this module uses. */
 interface Call {
   readonly metadata: Metadata;
   getAuthContext(): { readonly sslPeerCertificate?: { readonly subject: { readonly CN?: string | string[] } } };
@@ -17,14 +17,14 @@ export const NO_LONGER_USER =
 
 const BEARER = /^bearer +/i;
 
-/** Lets everybody in: nobody is asked who he is. */
+/** Grants every caller full access without authentication. */
 export const OPEN: Access = {
   identify: () => ({ name: '', grants: ALL_RIGHTS }),
   refusal: () => undefined,
 };
 
 export class Guard {
-  /** Open streams, and what ends each once its caller may not have it any more. */
+  /** Maps each open stream to the callback that closes it if its user has lost access. */
   readonly #open = new Map<object, () => void>();
 
   constructor(private readonly access: Access) {}
@@ -33,14 +33,14 @@ export class Guard {
     const said = call.metadata.get('authorization')[0]?.toString();
     const { CN } = call.getAuthContext().sslPeerCertificate?.subject ?? {};
     const who = this.access.identify({
-      // Who says something of himself is not taken for whoever the certificate names, were it that of a gateway.
+      // A malformed authorization header must fail, not fall back to the certificate, which could be a gateway's.
       token: said === undefined || BEARER.test(said) ? said?.replace(BEARER, '') : '',
       certificate: typeof CN === 'string' ? CN : undefined,
     });
     return 'code' in who ? refusal(who.code, who.message) : who;
   }
 
-  /** Lets those through who may administer the cluster. `said`: who did what, once it was allowed. */
+  /** Restricts the handlers to administrators. Calls `said` for each authorized request, for auditing. */
   forAdmins(
     handlers: Readonly<Record<string, UntypedHandleCall>>,
     said: (method: string, who: Identity, request: unknown) => void = () => undefined,
@@ -62,13 +62,13 @@ export class Guard {
     );
   }
 
-  /** `look` is called for as long as the stream is open, whenever users have changed. */
+  /** Calls `look` after every change to the users until the stream closes. */
   watch(call: Pick<Call, 'once'>, look: () => void): void {
     this.#open.set(call, look);
     for (const event of ['close', 'cancelled', 'finish'] as const) call.once(event, () => this.#open.delete(call));
   }
 
-  /** The users are others now. */
+  /** Rechecks the permissions of all open streams. */
   usersChanged(): void {
     for (const look of [...this.#open.values()]) look();
   }

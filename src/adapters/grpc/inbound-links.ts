@@ -1,4 +1,4 @@
-/** The links that peers opened to this node: their requests come in and the answers go out on them. */
+/** Accepts links opened by peers, receives their requests and sends the replies. */
 import type { ProcessId } from '../../core/register/ballot.js';
 import { describeMembership, sameMembership } from '../../core/members/membership.js';
 import type { Membership } from '../../core/ring.js';
@@ -20,9 +20,9 @@ interface InboundLinksOptions {
   readonly members: () => Membership;
   readonly edition: Edition;
   readonly isPeer: (node: string) => boolean;
-  /** What callers have to prove that they know; undefined: their certificates say who they are. */
+  /** The cluster secret that callers must prove they know. Undefined if certificates authenticate them. */
   readonly secret: Uint8Array | undefined;
-  /** Why this node is not who has signed the call with its certificate; undefined: it is, or there are none. */
+  /** Returns why the caller's certificate is invalid for `node`, or undefined if it is valid or TLS is off. */
   readonly certificateProblem: (node: string, call: FrameCall) => string | undefined;
   readonly log: CallerLog;
 }
@@ -38,7 +38,7 @@ export class InboundLinks {
     this.#receiver = receiver;
   }
 
-  /** A stream that a peer opened. Refused with a reason until this node has started. */
+  /** Handles a stream opened by a peer. Rejects it if this node has not started. */
   accept(call: FrameCall): void {
     let link: InboundLink | undefined;
     const { secret, certificateProblem } = this.options;
@@ -76,7 +76,7 @@ export class InboundLinks {
   }
 
   #greet(hello: LinkHello, call: ServedCall, wireVersion: number): InboundLink | undefined {
-    // Before it has begun it knows nobody.
+    // The node does not know its peers until it has started.
     const problem = this.#receiver === undefined ? undefined : this.#problemWith(hello);
     const isTaken = problem === undefined && this.#receiver?.met(hello) === true;
     if (!isTaken || this.#receiver === undefined) {
@@ -107,11 +107,11 @@ export class InboundLinks {
     const members = this.options.members();
     const from = hello.process.node;
     if (hello.cluster !== cluster)
-      return `node ${process.node} is of cluster ${cluster}, the caller of ${hello.cluster}`;
+      return `node ${process.node} belongs to cluster ${cluster}, but the caller belongs to ${hello.cluster}`;
     if (hello.to !== process.node) return `this is node ${process.node}, the caller wants ${hello.to}`;
     if (!isPeer(from) && sameMembership({ ...members, nodes: [...members.nodes, from] }, hello.members))
-      return `node ${from} is no member of cluster ${cluster} yet: \`fulcrum add\` or \`fulcrum node --join\` makes it one`;
-    // One of two nodes that go by other seats learns the newer ones as soon as they are linked.
+      return `node ${from} is not a member of cluster ${cluster} yet: add it with \`fulcrum add\` or \`fulcrum node --join\``;
+    // Different membership epochs are allowed: the outdated node adopts the newer configuration once linked.
     const isSame = epochs().config !== hello.epochs.config || sameMembership(members, hello.members);
     if (!isSame) return membersDiffer(process.node, members, from, hello.members);
     return isPeer(from) ? undefined : `node ${from} is not one of the other nodes of cluster ${cluster}`;
@@ -133,10 +133,10 @@ interface Problem {
   readonly reason: string;
 }
 
-/** What either side says, in the same words, where its cluster file names other members. */
+/** Returns the error message for two nodes whose cluster files list different members. */
 function membersDiffer(node: string, members: Membership, from: string, theirs: Membership): string {
   return (
-    `the cluster files differ: that of node ${node} names ${describeMembership(members)}, that of node ${from} ` +
+    `the cluster files differ: node ${node} lists ${describeMembership(members)}, but node ${from} lists ` +
     `${describeMembership(theirs)}. Nodes that count different majorities would lose writes; give both the same file`
   );
 }
@@ -163,7 +163,7 @@ class InboundLink {
     else this.#small = call;
   }
 
-  /** A peer that does not read its answers is not read from either. */
+  /** Dispatches a request frame, and pauses reading if the peer is not consuming replies (backpressure). */
   asked(position: number, frame: RequestFrame | Heartbeat): void {
     this.#receiver.asked(this.#peer, position, frame, this.#respond);
     if (!this.#isBackedUp) return;
@@ -171,7 +171,7 @@ class InboundLink {
     this.#bulk?.pauseReading();
   }
 
-  /** The peer has read some of its answers. */
+  /** Resumes reading if the reply queues have drained. */
   goOn(): void {
     if (this.#isBackedUp) return;
     this.#small?.resumeReading();

@@ -1,11 +1,11 @@
-/** Messages as gRPC puts them on a stream: a byte that says whether they are compressed, their length, and they. */
+/** gRPC message framing: a compression flag byte, a 4-byte length and the payload. */
 import { CodecError } from '../wire/codec-error.js';
 
 const HEAD_BYTES = 5;
 
 export class OversizedMessage extends CodecError {}
 
-/** The message as it is sent: a copy. */
+/** Returns a copy of the message with the gRPC header prepended. */
 export function withLength(message: Buffer): Buffer {
   const sent = Buffer.allocUnsafe(HEAD_BYTES + message.length);
   sent[0] = 0;
@@ -14,14 +14,14 @@ export function withLength(message: Buffer): Buffer {
   return sent;
 }
 
-/** Takes messages out of what a stream brings, however it was cut on its way. */
+/** Reassembles gRPC messages from arbitrarily split stream chunks. */
 export class MessageReader {
   #chunks: Buffer[] = [];
   #bytes = 0;
-  /** How many bytes have to be there before there is anything to do. */
+  /** Bytes required to complete the next header or message. */
   #needed = HEAD_BYTES;
 
-  /** `received`: a message is a view of what the stream has brought. */
+  /** Messages passed to `received` are views of the input, not copies. */
   constructor(
     private readonly maxBytes: number,
     private readonly received: (message: Buffer) => void,
@@ -43,11 +43,11 @@ export class MessageReader {
     this.#bytes = all.length - at;
   }
 
-  /** Whether the whole message is there that begins here; if not, `#needed` says how much it takes. */
+  /** Returns whether the message at `at` is complete, and sets `#needed` to the bytes it requires. */
   #fits(all: Buffer, at: number): boolean {
     this.#needed = HEAD_BYTES;
     if (all.length - at < HEAD_BYTES) return false;
-    if (all[at] !== 0) throw new CodecError('a message is compressed, which was not asked for');
+    if (all[at] !== 0) throw new CodecError('compressed messages are not supported');
     const length = all.readUInt32BE(at + 1);
     if (length > this.maxBytes)
       throw new OversizedMessage(`a message of ${length} bytes is larger than max, ${this.maxBytes}`);

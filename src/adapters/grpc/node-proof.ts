@@ -1,9 +1,8 @@
 /**
- * How nodes know each other. Without TLS, both prove on each stream of a link that they know the secret of their cluster,
- * before anything else is said: each answers a nonce of the other, so that no proof is good twice, and the secret itself
- * never travels. With TLS, whoever dials shows the certificate by which it is believed where it is dialled.
+ * Peer authentication. With TLS, the caller presents its server certificate. Without TLS, each stream starts with a
+ * mutual HMAC challenge-response on the cluster secret. Nonces prevent replay, and the secret is never sent.
  *
- *   caller: nonce    called: nonce, proof    caller: proof, and then its hello
+ *   1. caller: nonce    2. server: nonce, proof    3. caller: proof, hello
  */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
@@ -13,14 +12,14 @@ import { FrameWriter } from '../wire/frame-writer.js';
 
 const NONCE_BYTES = 32;
 const PROOF_BYTES = 32;
-/** "TLS web server authentication" (RFC 5280): what the certificates of clients are not good for. */
+/** OID of the serverAuth extended key usage (RFC 5280), which client certificates lack. */
 const FOR_SERVERS = '1.3.6.1.5.5.7.3.1';
 
 type Side = 'caller' | 'called';
 
 const writer = new FrameWriter();
 
-/** The side that dialled a stream. */
+/** The connecting side of the handshake. */
 export class CallerProof {
   readonly #nonce = randomBytes(NONCE_BYTES);
 
@@ -31,24 +30,24 @@ export class CallerProof {
     return messageOf(this.#nonce);
   }
 
-  /** The answer to what the other side says first. Throws a CodecError where that is no proof. */
+  /** Verifies the server's proof and returns the caller's. Throws a CodecError if the proof is invalid. */
   answer(message: Buffer): Buffer {
     const said = bytesIn(message, NONCE_BYTES + PROOF_BYTES);
     const theirs = said.subarray(0, NONCE_BYTES);
     const expected = proofOf(this.secret, 'called', this.#nonce, theirs);
-    if (!timingSafeEqual(said.subarray(NONCE_BYTES), expected)) throw new CodecError(stranger('whoever answers there'));
+    if (!timingSafeEqual(said.subarray(NONCE_BYTES), expected)) throw new CodecError(stranger('the remote server'));
     return messageOf(proofOf(this.secret, 'caller', this.#nonce, theirs));
   }
 }
 
-/** The side that was dialled. */
+/** The accepting side of the handshake. */
 export class CalledProof {
   readonly #nonce = randomBytes(NONCE_BYTES);
   #expected: Buffer | undefined;
 
   constructor(private readonly secret: Uint8Array) {}
 
-  /** `answer`: what the caller has to be told before it can prove anything. */
+  /** Returns the challenge for the caller's first message, and the verification result for its second. */
   take(message: Buffer): { readonly answer: Buffer } | { readonly isProven: boolean } {
     if (this.#expected !== undefined)
       return { isProven: timingSafeEqual(bytesIn(message, PROOF_BYTES), this.#expected) };
@@ -58,22 +57,22 @@ export class CalledProof {
   }
 }
 
-/** Why a node is refused, in the same words on both sides. */
+/** Returns the error message for a peer that does not know the cluster secret. */
 export function stranger(who: string): string {
   return `${who} does not know the secret of this cluster. All nodes need the same cluster.secret beside their cluster file`;
 }
 
-/** Why this is not the certificate of the node at the host `name`, or of any node where there is no name; undefined: it is. */
+/** Returns why the certificate is not a node certificate for host `name` (if given), or undefined if it is valid. */
 export function certificateProblem(
   name: string | undefined,
   certificate: PeerCertificate | undefined,
 ): string | undefined {
-  if (certificate === undefined) return 'the caller shows no certificate';
+  if (certificate === undefined) return 'the caller presented no certificate';
   const isForServers = (certificate.ext_key_usage ?? []).includes(FOR_SERVERS);
-  if (!isForServers) return 'the certificate of the caller is one for clients, not for nodes (extendedKeyUsage)';
+  if (!isForServers) return "the caller's certificate is for clients, not for nodes (extendedKeyUsage)";
   return name === undefined || checkServerIdentity(name, certificate) === undefined
     ? undefined
-    : `the certificate of the caller does not name ${name}, where this node would dial it`;
+    : `the caller's certificate does not name ${name}, the host of the node it claims to be`;
 }
 
 function proofOf(secret: Uint8Array, side: Side, caller: Uint8Array, called: Uint8Array): Buffer {

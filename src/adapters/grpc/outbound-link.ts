@@ -1,4 +1,4 @@
-/** The link that this node opened to one peer: dialled for as long as the node runs. */
+/** This node's link to one peer. It reconnects with backoff until the node stops. */
 import { CONNECT_TIMEOUT_MS, RECONNECT_BACKOFF_MAX_MS, RECONNECT_BACKOFF_MIN_MS } from '../../core/defaults.js';
 import type { ProcessId } from '../../core/register/ballot.js';
 import type { Clock, Timer } from '../../ports/clock.js';
@@ -15,16 +15,16 @@ import { encodeLinkHello, type LinkHello } from '../wire/link-frames.js';
 import { decodeLinkReply } from '../wire/link-replies.js';
 import { PLAIN, type Dialling, tlsProblem } from './tls.js';
 
-/** What this node says of itself on every link. */
+/** The identity that this node sends in every link handshake. */
 export type LinkIdentity = Pick<LinkHello, 'cluster' | 'process' | 'epochs' | 'members' | 'log'>;
 
 interface OutboundLinkOptions {
   readonly peer: string;
   readonly address: string;
   readonly dialling: Dialling;
-  /** What both sides prove to know; undefined: certificates say who they are. */
+  /** The cluster secret for mutual authentication. Undefined if certificates are used. */
   readonly secret: Uint8Array | undefined;
-  /** The highest that this node speaks. */
+  /** The highest wire version that this node supports. */
   readonly wireVersion: number;
   readonly identity: () => LinkIdentity;
   readonly receiver: LinkReceiver;
@@ -47,10 +47,10 @@ export class OutboundLink {
   #phase: Phase = STOPPED;
   #links = 0;
   #failures = 0;
-  /** What time does not mend, as it was last logged. */
+  /** The last logged configuration problem, kept to suppress duplicate warnings. */
   #toldProblem: string | undefined;
   #refusal: string | undefined;
-  /** Of the peer, as it was when it answered last. */
+  /** The peer's release and the negotiated wire version, from the last handshake. */
   edition = FIRST_EDITION;
 
   constructor(options: OutboundLinkOptions) {
@@ -62,7 +62,7 @@ export class OutboundLink {
     return this.#phase.name === 'up';
   }
 
-  /** Why the peer does not want this node; undefined: it does, or has not said. */
+  /** The peer's reason for rejecting the link, or undefined if it has not rejected it. */
   get refusal(): string | undefined {
     return this.#refusal;
   }
@@ -71,7 +71,7 @@ export class OutboundLink {
     return this.#phase.name === 'up' ? this.#phase.streams.queuedBytes : 0;
   }
 
-  /** Dropped while the link is not up. */
+  /** Sends a frame, or drops it if the link is down. */
   send(frame: Buffer, bulk: boolean): void {
     if (this.#phase.name === 'up') this.#phase.streams.send(frame, bulk);
   }
@@ -86,7 +86,7 @@ export class OutboundLink {
     this.reset();
   }
 
-  /** Drops what there is and dials again at once. */
+  /** Closes the current connection and reconnects immediately. */
   reset(): void {
     if (this.#phase.name === 'stopped') return;
     this.#drop('it was reset');
@@ -131,7 +131,7 @@ export class OutboundLink {
     }
     this.#check(frame.hello);
     if (this.#phase.name !== 'dialling') return;
-    // Frames may go on either stream, and none before its hello.
+    // Frames can use either stream, so wait for the hello on both.
     if (!this.#phase.greeted) return void (this.#phase.greeted = true);
     this.#phase.timer.cancel();
     this.#phase = { name: 'up', streams, process: frame.hello.process };
@@ -144,7 +144,8 @@ export class OutboundLink {
 
   #check(hello: LinkHello): void {
     const { cluster } = this.#options.identity();
-    if (hello.cluster !== cluster) throw new CodecError(`it is of cluster ${hello.cluster}, this node of ${cluster}`);
+    if (hello.cluster !== cluster)
+      throw new CodecError(`the peer belongs to cluster ${hello.cluster}, but this node belongs to ${cluster}`);
     if (hello.process.node !== this.#options.peer) {
       throw new CodecError(`node ${hello.process.node} answers at the address of ${this.#options.peer}`);
     }
@@ -154,7 +155,7 @@ export class OutboundLink {
     this.#drop(reason);
     const backoffMs = this.#nextBackoffMs();
     const { peer, log, clock } = this.#options;
-    log.debug({ peer, address: this.#address, reason, backoffMs }, 'The link is down and will be dialled again');
+    log.debug({ peer, address: this.#address, reason, backoffMs }, 'The peer link is down; reconnecting');
     this.#tellProblem(reason);
     this.#phase = { name: 'waiting', timer: clock.setTimer(backoffMs, () => this.#dial()) };
   }
@@ -164,7 +165,7 @@ export class OutboundLink {
     this.#refusal = isRefused ? saidBy(cause) : undefined;
   }
 
-  /** Time mends neither certificates nor refusals, so this is not for those alone who look closely; but once is enough. */
+  /** Warns once about a certificate problem or rejection, because retries alone will not fix it. */
   #tellProblem(reason: string): void {
     const { peer, dialling, log } = this.#options;
     const problem = (dialling === PLAIN ? undefined : tlsProblem(reason)) ?? this.#refusal;
@@ -173,7 +174,7 @@ export class OutboundLink {
     log.warn({ peer, address: this.#address, reason }, `No link to ${peer}: ${problem}`);
   }
 
-  /** Ends the present phase, whichever it is; `down` is told to those who were told `up`. */
+  /** Cancels the timer and closes the streams. Notifies the receiver if the link was up. */
   #drop(reason: string): void {
     const phase = this.#phase;
     this.#phase = STOPPED;
@@ -182,7 +183,7 @@ export class OutboundLink {
     if (phase.name === 'up') this.#options.receiver.down(this.#options.peer, reason);
   }
 
-  /** Doubling from the smallest to the largest, half of it by chance so that peers do not dial in step. */
+  /** Returns an exponential backoff with 50% jitter, so peers do not reconnect in lockstep. */
   #nextBackoffMs(): number {
     const limitMs = Math.min(RECONNECT_BACKOFF_MIN_MS * 2 ** this.#failures, RECONNECT_BACKOFF_MAX_MS);
     this.#failures = Math.min(this.#failures + 1, 16);

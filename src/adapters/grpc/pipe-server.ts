@@ -1,4 +1,4 @@
-/** The node's side of pipes: frames of requests in, one frame of replies for each turn of the event loop out. */
+/** Serves the Pipe RPC: executes request frames, batches replies per event loop iteration and applies backpressure. */
 import { LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import { invalidArgument, type ErrorDetails } from '../../core/errors.js';
 import { requestProblem, type Reply, type Request } from '../../core/request.js';
@@ -28,7 +28,7 @@ interface PipeServerOptions extends QueueParts {
 
 export class PipeServer {
   readonly #sessions = new Map<string, ServedPipe>();
-  /** Streams, also those that have not said hello yet. */
+  /** All open streams, including those that have not sent a hello. */
   readonly #calls = new Set<ServedCall>();
 
   constructor(private readonly options: PipeServerOptions) {}
@@ -61,7 +61,7 @@ export class PipeServer {
     });
   }
 
-  /** What the node says of itself has changed. */
+  /** Sends updated node and cluster information to every client. */
   announce(): void {
     for (const session of this.#sessions.values()) session.announce();
   }
@@ -74,7 +74,7 @@ export class PipeServer {
     return agreedWireVersion(call, this.options.editions().wireVersion);
   }
 
-  /** Both streams of a pipe are of one user. */
+  /** Attaches a stream to its session. The session key includes the user, so both streams have the same user. */
   #join(hello: ClientHello, call: ServedCall, who: Identity, wireVersion: number): ServedPipe {
     const name = `${who.name} ${hello.client.node}/${hello.client.incarnation}/${hello.pipe}`;
     let session = this.#sessions.get(name);
@@ -89,17 +89,17 @@ export class PipeServer {
   }
 }
 
-/** Looking at the clock costs a tenth of what the cheapest request does. */
+/** Requests between time slice checks. Reading the clock costs a tenth of the cheapest request. */
 const REQUESTS_BETWEEN_LOOKS = 16;
 
-/** Requests of one frame that wait until the client has read replies. */
+/** One frame's requests, queued until the client drains its replies or gets its next time slice. */
 interface Held {
   readonly requests: readonly PipeRequest[];
   readonly arrivedMs: number;
   next: number;
 }
 
-/** One pipe: a stream for small values and one for large ones. */
+/** One client session: a stream for small values and a stream for large ones. */
 class ServedPipe {
   readonly #options: PipeServerOptions;
   readonly #caller: Caller;
@@ -109,7 +109,7 @@ class ServedPipe {
   #bulk: ReplyQueue | undefined;
   #held: Held[] = [];
   #isPaused = false;
-  /** The rest of what is held has its turn to come. */
+  /** Set while the queued requests wait for a scheduled time slice. */
   #isWaiting = false;
   #isClosed = false;
 
@@ -140,12 +140,12 @@ class ServedPipe {
     if (call.isBackedUp) this.#pauseReading();
   }
 
-  /** Said again, on the stream that is there. */
+  /** Resends the hello on whichever stream is open. */
   announce(): void {
     (this.#small ?? this.#bulk)?.call.send(encodeNodeHello(this.#options.hello(), this.#wireVersion));
   }
 
-  /** The client has read some of what waited for it. */
+  /** Resumes work after the client has read some replies. */
   goOn(): void {
     this.#small?.flush();
     this.#bulk?.flush();
@@ -161,7 +161,7 @@ class ServedPipe {
     this.#bulk?.close(reason);
   }
 
-  /** Carries out what is held for as long as the client reads the replies; then reads on. */
+  /** Executes queued requests while the client keeps reading replies, then resumes reading. */
   #work(): void {
     while (this.#held.length > 0) {
       if (!this.#workOn(this.#held[0]!)) return this.#pauseReading();
@@ -173,7 +173,7 @@ class ServedPipe {
     this.#bulk?.call.resumeReading();
   }
 
-  /** Whether all of it was handed over. */
+  /** Dispatches one frame's requests. Returns false if backpressure or the end of the time slice interrupted it. */
   #workOn(held: Held): boolean {
     const { clock, turns } = this.#options;
     const waitedMs = Math.floor(clock.monotonicMs() - held.arrivedMs);
@@ -209,7 +209,10 @@ class ServedPipe {
     kv.execute(request, done, this.#caller);
   }
 
-  /** `isAtOnce`: it is there before the frame that asked for it is worked through, most likely with all others. */
+  /**
+   * Queues a reply. `isAtOnce` marks a synchronous reply, which is flushed early because the frame's others are
+   * probably ready too.
+   */
   #reply(id: number, reply: Reply, isAtOnce = false): void {
     if (this.#isClosed) return;
     const isLarge = reply.kind === 'value' && reply.value !== null && reply.value.length > LARGE_VALUE_BYTES;
@@ -231,8 +234,7 @@ class ServedPipe {
 
 const TOO_LATE: ErrorDetails = {
   code: 'TIMEOUT',
-  message:
-    'The time for this request ran out before the node began it, so nothing was done. Read replies faster or send again.',
+  message: 'The request timed out before the node started it, so nothing was done. Read replies faster, or retry.',
   definite: true,
   retryable: true,
 };

@@ -1,4 +1,6 @@
-/** Replies on their way to one stream of a client: all that are ready in one turn of the event loop make a frame. */
+/**
+ * Batches the replies for one client stream into a frame per event loop iteration, with backpressure and load shedding.
+ */
 import type { Micros } from '../../core/register/ballot.js';
 import { FRAME_BYTES_MAX, FRAME_OPERATIONS_MAX, UNREAD_BYTES_MAX } from '../../core/defaults.js';
 import type { Reply } from '../../core/request.js';
@@ -10,10 +12,10 @@ import type { Turns } from './turns.js';
 import type { ErrorDetails } from '../../core/errors.js';
 import { mayTakeMore } from '../../core/limits/fair-share.js';
 
-/** What all queues of a server share. */
+/** Dependencies shared by all reply queues of a server. */
 export interface QueueParts {
   readonly turns: Turns;
-  /** The node's clock, told to clients with each frame. */
+  /** The node's clock, sent to clients in every reply frame. */
   readonly now: () => Micros;
   readonly unread: UnreadReplies;
 }
@@ -32,12 +34,14 @@ export class ReplyQueue {
     this.#onFlushed = onFlushed;
   }
 
-  /** Whether the client does not read fast enough for more to be asked on its behalf. */
+  /** Whether the client is reading replies too slowly for more of its requests to be executed. */
   get isBackedUp(): boolean {
     return this.call.isBackedUp || this.#waitingBytes > FRAME_BYTES_MAX * 2;
   }
 
-  /** For the next flush. A value or a page for which there is no room is let go: it can be read again. */
+  /**
+   * Queues a reply. A read result over the memory budget is replaced by OVERLOADED, because reads are safe to retry.
+   */
   add(id: number, given: Reply): void {
     const isRead = given.kind === 'value' || given.kind === 'keys';
     const isLetGo = isRead && !this.#parts.unread.hasRoomFor(this.call.remote);
@@ -46,7 +50,9 @@ export class ReplyQueue {
     this.#count(replyBytes(reply));
   }
 
-  /** `isAtOnce`: as soon as all is read that has come; otherwise at the end of this turn of the event loop. */
+  /**
+   * Schedules a flush: after the current socket read if `isAtOnce`, otherwise at the end of the event loop iteration.
+   */
   flushLater(isAtOnce: boolean): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
@@ -57,14 +63,14 @@ export class ReplyQueue {
     });
   }
 
-  /** Sends what is waiting, as far as the stream takes it. */
+  /** Sends queued replies until the stream backs up. */
   flush(): void {
     let from = 0;
     while (from < this.#waiting.length && !this.call.isBackedUp) from = this.#sendFrom(from);
     if (from > 0) this.#waiting = from === this.#waiting.length ? [] : this.#waiting.slice(from);
   }
 
-  /** Nobody will read what is waiting. */
+  /** Discards queued replies and closes the stream. */
   close(reason: string): void {
     this.#waiting = [];
     this.#count(-this.#waitingBytes);
@@ -90,28 +96,28 @@ function itemBytes({ reply }: PipeReply): number {
   return replyBytes(reply);
 }
 
-/** The answer where there is no room for the one that was asked for. It can be read again. */
+/** The error that replaces a read result if unread replies exceed the memory budget. */
 export const LET_GO: ErrorDetails = {
   code: 'OVERLOADED',
   message:
-    'Too many replies wait to be read by this client, so this one was let go. Nothing was changed. Read them, then ask again.',
+    'This client has too many unread replies, so this one was dropped. Nothing was changed. Read the pending replies, then retry.',
   definite: true,
   retryable: true,
   retryAfterMs: 100,
 };
 
-/** Counts replies that clients have not read yet, of all together and of each connection. */
+/** Tracks the bytes of unread replies, in total and per connection. */
 export class UnreadReplies {
   #bytes = 0;
   readonly #held = new Map<string, { bytes: number }>();
 
   hasRoomFor(connection: string): boolean {
-    // Where there is room for whoever holds all of it, nobody needs to be looked up.
+    // Fast path: if even a connection that held all the bytes would be admitted, skip the lookup.
     if (mayTakeMore(this.#bytes, this.#bytes, UNREAD_BYTES_MAX)) return true;
     return mayTakeMore(this.#held.get(connection)?.bytes ?? 0, this.#bytes, UNREAD_BYTES_MAX);
   }
 
-  /** Adds replies that wait to be read. `bytes` below zero: so many were read, or will never be. */
+  /** Adds to a connection's unread bytes. Pass a negative number when replies are sent or discarded. */
   count(connection: string, bytes: number): void {
     this.#bytes += bytes;
     let held = this.#held.get(connection);

@@ -7,15 +7,18 @@ import { refusal, frameRefusal, type CallStatus } from './grpc-errors.js';
 import type { Turns } from './turns.js';
 
 export interface ServedCallEvents {
-  /** Throwing closes the stream; a CodecError says why. `sinceMs`: when it came, on the monotonic clock. */
+  /**
+   * Handles a frame that arrived at `sinceMs` (monotonic clock). Throwing closes the stream with the error as the
+   * reason.
+   */
   received(frame: Buffer, sinceMs: number): void;
-  /** A stream that had been backed up takes frames again. */
+  /** Called when a backed-up stream has drained. */
   hasRoom(): void;
-  /** Called once. */
+  /** Called once when the stream closes. */
   closed(reason: string): void;
 }
 
-/** Peers wait for nobody: clients wait for them. */
+/** Runs work immediately. Peer traffic bypasses fair scheduling because client requests depend on it. */
 const AT_ONCE: Pick<Turns, 'run'> = {
   run: (_, work) => {
     work(0);
@@ -24,7 +27,7 @@ const AT_ONCE: Pick<Turns, 'run'> = {
 };
 
 export class ServedCall {
-  /** Who is at the other end: host:port. */
+  /** The caller's host:port. */
   readonly remote: string;
   readonly #call: FrameCall;
   readonly #messages: CallMessages;
@@ -32,7 +35,7 @@ export class ServedCall {
   readonly #events: ServedCallEvents;
   readonly #log: CallerLog;
   readonly #turns: Pick<Turns, 'run'>;
-  /** Frames, or the end, that wait for their turn. */
+  /** Number of frames and end-of-stream events waiting in the scheduler. */
   #waiting = 0;
   #isPaused = false;
   #isClosed = false;
@@ -86,7 +89,7 @@ export class ServedCall {
     this.#readOrNot();
   }
 
-  /** The stream beside it is closed, for this reason. */
+  /** Closes this stream because its paired stream has closed. */
   end(reason: string): void {
     this.refuse(refusal('UNAVAILABLE', reason));
   }
@@ -98,7 +101,7 @@ export class ServedCall {
     this.#call.emit('error', why);
   }
 
-  /** The node is stopping: clients look for another one. */
+  /** Closes the stream with UNAVAILABLE so that the client fails over to another node. */
   shutDown(): void {
     this.refuse(refusal('UNAVAILABLE', 'This node is stopping.'));
   }
@@ -114,7 +117,7 @@ export class ServedCall {
     if (!isDone) this.#readOrNot();
   }
 
-  /** What waits for its turn waits at the other side: here is at most one frame of it. */
+  /** Pauses reading while a frame waits in the scheduler, so further frames queue at the sender. */
   #readOrNot(): void {
     this.#messages.pause(this.#isPaused || this.#waiting > 0);
   }
@@ -130,8 +133,8 @@ export class ServedCall {
 
   #failed(error: unknown): void {
     if (error instanceof CodecError)
-      this.#log.warn(this.remote, { reason: error.message }, 'Closed a stream over a malformed frame');
-    else this.#log.error(this.remote, { error }, 'Closed a stream over a frame that could not be handled');
+      this.#log.warn(this.remote, { reason: error.message }, 'Closed a stream because of a malformed frame');
+    else this.#log.error(this.remote, { error }, 'Closed a stream because a frame could not be handled');
     this.refuse(frameRefusal(error));
   }
 

@@ -1,19 +1,19 @@
-/** What a server shows over TLS: the certificates that its files hold now. */
+/** Server TLS credentials that reload when the certificate files change. */
 import { experimental, ServerCredentials } from '@grpc/grpc-js';
 import type { Tls } from '../../ports/tls.js';
 import { pemNow, samePem, type Pem } from './tls.js';
 
-/** How often a server looks whether its certificates have changed. */
+/** Interval between checks for changed certificate files. */
 const LOOK_MS = 1_000;
 
-/** Takes nobody whose certificate another authority has signed, and nobody without one. Without `tls`: everybody. */
+/** Returns credentials that require a client certificate signed by the CA, or plaintext credentials without `tls`. */
 export function serverCredentialsWith(tls: Tls | undefined): ServerCredentials {
   if (tls === undefined) return ServerCredentials.createInsecure();
   const certificates = new ServedCertificates(tls);
   return experimental.createCertificateProviderServerCredentials(certificates, certificates, true);
 }
 
-/** Tells a server which certificates hold from now on; connections that are there go on. */
+/** Supplies updated certificates to the gRPC server. Existing connections are unaffected. */
 class ServedCertificates implements experimental.CertificateProvider {
   readonly #tls: Tls;
   readonly #tellers = new Map<unknown, (now: Pem) => void>();
@@ -43,7 +43,7 @@ class ServedCertificates implements experimental.CertificateProvider {
 
   #add(listener: unknown, tell: (now: Pem) => void): void {
     this.#tellers.set(listener, tell);
-    // A server hears nothing before it has added all of its listeners.
+    // Defer the first update until the server has registered all its listeners.
     queueMicrotask(() => tell(this.#last));
     this.#timer ??= setInterval(() => this.#look(), LOOK_MS).unref();
   }

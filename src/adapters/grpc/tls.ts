@@ -1,4 +1,4 @@
-/** TLS as grpc-js takes it, and what is wrong with certificates in plain words. */
+/** Builds client TLS settings and translates TLS errors into readable explanations. */
 import type { SecureClientSessionOptions } from 'node:http2';
 import { isIP } from 'node:net';
 import { checkServerIdentity, createSecureContext, type PeerCertificate, type SecureContext } from 'node:tls';
@@ -12,30 +12,32 @@ import {
 import { hostOf } from '../../core/cluster-file/address.js';
 import type { Credentials, Tls } from '../../ports/tls.js';
 
-/** How a server at an address is dialled. */
+/** Returns the connection settings for a server address. */
 export type Dialling = (address: string) => Dialled;
 
 export interface Dialled {
   readonly credentials: ChannelCredentials;
-  /** Options beside those that are the same with and without TLS. */
+  /** Additional grpc-js options for TLS and authentication. */
   readonly options: ClientOptions;
-  /** The same for Node's own HTTP/2; undefined: plain. */
+  /** TLS options for node:http2. Undefined for plaintext. */
   readonly secure?: SecureClientSessionOptions;
-  /** The name of the server, where it is not its address. */
+  /** The server name, if it differs from the address. */
   readonly authority?: string | undefined;
-  /** The header that says who calls. */
+  /** The value of the `authorization` header. */
   readonly authorization?: string | undefined;
 }
 
 const INSECURE: Dialled = { credentials: credentials.createInsecure(), options: {} };
 
-/** TLS must not be asked for an address by number (RFC 6066); no server of ours looks at the name it is asked for. */
+/** Placeholder SNI name for IP addresses, which RFC 6066 forbids in SNI. Fulcrum servers ignore the name. */
 const NAME_FOR_NUMBERS = 'fulcrum';
 
-/** No certificates on either side. */
+/** Plaintext connection settings. */
 export const PLAIN: Dialling = () => INSECURE;
 
-/** Parses certificates once for all that is dialled while they are the same. Without `tls`: {@link PLAIN}. */
+/**
+ * Returns connection settings for the credentials (plaintext without `tls`). Certificates are reparsed only on change.
+ */
 export function diallingWith({ tls, token }: Credentials = {}): Dialling {
   const dialling = tls === undefined ? PLAIN : securely(tls);
   if (token === undefined) return dialling;
@@ -46,7 +48,9 @@ export function diallingWith({ tls, token }: Credentials = {}): Dialling {
   };
 }
 
-/** Puts the header into calls of grpc-js, which sends no credentials of calls where connections are plain. */
+/**
+ * Adds the authorization header with an interceptor, because grpc-js omits call credentials on plaintext connections.
+ */
 function sending(authorization: string): Interceptor {
   return (options, nextCall) =>
     new InterceptingCall(nextCall(options), {
@@ -98,7 +102,7 @@ export function samePem(one: Pem, other: Pem): boolean {
 const PROBLEMS: readonly (readonly [RegExp, string])[] = [
   [
     /does not match certificate's altnames/,
-    "the node's certificate does not name the host that was dialled: it takes a subject alternative name for it, or tls.name says which name it has",
+    "the node's certificate does not name the host that was dialled: add a subject alternative name for the host, or set tls.name to a name in the certificate",
   ],
   [
     /has expired|not yet valid/,
@@ -107,24 +111,21 @@ const PROBLEMS: readonly (readonly [RegExp, string])[] = [
   [/(unsupported|unsuitable) certificate purpose/, "the node's certificate is not for servers (extendedKeyUsage)"],
   [
     /self-signed certificate|unable to get (local )?issuer|unable to verify|certificate signature failure/,
-    "the node's certificate is not signed by the authority that is believed here (tls.ca)",
+    "the node's certificate is not signed by the trusted CA (tls.ca)",
   ],
   [
     /wrong version number|packet length too long/,
     'this side speaks TLS and the other one does not: the cluster runs without it, or this is not its gRPC port',
   ],
+  [/alert (bad |unsupported |unknown )?(certificate|ca\b)/, 'the node rejected the client certificate (tls.cert)'],
   [
-    /alert (bad |unsupported |unknown )?(certificate|ca\b)/,
-    'the node does not believe the certificate that was shown to it (tls.cert)',
-  ],
-  [
-    // What a client shows is judged after the client takes the connection for made, in TLS 1.3.
+    // In TLS 1.3 the server verifies the client certificate after the client considers the handshake complete.
     /No connection established.*(Failed to connect|ECONNRESET|socket disconnected|socket hang up|socket ended|closed it)/,
-    'the other side ended the connection at once, as a node with TLS does where no certificate is shown or one that its authority has not signed, and a proxy with nothing behind it',
+    'the server closed the connection immediately: either it requires TLS and the client certificate is missing or untrusted, or it is a proxy with no backend',
   ],
 ];
 
-/** What an error of OpenSSL or gRPC means, which say it in words of their own; undefined: it is not about certificates. */
+/** Explains an OpenSSL or gRPC error message. Returns undefined if the message is not about TLS. */
 export function tlsProblem(said: string): string | undefined {
   return PROBLEMS.find(([pattern]) => pattern.test(said))?.[1];
 }

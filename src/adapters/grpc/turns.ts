@@ -1,23 +1,23 @@
 /**
- * Whose turn it is. What callers send is worked on for a few milliseconds at a time, and whoever has had the least of
- * this process comes next (start-time fair queueing, Goyal et al. 1996). What is refused takes time as well, and counts
- * like everything else; so a caller that sends nonsense as fast as it can delays itself.
+ * Shares CPU time between connections with start-time fair queueing (Goyal et al., 1996). Work runs in short slices,
+ * and the connection that has used the least time goes next. Rejected requests count too, so a client that floods the
+ * node with invalid requests delays itself.
  */
 import type { Clock } from '../../ports/clock.js';
 
-/** What one turn of the event loop may take before sockets are looked at again: others may have asked meanwhile. */
+/** Work budget per event loop iteration, after which sockets are polled for other clients' requests. */
 const TURN_MS = 4;
-/** After so long whoever works leaves the rest for its next turn. */
+/** How long one connection may run before it must yield. */
 const SLICE_MS = 1;
 
-/** What gRPC takes for a call before and after what is done for it: 0.09 ms in all for the smallest unary one, as measured. */
+/** gRPC overhead charged per call. The smallest unary call was measured at 0.09 ms in total. */
 const CALL_MS = 0.07;
 
-/** `sinceMs`: when it was brought, on the monotonic clock. */
+/** `sinceMs` is when the work was submitted, on the monotonic clock. */
 type Work = (sinceMs: number) => void;
 
 interface Caller {
-  /** What it has had, counted from what those had who were there when it came. */
+  /** The connection's virtual time: the scheduler's virtual time when it arrived, plus the time it has used. */
   servedMs: number;
   readonly waiting: { readonly work: Work; readonly sinceMs: number }[];
 }
@@ -25,21 +25,21 @@ interface Caller {
 export class Turns {
   #callers = new Map<string, Caller>();
   readonly #waiting = new Set<Caller>();
-  /** What whoever was served last had had by then: where newcomers begin. */
+  /** The scheduler's virtual time, taken from the last connection served. New connections start here. */
   #levelMs = 0;
-  /** What was worked in this turn of the event loop. */
+  /** Time used in this event loop iteration. */
   #usedMs = 0;
   #startedMs = 0;
   #isScheduled = false;
 
   constructor(private readonly clock: Clock) {}
 
-  /** Whether whoever works now should leave the rest to {@link later}. */
+  /** Whether the running work has used its time slice and should reschedule with {@link later}. */
   get isOver(): boolean {
     return this.clock.monotonicMs() - this.#startedMs > SLICE_MS;
   }
 
-  /** Runs it now, where that keeps nobody waiting who had less. False: it runs later, after what this caller has brought before. */
+  /** Runs the work now if that is fair and returns true. Otherwise queues it behind the connection's earlier work. */
   run(who: string, work: Work): boolean {
     const caller = this.#callerNamed(who);
     const isNext = this.#waiting.size === 0 || (caller.waiting.length === 0 && caller.servedMs <= this.#levelMs);
@@ -51,21 +51,21 @@ export class Turns {
     return false;
   }
 
-  /** Somebody has made a call, which costs whatever is in it. */
+  /** Charges a connection the fixed overhead of one gRPC call. */
   countCall(who: string): void {
     this.#callerNamed(who).servedMs += CALL_MS;
     this.#usedMs += CALL_MS;
     this.#schedule();
   }
 
-  /** Runs it at the end of this turn of the event loop, whoever waits; but it counts. */
+  /** Runs the work at the end of this event loop iteration. It bypasses the queue but is charged to the connection. */
   atEnd(who: string, work: () => void): void {
     this.clock.defer(() => this.#count(this.#callerNamed(who), work));
   }
 
   /**
-   * The same as soon as everything is read that a socket has just brought. Only for what leaves as one frame then: this
-   * saves the event loop a round, and costs far more where others would have gone along at the end of the turn.
+   * Like {@link atEnd}, but runs directly after the current socket read, which saves an event loop iteration. Use it
+   * only if all replies are ready by then, because splitting a batch costs more than it saves.
    */
   afterReading(who: string, work: () => void): void {
     process.nextTick(() => this.#count(this.#callerNamed(who), work));
@@ -84,7 +84,7 @@ export class Turns {
       caller = { servedMs: this.#levelMs, waiting: [] };
       this.#callers.set(who, caller);
     }
-    // Whoever was away has saved nothing up.
+    // An idle connection accumulates no credit.
     if (caller.waiting.length === 0) caller.servedMs = Math.max(caller.servedMs, this.#levelMs);
     return caller;
   }
@@ -124,7 +124,7 @@ export class Turns {
       this.#serve(caller, work, sinceMs);
     }
     this.#usedMs = 0;
-    // With nobody waiting, all are equal again.
+    // Reset the accounting when the queue is empty.
     if (this.#waiting.size === 0) this.#callers = new Map();
   }
 

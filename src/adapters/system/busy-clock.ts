@@ -1,17 +1,17 @@
 /**
- * The machine's clocks as a busy node reads them: anew whenever the event loop calls it, and every few uses within one
- * such call. Each request asks for the time several times, and reading a clock is a good part of a cheap one.
+ * Caches clock readings, which are a significant part of a cheap request's cost. The cache is refreshed for each event
+ * loop callback and after a fixed number of uses.
  */
 import type { Micros } from '../../core/register/ballot.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 
-/** How many uses one reading serves within a call: some ten microseconds of work. */
+/** Uses before a cached reading is refreshed. This is on the order of ten microseconds of work. */
 const USES_OF_A_READING = 32;
 
 const RESOLVED = Promise.resolve();
 
 export class BusyClock implements Clock {
-  /** 0: nobody has asked since the monotonic clock was read. */
+  /** The cached wall clock time, or 0 if it has not been read since the last refresh. */
   #physical: Micros = 0;
   #monotonicMs = 0;
   #usesLeft = 0;
@@ -48,7 +48,7 @@ export class BusyClock implements Clock {
     this.#usesLeft = USES_OF_A_READING;
     if (this.#isForgetting) return;
     this.#isForgetting = true;
-    // A microtask, since what is deferred while deferred work runs costs the event loop a round of its own.
+    // Use a microtask, because `defer` from within deferred work would cost an extra event loop iteration.
     void RESOLVED.then(this.#forget);
   }
 

@@ -1,7 +1,6 @@
 /**
- * Makes an authority, and the certificates that it signs: each with a key of its own, as PEM.
- *
- * Keys come from OpenSSL. Node reads certificates but makes none; node-forge does, and depends on nothing else.
+ * Creates a certificate authority (CA) and issues certificates in PEM format. Keys come from node:crypto. Node cannot
+ * create certificates, so node-forge, which has no dependencies, does that.
  */
 import { generateKeyPair } from 'node:crypto';
 import { isIP } from 'node:net';
@@ -10,7 +9,7 @@ import forge from 'node-forge';
 
 const RSA_BITS = 2_048;
 const DAY_MS = 86_400_000;
-/** Clocks differ: what is signed now is to hold everywhere. */
+/** Certificates are backdated by this much to tolerate clock skew. */
 const BEFORE_MS = DAY_MS;
 const COMMON_NAME = 'commonName';
 
@@ -30,7 +29,7 @@ export async function newAuthority(name: string, days: number): Promise<Certific
   return { cert: signed(certificate, keys.pem), key: keys.pem };
 }
 
-/** Makes a certificate for a node that is reached at these hosts; without any, for a client of this name. */
+/** Issues a node certificate for `hosts`, or a client certificate if `hosts` is empty. */
 export async function newCertificate(
   authority: Certificate,
   name: string,
@@ -43,13 +42,13 @@ export async function newCertificate(
   const altNames = hosts.map((host) => (isIP(host) === 0 ? { type: 2, value: host } : { type: 7, ip: host }));
   certificate.setExtensions([
     ...(isNode ? [{ name: 'subjectAltName', altNames }] : []),
-    // Nodes dial each other; a client's is not good for a server, so that it cannot pose as a node.
+    // Nodes act as both client and server. Clients get no serverAuth, so they cannot impersonate a node.
     { name: 'extKeyUsage', clientAuth: true, serverAuth: isNode },
   ]);
   return { cert: issued(certificate, authority), key: keys.pem };
 }
 
-/** The same certificate, for the same key, from now on. */
+/** Reissues a certificate with the same key and a new validity period. */
 export function renewed(authority: Certificate, cert: string, days: number): string {
   const certificate = forge.pki.certificateFromPem(cert);
   date(certificate, days);
@@ -65,7 +64,7 @@ function unsigned(name: string, key: forge.pki.rsa.PublicKey, days: number): for
 }
 
 function date(certificate: forge.pki.Certificate, days: number): void {
-  // The first byte is below 0x80, or the number would be a negative one.
+  // A first byte below 0x80 keeps the serial number positive.
   certificate.serialNumber = `01${forge.util.bytesToHex(forge.random.getBytesSync(15))}`;
   certificate.validity.notBefore = new Date(Date.now() - BEFORE_MS);
   certificate.validity.notAfter = new Date(Date.now() + days * DAY_MS);

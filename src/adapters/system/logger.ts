@@ -8,15 +8,15 @@ const STDERR = 2;
 interface LoggerOptions {
   /** Fields of every line, such as the node's name. */
   readonly fields: object;
-  /** Least level that is written; default `info`. */
+  /** Minimum level to log; default `info`. */
   readonly level?: 'debug' | 'info' | 'warn' | 'error' | undefined;
   /** File descriptor; default standard error. */
   readonly descriptor?: number | undefined;
-  /** The file that the descriptor writes to, if it is to be kept short. */
+  /** The path of the descriptor's file. Setting it enables log rotation. */
   readonly file?: string | undefined;
 }
 
-/** JSON lines, each written before the call returns, so that the last words of a process are never lost. */
+/** Creates a JSON lines logger. Writes are synchronous, so a crash does not lose the last lines. */
 export function createLogger(options: LoggerOptions): Log {
   const { descriptor = STDERR, file } = options;
   const destination = pino.destination({ dest: descriptor, sync: true });
@@ -40,9 +40,8 @@ export function createLogger(options: LoggerOptions): Log {
 }
 
 /**
- * Keeps the log file short that this process writes through `descriptor`: once it is too long, what is in it becomes
- * `<file>.1` and it begins anew. Copied and not renamed, since the last words of a crash go to the same descriptor. Does
- * nothing where that is not this file.
+ * Rotates an oversized log by copying it to `<file>.1` and truncating it. Renaming would not work, because crash output
+ * goes to the same descriptor. Does nothing if `descriptor` does not refer to `file`.
  */
 function keepShort(descriptor: number, file: string): void {
   const log = fstatSync(descriptor);
@@ -53,7 +52,7 @@ function keepShort(descriptor: number, file: string): void {
     copyFileSync(file, `${file}.1`);
     chmodSync(`${file}.1`, 0o600);
   } catch {
-    // On a full disk the old lines go: a node may not end over its log, nor may that fill the disk.
+    // If the disk is full, drop the old lines. Logging must neither crash the node nor fill the disk.
   }
   ftruncateSync(descriptor);
 }

@@ -1,10 +1,10 @@
-/** Metrics in the Prometheus text format, together with what prom-client knows of the process itself. */
+/** Renders metrics in the Prometheus text format, including prom-client's default process metrics. */
 import type { Metric, Registry } from 'prom-client';
 import type { HistogramFamily, HistogramSeries, MetricFamily, MetricsPage } from '../../ports/metrics.js';
 
 /**
- * `collect` is asked at every scrape; it always gives families of the same names. The library is loaded, and begins to
- * watch the event loop and the garbage collector, with the first scrape: a node that nobody scrapes does without.
+ * Calls `collect` on every scrape; it must always return the same families. prom-client loads and starts monitoring the
+ * event loop and garbage collector on the first scrape, so an unscraped node has no overhead.
  */
 export function createMetrics(collect: () => readonly MetricFamily[]): MetricsPage {
   let families: readonly MetricFamily[] = [];
@@ -32,7 +32,7 @@ interface PromValue {
   readonly value: number;
 }
 
-/** What was counted elsewhere: the registry asks a metric for its values and nothing more. */
+/** Wraps precomputed values as a prom-client metric. The registry needs only `name` and `get`. */
 function presetMetric(name: string, family: () => MetricFamily): Metric {
   const get = () => {
     const now = family();

@@ -5,11 +5,11 @@ import type { Clock, Timer } from '../../ports/clock.js';
 const MICROS_PER_MS = 1_000;
 const MILLION = 1_000_000;
 
-/** A clock whose wall time is as wrong as it is told to be. Its monotonic time and its timers stay right. */
+/** A clock with an injectable wall clock offset and drift. Monotonic time and timers are unaffected. */
 export class SkewedClock implements Clock {
   #offsetMs = 0;
   #driftPpm = 0;
-  /** Since when it has drifted, on the monotonic clock. */
+  /** When the drift started, on the monotonic clock. */
   #sinceMs = 0;
 
   constructor(private readonly real: Clock) {}

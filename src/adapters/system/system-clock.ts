@@ -1,4 +1,4 @@
-// The global of this name is a getter.
+// Imported because the global `performance` calls a getter on every access.
 import { performance } from 'node:perf_hooks';
 import type { Micros } from '../../core/register/ballot.js';
 import type { Clock, Timer } from '../../ports/clock.js';
@@ -7,18 +7,18 @@ import { setRealImmediate, setRealTimer } from './real-timers.js';
 const MICROS_PER_MS = 1_000;
 
 /**
- * The machine's clocks.
+ * The real wall and monotonic clocks.
  *
- * Timers keep the process alive, as an open socket does: a client that waits for a lost node to come back still
- * owes its callers an answer. Whoever sets a timer cancels it when it closes.
+ * Timers keep the process alive, because a client that is waiting to reconnect still has pending calls. Components must
+ * cancel their timers when they close.
  */
 class SystemClock implements Clock {
-  /** What to add to the monotonic clock, in microseconds, to get the wall clock with a fraction of a millisecond. */
+  /** Offset from the monotonic clock to the wall clock, in microseconds. */
   #offset = Date.now() * MICROS_PER_MS - performance.now() * MICROS_PER_MS;
 
   /**
-   * Follows Date.now(), also when that is adjusted or jumps (performance.timeOrigin does not), and takes only the
-   * part below its millisecond from the monotonic clock.
+   * Returns Date.now() with the sub-millisecond part taken from the monotonic clock. Unlike performance.timeOrigin,
+   * this follows adjustments of the system clock.
    */
   physicalMicros(): Micros {
     const wall = Date.now() * MICROS_PER_MS;

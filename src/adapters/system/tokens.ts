@@ -1,4 +1,4 @@
-/** Tokens of users: 256 random bits each, so that a plain hash of one gives nothing away (and is quick to make). */
+/** Generates and hashes user tokens. A token has 256 random bits, so a fast unsalted hash is safe. */
 import { createHash, randomBytes } from 'node:crypto';
 
 export const userTokens = {

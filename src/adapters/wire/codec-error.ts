@@ -1,4 +1,4 @@
-/** Bytes that are not what they claim to be. The message says what is wrong with them. */
+/** Thrown for malformed data during encoding or decoding. */
 export class CodecError extends Error {
   override readonly name = 'CodecError';
 }

@@ -1,4 +1,7 @@
-/** The writes of an owner as they travel and as they are logged: their context once, then operations and parents as columns. */
+/**
+ * Encodes a key owner's writes for replication and the write-ahead log: a shared context, then operations and parent
+ * ballots.
+ */
 import { FRAME_OPERATIONS_MAX } from '../../core/defaults.js';
 import { WINDOW_ENTRIES_MAX } from '../../core/register/op-window.js';
 import type { FollowMessage } from '../../core/register/owner-path.js';
@@ -44,10 +47,11 @@ function readFollows(reader: FrameReader): Follows {
   return { context, messages };
 }
 
-/** Throws for a key or a value that no node takes from a client, and for whatever is no mutation. */
+/** Reads write requests. Throws for any other kind of request, or an invalid key or value. */
 export function readMutations(reader: FrameReader, count: number): MutateRequest[] {
   return readRequests(reader, count).map((request) => {
-    if (request.kind !== 'mutate') throw new CodecError(`a ${request.kind} among the writes of a node`);
+    if (request.kind !== 'mutate')
+      throw new CodecError(`unexpected ${request.kind} request in a batch of replicated writes`);
     const problem = requestProblem(request);
     if (problem !== undefined) throw new CodecError(problem);
     return request;

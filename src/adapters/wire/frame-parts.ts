@@ -1,15 +1,15 @@
-/** Cuts what is ready to be sent into parts that each fit a frame; most often there is one. */
+/** Splits outgoing messages into batches that each fit in one frame. */
 import { FRAME_BYTES_MAX, FRAME_OPERATIONS_MAX } from '../../core/defaults.js';
 import type { PeerReply } from '../../core/register/peer-message.js';
 import type { RepairReply } from '../../core/repair/repair-message.js';
 import type { ListReply, Reply, Request } from '../../core/request.js';
 
-/** What one item takes in a frame beside its keys, values and texts, roughly. */
+/** Estimated overhead per item, excluding keys, values and strings. */
 const ITEM_BYTES = 64;
-/** A code unit of a text takes at most three bytes. */
+/** Maximum UTF-8 bytes per UTF-16 code unit. */
 const UNIT_BYTES = 3;
 
-/** The end of the part that begins at `from`: one item at least, and as many as fit. */
+/** Returns the end index of the largest batch that starts at `from` and fits a frame. A batch has at least one item. */
 export function partEnd<T>(items: readonly T[], from: number, bytesOf: (item: T) => number): number {
   const end = Math.min(items.length, from + FRAME_OPERATIONS_MAX);
   let bytes = bytesOf(items[from]!);
@@ -36,7 +36,7 @@ export function requestBytes(request: Request): number {
   return ITEM_BYTES + request.key.length * UNIT_BYTES + valueBytes(request);
 }
 
-/** The length of the value that a request brings along. */
+/** Returns the length of a put's value, or 0 for other requests. */
 export function valueBytes(request: Request): number {
   if (request.kind !== 'mutate') return 0;
   const { mutation } = request.operation;

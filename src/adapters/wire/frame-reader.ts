@@ -1,16 +1,15 @@
 /**
- * Reads what {@link FrameWriter} wrote, and trusts none of it: every length is checked against what is really
- * there before anything is made from it, there are no maps, extensions or nesting to follow, and whatever is
- * not expected is a CodecError.
+ * Parses untrusted frames in the format of {@link FrameWriter}. Every length is bounds-checked before allocation. The
+ * format has no maps, extensions or recursion, and any unexpected token throws a CodecError.
  */
 import { CodecError } from './codec-error.js';
 import { ENVELOPE_TAG } from './frame-writer.js';
 import { nameAt } from './packed-fields.js';
 
-/** Texts as short as this are names of nodes and processes, the same in frame after frame. */
+/** Strings up to this length are interned, because they are usually node and process names that repeat. */
 const NAME_BYTES_MAX = 31;
 
-/** What `read` makes of the whole of a serialized `message Frame { bytes payload = 1; }`. */
+/** Parses a serialized `message Frame { bytes payload = 1; }` with `read`, rejecting trailing bytes. */
 export function readFrame<T>(message: Buffer, read: (reader: FrameReader) => T): T {
   const reader = new FrameReader(message);
   const frame = read(reader);
@@ -35,7 +34,7 @@ export class FrameReader {
     return this.#at === this.#bytes.length;
   }
 
-  /** Nothing may follow: a frame with something behind it is not one of ours. */
+  /** Throws if unread bytes remain. */
   end(): void {
     if (!this.isAtEnd) throw new CodecError(`${this.#bytes.length - this.#at} bytes after the end of the frame`);
   }
@@ -46,7 +45,7 @@ export class FrameReader {
     return token === 0xc3;
   }
 
-  /** A finite number. */
+  /** Reads a finite number. */
   number(): number {
     const token = this.#token();
     if (token < 0x80) return token;
@@ -56,7 +55,7 @@ export class FrameReader {
     return value;
   }
 
-  /** An integer from 0 to `max`. */
+  /** Reads an integer from 0 to `max`. */
   uint(max: number): number {
     const value = this.number();
     if (!Number.isInteger(value) || value < 0 || value > max)
@@ -88,7 +87,7 @@ export class FrameReader {
     return token === 0xc4 || token === 0xc5 || token === 0xc6;
   }
 
-  /** A text of at most `max` bytes of UTF-8. */
+  /** Reads a UTF-8 string of at most `max` bytes. */
   text(max: number): string {
     const token = this.#token();
     const length = (token & 0xe0) === 0xa0 ? token & 0x1f : this.#length(token, 0xd9, 'a text');
@@ -97,7 +96,7 @@ export class FrameReader {
     return length <= NAME_BYTES_MAX ? nameAt(this.#bytes, at, length) : this.getUtf8(at, at + length);
   }
 
-  /** The length of an array of at most `max` items, which follow. */
+  /** Reads an array header and returns its length, which must not exceed `max`. */
   array(max: number): number {
     const token = this.#token();
     let length = token & 0x0f;
@@ -107,7 +106,7 @@ export class FrameReader {
     return length;
   }
 
-  /** An array of exactly this many items. */
+  /** Reads the header of an array that must have exactly `length` items. */
   tuple(length: number): void {
     const found = this.array(length);
     if (found !== length) throw new CodecError(`an array of ${found} items where ${length} are expected`);
@@ -120,14 +119,14 @@ export class FrameReader {
     return texts;
   }
 
-  /** Where a column of exactly `length` raw bytes begins; the `get` methods read it. */
+  /** Consumes a column of exactly `length` bytes and returns its offset for the `get` methods. */
   column(length: number): number {
     const found = this.#columnLength();
     if (found !== length) throw new CodecError(`a column of ${found} bytes where ${length} are expected`);
     return this.#take(length);
   }
 
-  /** A column whose length is not known from elsewhere. */
+  /** Consumes a column of any length and returns its offset and length. */
   openColumn(): { readonly at: number; readonly length: number } {
     const length = this.#columnLength();
     return { at: this.#take(length), length };
@@ -145,7 +144,7 @@ export class FrameReader {
     return this.#view.getFloat64(at, true);
   }
 
-  /** A view of the frame: copy it before it is kept. */
+  /** Returns a view of the frame. Copy it to retain it. */
   getBytes(at: number, length: number): Uint8Array {
     return new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset + at, length);
   }
@@ -197,9 +196,9 @@ export class FrameReader {
       const byte = this.#token();
       length += (byte & 0x7f) * weight;
       if (byte < 0x80) break;
-      if (weight > 2 ** 28) throw new CodecError('a payload length that does not end');
+      if (weight > 2 ** 28) throw new CodecError('the payload length varint is too long');
     }
     if (length !== this.#bytes.length - this.#at)
-      throw new CodecError('a payload length that is not the length of the payload');
+      throw new CodecError('the declared payload length does not match the payload');
   }
 }

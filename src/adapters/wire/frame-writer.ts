@@ -1,14 +1,14 @@
 /**
- * Writes one frame: MessagePack, in the few kinds of token that columns need.
+ * Writes a frame in the subset of MessagePack that the columnar format needs.
  *
- * Frames are written straight into the buffer that goes to the stream. A library would first be handed an
- * array or a copy for each column; writing in place costs 2 ns a number and 30 ns a value instead of 20 and 360.
+ * It writes directly into the output buffer, which costs 2 ns per number and 30 ns per value. A library would need an
+ * array or a copy per column, at 20 ns and 360 ns.
  */
 
-/** Room for the envelope in front: one tag and a varint of at most five bytes. */
+/** Bytes reserved for the protobuf envelope: one tag and a varint of at most five bytes. */
 const ENVELOPE_ROOM = 6;
 const SLAB_BYTES = 256 * 1024;
-/** A frame is not begun with less than this left in the slab. */
+/** A new frame starts a new slab if fewer bytes than this remain. */
 const SLAB_REST_MIN = 16 * 1024;
 /** Field 1, length-delimited: `bytes payload = 1`. */
 export const ENVELOPE_TAG = 0x0a;
@@ -26,7 +26,7 @@ export class FrameWriter {
     return this;
   }
 
-  /** The frame in its envelope, ready for the stream. It is not touched again. */
+  /** Adds the protobuf envelope and returns the frame. The writer never modifies these bytes again. */
   finish(): Buffer {
     const payload = this.#start + ENVELOPE_ROOM;
     const length = this.#at - payload;
@@ -75,7 +75,7 @@ export class FrameWriter {
     for (const value of values) this.text(value);
   }
 
-  /** Reserves a column of raw bytes and says where in the frame it begins; the `put` methods fill it. */
+  /** Reserves a column of bytes and returns its offset in the frame for the `put` methods. */
   column(length: number): number {
     this.#header(length, 0xc4);
     return this.#take(length) - this.#start;
@@ -89,7 +89,7 @@ export class FrameWriter {
     this.#view.setUint32(this.#start + at, value, true);
   }
 
-  /** What `putUint` has put there. */
+  /** Reads back a value written by `putUint`. */
   getUint(at: number): number {
     return this.#view.getUint32(this.#start + at, true);
   }
@@ -102,7 +102,7 @@ export class FrameWriter {
     this.#bytes.set(value, this.#start + at);
   }
 
-  /** `length`: its {@link utf8Bytes}. */
+  /** `length` must be the {@link utf8Bytes} of `value`. */
   putText(at: number, value: string, length: number): void {
     const bytes = this.#bytes;
     const start = this.#start + at;
@@ -127,7 +127,7 @@ export class FrameWriter {
   }
 
   #byte(value: number): void {
-    // Not in one expression: taking may replace the bytes.
+    // Call `#take` first, because it may replace `#bytes`.
     const at = this.#take(1);
     this.#bytes[at] = value;
   }
@@ -142,7 +142,7 @@ export class FrameWriter {
     return this.#take(length);
   }
 
-  /** Goes on in a new slab, taking along what is written of this frame. */
+  /** Moves the partly written frame to a new slab. */
   #replace(length: number): void {
     const written = this.#bytes.subarray(this.#start, this.#at);
     const slab = Buffer.allocUnsafeSlow(Math.max(length, SLAB_BYTES));
@@ -154,7 +154,7 @@ export class FrameWriter {
   }
 }
 
-/** To leave JavaScript costs more than to go through a text of this length. */
+/** Up to this string length, a JavaScript loop is faster than a native call. */
 const SHORT_TEXT = 48;
 
 export function utf8Bytes(text: string): number {

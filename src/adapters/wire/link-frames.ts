@@ -1,4 +1,4 @@
-/** Frames that ask on a link between two nodes: a first number says which kind, the rest are its columns. */
+/** Encodes request frames between nodes: the sender's WAL position, the frame kind, then the columns. */
 import type { ProcessId } from '../../core/register/ballot.js';
 import { FRAME_OPERATIONS_MAX } from '../../core/defaults.js';
 import { keyProblem } from '../../core/limits.js';
@@ -50,27 +50,27 @@ const RELEASE_BYTES_MAX = 256;
 const EPOCH_MAX = 0xffff_ffff;
 export const FRAME_ID_MAX = Number.MAX_SAFE_INTEGER;
 
-/** Opens a stream of a link, in both directions: who speaks, of which cluster, under which epochs. */
+/** The handshake that both sides send on each stream of a peer link. */
 export interface LinkHello {
   readonly cluster: string;
   readonly process: ProcessId;
   readonly epochs: Epochs;
   readonly members: Membership;
-  /** The node that is expected to answer; the answer repeats it. */
+  /** The name of the intended recipient. */
   readonly to: string;
-  /** Tells the links of one process apart; both streams of one say the same. */
+  /** Identifies the link within the connecting process. Both streams of a link use the same number. */
   readonly link: number;
   /** This is the stream for large values. */
   readonly bulk: boolean;
-  /** The log of the process that speaks. */
+  /** The ID and position of the sender's write-ahead log. */
   readonly log: LogMark;
-  /** Of whoever was dialled, with what is spoken from here on; a caller says that it is the first one. */
+  /** The server's release and the negotiated wire version. The caller always sends the minimum version. */
   readonly edition: Edition;
 }
 
 type LinkRequest = Said<RequestFrame | Heartbeat> | { readonly kind: 'hello'; readonly hello: LinkHello };
 
-/** A frame, and up to where the log of its sender was durable when it left. */
+/** A frame with its sender's durable WAL position at the time of sending. */
 export interface Said<F> {
   readonly kind: 'said';
   readonly position: number;
@@ -79,7 +79,7 @@ export interface Said<F> {
 
 const writer = new FrameWriter();
 
-/** The frame in its envelope; also for every one of several targets. */
+/** Encodes a request frame. The same buffer can be sent to several peers. */
 export function encodeRequestFrame(frame: RequestFrame | Heartbeat, position: number): Buffer {
   writer.begin().number(position);
   if (frame.kind === 'heartbeat') {
@@ -96,7 +96,7 @@ export function encodeRequestFrame(frame: RequestFrame | Heartbeat, position: nu
   return writer.finish();
 }
 
-/** The same in both directions. */
+/** Encodes the handshake, which has the same format in both directions. */
 export function encodeLinkHello(hello: LinkHello): Buffer {
   writer.begin().number(0);
   writer.number(HELLO);
@@ -104,7 +104,7 @@ export function encodeLinkHello(hello: LinkHello): Buffer {
   return writer.finish();
 }
 
-/** Throws a CodecError for everything that encodeRequestFrame and encodeLinkHello would not have made. */
+/** Decodes a request frame or a hello. Throws a CodecError for malformed input. */
 export function decodeLinkRequest(message: Buffer): LinkRequest {
   return readFrame(message, readLinkRequest);
 }
@@ -231,7 +231,7 @@ function readCompared(reader: FrameReader, count: number): ReadMessage[] {
   return keys.map((key, i) => ({ kind: 'read', key, known: known[i]! }));
 }
 
-/** The peer has checked these; one that is wrong means that the peer is. */
+/** The sender has validated these keys, so an invalid key is a protocol error for the whole frame. */
 function readKeys(reader: FrameReader, count: number): string[] {
   const keys = readTexts(reader, count);
   for (const key of keys) {
@@ -251,7 +251,8 @@ function readPackedFollows(reader: FrameReader, count: number): PackedFollows {
   const { at, length } = reader.openColumn();
   const packed = reader.getBytes(at, length);
   const { context, messages } = followCodec.unpack(packed);
-  if (messages.length !== count) throw new CodecError('a frame of an owner that miscounts its writes');
+  if (messages.length !== count)
+    throw new CodecError('a replication frame whose write count does not match its header');
   return { context, messages, packed };
 }
 

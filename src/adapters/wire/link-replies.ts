@@ -1,4 +1,4 @@
-/** Frames that answer on a link between two nodes. */
+/** Encodes reply frames between nodes. */
 import { FRAME_OPERATIONS_MAX } from '../../core/defaults.js';
 import { NO_BALLOT } from '../../core/register/ballot.js';
 import type { PeerReply } from '../../core/register/peer-message.js';
@@ -28,14 +28,14 @@ const KIND_NUMBERS = {
   agreed: AGREED,
 } as const;
 
-/** The last place that a message can have in its frame. */
+/** The highest index of a message within a frame. */
 const INDEX_MAX = FRAME_OPERATIONS_MAX - 1;
 
 type LinkReply = Said<ReplyFrame> | { readonly kind: 'hello'; readonly hello: LinkHello };
 
 const writer = new FrameWriter();
 
-/** `position`: up to where this node's log is durable. */
+/** `position` is this node's durable WAL position. */
 export function encodeReplyFrame(frame: ReplyFrame, position: number): Buffer {
   writer.begin().number(position);
   if (frame.kind === 'heartbeat') {
@@ -49,7 +49,7 @@ export function encodeReplyFrame(frame: ReplyFrame, position: number): Buffer {
   writer.number(frame.to);
   writer.bool(frame.bulk);
   const indexes = frame.kind === 'agreed' ? frame.exceptions : frame.indexes;
-  // Nil stands for all messages.
+  // Nil means that the reply applies to every message of the request frame.
   if (indexes === null) writer.nil();
   else writeNumbers(writer, indexes);
   if (frame.kind === 'agreed') return writer.finish();
@@ -60,7 +60,7 @@ export function encodeReplyFrame(frame: ReplyFrame, position: number): Buffer {
   return writer.finish();
 }
 
-/** The same answers in frames that a peer takes; each names its messages, so they may come in parts. */
+/** Splits replies into frames within the size limit. Each frame lists the indexes of the requests it answers. */
 export function replyParts(frame: ReplyFrame): readonly ReplyFrame[] {
   if (!('replies' in frame)) return [frame];
   const parts = partsOf(frame);
@@ -77,7 +77,7 @@ function partsOf(frame: Extract<ReplyFrame, { readonly replies: unknown }>): (re
   return frame.kind === 'forwarded' ? inParts(frame.replies, replyBytes) : inParts(frame.replies, repairReplyBytes);
 }
 
-/** Throws a CodecError for everything that encodeReplyFrame and encodeLinkHello would not have made. */
+/** Decodes a reply frame or a hello. Throws a CodecError for malformed input. */
 export function decodeLinkReply(message: Buffer): LinkReply {
   return readFrame(message, readLinkReply);
 }

@@ -1,4 +1,4 @@
-/** Messages between nodes that travel one by one, as bytes: about one key on its own way, and those of the background. */
+/** Schemas of the non-columnar peer messages: per-key consensus, repair and membership. */
 import { ACKNOWLEDGED_KEPT, type AcknowledgedWrite } from '../../core/live/acknowledged-writes.js';
 import { NO_BALLOT, NODE_NAME_LENGTH_MAX, type Ballot } from '../../core/register/ballot.js';
 import type { NodeDelay, TimedWrite } from '../../core/live/delay-book.js';
@@ -42,13 +42,13 @@ const GROUPS_MAX = 10_000;
 const NODES_MAX = 1_024;
 const KEYS_MAX = 100_000;
 const REPLICAS_MAX = 64;
-/** A name of 253 characters, and a port. */
+/** Fits a 253-character host name and a port. */
 const ADDRESS_LENGTH_MAX = 260;
 
-/** The names of sets of home replicas, now and after a move. */
+/** The name of a replica set, covering its members before and after a rebalance. */
 const homeSet = text(NODE_NAME_LENGTH_MAX * 32);
 
-/** Little-endian words. */
+/** An array of little-endian 32-bit integers. */
 const wordsField: Field<Uint32Array> = {
   pack: (words) => {
     const bytes = new Uint8Array(words.length * 4);
@@ -66,18 +66,18 @@ const wordsField: Field<Uint32Array> = {
   },
 };
 
-/** What somebody has to read, cut where it is too long. */
+/** A human-readable reason, truncated to the length limit. */
 const reason: Field<string> = {
   pack: (words) => words.slice(0, REASON_CHARACTERS_MAX),
   unpack: (raw) => text(REASON_CHARACTERS_MAX).unpack(raw),
 };
 
-/** A ballot that somebody has minted. */
+/** Any ballot except NO_BALLOT. */
 const minted: Field<Ballot> = {
   pack: (ballot) => ballotField.pack(ballot),
   unpack: (raw) => {
     const ballot = ballotField.unpack(raw);
-    if (ballot === NO_BALLOT) throw new CodecError('a ballot that nobody minted');
+    if (ballot === NO_BALLOT) throw new CodecError('a ballot without a node');
     return ballot;
   },
 };
@@ -107,7 +107,7 @@ export const peerReplies = messageCodec<PeerReply>({
   refused: { code: word(['OVERLOADED', 'STALE_EPOCH', 'UNAVAILABLE']) },
 });
 
-/** A duration in whole microseconds; null: no answer came. */
+/** A duration sent as whole microseconds. Infinity (no response) is sent as null. */
 const milliseconds: Field<number> = {
   pack: (ms) => (ms === Infinity ? null : Math.round(ms * 1_000)),
   unpack: (raw) => (raw === null ? Infinity : micros.unpack(raw) / 1_000),
@@ -125,7 +125,7 @@ const seat = group<Seat>({ node: text(NODE_NAME_LENGTH_MAX), log: incarnationFie
 
 const nodeName = text(NODE_NAME_LENGTH_MAX);
 
-/** Something of each node, as pairs: names of nodes may be any. */
+/** A map keyed by node name. It is sent as pairs because a node name may not be a safe object key. */
 function perNode<T>(field: Field<T>): Field<Readonly<{ [node: string]: T }>> {
   const pairs = list(group<{ node: string; of: T }>({ node: nodeName, of: field }), NODES_MAX);
   return {
@@ -198,7 +198,7 @@ export const repairReplies = messageCodec<RepairReply>({
   record: { accepted: ballotField, state: optional(state), maxOpTime: micros },
 });
 
-/** The messages of one frame, as the last thing in it. */
+/** Writes a frame's messages as its last column. */
 export function writeMessages<M>(writer: FrameWriter, codec: MessageCodec<M>, messages: readonly M[]): void {
   const packed = codec.packAll(messages);
   writer.putBytes(writer.column(packed.length), packed);

@@ -1,7 +1,7 @@
 /**
- * Node names, incarnations and times in packed records and states. Few processes write most states, so what is decoded is
- * interned: in tables of fixed size where a newcomer replaces whoever held its slot, so that a flood of
- * invented names costs time and never memory.
+ * Encodes node names, incarnations and timestamps in records and states. Decoded strings are interned because a few
+ * processes write most states. The caches have a fixed size and evict on collision, so a flood of names cannot exhaust
+ * memory.
  */
 import { NODE_NAME_LENGTH_MAX, type Micros } from '../../core/register/ballot.js';
 import { incarnationAt, packedIncarnation } from '../../core/register/packed-numbers.js';
@@ -22,7 +22,7 @@ export function writeIncarnation(bytes: Uint8Array, at: number, incarnation: str
   writeUint32(bytes, at + 4, low);
 }
 
-/** The caller has checked that 8 bytes are there. */
+/** The caller must ensure that 8 bytes are available. */
 export function readIncarnation(bytes: Uint8Array, at: number): string {
   const high = readUint32(bytes, at);
   const low = readUint32(bytes, at + 4);
@@ -41,19 +41,19 @@ interface InternedName {
 }
 
 const names: (InternedName | undefined)[] = new Array<InternedName | undefined>(SLOTS).fill(undefined);
-/** Packed names, by name. Only names that this process writes are in it; emptied when it is full. */
+/** Cache of the names that this process has encoded. Cleared when full. */
 const packedNames = new Map<string, Uint8Array>();
 let lastName: InternedName | undefined;
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const toUtf8 = new TextEncoder();
 
-/** A node's name in UTF-8, at most 255 bytes. The same array for the same name: not to be changed. */
+/** Returns a node name as UTF-8 (at most 255 bytes). The array is shared, so do not modify it. */
 export function packName(name: string): Uint8Array {
   if (name !== lastName?.text) lastName = { bytes: bytesOfName(name), text: name };
   return lastName.bytes;
 }
 
-/** Writes its length and its bytes, and says where they end. */
+/** Writes a length-prefixed name and returns the end offset. */
 export function writeName(bytes: Uint8Array, at: number, name: string): number {
   const packed = packName(name);
   bytes[at] = packed.length;
@@ -61,7 +61,7 @@ export function writeName(bytes: Uint8Array, at: number, name: string): number {
   return at + 1 + packed.length;
 }
 
-/** The one string of this text that V8 keeps for names of properties: two of those are compared without a look at them. */
+/** Internalizes a string by using it as a property key. V8 compares internalized strings by pointer. */
 function interned(text: string): string {
   return Object.keys({ [text]: true })[0]!;
 }
@@ -78,7 +78,7 @@ function bytesOfName(name: string): Uint8Array {
   return bytes;
 }
 
-/** A short text of UTF-8 that comes again and again. The caller has checked that `length` bytes are there. */
+/** Decodes and interns a short UTF-8 string. The caller must ensure that `length` bytes are available. */
 export function nameAt(bytes: Uint8Array, at: number, length: number): string {
   let hash = length;
   for (let i = at; i < at + length; i += 1) hash = (Math.imul(hash, 31) + bytes[i]!) | 0;
@@ -91,7 +91,7 @@ export function nameAt(bytes: Uint8Array, at: number, length: number): string {
   return text;
 }
 
-/** The same for the name of a node. */
+/** Decodes a node name and validates its length. */
 export function unpackName(bytes: Uint8Array, at: number, length: number): string {
   const text = nameAt(bytes, at, length);
   if (text.length === 0 || text.length > NODE_NAME_LENGTH_MAX) throw new CodecError("a node's name has a wrong length");
@@ -114,7 +114,7 @@ function isAt(bytes: Uint8Array, at: number, length: number, name: Uint8Array): 
 
 export const TIME_BYTES = 8;
 
-/** A time as a 64-bit integer: unlike a float it cannot read back as NaN, a fraction or minus zero. */
+/** Writes a timestamp as a 64-bit integer, which unlike a float cannot decode to NaN, a fraction or -0. */
 export function writeTime(bytes: Uint8Array, at: number, time: Micros): void {
   if (!Number.isSafeInteger(time) || time < 0) throw new CodecError(`not a time in microseconds: ${time}`);
   writeUint64(bytes, at, time);

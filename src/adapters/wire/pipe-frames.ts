@@ -1,4 +1,4 @@
-/** Frames of a pipe, between a client and a node: a first number says which kind, the rest are its columns. */
+/** Encodes frames between the SDK and a node (the Pipe RPC): the frame kind, then the columns. */
 import { BALLOT_TIME_MAX, type Micros, type ProcessId } from '../../core/register/ballot.js';
 import { POLICIES } from '../../core/policy.js';
 import type { Move } from '../../core/ring.js';
@@ -22,10 +22,10 @@ export const TOLD_NODES_MAX = 1_024;
 export const CLUSTER_NAME_BYTES_MAX = 256;
 const ADDRESS_BYTES_MAX = 512;
 
-/** Opens each of the two streams of a pipe. */
+/** The first frame on each of a client connection's two streams. */
 export interface ClientHello {
   readonly client: ProcessId;
-  /** Tells the client's pipes apart; both streams of one say the same. */
+  /** Identifies the connection within the client. Both of its streams use the same number. */
   readonly pipe: number;
   /** This is the stream for large values. */
   readonly bulk: boolean;
@@ -76,7 +76,7 @@ export function encodeEcho(batch: readonly Echo[]): Buffer {
   return writer.finish();
 }
 
-/** `wireVersion`: what is spoken from here on. */
+/** `wireVersion` is the negotiated version for the rest of the stream. */
 export function encodeNodeHello(hello: Hello, wireVersion: number): Buffer {
   begin(HELLO);
   writer.number(wireVersion);

@@ -1,4 +1,4 @@
-/** Fields of messages that travel one by one: packed with msgpackr, and believed only after each was looked at. */
+/** Field codecs for non-columnar messages, which are packed with msgpackr. Every field is validated on decoding. */
 import { types } from 'node:util';
 import { Packr } from 'msgpackr';
 import {
@@ -27,16 +27,16 @@ type Schema<M extends { readonly kind: string }> = {
 
 const packr = new Packr({ useRecords: false, moreTypes: false });
 
-/** Throws a CodecError for bytes that it would not have made. */
+/** The unpack methods throw a CodecError for malformed input. */
 export interface MessageCodec<M> {
   readonly pack: (message: M) => Uint8Array;
   readonly unpack: (bytes: Uint8Array) => M;
-  /** Packs the messages of one frame at once, which costs half as much a message. */
+  /** Packs several messages together, which halves the cost per message. */
   readonly packAll: (messages: readonly M[]) => Uint8Array;
   readonly unpackAll: (bytes: Uint8Array) => M[];
 }
 
-/** Each message is the place of its kind in the schema, then its fields. */
+/** Creates a codec that encodes a message as its kind's index in the schema, followed by its fields. */
 export function messageCodec<M extends { readonly kind: string }>(schema: Schema<M>): MessageCodec<M> {
   const kinds = Object.entries<object>(schema).map(([kind, fields]) => ({
     kind,
@@ -107,7 +107,7 @@ export const bytesField: Field<Uint8Array> = {
   unpack: (raw) => (types.isUint8Array(raw) ? raw : fail('bytes')),
 };
 
-/** One of these words. */
+/** A string enum field. */
 export function word<W extends string>(words: readonly W[]): Field<W> {
   return { pack: same, unpack: (raw) => words.find((known) => known === raw) ?? fail(words.join(' or ')) };
 }
@@ -122,7 +122,7 @@ export function list<T>(item: Field<T>, lengthMax: number): Field<readonly T[]> 
   };
 }
 
-/** The field, or null. */
+/** A nullable field. */
 export function optional<T>(field: Field<T>): Field<T | null> {
   return {
     pack: (value) => (value === null ? null : field.pack(value)),
@@ -130,7 +130,7 @@ export function optional<T>(field: Field<T>): Field<T | null> {
   };
 }
 
-/** The field, or undefined. */
+/** A field that may be undefined, which is encoded as null. */
 export function maybe<T>(field: Field<T>): Field<T | undefined> {
   return {
     pack: (value) => (value === undefined ? null : field.pack(value)),
@@ -138,7 +138,7 @@ export function maybe<T>(field: Field<T>): Field<T | undefined> {
   };
 }
 
-/** An object with these fields, as a list. */
+/** An object field, encoded as an array of its values. */
 export function group<T extends object>(fields: { readonly [F in keyof T]: Field<T[F]> }): Field<T> {
   const entries = Object.entries<Field<unknown>>(fields);
   return {
@@ -154,7 +154,7 @@ export function group<T extends object>(fields: { readonly [F in keyof T]: Field
 
 export const micros = uint(BALLOT_TIME_MAX);
 
-/** A ballot, which may be none. */
+/** A ballot field that also accepts NO_BALLOT. */
 export const ballotField: Field<Ballot> = {
   pack: ({ time, node, incarnation, sub }) => [time, node, incarnation, sub],
   unpack: (raw) => {
@@ -171,7 +171,7 @@ export const incarnationField: Field<string> = {
   unpack: (raw) => (isIncarnation(raw) ? raw : fail('an incarnation')),
 };
 
-/** One that belongs to no ballot has no incarnation. */
+/** A version field. The incarnation is empty if the version has no ballot. */
 export const versionField = group<Version>({
   time: micros,
   incarnation: { pack: same, unpack: (raw) => (raw === '' ? raw : incarnationField.unpack(raw)) },

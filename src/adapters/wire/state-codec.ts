@@ -1,7 +1,7 @@
 /**
- * A register's state as bytes: the same ones in a frame and on disk.
+ * The encoding of a register's state, used both on the wire and on disk. Numbers are sizes in bytes.
  *
- *   format 2 | flags 1 | version 22 | windowFloor 8 | [expiresAt 8] | [owner: length 1, name, incarnation 8]
+ *   format 1 | flags 1 | version 22 | windowFloor 8 | [expiresAt 8] | [owner: length 1, name, incarnation 8]
  *   | window length 4, window | [value length 4, value]
  */
 import type { Micros, ProcessId } from '../../core/register/ballot.js';
@@ -48,18 +48,15 @@ const FLOOR_AT = VERSION_AT + VERSION_BYTES;
 const HEAD_BYTES = FLOOR_AT + TIME_BYTES;
 const LENGTH_BYTES = 4;
 
-/** States that share a slab are short-lived: what a node keeps of them is a copy (node/records). */
+/** Small states can share a slab because they are short-lived: node/records copies the ones it keeps. */
 const allocateBytes = slabAllocator(SHARED_STATE_BYTES_MAX);
 
-/** The bytes of a state; the same array every time, and not to be changed. */
+/** Returns the encoded state. The array is cached, so do not modify it. */
 export function encodeState(state: State): Uint8Array {
   return state.packed ?? pack(state);
 }
 
-/**
- * The state in `bytes`, which is copied once, and read from that copy.
- * Throws {@link CodecError} for anything that {@link encodeState} did not make.
- */
+/** Decodes a state from a private copy of `bytes`. Throws {@link CodecError} for malformed input. */
 export function decodeState(bytes: Uint8Array): State {
   const state = wholeState(bytes);
   if (OpWindow.fromBytes(state.window.bytes) === undefined)
@@ -67,7 +64,7 @@ export function decodeState(bytes: Uint8Array): State {
   return state;
 }
 
-/** Reads bytes that this process has written: the window is not gone through. */
+/** Returns a decoder for states that this process wrote. It skips validating the deduplication window. */
 export function ownStateReader(reading: Reading): (bytes: Uint8Array) => State {
   return reading === 'lent' ? unpack : reading === 'windowless' ? windowlessState : wholeState;
 }
@@ -88,16 +85,16 @@ function copyOf(bytes: Uint8Array): Uint8Array {
   return copy;
 }
 
-/** A state from another process: what no node would take from a client is not taken from a peer either. */
+/** Decodes a peer's state and applies the same value limits as for clients. */
 function readState(bytes: Uint8Array): State {
   const state = decodeState(bytes);
-  // The value itself is not looked at: a view that is made stays with the state.
+  // Pass only the length, because accessing `value` would allocate a view that the state retains.
   const problem = valueProblem({ length: state.valueLength }, state.encoding);
   if (problem !== undefined) throw new CodecError(problem);
   return state;
 }
 
-/** How many bytes {@link writeState} takes. */
+/** Returns the number of bytes that {@link writeState} writes. */
 export function stateBytes({ expiresAt, owner, hasValue, size }: State): number {
   const ownerBytes = owner === null ? 0 : 1 + packName(owner.node).length + INCARNATION_BYTES;
   return HEAD_BYTES + (expiresAt === 0 ? 0 : TIME_BYTES) + ownerBytes + LENGTH_BYTES * (hasValue ? 2 : 1) + size;
@@ -209,7 +206,7 @@ function writeBlock(bytes: Uint8Array, at: number, block: Uint8Array): number {
   return at + LENGTH_BYTES + block.length;
 }
 
-/** The end of the block whose length is at `at`. */
+/** Returns the end offset of the length-prefixed block at `at`. */
 function endOfBlock(bytes: Uint8Array, at: number): number {
   requireBytes(bytes, at, LENGTH_BYTES);
   const length = readUint32(bytes, at);
@@ -221,7 +218,7 @@ function requireBytes(bytes: Uint8Array, at: number, count: number): void {
   if (at + count > bytes.length) throw new CodecError('a state is cut short');
 }
 
-/** A state within a rare message. */
+/** A state field for non-columnar messages. */
 export const stateField: Field<State> = {
   pack: encodeState,
   unpack: (raw) => readState(bytesField.unpack(raw)),

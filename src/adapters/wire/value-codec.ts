@@ -12,14 +12,14 @@ export class MsgpackValueCodec implements ValueCodec {
     moreTypes: true,
     useBigIntExtension: true,
     copyBuffers: true,
-    // Nobody writes pointers, and a few of them in a stored value could stand for more than there is memory.
+    // Fulcrum never writes references, and a few in a crafted value could expand beyond the available memory.
     structuredClone: false,
     // The normalizer calls toJSON, so that the result is checked too.
     useToJSON: false,
   });
 
   encode(value: unknown): EncodedValue {
-    // A copy: a retry must send what the first attempt sent, whatever the caller does to its buffer meanwhile.
+    // Copy the bytes so that a retry sends the same value even if the caller modifies its buffer.
     if (types.isUint8Array(value)) return { bytes: copyOf(value), encoding: 'bytes' };
     const normalizer = new ValueNormalizer();
     const normal = normalizer.normalize(value);
@@ -39,7 +39,7 @@ export class MsgpackValueCodec implements ValueCodec {
   }
 }
 
-/** Copies into Node's pool: a Uint8Array with a buffer of its own costs four times as much, and the collector more again. */
+/** Copies into Node's Buffer pool. A separate ArrayBuffer costs four times as much, plus garbage collection. */
 function copyOf(bytes: Uint8Array): Buffer {
   const copy = Buffer.allocUnsafe(bytes.length);
   copy.set(bytes);

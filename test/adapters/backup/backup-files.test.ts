@@ -9,7 +9,7 @@ import type { BackupEntry, BackupFile } from '../../../src/adapters/backup/parts
 import { fromTar, toTar } from '../../../src/adapters/backup/tar.js';
 import { CodecError } from '../../../src/adapters/wire/codec-error.js';
 
-/** Of ten records or so. */
+/** About ten records per part file. */
 const PART_BYTES = 300;
 const ENTRIES = Array.from({ length: 100 }, (_, index) => entry(index));
 
@@ -49,7 +49,7 @@ async function allOf<T>(some: AsyncIterable<T>): Promise<T[]> {
 
 const namesOf = (files: readonly BackupFile[]): string[] => files.map(({ name }) => name);
 
-test('a backup is read back as it was, from a folder and from a stream in any pieces', async (t) => {
+test('a backup round-trips through a folder and through a chunked tar stream', async (t) => {
   const folder = await folderOf(t);
   await saveBackup(folder, backup());
   async function* stream(): AsyncGenerator<Uint8Array> {
@@ -65,7 +65,7 @@ test('a backup is read back as it was, from a folder and from a stream in any pi
   }
 });
 
-test('a byte that was flipped anywhere is found, and its file named', async (t) => {
+test('a flipped bit at any offset is detected, and the damaged file is named', async (t) => {
   const files = await allOf(backup(ENTRIES.slice(0, 30)));
   for (const [index, { name, bytes }] of files.entries()) {
     for (let at = 0; at < bytes.length; at += 1) {
@@ -78,7 +78,7 @@ test('a byte that was flipped anywhere is found, and its file named', async (t) 
   }
 });
 
-test('a file that was cut, is missing or of another backup is named, and one without an end is none', async (t) => {
+test('truncated, missing and foreign part files are reported, and a truncated backup is rejected', async (t) => {
   const files = await allOf(backup());
   const [first, second] = files as [BackupFile, BackupFile];
   const cut = { ...first, bytes: first.bytes.subarray(0, -1) };
@@ -86,18 +86,18 @@ test('a file that was cut, is missing or of another backup is named, and one wit
   t.regex((await read(given(files.toSpliced(1, 1)))).problems.join(), new RegExp(`^${second.name} is missing`));
   const [other] = await allOf(backup([entry(0, 'other')]));
   t.deepEqual((await read(given([other!, ...files]))).problems, [`${other!.name} belongs to another backup`]);
-  await t.throwsAsync(read(given(files.slice(0, -1))), { instanceOf: CodecError, message: /broken off/ });
+  await t.throwsAsync(read(given(files.slice(0, -1))), { instanceOf: CodecError, message: /backup is truncated/ });
 
   const tar = Buffer.concat(await allOf(toTar(given(files))));
   for (const length of [100, 5_000, tar.length - 1_100]) {
     async function* begun(): AsyncGenerator<Uint8Array> {
       yield await Promise.resolve(tar.subarray(0, length));
     }
-    await t.throwsAsync(read(fromTar(begun())), { instanceOf: CodecError, message: /broken off/ });
+    await t.throwsAsync(read(fromTar(begun())), { instanceOf: CodecError, message: /backup is truncated/ });
   }
 });
 
-test('what is written, added and deleted changes the parts that it is in, and no others', async (t) => {
+test('updating, adding or deleting a key changes at most two part files', async (t) => {
   const before = new Set(namesOf(await allOf(backup())));
   const changes: readonly (readonly BackupEntry[])[] = [
     ENTRIES.with(50, entry(50, 'newer')),
@@ -111,7 +111,7 @@ test('what is written, added and deleted changes the parts that it is in, and no
   }
 });
 
-test('into the same folder only what is not there is written, and what is damaged; the rest goes', async (t) => {
+test('a repeated backup writes only new or damaged part files and deletes unreferenced ones', async (t) => {
   const folder = await folderOf(t);
   const first = await saveBackup(folder, backup());
   t.deepEqual(await saveBackup(folder, backup()), { parts: 0, bytes: 0 });
@@ -123,7 +123,7 @@ test('into the same folder only what is not there is written, and what is damage
     }
   }
   await t.throwsAsync(saveBackup(folder, brokenOff()), { message: 'the cluster is gone' });
-  t.deepEqual((await read(filesIn(folder))).entries, ENTRIES, 'the one before is as it was');
+  t.deepEqual((await read(filesIn(folder))).entries, ENTRIES, 'the previous backup is intact');
 
   const [part] = (await readdir(folder)).filter((name) => name !== MANIFEST_FILE);
   const names = namesOf(await allOf(filesIn(folder)));

@@ -9,7 +9,7 @@ const NODES = IDS.map((id) => ({ id, address: `${id}:1` }));
 const ring = new Ring({ nodes: IDS, replicas: 3 });
 const KEYS = Array.from({ length: 500 }, (_, index) => `key-${index}`);
 
-/** Answers for keys of its own, at most `most` at a time; `lastsFor` so many questions, and is gone then. */
+/** A fake node that returns up to `most` of its own keys per request and fails after `lastsFor` requests. */
 function node(id: string, { most = Infinity, lastsFor = Infinity } = {}) {
   const asked: number[] = [];
   const unlessGone = <T>(answer: () => T): Promise<T> =>
@@ -38,18 +38,18 @@ async function read(nodes: ReadonlyMap<string, { readonly calls: AdminCalls }>):
   return entries.map(({ key, record }) => [key, Buffer.from(record).toString()]);
 }
 
-test('records come in the order of their keys, from home replicas of each, without keys that have no value', async (t) => {
+test("records are read from each key's replicas in key order, skipping keys without a value", async (t) => {
   const nodes = new Map(IDS.map((id) => [`${id}:1`, node(id)]));
   t.deepEqual(await read(nodes), EXPECTED);
 });
 
-test('a node that answers for few keys is asked for few, and for all of them in the end', async (t) => {
+test('the batch size shrinks when a node returns partial results, and all keys are still read', async (t) => {
   const nodes = new Map(IDS.map((id) => [`${id}:1`, node(id, { most: 3 })]));
   t.deepEqual(await read(nodes), EXPECTED);
   for (const { asked } of nodes.values()) t.true(asked.slice(1).every((count) => count <= 6));
 });
 
-test('what a node leaves unanswered when it dies is asked of another home replica', async (t) => {
+test('reads fail over to another replica when a node dies', async (t) => {
   const nodes = new Map(IDS.map((id) => [`${id}:1`, node(id, { most: 10, lastsFor: id === 'n3' ? 2 : Infinity })]));
   t.deepEqual(await read(nodes), EXPECTED);
 });

@@ -1,4 +1,4 @@
-/** What real servers do only now and then: answers that are lost, clocks that differ, replicas that are away. */
+/** Injects faults that are rare on real Cassandra nodes: lost responses, clock skew and unavailable replicas. */
 import test from 'ava';
 import { DECIDE, READ, WRITE } from '../../../src/adapters/cassandra/schema.js';
 import { Caller, putOf, ScriptedServers } from './scripted-servers.js';
@@ -7,7 +7,7 @@ const LOST = { code: 0x1100, received: 1, blockFor: 2, writeType: 'CAS' };
 const AWAY = { code: 0x1000, required: 3, alive: 2 };
 
 for (const isDone of [true, false]) {
-  test(`a conditional write whose answer is lost takes effect once (it was ${isDone ? '' : 'not '}carried out)`, async (t) => {
+  test(`a conditional write with a lost response applies once (first attempt ${isDone ? '' : 'not '}executed)`, async (t) => {
     const servers = new ScriptedServers();
     const caller = new Caller(servers);
     let losses = 1;
@@ -19,7 +19,7 @@ for (const isDone of [true, false]) {
   });
 }
 
-test('a conditional write that is never answered may have happened, and the same operation tells later', async (t) => {
+test('a conditional write without a response is OUTCOME_UNKNOWN, and a retry returns its result', async (t) => {
   const servers = new ScriptedServers();
   const caller = new Caller(servers);
   const request = caller.request('k', putOf('one', 'absent'));
@@ -35,7 +35,7 @@ test('a conditional write that is never answered may have happened, and the same
   t.like(await caller.keyspace.answer(request), { kind: 'mutated', existed: false, receipt: { replayed: true } });
 });
 
-test('a plain write that is not answered is the same statement again, and hides nothing that came after it', async (t) => {
+test('retrying a timed-out LWW write does not overwrite a later write', async (t) => {
   const servers = new ScriptedServers();
   const caller = new Caller(servers);
   const request = caller.request('k', putOf('first'), 'QUORUM');
@@ -47,11 +47,11 @@ test('a plain write that is not answered is the same statement again, and hides 
   t.is(await caller.read('k'), 'second');
 });
 
-test('a decided write waits until the servers are past the plain one that it builds on', async (t) => {
+test('a conditional write waits for the server clock to pass the previous LWW write, or fails with CLOCK_SKEW', async (t) => {
   const servers = new ScriptedServers();
   const caller = new Caller(servers);
   await caller.read('k');
-  // The clock of the client that wrote it was ahead.
+  // The client's clock is ahead of the server's.
   servers.aheadMs = -300;
   await caller.put('k', 'plain', null, 'QUORUM');
   const read = await caller.get('k');
@@ -70,7 +70,7 @@ test('a decided write waits until the servers are past the plain one that it bui
   t.is(await caller.read('k'), 'far ahead');
 });
 
-test('at ALL a write that a replica lacks is said to be there on fewer; a plain one is refused', async (t) => {
+test('with a replica down, a conditional write at ALL is LEVEL_NOT_MET and an LWW write is UNAVAILABLE', async (t) => {
   const servers = new ScriptedServers();
   const caller = new Caller(servers);
   servers.fault = (_, level) => (level === 'ALL' ? { error: AWAY } : undefined);
@@ -83,7 +83,7 @@ test('at ALL a write that a replica lacks is said to be there on fewer; a plain 
   t.is(await caller.read('k'), 'one');
 });
 
-test('where a majority is away a read that allows it takes what one replica has, and says so', async (t) => {
+test('without a majority, an allowStale read uses one replica and is marked degraded', async (t) => {
   const servers = new ScriptedServers();
   const caller = new Caller(servers);
   await caller.put('k', 'one', null, 'QUORUM');
@@ -92,7 +92,7 @@ test('where a majority is away a read that allows it takes what one replica has,
   t.like(await caller.get('k', { allowStale: true }), { receipt: { guarantee: 'eventual', degraded: true, acks: 1 } });
 });
 
-test('under PC/EC reads and writes at QUORUM are decided, and a plain one in between lowers what they vouch for', async (t) => {
+test('under PC/EC, QUORUM calls are linearizable except directly after an LWW write', async (t) => {
   const servers = new ScriptedServers();
   const caller = new Caller(servers, 'PC/EC');
   const told = async (level: 'ONE' | 'QUORUM'): Promise<unknown> => {
@@ -107,7 +107,7 @@ test('under PC/EC reads and writes at QUORUM are decided, and a plain one in bet
   t.true(servers.statements.includes('SELECT SERIAL'));
 });
 
-test('a condition that fails is told by Paxos, and changes nothing', async (t) => {
+test('a failed condition is confirmed by a SERIAL read and leaves the row unchanged', async (t) => {
   const servers = new ScriptedServers();
   const caller = new Caller(servers);
   await caller.put('k', 'one', 'absent');

@@ -2,7 +2,7 @@ import test from 'ava';
 import { readPlace } from '../../../src/adapters/cassandra/place.js';
 import { connect, FulcrumError } from '../../../src/index.js';
 
-test('an address names servers, keyspace, datacenter and who asks', async (t) => {
+test('a Cassandra URL is parsed into hosts, keyspace, datacenter and credentials', async (t) => {
   const place = await readPlace('cassandra://ada:s%40crt@10.0.0.1,db2:9142/shop?datacenter=eu&policy=PC/EC&tls=true');
   t.like(place, { keyspace: 'shop', datacenter: 'eu', policy: 'PC/EC', tls: { rejectUnauthorized: true } });
   t.deepEqual(place.hosts, ['10.0.0.1:9042', 'db2:9142']);
@@ -10,7 +10,7 @@ test('an address names servers, keyspace, datacenter and who asks', async (t) =>
   t.like(await readPlace('cassandra://db/shop'), { datacenter: undefined, policy: 'PA/EL', tls: undefined });
 });
 
-test('one that cannot be used is refused before anybody is dialled, without its password', async (t) => {
+test('an invalid Cassandra URL is rejected before connecting, without revealing the password', async (t) => {
   const wrong = [
     'cassandra://ada:SECRET@db',
     'cassandra://ada:SECRET@db:x/shop',
@@ -24,9 +24,9 @@ test('one that cannot be used is refused before anybody is dialled, without its 
   }
 });
 
-test('what such a store has not is refused by name, and so is a cluster beside the address', async (t) => {
+test('connect rejects watch, token and nodes options with a Cassandra URL', async (t) => {
   const url = 'cassandra://127.0.0.1/shop';
-  await t.throwsAsync(connect({ url, nearCache: { watch: true } }), { message: /watch.*need nodes of Fulcrum/ });
+  await t.throwsAsync(connect({ url, nearCache: { watch: true } }), { message: /watch.*need Fulcrum nodes/ });
   await t.throwsAsync(connect({ url, token: 'ada:secret' }), { message: /leave nodes, cluster, tls and token out/ });
   await t.throwsAsync(connect({ url, nodes: ['127.0.0.1:7401'] }), { message: /not by two of them/ });
 });

@@ -1,4 +1,4 @@
-/** Servers in memory: rows that the latest write wins, Paxos that compares, a clock of their own, and faults as a test wants them. */
+/** An in-memory Cassandra fake with last-writer-wins rows, compare-and-set, its own clock and injectable faults. */
 import { serverFailure } from '../../../src/adapters/cassandra/failures.js';
 import type { Cql, CqlAnswer, CqlLevel, Statement } from '../../../src/adapters/cassandra/cql.js';
 import { Keyspace } from '../../../src/adapters/cassandra/engine.js';
@@ -10,7 +10,7 @@ import type { Level } from '../../../src/core/level.js';
 import type { GetRequest, MutateRequest, Reply } from '../../../src/core/request.js';
 import type { Clock, Timer } from '../../../src/ports/clock.js';
 
-/** Waits for nobody: its time passes with each timer. */
+/** A clock that fires timers immediately and advances by their delay. */
 class HastyClock implements Clock {
   ms = 1_000_000;
 
@@ -42,7 +42,7 @@ interface StoredCells {
   readonly written: number;
 }
 
-/** What the driver throws, and whether the statement is carried out all the same. */
+/** The error to throw, and whether the statement executes despite it. */
 interface Fault {
   readonly error: object;
   readonly isDone?: boolean;
@@ -57,7 +57,7 @@ export class ScriptedServers implements Cql {
   readonly statements: string[] = [];
   /** By how much the servers' clock is ahead of this machine's, in milliseconds. */
   aheadMs = 0;
-  /** Asked at each statement. */
+  /** Called for each statement to choose a fault. */
   fault: (statement: Statement, level: CqlLevel) => Fault | undefined = () => undefined;
 
   async run(statement: Statement, values: readonly unknown[], level: CqlLevel): Promise<CqlAnswer> {
@@ -102,7 +102,7 @@ export class ScriptedServers implements Cql {
   }
 }
 
-/** Requests as the SDK makes them. */
+/** Builds and sends requests like the SDK. */
 export class Caller {
   readonly keyspace: Keyspace;
   #minted = 0;

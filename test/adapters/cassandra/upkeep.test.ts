@@ -4,7 +4,7 @@ import { schemaOf } from '../../../src/adapters/cassandra/schema.js';
 import { changeSchema } from '../../../src/adapters/cassandra/upkeep.js';
 import { invalidArgument } from '../../../src/core/errors.js';
 
-test('no statement of the schema is sent before all servers have heard of the one before', async (t) => {
+test('each schema statement waits for schema agreement on the previous one', async (t) => {
   const statements = schemaOf({ keyspace: 'shop', replication: new Map([['here', 3]]), buckets: 1 });
   const done: string[] = [];
   let looksUntilAgreed = 0;

@@ -20,11 +20,11 @@ test('a connection string names the nodes, the user and the certificates', async
   t.regex(Buffer.from(tls!.ca).toString(), /BEGIN CERTIFICATE/);
 });
 
-test('of a certificate and a key that are both missing, the certificate is named every time', async (t) => {
+test('if both the certificate and the key are missing, the error always names the certificate', async (t) => {
   const files = await certificateFolder(await Authority.make('ours'), ['n1']);
   t.teardown(() => files.remove());
   const text = `fulcrum://ada:x@db1:7401/?tls=${encodeURIComponent(files.folder)}`;
-  // Many at once, so that reads which run side by side would end in either order.
+  // Many concurrent calls would expose parallel file reads that finish in varying order.
   const refusals = await Promise.all(
     Array.from({ length: 2_000 }, () => readConnectionString(text).then(String, String)),
   );
@@ -32,7 +32,7 @@ test('of a certificate and a key that are both missing, the certificate is named
   t.regex(refusals[0]!, /ada\.pem, which cannot be/);
 });
 
-test('what is wrong with it is said without the secret that is in it', async (t) => {
+test('an invalid connection string is rejected without revealing its secret', async (t) => {
   for (const text of [
     'fulcrum://ada:hidden@db1',
     'fulcrum:ada:hidden@db1:7401',

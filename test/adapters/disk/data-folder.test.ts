@@ -12,7 +12,7 @@ async function newFolder(t: ExecutionContext): Promise<string> {
   return join(folder, 'data', 'n1');
 }
 
-test('a new folder is created, and is the same one when it is opened again', async (t) => {
+test('a new data folder is created and counts as the original when reopened', async (t) => {
   const folder = await newFolder(t);
   const options = { folder, cluster: 'c', node: 'n1' };
   t.true((await openDataFolder(options)).isOriginal);
@@ -20,7 +20,7 @@ test('a new folder is created, and is the same one when it is opened again', asy
   t.deepEqual(await readdir(folder), ['identity.json']);
 });
 
-test('a copy of a folder is known as such, until its node has voted from it', async (t) => {
+test('a copied folder is detected as a copy until it is stamped', async (t) => {
   const folder = await newFolder(t);
   const options = { folder, cluster: 'c', node: 'n1' };
   await openDataFolder(options);
@@ -31,7 +31,7 @@ test('a copy of a folder is known as such, until its node has voted from it', as
   t.true((await openDataFolder({ ...options, folder: `${folder}-copy` })).isOriginal);
 });
 
-/** A folder of n1 and what its identity says, once files are born later than that one: their clock goes in ticks. */
+/** Creates n1's folder, then waits for the file system clock to tick so that new files get a later creation time. */
 async function usedFolder(t: ExecutionContext) {
   const options = { folder: await newFolder(t), cluster: 'c', node: 'n1' };
   const opened = await openDataFolder(options);
@@ -45,7 +45,7 @@ async function usedFolder(t: ExecutionContext) {
   return { options, opened, file, text: await readFile(file, 'utf8') };
 }
 
-test('a copy is known as such where a wrong digit names its own inode', async (t) => {
+test('a copy is detected even if its identity file lists the correct inode', async (t) => {
   const { options, text } = await usedFolder(t);
   const folder = `${options.folder}-copy`;
   await cp(options.folder, folder, { recursive: true });
@@ -55,21 +55,18 @@ test('a copy is known as such where a wrong digit names its own inode', async (t
   t.false((await openDataFolder({ ...options, folder })).isOriginal);
 });
 
-test.serial(
-  'a copy is known as such where it takes the place, and on ext4 the inode, of what was deleted',
-  async (t) => {
-    for (let round = 0; round < 10; round += 1) {
-      const { options, file, text } = await usedFolder(t);
-      await rm(file);
-      await writeFile(file, text);
-      t.false((await openDataFolder(options)).isOriginal);
-    }
-  },
-);
+test.serial('a copy is detected if it replaces a deleted file, whose inode ext4 reuses', async (t) => {
+  for (let round = 0; round < 10; round += 1) {
+    const { options, file, text } = await usedFolder(t);
+    await rm(file);
+    await writeFile(file, text);
+    t.false((await openDataFolder(options)).isOriginal);
+  }
+});
 
-test('a copy from before the last stamp is known as such where it is written into the files that are there', async (t) => {
+test('a copy from before the last stamp is detected if it is restored in place', async (t) => {
   const { options, opened, file, text } = await usedFolder(t);
-  // The second one may have the first inode again.
+  // The second stamp may reuse the original inode.
   await opened.stamp();
   await opened.stamp();
   t.true((await openDataFolder(options)).isOriginal);
@@ -77,15 +74,15 @@ test('a copy from before the last stamp is known as such where it is written int
   t.false((await openDataFolder(options)).isOriginal);
 });
 
-test('a copy that is put in place under a running node is not stamped by it', async (t) => {
+test('a running node refuses to stamp a copy that replaced its folder', async (t) => {
   const { options, opened } = await usedFolder(t);
   await rename(options.folder, `${options.folder}-aside`);
   await cp(`${options.folder}-aside`, options.folder, { recursive: true });
-  await t.throwsAsync(opened.stamp(), { message: /changed by somebody else/ });
+  await t.throwsAsync(opened.stamp(), { message: /changed by another process/ });
   t.false((await openDataFolder(options)).isOriginal);
 });
 
-test('data without an identity is a copy at every start, until its node has voted from it', async (t) => {
+test('data without an identity file counts as a copy until it is stamped', async (t) => {
   const options = { folder: await newFolder(t), cluster: 'c', node: 'n1' };
   await mkdir(join(options.folder, 'log'), { recursive: true });
   t.false((await openDataFolder(options)).isOriginal);
@@ -95,14 +92,14 @@ test('data without an identity is a copy at every start, until its node has vote
   t.true((await openDataFolder(options)).isOriginal);
 });
 
-test('a folder stays the original where it is moved, or its modes are changed', async (t) => {
+test('a folder remains the original after a move or chmod', async (t) => {
   const { options, file } = await usedFolder(t);
   await chmod(file, 0o660);
   await rename(options.folder, `${options.folder}-moved`);
   t.true((await openDataFolder({ ...options, folder: `${options.folder}-moved` })).isOriginal);
 });
 
-test('an identity without a stamp is believed, and has one once its node has voted', async (t) => {
+test('an identity file without a stamp is trusted and can be stamped', async (t) => {
   const { options, file, text } = await usedFolder(t);
   await writeFile(file, text.replace(/,\s+"stamp": "\w+"/, ''));
   const earlier = await openDataFolder(options);
@@ -111,7 +108,7 @@ test('an identity without a stamp is believed, and has one once its node has vot
   t.regex(await readFile(file, 'utf8'), /"stamp"/);
 });
 
-test('what cannot be read is put aside, and the folder begins anew', async (t) => {
+test('damaged data is moved aside together with its damage marker', async (t) => {
   const folder = await newFolder(t);
   await openDataFolder({ folder, cluster: 'c', node: 'n1' });
   await mkdir(join(folder, 'store'));
@@ -135,18 +132,18 @@ test('the folder of another node or of another cluster is refused and left alone
   t.is(await readFile(join(folder, 'identity.json'), 'utf8'), before);
 });
 
-test('an identity that cannot be understood is refused and left alone', async (t) => {
+test('an unparsable identity file is rejected and left unchanged', async (t) => {
   const folder = await newFolder(t);
   const options = { folder, cluster: 'c', node: 'n1' };
   await openDataFolder(options);
   for (const text of ['', '{', 'null', '[]', '{"cluster":"c","node":1,"folderId":"x"}']) {
     await writeFile(join(folder, 'identity.json'), text);
-    await t.throwsAsync(openDataFolder(options), { instanceOf: FulcrumError, message: /does not say whose folder/ });
+    await t.throwsAsync(openDataFolder(options), { instanceOf: FulcrumError, message: /does not identify a node/ });
     t.is(await readFile(join(folder, 'identity.json'), 'utf8'), text);
   }
 });
 
-/** The file of a new folder of n1, and every content that it has with one bit, or one byte, flipped. */
+/** Creates n1's identity file and returns every variant of it with one bit or one byte flipped. */
 async function flippedIdentities(t: ExecutionContext) {
   const options = { folder: await newFolder(t), cluster: 'c', node: 'n1' };
   await openDataFolder(options);
@@ -157,7 +154,7 @@ async function flippedIdentities(t: ExecutionContext) {
   return { options, file, flips };
 }
 
-test('with any byte of its identity flipped a copy is still known as its own, and as a copy', async (t) => {
+test('a copy with any identity byte flipped still opens and is detected as a copy', async (t) => {
   const { options, flips } = await flippedIdentities(t);
   const folder = `${options.folder}-copy`;
   await mkdir(folder);
@@ -167,17 +164,17 @@ test('with any byte of its identity flipped a copy is still known as its own, an
   }
 });
 
-test('with any byte of its identity flipped a folder never passes for the original of another node', async (t) => {
+test("a folder with any identity byte flipped never counts as another node's original", async (t) => {
   const { options, file, flips } = await flippedIdentities(t);
   for (const flipped of flips) {
     await writeFile(file, flipped);
-    // One bit makes n3 of n1.
+    // One flipped bit turns "n1" into "n3".
     const found = await openDataFolder({ ...options, node: 'n3' }).catch(() => undefined);
     t.not(found?.isOriginal, true, flipped.toString());
   }
 });
 
-test('no flipped byte makes an identity pass for one of an earlier version, which goes by the inode alone', async (t) => {
+test('no flipped byte downgrades an identity file to the older inode-only check', async (t) => {
   const { options, file, flips } = await flippedIdentities(t);
   for (const flipped of flips) {
     await writeFile(file, flipped);
@@ -185,7 +182,7 @@ test('no flipped byte makes an identity pass for one of an earlier version, whic
   }
 });
 
-test('a damaged identity is written anew once its node votes', async (t) => {
+test('stamping rewrites a damaged identity file', async (t) => {
   const { options, file, flips } = await flippedIdentities(t);
   await writeFile(file, flips[0]!);
   const damaged = await openDataFolder(options);
@@ -194,7 +191,7 @@ test('a damaged identity is written anew once its node votes', async (t) => {
   t.true((await openDataFolder(options)).isOriginal);
 });
 
-test('an identity of an earlier version is believed, and survives a flipped byte once its node has voted', async (t) => {
+test("an earlier release's identity file is trusted, and tolerates a corrupt byte once stamped", async (t) => {
   const { options, file } = await flippedIdentities(t);
   for (const knowsInode of [false, true]) {
     const inode = knowsInode ? String((await stat(file, { bigint: true })).ino) : undefined;
@@ -207,7 +204,7 @@ test('an identity of an earlier version is believed, and survives a flipped byte
   }
 });
 
-test('a folder that cannot be made is refused', async (t) => {
+test('opening fails if the folder cannot be created', async (t) => {
   const folder = await newFolder(t);
   const file = join(folder, '..', '..', 'file');
   await writeFile(file, '');

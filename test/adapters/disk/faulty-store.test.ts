@@ -13,7 +13,7 @@ async function values(store: Store, keys: readonly string[]): Promise<(string | 
 
 const change = (key: string) => [{ key, record: textRecord(key) }];
 
-/** Whether a promise is settled by the time that everything which is ready has been handled. */
+/** Returns whether a promise settles within a few event loop iterations. */
 async function isSettled(promise: Promise<unknown>): Promise<boolean> {
   let settled = false;
   void promise.finally(() => (settled = true));
@@ -21,7 +21,7 @@ async function isSettled(promise: Promise<unknown>): Promise<boolean> {
   return settled;
 }
 
-test('a stalled disk answers no write and shows none, and then writes what it held', async (t) => {
+test('a stalled disk neither acknowledges nor exposes writes until it recovers', async (t) => {
   const store = new FaultyStore(new MemoryStore(), new FakeClock());
   store.set({ stalled: true, writeDelayMs: 0 });
   const held = write(store, change('a'));
@@ -34,7 +34,7 @@ test('a stalled disk answers no write and shows none, and then writes what it he
   t.is(store.heldWrites, 0);
 });
 
-test('what a stalled disk holds is lost with the process', async (t) => {
+test('writes queued on a stalled disk are lost if the process dies', async (t) => {
   const disk = new MemoryDisk();
   const store = new FaultyStore(new MemoryStore(disk), new FakeClock());
   await write(store, change('before'));
@@ -44,7 +44,7 @@ test('what a stalled disk holds is lost with the process', async (t) => {
   t.deepEqual(await values(next, ['before', 'after']), ['before', undefined]);
 });
 
-test('a slow disk takes its time, in order, also when it is healed in between', async (t) => {
+test('a slow disk delays writes and keeps their order when the fault is cleared', async (t) => {
   const clock = new FakeClock();
   const store = new FaultyStore(new MemoryStore(), clock);
   const order: string[] = [];
@@ -62,7 +62,7 @@ test('a slow disk takes its time, in order, also when it is healed in between', 
   t.deepEqual(order, ['first', 'second', 'third']);
 });
 
-test('a store that is closed while its disk stands still writes what it held', async (t) => {
+test('closing a stalled store flushes its queued writes', async (t) => {
   const disk = new MemoryDisk();
   const store = new FaultyStore(new MemoryStore(disk), new FakeClock());
   store.set({ stalled: true, writeDelayMs: 0 });

@@ -4,7 +4,7 @@ import { FolderStamper } from '../../../src/adapters/disk/folder-stamper.js';
 import { FOLDER_STAMP_PERIOD_MS } from '../../../src/core/defaults.js';
 import { Timeline } from '../../node/timeline.js';
 
-/** On a folder whose stamps end when the test says so. */
+/** Creates a stamper whose stamp calls the test completes manually. */
 function rig() {
   const timeline = new Timeline();
   const calls: { resolve: () => void; reject: (error: Error) => void }[] = [];
@@ -14,7 +14,7 @@ function rig() {
   return { timeline, calls, warnings, stamper };
 }
 
-test('a folder is stamped once its node votes, one stamp at a time, and again after one that failed', async (t) => {
+test('stamping begins at start(), never overlaps, and is retried after a failure', async (t) => {
   const { timeline, calls, warnings, stamper } = rig();
   timeline.advance(FOLDER_STAMP_PERIOD_MS);
   t.is(calls.length, 0);
@@ -29,7 +29,7 @@ test('a folder is stamped once its node votes, one stamp at a time, and again af
   t.deepEqual(warnings, [{ error: 'Error: no room' }]);
 });
 
-test('a stop waits for the stamp under way, and none follows', async (t) => {
+test('stop() waits for the stamp in flight and schedules no more', async (t) => {
   const { timeline, calls, stamper } = rig();
   stamper.start();
   const stopped = stamper.stop();

@@ -26,21 +26,21 @@ function recordedDatabase(slow: (key: string) => boolean) {
 const keysTo = (count: number) => Array.from({ length: count }, (_, i) => String(i));
 const valuesTo = (count: number) => Array.from({ length: count }, (_, i) => Uint8Array.of(i));
 
-test('what is in memory is read at once', async (t) => {
+test('cached keys are read synchronously', async (t) => {
   const { calls, reader } = recordedDatabase(() => false);
   t.deepEqual(await reader.read(['0', '1']), valuesTo(2));
   t.deepEqual(await reader.read([]), []);
   t.deepEqual(calls, { sync: ['0', '1'], pool: [] });
 });
 
-test('what one call may not do at once is read in the pool', async (t) => {
+test('keys beyond the synchronous limit are read in the thread pool', async (t) => {
   const { calls, reader } = recordedDatabase(() => false);
   t.deepEqual(await reader.read(keysTo(300)), valuesTo(300));
   t.deepEqual(calls.sync.concat(...calls.pool), keysTo(300));
   t.is(calls.pool.length, 1);
 });
 
-test('a slow disk is left to the pool after one key, for the calls that follow, and is tried again', async (t) => {
+test('one slow read temporarily moves later reads to the thread pool', async (t) => {
   const { calls, reader } = recordedDatabase((key) => key === '1');
   t.deepEqual(
     await reader.read(['1', '2', '3']),

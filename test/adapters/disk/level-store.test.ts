@@ -27,13 +27,13 @@ async function refusal(t: ExecutionContext, folder: string): Promise<FulcrumErro
   return error;
 }
 
-/** The newest file of the store with this ending. */
+/** Returns the store's newest file with this extension. */
 async function newest(folder: string, ending: string): Promise<string> {
   const files = (await readdir(folder)).filter((file) => file.endsWith(ending)).sort();
   return join(folder, files.at(-1)!);
 }
 
-test('every acknowledged write is there after kill -9', async (t) => {
+test('every acknowledged write survives kill -9', async (t) => {
   const folder = await newFolder(t);
   const acknowledged: string[] = [];
   for (let round = 0; round < 5; round += 1) {
@@ -78,7 +78,7 @@ test('a torn last write loses that write and no other', async (t) => {
   }
 });
 
-test('a torn batch is lost whole', async (t) => {
+test('a torn batch is discarded entirely', async (t) => {
   const folder = await newFolder(t);
   const store = await openLevelStore({ folder });
   const keys = Array.from({ length: 100 }, (_, i) => `k${i}`);
@@ -95,7 +95,7 @@ test('a torn batch is lost whole', async (t) => {
   await reopened.close();
 });
 
-test('garbage behind the last write is passed over', async (t) => {
+test('garbage after the last write is ignored', async (t) => {
   const folder = await newFolder(t);
   const store = await openLevelStore({ folder });
   await write(store, [{ key: 'k', record: textRecord('kept') }]);
@@ -106,10 +106,10 @@ test('garbage behind the last write is passed over', async (t) => {
   await reopened.close();
 });
 
-test('a log that is wrong anywhere before its last write is refused, not cut short', async (t) => {
+test('a LevelDB log that is corrupt before its last write is rejected, not truncated', async (t) => {
   const folder = await newFolder(t);
   const store = await openLevelStore({ folder });
-  // The second is spread over three blocks of the log.
+  // The second write spans three log blocks.
   for (const text of ['first', 'x'.repeat(80_000), 'third', 'fourth'])
     await write(store, [{ key: text.slice(0, 6), record: textRecord(text) }]);
   await store.close();
@@ -123,19 +123,19 @@ test('a log that is wrong anywhere before its last write is refused, not cut sho
     await writeFile(log, damaged);
     t.regex(
       (await refusal(t, folder)).message,
-      /is damaged: .*log is wrong at byte \d+.*Move it away and start the node again/,
+      /is damaged: .*log is damaged at byte \d+.*Move the folder away and restart the node/,
     );
   }
-  // Pages that never came to the disk, in the middle of a record.
+  // Simulate pages in the middle of a record that never reached the disk.
   await writeFile(log, Buffer.from(content).fill(0, 32_768, 65_536));
-  t.regex((await refusal(t, folder)).message, /log is wrong at byte 32768/);
+  t.regex((await refusal(t, folder)).message, /log is damaged at byte 32768/);
   await writeFile(log, content);
   const mended = await openLevelStore({ folder });
   t.is(textOf((await read(mended, ['fourth']))[0]), 'fourth');
   await mended.close();
 });
 
-test('a large last write of which only the end came to the disk loses that write and no other', async (t) => {
+test('a large last write with a missing middle block loses only that write', async (t) => {
   const folder = await newFolder(t);
   const store = await openLevelStore({ folder });
   await write(store, [{ key: 'before', record: textRecord('before') }]);
@@ -184,7 +184,7 @@ const asRoot = process.getuid?.() === 0;
   await chmod(folder, 0o700);
 });
 
-test('a store whose root file was lost is refused, not taken for a new one', async (t) => {
+test('a store without its CURRENT file is rejected, not treated as new', async (t) => {
   const folder = await newFolder(t);
   const store = await openLevelStore({ folder });
   await write(store, [{ key: 'k', record: textRecord('v') }]);
@@ -192,8 +192,8 @@ test('a store whose root file was lost is refused, not taken for a new one', asy
   await rename(join(folder, 'CURRENT'), `${folder}-current`);
   t.teardown(() => rm(`${folder}-current`, { force: true }));
   const files = (await readdir(folder)).sort();
-  t.regex((await refusal(t, folder)).message, /damaged.*Move it away and start the node again/);
-  // Nothing was made in its place either, which the next start would take for the store.
+  t.regex((await refusal(t, folder)).message, /damaged.*Move the folder away and restart the node/);
+  // The failed open must not create an empty store that the next start would use.
   t.deepEqual((await readdir(folder)).sort(), files);
   await rename(`${folder}-current`, join(folder, 'CURRENT'));
   const restored = await openLevelStore({ folder });
@@ -201,7 +201,7 @@ test('a store whose root file was lost is refused, not taken for a new one', asy
   await restored.close();
 });
 
-test('a store with a damaged manifest is refused with what to do', async (t) => {
+test('a store with a corrupt manifest is rejected as damaged', async (t) => {
   const folder = await newFolder(t);
   await (await openLevelStore({ folder })).close();
   const files = await readdir(folder);
@@ -243,9 +243,9 @@ test('a damaged record is reported by its key, and the others are served', async
   await reopened.close();
 });
 
-test('a write that the disk refuses fails as indefinite, stops all others, and loses nothing acknowledged', async (t) => {
+test('a disk write failure blocks later writes and loses no acknowledged write', async (t) => {
   const folder = await newFolder(t);
-  // The largest file a process may write, in blocks of 512 or 1024 bytes, stands in for a full disk.
+  // A file size limit (in blocks of 512 or 1024 bytes) simulates a full disk.
   const command = `ulimit -f 4000; exec "$0" "$@"`;
   const writer = spawn('sh', ['-c', command, process.execPath, writerProcess, folder, 'limited', '2000']);
   t.teardown(() => writer.kill('SIGKILL'));
@@ -268,7 +268,7 @@ test('a write that the disk refuses fails as indefinite, stops all others, and l
   await store.close();
 });
 
-test('reads of more than one call may do at once come back whole and in order', async (t) => {
+test('a read that exceeds the synchronous limit returns all records in order', async (t) => {
   const store = await openLevelStore({ folder: await newFolder(t), compression: false, writeBufferBytes: 1 << 20 });
   const keys = Array.from({ length: 300 }, (_, i) => `big${i}`);
   const value = (i: number) => new Uint8Array(100_000).fill(i);
@@ -292,7 +292,7 @@ test('reads of more than one call may do at once come back whole and in order', 
   await store.close();
 });
 
-test('a page of keys is bounded in bytes: long keys make it end early, and nothing is left out', async (t) => {
+test('long keys end a page early at the byte limit, without skipping any key', async (t) => {
   const store = await openLevelStore({ folder: await newFolder(t) });
   t.teardown(() => store.close());
   const keys = Array.from({ length: 1_000 }, (_, index) => `${index}`.padStart(4, '0').padEnd(1_024, 'k'));

@@ -1,4 +1,4 @@
-/** LevelDB reads its tables without looking at their checksums: a wrong bit in a key would hide that key's record. */
+/** LevelDB does not verify table checksums on reads, so a flipped bit in a key would hide that key's record. */
 import { cp, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,11 +8,11 @@ import { DamagedStore } from '../../../src/adapters/disk/store-failures.js';
 import { textOf, textRecord } from '../../conformance/records.js';
 import { read, write } from '../../conformance/store-calls.js';
 
-/** A table ends with these, of which LevelDB reads some and the last eight. */
+/** Size of a table's footer. LevelDB reads only its leading handles and the final 8-byte magic number. */
 const FOOTER_BYTES = 48;
 const MAGIC_BYTES = 8;
 
-/** A store whose keys were written twice, each time into a table of its own; `table` is the later one. */
+/** Creates a store with each key written twice, into two tables. `table` is the newer one. */
 async function written(t: ExecutionContext, count: number, compression = true) {
   const root = await mkdtemp(join(tmpdir(), 'fulcrum-tables-'));
   t.teardown(() => rm(root, { recursive: true, force: true }));
@@ -42,7 +42,7 @@ for (const [title, count, step, compression] of [
   ['a table of many blocks', 5_000, 499, true],
   ['a table that is not compressed', 500, 499, false],
 ] as const)
-  test(`${title} is refused wherever a bit is wrong, and served where none is`, async (t) => {
+  test(`${title} is rejected with a flipped bit and opens when intact`, async (t) => {
     t.timeout(120_000);
     const { folder, keys, name, table } = await written(t, count, compression);
     const footer = table.length - FOOTER_BYTES;
@@ -63,7 +63,7 @@ for (const [title, count, step, compression] of [
     await store.close();
   });
 
-test('a table that a crash has left half written is no damage', async (t) => {
+test('a partial table left by a crash does not count as damage', async (t) => {
   const { folder, keys, table } = await written(t, 4);
   await writeFile(join(folder, '000099.ldb'), flipped(table, 20));
   const store = await openLevelStore({ folder });
@@ -71,7 +71,7 @@ test('a table that a crash has left half written is no damage', async (t) => {
   await store.close();
 });
 
-test('tables that were merged are checked, and those that they replace are not', async (t) => {
+test('after compaction the new tables are verified and the obsolete ones are ignored', async (t) => {
   const { folder, keys, name, table } = await written(t, 4);
   const store = await openLevelStore({ folder, writeBufferBytes: 64 * 1024 });
   const filling = Array.from({ length: 2_000 }, (_, index) => `some/long/prefix/of/a/key/${index}/more`);
@@ -93,7 +93,7 @@ test('tables that were merged are checked, and those that they replace are not',
   await t.throwsAsync(openLevelStore({ folder: copy }), { instanceOf: DamagedStore });
 });
 
-test('a root file that is wrong anywhere is damage, so that its node learns anew', async (t) => {
+test('a flipped bit anywhere in the CURRENT file is reported as damage', async (t) => {
   const { folder } = await written(t, 4);
   const root = await readFile(join(folder, 'CURRENT'));
   for (const at of root.keys()) {

@@ -1,6 +1,5 @@
 /**
- * A store that forgets with its process, for tests and benchmarks. It keeps bytes and not objects, and
- * answers later and not at once, so that whoever works with it works with a disk.
+ * An in-memory store for tests and benchmarks. Like a disk store, it holds encoded bytes and responds asynchronously.
  */
 import type { Micros } from '../../../src/core/register/ballot.js';
 import type { Record } from '../../../src/core/register/register.js';
@@ -11,7 +10,7 @@ import { KeyPageBuilder } from '../../../src/adapters/disk/level-store.js';
 import { decodeRecord, encodeRecord } from '../../../src/adapters/disk/record-codec.js';
 import { closedFailure } from '../../../src/core/errors.js';
 
-/** What a memory store keeps; survives the store, as a folder does. */
+/** The data of a MemoryStore. Like a folder, it outlives the store. */
 export class MemoryDisk {
   readonly records = new Map<string, Uint8Array>();
   readonly notes = new Map<NoteSpace, Map<string, Uint8Array>>();
@@ -22,11 +21,11 @@ export class MemoryStore implements LoggedStore {
   position = 0;
   readonly #records: Map<string, Uint8Array>;
   readonly #notes: Map<NoteSpace, Map<string, Uint8Array>>;
-  /** Keys in byte order; undefined after one was added. */
+  /** Cached keys in byte order. Reset when a key is added or removed. */
   #ordered: readonly string[] | undefined;
   #closed = false;
 
-  /** Stores given the same `disk`, one after the other, are one store that was closed and opened again. */
+  /** Pass an earlier store's `disk` to simulate reopening it. */
   constructor(disk = new MemoryDisk()) {
     this.#records = disk.records;
     this.#notes = disk.notes;
@@ -88,7 +87,7 @@ export class MemoryStore implements LoggedStore {
     });
   }
 
-  /** Found by looking at every record, so that none is ever out of date. */
+  /** Scans all records instead of keeping an index, so no expiry is ever stale. */
   expiring(after: Expiry | null, until: Micros, limit: number, done: Done<readonly Expiry[]>): void {
     this.#later(done, [], () =>
       [...this.#records]
@@ -154,7 +153,7 @@ function compareExpiries(a: Expiry, b: Expiry): number {
   return a.expiresAt - b.expiresAt || compareUtf8(a.key, b.key);
 }
 
-/** The order of the UTF-8 bytes of two texts, which is not that of their UTF-16 units. */
+/** Compares strings by UTF-8 bytes, which differs from JavaScript's UTF-16 order. */
 function compareUtf8(a: string, b: string): number {
   return Buffer.compare(Buffer.from(a), Buffer.from(b));
 }

@@ -15,7 +15,7 @@ async function newFolder(t: ExecutionContext): Promise<string> {
   return folder;
 }
 
-/** The folder as a power cut leaves it: of a store that is open, and not writing. */
+/** Simulates a power failure by copying the folder of an open, idle store. */
 async function afterPowerCut(t: ExecutionContext, folder: string): Promise<string> {
   const copy = await newFolder(t);
   await cp(folder, copy, { recursive: true });
@@ -24,7 +24,7 @@ async function afterPowerCut(t: ExecutionContext, folder: string): Promise<strin
 
 const firstSegment = (folder: string): string => join(folder, 'log', '001.log');
 
-test('what was answered is there after a power cut, and a clean end leaves nothing to replay', async (t) => {
+test('acknowledged writes survive a power failure, and a clean shutdown leaves nothing to replay', async (t) => {
   const folder = await newFolder(t);
   const store = await openedNodeStore(folder);
   for (const text of ['one', 'two']) await write(store, [{ key: 'k', record: textRecord(text) }]);
@@ -45,7 +45,7 @@ test('what was answered is there after a power cut, and a clean end leaves nothi
   await behind.close();
 });
 
-test('the last write is cut off where it was torn; damage before a whole write is refused, and named', async (t) => {
+test('a torn last WAL entry is discarded, but damage to an earlier entry is reported', async (t) => {
   const folder = await newFolder(t);
   const store = await openedNodeStore(folder);
   for (const text of ['first', 'second', 'last']) await write(store, [{ key: text, record: textRecord(text) }]);
@@ -62,16 +62,16 @@ test('the last write is cut off where it was torn; damage before a whole write i
   t.is(torn.position, 3);
   await torn.close();
   const error = await t.throwsAsync(openedNodeStore(await damagedAt('second')), { instanceOf: FulcrumError });
-  t.regex(error.message, /is damaged: .*entry 2 of the log is wrong.*Move it away and start the node again/);
+  t.regex(error.message, /is damaged: .*entry 2 of the log is wrong.*Move the folder away and restart the node/);
   await store.close();
 });
 
-test('a log that was lost, and one whose store was lost, are refused', async (t) => {
+test('a folder that has lost its WAL or its LevelDB store is rejected', async (t) => {
   const folder = await newFolder(t);
   const store = await openedNodeStore(folder);
   await write(store, [{ key: 'k', record: textRecord('v') }]);
   await store.close();
-  const damaged = { instanceOf: FulcrumError, message: /is damaged: .*Move it away and start the node again/ };
+  const damaged = { instanceOf: FulcrumError, message: /is damaged: .*Move the folder away and restart the node/ };
   for (const part of ['log', 'store']) {
     const copy = await afterPowerCut(t, folder);
     await rm(join(copy, part), { recursive: true });
@@ -79,7 +79,7 @@ test('a log that was lost, and one whose store was lost, are refused', async (t)
   }
 });
 
-test('the data of a version without a log is taken over once, and the log says so', async (t) => {
+test('a store from a release without a WAL is migrated and logged once', async (t) => {
   const folder = await newFolder(t);
   await mkdir(join(folder, 'store'));
   const old = await openLevelStore({ folder: join(folder, 'store') });
@@ -100,7 +100,7 @@ test('the data of a version without a log is taken over once, and the log says s
   t.deepEqual(said, ['The store of an earlier version is taken over: it has a log now']);
 });
 
-test('files are used again: endless overwriting takes no more room', async (t) => {
+test('WAL segments are reused, so repeated overwrites need no extra files', async (t) => {
   const folder = await newFolder(t);
   const store = await openedNodeStore(folder, { segmentBytes: 10_000 });
   const value = new Uint8Array(1_000);
@@ -113,7 +113,7 @@ test('files are used again: endless overwriting takes no more room', async (t) =
   await store.close();
 });
 
-test('values that expire later stay out of the way of a sweeper', async (t) => {
+test('the expiry listing excludes values that expire later', async (t) => {
   const store = await openedNodeStore(await newFolder(t));
   const [soon, late] = [1_000, 2_000].map((expiresAt) => recordOf({ expiresAt }));
   await write(store, [
@@ -128,7 +128,7 @@ test('values that expire later stay out of the way of a sweeper', async (t) => {
   await store.close();
 });
 
-/** A toy: a frame is keys and a time, and puts that time under each key that has no later one. */
+/** A toy frame format: a time and a list of keys. Replay writes the time to each key that has no later one. */
 const FRAMES: FrameReplay = {
   keysOf: (bytes) => Buffer.from(bytes).toString().split(' ').slice(1),
   replay: (bytes, recordOfKey) => {
@@ -143,13 +143,13 @@ function framed(time: number, ...keys: readonly string[]): StoreBatch {
   return { frames: [{ bytes: Buffer.from([time, ...keys].join(' ')), changes }], records: [], notes: [] };
 }
 
-test('frames are read at once, and replayed in order over what the store behind has by then', async (t) => {
+test('frame writes are readable immediately and replay in order on top of the checkpoint', async (t) => {
   const folder = await newFolder(t);
   const store = await openedNodeStore(folder, { frames: FRAMES });
   const write1 = (batch: StoreBatch): Promise<Error | null> => new Promise((resolve) => store.write(batch, resolve));
   await write1(framed(1, 'a', 'b', 'c'));
   await write1(framed(2, 'a', 'b'));
-  // Brings all of it over, which the replay then finds.
+  // Listing forces a checkpoint, which the replay starts from.
   await list(store);
   await write1({ ...framed(3, 'a'), records: [{ key: 'b', record: null }] });
   const times = async (one: typeof store): Promise<unknown[]> =>

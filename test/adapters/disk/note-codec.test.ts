@@ -13,13 +13,13 @@ const side = (time: number, value: Uint8Array | null): ConflictSide => ({
   valueBytes: value?.length ?? 0,
 });
 
-test('a hint is read back as it was kept', (t) => {
+test('a hint round-trips through the codec', (t) => {
   const hint = { target: 'n3', key: 'k', ballot: ballotAt(2, 4), state: stateOf(), storedAtMs: 1_760_000_000_000 };
   const read = noteCodec.unpackHint(noteCodec.packHint(hint));
   t.like(read, { ...hint, state: { value: hint.state.value, windowFloor: hint.state.windowFloor } });
 });
 
-test('an entry of the ledger is read back as it was kept', (t) => {
+test('a conflict entry round-trips through the codec', (t) => {
   const conflict = {
     key: 'k',
     discarded: side(1, new Uint8Array([1, 2])),
@@ -33,7 +33,7 @@ test('an entry of the ledger is read back as it was kept', (t) => {
   t.deepEqual(Buffer.from(read.discarded.value!), Buffer.from([1, 2]));
 });
 
-test('what is damaged, or of the other kind, is a CodecError', (t) => {
+test('decoding a truncated entry or the wrong kind throws a CodecError', (t) => {
   const hint = noteCodec.packHint({ target: 'n3', key: 'k', ballot: ballotAt(2), state: stateOf(), storedAtMs: 5 });
   t.throws(() => noteCodec.unpackConflict(hint), { instanceOf: CodecError });
   for (let length = 0; length < hint.length; length += 1)

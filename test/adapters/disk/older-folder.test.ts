@@ -1,4 +1,6 @@
-/** What nodes of wire version 8 wrote (test/fixtures/README.md) is written the same today, so that the way back is open. */
+/**
+ * Checks that the disk format matches wire version 8 nodes (test/fixtures/README.md), so a downgrade stays possible.
+ */
 import { cp, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,7 +17,7 @@ import { checkpointFrom } from '../../../src/node/log/checkpoints.js';
 import type { Checkpoint } from '../../../src/node/log/segmented-log.js';
 import { fixture } from '../../fixtures/fixture.js';
 
-test('records and log entries of a node of wire version 8 are written the same byte for byte', async (t) => {
+test('records and WAL entries of a wire version 8 node re-encode to identical bytes', async (t) => {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-older-'));
   t.teardown(() => rm(folder, { recursive: true, force: true }));
   await cp(fixture('version-8/folders/n1/store'), folder, { recursive: true });

@@ -5,7 +5,7 @@ import type { LogStore } from '../../../src/node/log/log-store.js';
 
 const ignore = (): void => undefined;
 
-/** The store of a node as its process opens it. */
+/** Opens a store (WAL and LevelDB) the same way as a node process. */
 export function openedNodeStore(folder: string, options: Partial<NodeStoreOptions> = {}): Promise<LogStore> {
   const log = { debug: ignore, info: ignore, warn: ignore, error: ignore };
   return openNodeStore({ folder, clock: systemClock, random: systemRandom, log, ...options });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { writeFileAtomic } from '../../../src/adapters/disk/private-files.js';
 
-test('of writes of one file at once none fails, and the file is one of them, whole', async (t) => {
+test('concurrent atomic writes to one file all succeed and leave one complete version', async (t) => {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-'));
   t.teardown(() => rm(folder, { recursive: true }));
   const file = join(folder, 'cluster.json');

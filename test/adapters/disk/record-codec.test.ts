@@ -16,7 +16,7 @@ test('a record is decoded as it was encoded', (t) => {
   );
 });
 
-test('damage to a record is noticed, whatever it is', (t) => {
+test('random corruption of a record is detected', (t) => {
   fc.assert(
     fc.property(records, mutations, (record, mutation) => {
       const damaged = mutationOf(encodeRecord(record), mutation);
@@ -36,14 +36,14 @@ test('every single flipped bit of a record is noticed', (t) => {
   }
 });
 
-test('a record keeps nothing of the bytes it was decoded from', (t) => {
+test('a decoded record does not reference its input buffer', (t) => {
   const bytes = Uint8Array.from(encodeRecord(recordOf()));
   const record = decodeRecord(bytes);
   bytes.fill(0xee);
   t.deepEqual(plain(record), plain(recordOf()));
 });
 
-test('a promise that equals what was accepted takes no room', (t) => {
+test('a promised ballot equal to the accepted ballot is not stored twice', (t) => {
   const both = recordOf();
   const longer = { ...both, promised: ballotAt(50) };
   t.true(encodeRecord(both).length + 20 < encodeRecord(longer).length);

@@ -1,6 +1,6 @@
 /**
- * A process to be killed or starved: writes key after key into the node's store in argv[2], sixteen at once, and
- * prints each one when it was acknowledged. Prints the error and stops writing when a write fails.
+ * A child process for crash and full disk tests. It writes to the store in argv[2] with 16 workers and prints each
+ * acknowledged key. If a write fails, it prints the error and exits.
  */
 import { textRecord } from '../../conformance/records.js';
 import { write } from '../../conformance/store-calls.js';

@@ -16,9 +16,9 @@ const HELLO_FRAME = encodeClientHello({
   bulk: false,
 });
 
-test('a client that asks as much as it can does not hold up another one', async (t) => {
+test('a client that floods the node does not starve another client', async (t) => {
   const kv = new FakeKv();
-  // Each request takes a tenth of a millisecond, on whatever machine.
+  // The fake clock advances 0.1 ms per request, regardless of machine speed.
   const clock: Clock = {
     physicalMicros: () => systemClock.physicalMicros(),
     monotonicMs: () => kv.asked.length / 10,
@@ -53,7 +53,7 @@ test('a client that asks as much as it can does not hold up another one', async 
   await wire.server.stop();
 });
 
-test('replies that one connection does not read leave room for those of others', (t) => {
+test("one connection's unread replies cannot use the whole memory budget", (t) => {
   const unread = new UnreadReplies();
   let replies = 0;
   for (; unread.hasRoomFor('greedy'); replies += 1) unread.count('greedy', 1024 * 1024);
@@ -63,12 +63,12 @@ test('replies that one connection does not read leave room for those of others',
   t.true(unread.hasRoomFor('greedy'));
 });
 
-test('unary answers that were read, or whose caller is gone, take no room any more', async (t) => {
+test('completed unary calls release their share of the unread reply budget', async (t) => {
   const wire = await startWire();
   const stored = { value: new Uint8Array(1), encoding: 'bytes', version: NO_VERSION, accepted: NO_BALLOT } as const;
   for (let i = 0; i < 100; i += 1) wire.kv.stored.set(`${i}`.padStart(1_000, 'k'), stored);
   const raw = new RawClient(wire.server.address);
-  // Of 100 kB each: twice what there is room for, one after the other.
+  // Each reply is 100 kB, so the total is at least twice the budget.
   for (let i = 0; i < 60; i += 1) {
     const answers = await Promise.all(
       Array.from({ length: 30 }, () => raw.unary('/fulcrum.v1.Kv/List', new Uint8Array(0))),

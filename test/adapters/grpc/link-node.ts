@@ -17,10 +17,10 @@ import { FakeLog, startWire, type RawClient } from '../wire.js';
 export const EPOCHS = { policy: 1, config: 1 };
 export const MEMBERS: Membership = { nodes: ['a', 'b'], replicas: 2 };
 
-/** Of the clusters in these tests. */
+/** The cluster secret that these tests share. */
 export const SECRET: Uint8Array = Buffer.alloc(32, 'known to all');
 
-/** Proves on a stream what a node does that has dialled. `heard`: the next message that comes back. */
+/** Performs the caller's side of the peer authentication handshake. `heard` resolves with the next received message. */
 export async function introduce(
   send: (message: Buffer) => void,
   heard: () => Promise<Buffer>,
@@ -32,7 +32,7 @@ export async function introduce(
   send(proof.answer(await answer));
 }
 
-/** A stream of somebody who knows the secret, up to the hello. */
+/** Opens an authenticated link stream that has not sent its hello yet. */
 export async function provenStream(client: RawClient, secret = SECRET): Promise<ReturnType<RawClient['stream']>> {
   const call = client.stream(LINK_PATH);
   const heard = async (): Promise<Buffer> => ((await once(call, 'data')) as [Buffer])[0];
@@ -40,10 +40,10 @@ export async function provenStream(client: RawClient, secret = SECRET): Promise<
   return call;
 }
 
-/** The log of a node that was started for the first time. */
+/** The WAL position that test nodes report in their hello. */
 export const LOG: LogMark = { log: 'f'.repeat(16), position: 3 };
 
-/** One node's end of the links, and what happened on them. */
+/** One node's end of its peer links. It records all link events. */
 export class LinkNode implements LinkReceiver {
   readonly logged = new FakeLog();
   readonly log = LOG;
@@ -51,14 +51,14 @@ export class LinkNode implements LinkReceiver {
   readonly downs: string[] = [];
   readonly answers: ReplyFrame[] = [];
   readonly requests: (RequestFrame | Heartbeat)[] = [];
-  /** What each request is answered. */
+  /** Produces the reply to each request. */
   answer: ((frame: RequestFrame | Heartbeat) => ReplyFrame) | undefined;
-  /** Up to where the logs of others were said to be durable. */
+  /** The durable WAL positions that peers have reported. */
   readonly positions: number[] = [];
   members = MEMBERS;
   edition: Edition = { release: '1.2.3', wireVersion: WIRE_VERSION_MAX };
   secret = SECRET;
-  /** What it shows; undefined: its connections are plain. */
+  /** The node's certificate. Undefined for plaintext. */
   tls: Tls | undefined;
   links!: GrpcLinks;
   server!: GrpcServer;
@@ -72,7 +72,7 @@ export class LinkNode implements LinkReceiver {
     this.dial(peers);
   }
 
-  /** Lets others dial, and does nothing yet. */
+  /** Starts the gRPC server without starting the links. */
   async listen(cluster = 'linked', address = '127.0.0.1:0'): Promise<void> {
     this.links = new GrpcLinks({
       cluster,
@@ -158,7 +158,7 @@ export async function withPair(use: (a: LinkNode, b: LinkNode) => Promise<void>)
   }
 }
 
-/** By everybody. */
+/** Builds member addresses that use one address for peers, clients and HTTP. */
 export function reachedAt(addresses: Record<string, string>): Layout['addresses'] {
   return Object.fromEntries(
     Object.entries(addresses).map(([id, address]) => [id, { address, clients: address, http: address }]),

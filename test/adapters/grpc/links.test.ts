@@ -17,7 +17,7 @@ function acceptOf(value: Uint8Array, id = 1): RequestFrame {
   return { kind: 'accept', id, bulk: value.length > 16 * 1024, epochs: EPOCHS, messages };
 }
 
-test('a link comes up with the process that answers, and carries requests and answers', async (t) => {
+test("a link reports the peer's process ID and carries requests and replies", async (t) => {
   await withPair(async (a, b) => {
     b.answer = () => ({ kind: 'uniform', to: 1, bulk: false, indexes: null, reply: 'accepted' });
     await until(() => a.ups.length === 1, 'the link is up');
@@ -34,7 +34,7 @@ test('a link comes up with the process that answers, and carries requests and an
   });
 });
 
-test('large frames go and come back on the second stream', async (t) => {
+test('large requests and replies are delivered on the bulk stream', async (t) => {
   await withPair(async (a, b) => {
     const state = stateOf({ value: new Uint8Array(900_000).fill(3) });
     const found = { kind: 'found' as const, accepted: BALLOT, state };
@@ -48,7 +48,7 @@ test('large frames go and come back on the second stream', async (t) => {
   });
 });
 
-test('heartbeats come back with what was sent along', async (t) => {
+test('a heartbeat reply includes the original send time', async (t) => {
   await withPair(async (a, b) => {
     b.answer = (frame) => ({
       kind: 'heartbeat',
@@ -63,7 +63,7 @@ test('heartbeats come back with what was sent along', async (t) => {
   });
 });
 
-test('a peer that comes back as another process is dialled again and reported as such', async (t) => {
+test('a restarted peer is reconnected and reported with its new incarnation', async (t) => {
   const b = node('b');
   await b.start({ a: NOWHERE });
   const { address } = b.server;
@@ -97,10 +97,7 @@ test('a peer that moves is dialled at its new address', async (t) => {
   await b.start({ a: NOWHERE });
   const a = node('a');
   await a.start({ b: NOWHERE });
-  await until(
-    () => a.logged.lines.some((line) => line.includes('will be dialled again')),
-    'the first address has failed',
-  );
+  await until(() => a.logged.lines.some((line) => line.includes('reconnecting')), 'the first address has failed');
   t.deepEqual(a.ups, []);
   a.links.know(reachedAt({ b: b.server.address }));
   await until(() => a.ups.length === 1, 'the link is up');
@@ -112,7 +109,7 @@ test('a peer that moves is dialled at its new address', async (t) => {
   await b.stop();
 });
 
-test('a link of another cluster, or to another node than is there, is refused and both sides say why', async (t) => {
+test('a link with the wrong cluster, target or member is rejected, and both sides log the reason', async (t) => {
   const b = node('b');
   await b.start({ a: NOWHERE });
   const stranger = node('a');
@@ -125,8 +122,11 @@ test('a link of another cluster, or to another node than is there, is refused an
   newcomer.members = { ...MEMBERS, nodes: [...MEMBERS.nodes, 'n'] };
   await newcomer.start({ b: b.server.address });
   const said = (log: FakeLog, text: string): boolean => log.lines.some((line) => line.includes(text));
-  await until(() => said(newcomer.logged, 'node n is no member of cluster linked yet'), 'the newcomer knows why');
-  await until(() => said(stranger.logged, 'is of cluster linked, the caller of other'), 'the stranger knows why');
+  await until(() => said(newcomer.logged, 'node n is not a member of cluster linked yet'), 'the newcomer knows why');
+  await until(
+    () => said(stranger.logged, 'belongs to cluster linked, but the caller belongs to other'),
+    'the stranger knows why',
+  );
   await until(() => said(misled.logged, 'this is node b, the caller wants c'), 'the misled one knows why');
   await until(() => said(unknown.logged, 'node z is not one of the other nodes'), 'the unknown one knows why');
   t.true(said(b.logged, 'Refused a link'));
@@ -137,7 +137,7 @@ test('a link of another cluster, or to another node than is there, is refused an
   await b.stop();
 });
 
-test('a node that has not begun yet is dialled again, and refuses nobody for good', async (t) => {
+test('a node that is still starting rejects links only temporarily', async (t) => {
   const [a, b] = [node('a'), node('b')];
   await b.listen();
   await a.start({ b: b.server.address });
@@ -150,7 +150,7 @@ test('a node that has not begun yet is dialled again, and refuses nobody for goo
   await b.stop();
 });
 
-test('a peer that sends what is no frame is cut off with a reason, others are served', async (t) => {
+test('a peer that sends a malformed frame is disconnected without affecting other links', async (t) => {
   await withPair(async (a, b) => {
     const hello = encodeLinkHello({
       cluster: 'linked',
@@ -183,7 +183,7 @@ test('a peer that sends what is no frame is cut off with a reason, others are se
   });
 });
 
-test('a peer that does not read its answers is not read from either', async (t) => {
+test('a node stops reading from a peer that does not read its replies', async (t) => {
   const b = node('b');
   await b.start({ a: NOWHERE });
   const state = stateOf({ value: new Uint8Array(500_000) });
@@ -228,7 +228,7 @@ test('a peer that does not read its answers is not read from either', async (t) 
   await b.stop();
 });
 
-test('a frame that no peer would take is dropped and does not harm the link', async (t) => {
+test('an oversized frame is dropped without closing the link', async (t) => {
   await withPair(async (a, b) => {
     await until(() => a.ups.length === 1, 'the link is up');
     const state = stateOf({ value: new Uint8Array(1_000_000) });
@@ -242,7 +242,7 @@ test('a frame that no peer would take is dropped and does not harm the link', as
     a.links.send(['b'], acceptOf(new Uint8Array(1), 2));
     await until(() => b.requests.length === 1, 'the next frame is there');
     t.like(b.requests[0], { id: 2 });
-    t.true(a.logged.lines.some((line) => line.includes('no peer would take')));
+    t.true(a.logged.lines.some((line) => line.includes('exceeds the size limit')));
     t.deepEqual(a.downs, []);
   });
 });

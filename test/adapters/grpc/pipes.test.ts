@@ -30,7 +30,7 @@ async function withPipe(use: (wire: Wire, pipe: TestPipe) => Promise<void>): Pro
   }
 }
 
-/** A good client is served on the same server. */
+/** Asserts that the server still serves a well-behaved client. */
 async function stillServes(t: ExecutionContext, { server }: Wire): Promise<void> {
   const good = new TestPipe(server.address);
   const [reply] = await good.ask(get('anything'));
@@ -53,14 +53,14 @@ function valueOf(reply: Reply | undefined): Uint8Array | null | undefined {
   return reply?.kind === 'value' ? reply.value : undefined;
 }
 
-test('a pipe opens with what the node says of its cluster', async (t) => {
+test("a new connection receives the node's cluster information", async (t) => {
   await withPipe(async (_, pipe) => {
     t.deepEqual(pipe.hello, HELLO);
     t.is(pipe.reason, undefined);
   });
 });
 
-test('a batch is answered request by request, values unchanged', async (t) => {
+test('each request in a batch gets its own reply, with values unchanged', async (t) => {
   await withPipe(async ({ kv }, pipe) => {
     const value = Uint8Array.from({ length: 256 }, (_, i) => i);
     const replies = await pipe.ask(put('a', value), get('a'), get('b'), {
@@ -82,7 +82,7 @@ test('a batch is answered request by request, values unchanged', async (t) => {
   });
 });
 
-test('large values and batches beyond one frame arrive whole', async (t) => {
+test('large values and multi-frame batches arrive intact', async (t) => {
   await withPipe(async (_, pipe) => {
     const sizes = [0, 100, LARGE_VALUE_BYTES, LARGE_VALUE_BYTES + 1, 300_000, 1024 * 1024, 1024 * 1024, 1024 * 1024];
     await pipe.ask(...sizes.map((size, i) => put(`size ${i}`, new Uint8Array(size).fill(i + 1))));
@@ -97,7 +97,7 @@ test('large values and batches beyond one frame arrive whole', async (t) => {
   });
 });
 
-test('a key or a value that is not allowed is refused alone', async (t) => {
+test('an invalid key or value fails only its own request', async (t) => {
   await withPipe(async ({ kv }, pipe) => {
     const wrong = [
       get(''),
@@ -115,7 +115,7 @@ test('a key or a value that is not allowed is refused alone', async (t) => {
   });
 });
 
-test('an error of the node arrives with all that it says', async (t) => {
+test('an error reply keeps all its fields', async (t) => {
   await withPipe(async ({ kv }, pipe) => {
     const error = {
       code: 'LEVEL_NOT_MET',
@@ -132,7 +132,7 @@ test('an error of the node arrives with all that it says', async (t) => {
   });
 });
 
-test('echoes come back', async (t) => {
+test('echo requests are answered in order', async (t) => {
   await withPipe(async (_, pipe) => {
     const batch = Array.from({ length: 300 }, (_unused, i) => ({
       id: i * 7,
@@ -148,7 +148,7 @@ test('echoes come back', async (t) => {
   });
 });
 
-test('a pipe to nobody is closed once, with an error that says nothing was sent', async (t) => {
+test('a connection to a closed port fails once with a definite error', async (t) => {
   const { server } = await startWire();
   const { address } = server;
   await server.stop();
@@ -160,7 +160,7 @@ test('a pipe to nobody is closed once, with an error that says nothing was sent'
   t.is(pipe.closings, 1);
 });
 
-test('a server that stops closes its pipes with a reason, and at once', async (t) => {
+test('a stopping server closes client connections with a reason', async (t) => {
   const { server } = await startWire();
   const pipe = new TestPipe(server.address);
   await pipe.ask(get('k'));
@@ -175,20 +175,20 @@ const HELLO_FRAME = encodeClientHello({ client: CLIENT, pipe: 1, bulk: false });
 const BATCH_FRAME = encodeRequests([{ id: 1, request: get('k') }]);
 
 const HOSTILE: readonly (readonly [string, RegExp, readonly Buffer[]])[] = [
-  ['bytes that are no frame', /Malformed frame/, [Buffer.from('GET / HTTP/1.1\r\n\r\n')]],
+  ['garbage bytes', /Malformed frame/, [Buffer.from('GET / HTTP/1.1\r\n\r\n')]],
   ['an empty message', /Malformed frame/, [Buffer.alloc(0)]],
   ['requests before its hello', /hello must come first/, [BATCH_FRAME]],
   ['a second hello', /hello must come first/, [HELLO_FRAME, HELLO_FRAME]],
-  ['a frame cut short', /Malformed frame/, [HELLO_FRAME, BATCH_FRAME.subarray(0, BATCH_FRAME.length - 3)]],
+  ['a truncated frame', /Malformed frame/, [HELLO_FRAME, BATCH_FRAME.subarray(0, BATCH_FRAME.length - 3)]],
   [
-    'a frame that a node sends',
+    'a reply frame',
     /Malformed frame/,
     [HELLO_FRAME, encodeReplies([{ id: 1, reply: { kind: 'keys', keys: [], deleted: [], through: 'a' } }], 1)],
   ],
 ];
 
 for (const [name, reason, frames] of HOSTILE) {
-  test(`a client that sends ${name} is cut off with a reason, others are served`, async (t) => {
+  test(`a client that sends ${name} is disconnected without affecting other clients`, async (t) => {
     const wire = await startWire();
     const raw = new RawClient(wire.server.address);
     const call = raw.stream(PIPE);
@@ -203,7 +203,7 @@ for (const [name, reason, frames] of HOSTILE) {
   });
 }
 
-test('a frame larger than the limit closes the stream with a reason, others are served', async (t) => {
+test('an oversized frame closes its stream without affecting other clients', async (t) => {
   const wire = await startWire();
   const raw = new RawClient(wire.server.address);
   const call = raw.stream(PIPE);
@@ -217,7 +217,7 @@ test('a frame larger than the limit closes the stream with a reason, others are 
   await wire.server.stop();
 });
 
-test('both streams of a pipe may be opened once only', async (t) => {
+test('opening the same stream of a connection twice is rejected', async (t) => {
   const wire = await startWire();
   const raw = new RawClient(wire.server.address);
   const first = raw.stream(PIPE);
@@ -232,7 +232,7 @@ test('both streams of a pipe may be opened once only', async (t) => {
 
 const VERSION = { time: 1, incarnation: PROCESS.incarnation, sub: 0, index: 0 };
 
-test('a client that does not read is not worked for without bound, and loses nothing', async (t) => {
+test('a client that stops reading gets backpressure and loses no replies', async (t) => {
   const wire = await startWire();
   const value = new Uint8Array(100_000).fill(1);
   wire.kv.stored.set('big', { value, encoding: 'bytes', version: VERSION, accepted: NO_BALLOT });
@@ -251,7 +251,10 @@ test('a client that does not read is not worked for without bound, and loses not
   for (let i = 0; i < 200; i += 1) await good.ask(get('small'));
   good.pipe.close();
   const worked = wire.kv.asked.length - 200;
-  t.true(worked * value.length < 10 * 1024 * 1024, `${worked} of ${asked} replies of 100 kB were made for nobody`);
+  t.true(
+    worked * value.length < 10 * 1024 * 1024,
+    `${worked} of ${asked} replies of 100 kB were produced but not read`,
+  );
   const answered = new Set<number>();
   unread.read((message) => {
     const frame = decodeNodeFrame(message);
@@ -263,7 +266,7 @@ test('a client that does not read is not worked for without bound, and loses not
   await wire.server.stop();
 });
 
-test('echoes for a client that does not read are not made without bound', async (t) => {
+test('backpressure also applies to echo requests', async (t) => {
   const wire = await startWire();
   const unread = new UnreadStream(wire.server.address, PIPE);
   unread.send(HELLO_FRAME);
@@ -278,7 +281,7 @@ test('echoes for a client that does not read are not made without bound', async 
   await wire.server.stop();
 });
 
-test('a request that waited for its client to read until its time was up is not carried out', async (t) => {
+test('a request that times out under backpressure is not executed', async (t) => {
   const wire = await startWire();
   wire.kv.stored.set('big', {
     value: new Uint8Array(1_000_000),
@@ -306,7 +309,7 @@ test('a request that waited for its client to read until its time was up is not 
   await wire.server.stop();
 });
 
-test('a client that vanishes is forgotten: its pipe may be opened again', async (t) => {
+test('a client can reopen its stream after cancelling it', async (t) => {
   const wire = await startWire();
   const raw = new RawClient(wire.server.address);
   const first = raw.stream(PIPE);

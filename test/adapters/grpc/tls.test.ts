@@ -19,7 +19,8 @@ const LOOPBACK = ['127.0.0.1'];
 const shownBy = (authority: Authority, hosts: readonly string[]): Tls => checkedTls(authority.issue('a node', hosts));
 
 const warnings = ({ logged }: LinkNode): string[] => logged.lines.filter((line) => line.startsWith('No link to b:'));
-const failures = ({ logged }: LinkNode): string[] => logged.lines.filter((line) => line.startsWith('The link is down'));
+const failures = ({ logged }: LinkNode): string[] =>
+  logged.lines.filter((line) => line.startsWith('The peer link is down'));
 
 /** `a` dials `b`. */
 async function withLink(a: Tls | undefined, b: Tls | undefined, use: (a: LinkNode, b: LinkNode) => Promise<void>) {
@@ -36,7 +37,7 @@ async function withLink(a: Tls | undefined, b: Tls | undefined, use: (a: LinkNod
   }
 }
 
-test('nodes with certificates of one authority are linked', async (t) => {
+test('nodes with certificates from the same CA connect', async (t) => {
   await withLink(shownBy(ours, LOOPBACK), shownBy(ours, LOOPBACK), async (a, b) => {
     await until(() => a.ups.length === 1, 'the link is up');
     t.deepEqual(a.ups, [b.process]);
@@ -44,7 +45,7 @@ test('nodes with certificates of one authority are linked', async (t) => {
   });
 });
 
-test('a name that is to be in the certificate takes the place of the host that is dialled', async (t) => {
+test('tls.name replaces the host name in certificate verification', async (t) => {
   const named = { ...shownBy(ours, ['kv.example']), name: 'kv.example' };
   await withLink(named, named, async (a) => {
     await until(() => a.ups.length === 1, 'the link is up');
@@ -64,18 +65,18 @@ for (const [what, sides, expected] of [
     /does not name the host.*IP: 127\.0\.0\.1 is not in/,
   ],
   [
-    'whose certificate another authority has signed',
+    'whose certificate is from another CA',
     () => [shownBy(ours, LOOPBACK), shownBy(theirs, LOOPBACK)],
-    /not signed by the authority/,
+    /not signed by the trusted CA/,
   ],
   [
-    'that shows the certificate of a client',
+    'that presents a client certificate',
     () => [shownBy(ours, LOOPBACK), checkedTls(ours.issue('a client', LOOPBACK, true))],
     /is not for servers/,
   ],
-  ['that speaks no TLS', () => [shownBy(ours, LOOPBACK), undefined], /this side speaks TLS and the other one does not/],
+  ['without TLS', () => [shownBy(ours, LOOPBACK), undefined], /this side speaks TLS and the other one does not/],
 ] as const) {
-  test(`a peer ${what} is not believed, and the log says so once`, async (t) => {
+  test(`a peer ${what} is rejected with one logged warning`, async (t) => {
     const [dialling, dialled] = sides();
     await withLink(dialling, dialled, async (a, b) => {
       await until(() => failures(a).length >= 3, 'it was dialled three times');
@@ -86,17 +87,17 @@ for (const [what, sides, expected] of [
   });
 }
 
-test('a node lets no peer in that shows no certificate, or one of another authority', async (t) => {
+test('a node rejects a peer with no certificate or one from another CA', async (t) => {
   for (const shown of [undefined, { ...shownBy(theirs, LOOPBACK), ca: Buffer.from(ours.pem) }]) {
     await withLink(shown, shownBy(ours, LOOPBACK), async (a, b) => {
       await until(() => failures(a).length >= 2, 'it was dialled twice');
       t.deepEqual([a.ups, b.ups], [[], []]);
-      t.regex(failures(a)[0]!, /no certificate is shown or one that its authority has not signed/);
+      t.regex(failures(a)[0]!, /client certificate is missing or untrusted/);
     });
   }
 });
 
-test('pipes and watches carry the certificate of the client', async (t) => {
+test('SDK streams and admin watches present the client certificate', async (t) => {
   const live = new FakeLive();
   const { server } = await startWire({ tls: shownBy(ours, LOOPBACK), live });
   t.teardown(() => server.stop());

@@ -2,7 +2,7 @@ import test from 'ava';
 import { Turns } from '../../../src/adapters/grpc/turns.js';
 import type { Clock } from '../../../src/ports/clock.js';
 
-/** Time passes only as work says; `turn` is one turn of the event loop. */
+/** A fake event loop in which only work advances the clock. `turn` runs one iteration. */
 class Loop {
   ms = 0;
   #deferred: (() => void)[] = [];
@@ -17,7 +17,7 @@ class Loop {
     for (const run of ready) run();
   }
 
-  /** Work that takes so long and then says who it was for. */
+  /** Submits work that takes `tookMs` and then appends `who` to `done`. */
   bring(who: string, tookMs: number, done: string[]): boolean {
     return this.turns.run(who, () => {
       this.ms += tookMs;
@@ -26,7 +26,7 @@ class Loop {
   }
 }
 
-test('whoever is alone is served at once, until others may have asked', (t) => {
+test("a single caller runs immediately until the iteration's time budget is used", (t) => {
   const loop = new Loop();
   const done: string[] = [];
   for (let i = 0; i < 10; i += 1) loop.bring('a', 1, done);
@@ -35,7 +35,7 @@ test('whoever is alone is served at once, until others may have asked', (t) => {
   t.is(done.length, 10);
 });
 
-test('one that comes late is served before the rest of what another has piled up', (t) => {
+test("a new caller is served ahead of another caller's backlog", (t) => {
   const loop = new Loop();
   const done: string[] = [];
   for (let i = 0; i < 1_000; i += 1) loop.bring('flood', 1, done);
@@ -47,7 +47,7 @@ test('one that comes late is served before the rest of what another has piled up
   t.true(done.length < 30);
 });
 
-test('time is shared, not the number of requests: dear work comes less often', (t) => {
+test('callers get equal time, so expensive requests run less often', (t) => {
   const loop = new Loop();
   const done: string[] = [];
   for (let i = 0; i < 200; i += 1) {
@@ -59,7 +59,7 @@ test('time is shared, not the number of requests: dear work comes less often', (
   t.true(dear >= 15 && dear <= 25, `${dear} of 100`);
 });
 
-test('what one caller brings stays in order, and knows since when it waited', (t) => {
+test("one caller's work runs in order and receives its submission time", (t) => {
   const loop = new Loop();
   const done: number[] = [];
   const waited: number[] = [];
@@ -76,7 +76,7 @@ test('what one caller brings stays in order, and knows since when it waited', (t
   t.is(waited.at(-1), 14);
 });
 
-test('long work is told when to leave the rest for later', (t) => {
+test('long-running work is signalled to yield when its time slice ends', (t) => {
   const loop = new Loop();
   let left = 100;
   const work = (): void => {
@@ -92,7 +92,7 @@ test('long work is told when to leave the rest for later', (t) => {
   t.true(left > 50 && left < 96);
 });
 
-test('calls count for what gRPC takes for them, also where nothing is done', (t) => {
+test('calls that do no work are still charged the gRPC overhead', (t) => {
   const loop = new Loop();
   let answered = 0;
   for (let i = 0; i < 1_000; i += 1) {

@@ -1,10 +1,10 @@
 /**
- * A gRPC stream over bare HTTP/2 that reads nothing until it is told to. The client of grpc-js cannot play this
- * part: it takes messages from the network whether or not anybody reads them.
+ * A gRPC stream on raw HTTP/2 that reads only on demand, for backpressure tests. A grpc-js client always reads from the
+ * network.
  */
 import { connect, constants, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
 
-/** What is sent and not taken waits here; the default of 10 would stop everything. */
+/** Unsent data counts against the session's memory limit, and the default of 10 MB is too small. */
 const SESSION_MEGABYTES = 1_000;
 /** One byte for compression and four for the length. */
 const PREFIX_BYTES = 5;
@@ -14,7 +14,7 @@ export class UnreadStream {
   readonly #stream: ClientHttp2Stream;
   #chunks: Buffer[] = [];
   #unparsedBytes = 0;
-  /** A prefix, or a prefix and its message, must be there before anything is put together. */
+  /** Bytes required to parse the next prefix or message. */
   #neededBytes = PREFIX_BYTES;
 
   constructor(address: string, path: string) {
@@ -28,7 +28,7 @@ export class UnreadStream {
     this.#stream.on('error', () => undefined);
   }
 
-  /** Handed over, but not taken by the other side. */
+  /** Bytes written that the server has not accepted yet. */
   get unsentBytes(): number {
     return this.#stream.writableLength;
   }
@@ -39,12 +39,12 @@ export class UnreadStream {
     this.#stream.write(Buffer.concat([prefix, message]));
   }
 
-  /** Nothing more is sent. */
+  /** Ends the sending side of the stream. */
   finish(): void {
     this.#stream.end();
   }
 
-  /** From now on everything is read. */
+  /** Starts reading all messages. */
   read(received: (message: Buffer) => void): void {
     this.#stream.on('data', (chunk: Buffer) => {
       this.#chunks.push(chunk);
@@ -53,7 +53,7 @@ export class UnreadStream {
     });
   }
 
-  /** The next message; what follows it is not read. */
+  /** Reads one message and pauses again. */
   readOne(): Promise<Buffer> {
     return new Promise((resolve) => {
       this.read((message) => {

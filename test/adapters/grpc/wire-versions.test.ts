@@ -1,4 +1,4 @@
-/** Two releases talk to each other: whoever dials first says the words of the older one. */
+/** Tests wire version negotiation between releases, as in a rolling upgrade. */
 import { once } from 'node:events';
 import test from 'ava';
 import { Metadata, status } from '@grpc/grpc-js';
@@ -11,7 +11,7 @@ import { node, type LinkNode } from './link-node.js';
 
 const [OLD, NEW] = [WIRE_VERSION_MIN, WIRE_VERSION_MAX];
 
-/** Both dial each other. */
+/** Starts two nodes with links in both directions. */
 async function linked(...wireVersions: readonly [number, number]): Promise<readonly [LinkNode, LinkNode]> {
   const [a, b] = [node('a'), node('b')];
   for (const [index, one] of [a, b].entries())
@@ -23,7 +23,7 @@ async function linked(...wireVersions: readonly [number, number]): Promise<reado
   return [a, b];
 }
 
-test('nodes speak the highest version that both know, and the cluster what all of them do', async (t) => {
+test('two nodes negotiate their highest common wire version', async (t) => {
   for (const [one, other, common] of [
     [NEW, NEW, NEW],
     [OLD, NEW, OLD],
@@ -44,7 +44,7 @@ test('nodes speak the highest version that both know, and the cluster what all o
   }
 });
 
-test('a node that has not answered yet counts as one of the first version, and one that has gone as what it was', async (t) => {
+test('a peer counts as the minimum wire version until it responds, and keeps its version while down', async (t) => {
   const a = node('a');
   await a.start({ b: '127.0.0.1:1' });
   t.is(a.links.editions.commonWireVersion, OLD);
@@ -56,7 +56,7 @@ test('a node that has not answered yet counts as one of the first version, and o
   await c.stop();
 });
 
-test('clients are answered in what they speak; those that do not say it, in the first version', async (t) => {
+test('a client gets the highest common wire version, or the minimum if it announces none', async (t) => {
   const { server } = await startWire();
   const raw = new RawClient(server.address);
   const open = (said?: string): ReturnType<RawClient['stream']> => {
@@ -74,7 +74,7 @@ test('clients are answered in what they speak; those that do not say it, in the 
   ] as const) {
     const call = open(said);
     const [hello] = (await once(call, 'data')) as [Buffer];
-    // The rest is not of interest: reading on to the end would refuse it.
+    // Read only the version. `readFrame` then throws because of the unread bytes.
     let version = 0;
     t.throws(() => readFrame(hello, (reader) => (version = reader.uint(1) && reader.uint(99))));
     t.is(version, answered, `to a client that says ${said}`);

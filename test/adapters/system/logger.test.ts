@@ -9,7 +9,7 @@ import type { Clock } from '../../../src/ports/clock.js';
 import { LOG_BYTES_MAX } from '../../../src/core/defaults.js';
 import { FakeLog } from '../wire.js';
 
-test('a log that has grown too long is set aside while its process runs, and nothing of it is lost', async (t) => {
+test('an oversized log file is rotated without losing lines', async (t) => {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-log-'));
   t.teardown(() => rm(folder, { recursive: true, force: true }));
   const file = join(folder, 'node.log');
@@ -28,7 +28,7 @@ test('a log that has grown too long is set aside while its process runs, and not
   t.is((await stat(`${file}.1`)).mode & 0o777, 0o600);
 });
 
-test('a log that is no file of its own is left alone', async (t) => {
+test('the log is not rotated if the descriptor refers to a different file', async (t) => {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-log-'));
   t.teardown(() => rm(folder, { recursive: true, force: true }));
   const descriptor = openSync(join(folder, 'elsewhere'), 'a');
@@ -38,11 +38,11 @@ test('a log that is no file of its own is left alone', async (t) => {
   t.true((await stat(join(folder, 'elsewhere'))).size > LOG_BYTES_MAX + 1);
 });
 
-test('a host that does wrong again and again gets a few lines a minute, and the rest is counted', (t) => {
+test('warnings are rate-limited per host, and suppressed lines are counted', (t) => {
   let nowMs = 0;
   const log = new FakeLog();
   const callers = new CallerLog(log, { monotonicMs: () => nowMs } as Clock);
-  // Another port each time: it is the same host.
+  // Different ports count as the same host.
   for (let port = 1_000; port < 2_000; port += 1) callers.warn(`10.0.0.1:${port}`, { reason: 'nonsense' }, 'Closed');
   t.is(log.lines.length, 5);
   callers.warn('10.0.0.2:1000', {}, 'Closed');
@@ -52,7 +52,7 @@ test('a host that does wrong again and again gets a few lines a minute, and the 
   t.regex(log.lines.at(-1)!, /"leftOut":995/);
 });
 
-test('however many hosts there are, the lines and what is remembered stay few', (t) => {
+test('the number of warnings stays bounded with 100,000 hosts', (t) => {
   const log = new FakeLog();
   const callers = new CallerLog(log, { monotonicMs: () => 0 } as Clock);
   for (let host = 0; host < 100_000; host += 1) callers.warn(`host${host}:1`, {}, 'Closed');

@@ -2,7 +2,7 @@ import test from 'ava';
 import { SkewedClock } from '../../../src/adapters/system/skewed-clock.js';
 import { FakeClock } from '../../client/fake-clock.js';
 
-test('a clock is right until it is told to be wrong, and right again afterwards', async (t) => {
+test('a clock offset can be injected and cleared', async (t) => {
   const real = new FakeClock();
   const clock = new SkewedClock(real);
   t.is(clock.physicalMicros(), real.physicalMicros());
@@ -14,7 +14,7 @@ test('a clock is right until it is told to be wrong, and right again afterwards'
   t.is(clock.physicalMicros(), real.physicalMicros());
 });
 
-test('a clock that drifts gets further and further ahead, in whole microseconds', async (t) => {
+test('clock drift accumulates, and readings stay whole microseconds', async (t) => {
   const real = new FakeClock();
   const clock = new SkewedClock(real);
   clock.set({ offsetMs: 5, driftPpm: 100_000 });
@@ -24,7 +24,7 @@ test('a clock that drifts gets further and further ahead, in whole microseconds'
   t.true(Number.isInteger(clock.physicalMicros()));
 });
 
-test('only wall time is wrong: monotonic time and timers are the real ones', async (t) => {
+test('clock faults do not affect monotonic time or timers', async (t) => {
   const real = new FakeClock();
   const clock = new SkewedClock(real);
   clock.set({ offsetMs: 9_000, driftPpm: 500_000 });

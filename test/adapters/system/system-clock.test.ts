@@ -3,7 +3,7 @@ import { systemClock } from '../../../src/adapters/system/system-clock.js';
 import { systemRandom } from '../../../src/adapters/system/system-random.js';
 import { isIncarnation } from '../../../src/core/register/ballot.js';
 
-test('the physical clock stays within the millisecond that Date.now() tells', (t) => {
+test('the physical clock stays within the millisecond of Date.now()', (t) => {
   for (let i = 0; i < 10_000; i += 1) {
     const before = Date.now() * 1_000;
     const micros = systemClock.physicalMicros();

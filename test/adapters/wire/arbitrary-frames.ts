@@ -1,4 +1,4 @@
-/** Random frames of every kind, as the codecs are handed them. */
+/** Generators of random frames of every kind, as input for the encoders. */
 import fc from 'fast-check';
 import { followCodec } from '../../../src/adapters/wire/follow-codec.js';
 import { encodeState } from '../../../src/adapters/wire/state-codec.js';
@@ -110,7 +110,7 @@ const errors: fc.Arbitrary<ErrorDetails> = fc.record({
   ),
 });
 
-/** Most answers are of the ballot that created their version; none goes with no version. */
+/** Covers a version derived from the accepted ballot (the usual case), an unrelated version, and no version. */
 const standings: fc.Arbitrary<{ version: Version; accepted: Ballot }> = fc.oneof(
   ballots.map((accepted) => ({ accepted, version: versionOf(accepted, 0) })),
   fc.record({ accepted: ballotsOrNone, version: versions }),
@@ -174,7 +174,7 @@ const ids = fc.oneof(
   fc.array(fc.nat({ max: Number.MAX_SAFE_INTEGER }), { minLength: 40, maxLength: 40 }),
 );
 
-/** Numbered one after the other, as clients do, or at random. */
+/** Assigns IDs to items, either consecutively (like the SDK) or randomly. */
 function numbered<T, R>(items: fc.Arbitrary<T>, join: (id: number, item: T) => R): fc.Arbitrary<R[]> {
   return fc
     .tuple(fc.array(items, { maxLength: 40 }), ids, uint32)
@@ -252,7 +252,7 @@ const peerReplies: fc.Arbitrary<PeerReply> = fc.oneof(
 const to = fc.nat({ max: Number.MAX_SAFE_INTEGER });
 const indexes = fc.uniqueArray(fc.integer({ min: 0, max: 4_095 }), { maxLength: 20 });
 
-/** As many replies as indexes. */
+/** Generates indexes and an equal number of replies. */
 function indexed<T>(items: fc.Arbitrary<T>): fc.Arbitrary<{ indexes: number[]; replies: T[] }> {
   return fc.tuple(indexes, fc.array(items, { minLength: 20, maxLength: 20 })).map(([list, of]) => ({
     indexes: list,
@@ -283,7 +283,7 @@ export const replyFrames: fc.Arbitrary<ReplyFrame> = fc.oneof(
   }),
 );
 
-/** A frame with its states as bytes: what two frames are compared by. */
+/** Converts a frame to plain data for comparison, with states and byte arrays as hex. */
 export function comparable(frame: object): unknown {
   return JSON.parse(
     JSON.stringify(frame, (name, field: unknown) => {

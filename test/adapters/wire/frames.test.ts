@@ -101,13 +101,13 @@ test('a frame is MessagePack, readable by any other reader', (t) => {
   t.true(JSON.stringify(items).includes(JSON.stringify([...Buffer.from('greeting')])));
 });
 
-test('a frame grows past the buffer it was begun in', (t) => {
+test('a frame can grow beyond its initial buffer', (t) => {
   const echoes = Array.from({ length: 300 }, (_, id) => ({ id, key: `k${id}`, value: new Uint8Array(5_000).fill(id) }));
   same(t, decodeClientFrame(encodeEcho(echoes)), { kind: 'echo', echoes });
   t.deepEqual(decodeNodeFrame(encodeEcho([])), { kind: 'echo', ids: [] });
 });
 
-test('frames of every size follow one another', (t) => {
+test('consecutive frames of very different sizes round-trip', (t) => {
   for (const size of [1, 250_000, 10, 262_000, 700_000, 500_000, 700_000, 3_000_000, 5]) {
     const echoes = [{ id: size, key: 'k', value: new Uint8Array(size).fill(size) }];
     same(t, decodeClientFrame(encodeEcho(echoes)), { kind: 'echo', echoes });
@@ -121,14 +121,14 @@ test('frames that wait to be sent are not written over by later ones', (t) => {
   });
 });
 
-test('a value that is kept does not keep its frame', (t) => {
+test('a decoded value does not retain its whole frame in memory', (t) => {
   const echoes = Array.from({ length: 200 }, (_, id) => ({ id, key: 'k', value: new Uint8Array(4_000) }));
   const frame = decodeClientFrame(encodeEcho(echoes));
   if (frame.kind !== 'echo') return t.fail();
   for (const { value } of frame.echoes) t.true(value.buffer.byteLength <= 8 * 1024);
 });
 
-test('a key that is not UTF-8 is named as such, and its neighbours are not harmed', (t) => {
+test('a key with invalid UTF-8 is reported without affecting adjacent keys', (t) => {
   const payload = payloadOf(encodeRequests([getOf('aaaa'), getOf('bbbb'), getOf('c�c')]));
   payload[payload.indexOf('bbbb') + 1] = 0xff;
   const frame = decodeClientFrame(enveloped(payload));
@@ -139,7 +139,7 @@ test('a key that is not UTF-8 is named as such, and its neighbours are not harme
   t.is(problems[2], undefined);
 });
 
-test('halves of a surrogate pair at a seam do not join up', (t) => {
+test('lone surrogates in adjacent keys do not combine', (t) => {
   const keys = ['a\ud83d', '\ude00b', 'plain'];
   const frame = decodeClientFrame(encodeRequests(keys.map(getOf)));
   if (frame.kind !== 'requests') return t.fail();
@@ -149,7 +149,7 @@ test('halves of a surrogate pair at a seam do not join up', (t) => {
   );
 });
 
-test('answers that are too much for one frame go in several, each naming its messages', (t) => {
+test('replies that exceed one frame are split and keep their request indexes', (t) => {
   const value = new Uint8Array(700_000);
   const accepted = { time: 1, ...process, sub: 0 };
   const version = { time: 1, incarnation: process.incarnation, sub: 0, index: 0 };
@@ -178,7 +178,7 @@ test('answers that are too much for one frame go in several, each naming its mes
   }
 });
 
-test('a full frame of the smallest answer is small', (t) => {
+test('uniform replies and batches of short reads encode compactly', (t) => {
   const uniform = encodeReplyFrame({ kind: 'uniform', to: 1, bulk: false, indexes: null, reply: 'accepted' }, 7);
   t.true(uniform.length < 20);
   const requests = Array.from({ length: FRAME_OPERATIONS_MAX }, (_, id) => ({ ...getOf('k'), id }));

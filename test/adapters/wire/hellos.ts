@@ -1,4 +1,4 @@
-/** What each side may say of itself. */
+/** Sample handshake messages for clients, nodes and peer links. */
 const process = { node: 'n1', incarnation: '0123456789abcdef' };
 
 export const clientHello = { client: process, pipe: 3, bulk: true };

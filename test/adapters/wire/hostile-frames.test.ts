@@ -26,7 +26,7 @@ const DECODERS: readonly Decode[] = [decodeClientFrame, decodeNodeFrame, decodeL
 const id = { time: 1_700_000_000_000_000, node: 'n1', incarnation: '0123456789abcdef', sub: 0 };
 const FRAME_HEAD = { id: 1, bulk: false, epochs: { policy: 1, config: 1 } };
 
-/** Runs a decoder on anything; the reason where it refused, undefined where it did not. */
+/** Returns the decoder's CodecError as text, or undefined if decoding succeeds. */
 function refusalBy(t: ExecutionContext, decode: Decode, frame: Buffer): string | undefined {
   try {
     decode(frame);
@@ -48,14 +48,14 @@ const SAMPLES: readonly (readonly [string, Decode, Buffer])[] = [
       5,
     ),
   ],
-  ['answers to reads and writes', decodeNodeFrame, encodeReplies(sampleReplies(), 5)],
+  ['read and write replies', decodeNodeFrame, encodeReplies(sampleReplies(), 5)],
   [
     'accept',
     decodeLinkRequest,
     encodeRequestFrame({ kind: 'accept', ...FRAME_HEAD, messages: [accept('k1'), accept('k2')] }, 7),
   ],
   [
-    'writes of an owner',
+    'replicated writes',
     decodeLinkRequest,
     encodeRequestFrame({ kind: 'follow', ...FRAME_HEAD, ...sampleFollows() }, 7),
   ],
@@ -79,7 +79,7 @@ const SAMPLES: readonly (readonly [string, Decode, Buffer])[] = [
 ];
 
 for (const [name, decode, frame] of SAMPLES) {
-  test(`${name} cut short at any byte are refused with a reason`, (t) => {
+  test(`${name}: a frame truncated at any byte is rejected`, (t) => {
     t.is(refusalBy(t, decode, frame), undefined);
     const payload = payloadOf(frame);
     for (let length = 0; length < frame.length; length += 1) t.truthy(refusalBy(t, decode, frame.subarray(0, length)));
@@ -88,7 +88,7 @@ for (const [name, decode, frame] of SAMPLES) {
     }
   });
 
-  test(`${name} with any one byte changed are decoded or refused, nothing else`, (t) => {
+  test(`${name}: a frame with one corrupt byte either decodes or throws a CodecError`, (t) => {
     const payload = payloadOf(frame);
     for (let at = 0; at < payload.length; at += 1) {
       for (const bits of [0x01, 0x80, 0xff]) {
@@ -121,7 +121,7 @@ test('damaged frames of every kind are decoded or refused, by every decoder', (t
   t.pass();
 });
 
-test('bytes that are no frame at all are refused', (t) => {
+test('random bytes cause no error other than a CodecError', (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       for (const decode of DECODERS) {
@@ -133,7 +133,7 @@ test('bytes that are no frame at all are refused', (t) => {
   for (const decode of DECODERS) t.truthy(refusalBy(t, decode, Buffer.alloc(0)));
 });
 
-/** First bytes of a payload that promise what does not follow; 0x02 is a batch for a pipe, 0x04 an accept for a link. */
+/** Payloads with false lengths or unsupported tokens. A leading 0x02 marks a batch of client requests. */
 const LIES: readonly (readonly [string, RegExp, readonly number[]])[] = [
   ['more operations than a frame may hold', /0 to 4096/, [0x02, 0xcb, 0x41, 0xf0, 0, 0, 0, 0, 0, 0]],
   ['a count that is not a number', /not finite/, [0x02, 0xcb, 0x7f, 0xf8, 0, 0, 0, 0, 0, 0]],
@@ -146,26 +146,29 @@ const LIES: readonly (readonly [string, RegExp, readonly number[]])[] = [
 ];
 
 for (const [name, reason, bytes] of LIES) {
-  test(`a frame with ${name} is refused at once`, (t) => {
+  test(`a frame with ${name} is rejected`, (t) => {
     t.regex(refusalBy(t, decodeClientFrame, enveloped(Uint8Array.from(bytes))) ?? 'decoded', reason);
   });
 }
 
-test('deep nesting is refused without being followed', (t) => {
+test('deeply nested arrays are rejected without recursion', (t) => {
   for (const decode of DECODERS) t.truthy(refusalBy(t, decode, enveloped(new Uint8Array(100_000).fill(0x91))));
 });
 
-test('an envelope that lies about its payload is refused', (t) => {
+test('an envelope with a wrong length or tag is rejected', (t) => {
   const frame = encodeRequests(sampleRequests());
-  t.regex(refusalBy(t, decodeClientFrame, Buffer.concat([frame, Buffer.of(0)])) ?? '', /length of the payload/);
+  t.regex(
+    refusalBy(t, decodeClientFrame, Buffer.concat([frame, Buffer.of(0)])) ?? '',
+    /length does not match the payload/,
+  );
   t.regex(
     refusalBy(t, decodeClientFrame, Buffer.from([0x0a, ...new Array<number>(9).fill(0xff)])) ?? '',
-    /does not end/,
+    /varint is too long/,
   );
   t.regex(refusalBy(t, decodeClientFrame, Buffer.from([0x12, 0x00])) ?? '', /not a Frame/);
 });
 
-test('malformed ballots are refused: no time, no node, a time beyond the cap, an incarnation that is none', (t) => {
+test('ballots with an invalid time, node or incarnation are rejected', (t) => {
   for (const wrong of [
     { time: 0 },
     { node: '' },
@@ -243,10 +246,10 @@ function sampleReplies(): PipeReply[] {
   ];
 }
 
-test('an answer that says what it leaves out in two ways is refused', (t) => {
+test('a reply that sets an encoding for an omitted value is rejected', (t) => {
   const [unchanged] = sampleReplies();
   const payload = Uint8Array.from(payloadOf(encodeReplies([unchanged!], 5)));
-  // 0x74: a value, which the key has, not sent again, behind the session and with a version of its own.
+  // 0x74 is a value reply with the flags PRESENT, UNCHANGED, BEHIND and VERSION_APART.
   const at = payload.indexOf(0x74);
   t.true(at > 0);
   t.is(refusalBy(t, decodeNodeFrame, enveloped(payload)), undefined);
@@ -254,7 +257,7 @@ test('an answer that says what it leaves out in two ways is refused', (t) => {
   t.regex(refusalBy(t, decodeNodeFrame, enveloped(payload)) ?? '', /the encoding of a value that is not sent/);
 });
 
-test('only a read may name a version that it knows', (t) => {
+test('only a get request may carry a known version', (t) => {
   const known = { time: 5, incarnation: id.incarnation, sub: 1, index: 2 };
   const read = { kind: 'get', key: 'k', level: null, allowStale: false, timeoutMs: 9 } as const;
   const both = [{ ...read, known }, read].map((request, index) => ({ id: index, request }));

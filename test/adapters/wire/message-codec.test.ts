@@ -4,7 +4,7 @@ import { repairReplies, repairRequests } from '../../../src/adapters/wire/messag
 import { replies, requests } from './repair-messages.js';
 
 for (const [index, request] of requests.entries()) {
-  test(`request ${index}, to ${request.kind}, arrives as it was sent`, (t) => {
+  test(`repair request ${index} (${request.kind}) round-trips`, (t) => {
     const arrived = repairRequests.unpack(repairRequests.pack(request));
     t.like(arrived, 'state' in request ? { ...request, state: { value: request.state.value } } : request);
     t.deepEqual(Object.keys(arrived).sort(), Object.keys(request).sort());
@@ -12,12 +12,12 @@ for (const [index, request] of requests.entries()) {
 }
 
 for (const [index, reply] of replies.entries()) {
-  test(`reply ${index}, ${reply.kind}, arrives as it was sent`, (t) => {
+  test(`repair reply ${index} (${reply.kind}) round-trips`, (t) => {
     t.deepEqual(repairReplies.unpack(repairReplies.pack(reply)), reply);
   });
 }
 
-test('whatever else a peer sends is a CodecError: cut short or made up', (t) => {
+test('a truncated or malformed repair request throws a CodecError', (t) => {
   for (const bytes of requests.map(repairRequests.pack)) {
     for (let length = 0; length < bytes.length; length += 1)
       t.throws(() => repairRequests.unpack(bytes.subarray(0, length)), { instanceOf: CodecError }, `${length} bytes`);

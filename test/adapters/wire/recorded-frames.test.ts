@@ -1,4 +1,4 @@
-/** What a release before this one said and understood: test/fixtures/README.md. */
+/** Checks compatibility with frames recorded from an earlier release (test/fixtures/README.md). */
 import { readFileSync } from 'node:fs';
 import test from 'ava';
 import { fixture } from '../../fixtures/fixture.js';
@@ -18,7 +18,7 @@ const recorded = readFileSync(fixture('version-8/frames.jsonl'), 'utf8')
   .split('\n')
   .map((line) => JSON.parse(line) as Recorded);
 
-test('frames of wire version 8 are read as they were meant, and written the same byte for byte', (t) => {
+test('recorded wire version 8 frames decode correctly and re-encode to identical bytes', (t) => {
   const kinds = new Set<string>();
   for (const [index, { from, frame, says }] of recorded.entries()) {
     const bytes = Buffer.from(frame, 'base64');
@@ -28,5 +28,5 @@ test('frames of wire version 8 are read as they were meant, and written the same
     const { kind, frame: asked } = says as { readonly kind: string; readonly frame?: { readonly kind: string } };
     kinds.add(`${from}: ${asked?.kind ?? kind}`);
   }
-  t.is(kinds.size, KINDS, 'every kind of frame there was');
+  t.is(kinds.size, KINDS, 'the fixture covers every frame kind');
 });

@@ -1,4 +1,4 @@
-/** A message of every kind that nodes send each other in the background. */
+/** Sample repair requests and replies. */
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { versionOf } from '../../../src/core/register/version.js';
 import type { RepairReply, RepairRequest } from '../../../src/core/repair/repair-message.js';

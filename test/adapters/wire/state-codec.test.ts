@@ -16,7 +16,7 @@ test('a state is decoded as it was encoded', (t) => {
   );
 });
 
-test('a state says the same of its value and window before and after it is packed', (t) => {
+test('packing a state does not change its value or deduplication window', (t) => {
   const about = (state: State): unknown => {
     const { value, window, hasValue, valueLength } = state;
     return { value: value && Buffer.from(value), window: window.entries(), hasValue, valueLength };
@@ -33,7 +33,7 @@ test('a state says the same of its value and window before and after it is packe
   );
 });
 
-test('equal states have equal bytes, whoever encodes them', (t) => {
+test('equal states encode to identical bytes', (t) => {
   fc.assert(
     fc.property(states, (state) => {
       const copy = new State(state);
@@ -43,7 +43,7 @@ test('equal states have equal bytes, whoever encodes them', (t) => {
   );
 });
 
-test('a state is encoded once, and a decoded one not at all', (t) => {
+test("a state's encoding is cached, and a decoded state needs no re-encoding", (t) => {
   const state = stateOf();
   const bytes = encodeState(state);
   t.is(encodeState(state), bytes);
@@ -54,7 +54,7 @@ test('a state is encoded once, and a decoded one not at all', (t) => {
   t.deepEqual(encodeState(decoded), bytes);
 });
 
-test('a decoded state keeps nothing of the buffer it came from', (t) => {
+test('a decoded state does not reference its input buffer', (t) => {
   for (const value of [new Uint8Array([1, 2, 3]), new Uint8Array(1_000_000)]) {
     const frame = Buffer.concat([Buffer.alloc(100), encodeState(stateOf({ value }))]);
     const decoded = decodeState(frame.subarray(100));
@@ -82,7 +82,7 @@ test('every truncation of a state is refused', (t) => {
   t.throws(() => decodeState(Buffer.concat([bytes, Buffer.alloc(1)])), { instanceOf: CodecError });
 });
 
-test('mutated bytes are refused or are a state with sound times', (t) => {
+test('corrupted bytes are rejected or decode to a state with valid times', (t) => {
   fc.assert(
     fc.property(states, mutations, (state, mutation) => {
       const bytes = mutationOf(encodeState(state), mutation);
@@ -126,7 +126,7 @@ test('a state that could not be read back is not encoded', (t) => {
   for (const state of impossible) t.throws(() => encodeState(state), { instanceOf: CodecError });
 });
 
-test('more names and incarnations than are interned are still told apart', (t) => {
+test('names and incarnations decode correctly when the intern tables overflow', (t) => {
   const owners = Array.from({ length: 5_000 }, (_, i) => ({
     node: `node-${i}`,
     incarnation: (0x1234_5678_0000 + i * 977).toString(16).padStart(16, '0'),

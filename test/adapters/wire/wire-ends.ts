@@ -1,4 +1,4 @@
-/** Who sends frames, and how the other side reads them: for frames that are kept in test/fixtures. */
+/** Selects the codec for each kind of sender of the frames in test/fixtures. */
 import { decodeLinkRequest, encodeLinkHello, encodeRequestFrame } from '../../../src/adapters/wire/link-frames.js';
 import { decodeLinkReply, encodeReplyFrame } from '../../../src/adapters/wire/link-replies.js';
 import {
@@ -13,7 +13,7 @@ import {
 
 export type Sender = 'client' | 'node' | 'asking node' | 'answering node';
 
-/** What a frame says, and the frame that says it where this version is spoken. */
+/** Returns the decoded frame and its re-encoding in the given wire version. */
 export function readAndWritten(from: Sender, frame: Buffer, wireVersion: number): readonly [object, Buffer] {
   switch (from) {
     case 'client': {

@@ -43,7 +43,10 @@ withCassandra('Cassandra: a copy of a cluster that works goes on after a crash, 
 
 withCassandra('Cassandra: a keyspace without tables is refused with the command that makes them', async (t) => {
   const url = (await keyspace('made')).replace(/made$/, 'missing');
-  await t.throwsAsync(connect(url), { code: 'INVALID_ARGUMENT', message: /make them with "fulcrum cassandra init"/ });
+  await t.throwsAsync(connect(url), {
+    code: 'INVALID_ARGUMENT',
+    message: /Create them by running "fulcrum cassandra init"/,
+  });
 });
 
 withCassandra('Cassandra: the command needs no more than the address in FULCRUM_URL', async (t) => {
@@ -56,7 +59,7 @@ withCassandra('Cassandra: the command needs no more than the address in FULCRUM_
   t.regex(await said('put', 'cli/greeting', 'hello', '--level', 'QUORUM'), /QUORUM, quorum · 2 acks · /);
   t.is(await said('get', 'cli/greeting', '--level', 'QUORUM'), 'hello');
   t.regex(await said('scan', '--prefix', 'cli/', '--level', 'QUORUM'), /"cli\/greeting".*"hello"/);
-  t.regex(await said('watch'), /^2 .*need nodes of Fulcrum/s);
+  t.regex(await said('watch'), /^2 .*need Fulcrum nodes/s);
 });
 
 withCassandra('Cassandra: a sweep takes keys out of the order that have no value, and leaves the others', async (t) => {

@@ -81,7 +81,7 @@ test('the certificate of a client opens no link', async (t) => {
     t.teardown(() => raw.close());
     const { code, details } = await attack(raw, forgery(cluster, id));
     t.is(code, status.PERMISSION_DENIED);
-    t.regex(details, /^Link refused: the certificate of the caller is one for clients/);
+    t.regex(details, /^Link refused: the caller's certificate is for clients/);
   }
   t.true(await isUntouched(client));
 });

@@ -1,4 +1,4 @@
-/** What operators ask of one node, over gRPC (proto/admin.proto). */
+/** A gRPC client for one node's Admin service (proto/admin.proto). */
 import { Client, connectivityState, type ClientReadableStream, type ServiceError } from '@grpc/grpc-js';
 import { FulcrumError } from '../../../core/errors.js';
 import type { MemberChange } from '../../../core/members/layout.js';
@@ -22,17 +22,17 @@ import { CLIENT_OPTIONS } from '../grpc-options.js';
 import { ADMIN_SERVICE } from '../grpc-services.js';
 import { diallingWith } from '../tls.js';
 
-/** Methods that may have been carried out where their answer is lost. */
+/** Methods whose outcome is unknown if the response is lost. */
 const NOT_FOR_CERTAIN: readonly Method[] = ['Conflicts', 'ChangeMembers', 'ChangeUser'];
 
-/** Every call rejects with a FulcrumError. */
+/** Failed calls reject with a FulcrumError. */
 export class AdminClient implements AdminCalls {
   #client: Client;
   readonly #dial: () => Client;
   readonly #address: string;
   readonly #codec: ValueCodec;
 
-  /** Connects at the first call. `codec`: for the values of conflicts; `credentials`: without it, the connection is plain. */
+  /** Connects on the first call. `codec` decodes conflict values. Without `credentials` the connection is plaintext. */
   constructor(address: string, codec: ValueCodec, credentials?: Credentials) {
     const { credentials: channel, options } = diallingWith(credentials)(address);
     this.#address = address;
@@ -99,7 +99,7 @@ export class AdminClient implements AdminCalls {
     this.#client.close();
   }
 
-  /** A channel that failed refuses calls until its next attempt, up to two minutes later: its node may be back long before. */
+  /** Replaces a failed channel, which would otherwise reject calls during a backoff of up to two minutes. */
   #connection(): Client {
     if (this.#client.getChannel().getConnectivityState(false) === connectivityState.TRANSIENT_FAILURE) {
       this.#client.close();
@@ -121,13 +121,13 @@ export class AdminClient implements AdminCalls {
     });
   }
 
-  /** `definite`: where no node has said what became of the call. */
+  /** Converts a gRPC error. `definite` applies only if the node did not report the outcome itself. */
   #errorOf(error: ServiceError, definite: boolean): FulcrumError {
     return answeredError(error) ?? fromGrpc(error, this.#address, definite);
   }
 
   #unanswered(): FulcrumError {
-    const message = `${this.#address} said nothing of the change. It may go on; ask for the policy.`;
+    const message = `${this.#address} reported no progress on the policy change, which may still be running. Check the current policy.`;
     return new FulcrumError({ code: 'UNAVAILABLE', message, definite: false, retryable: true });
   }
 

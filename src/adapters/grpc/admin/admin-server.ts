@@ -1,4 +1,4 @@
-/** The Admin service of proto/admin.proto: what a node tells operators, and does for them. */
+/** Implements the Admin service of proto/admin.proto. */
 import type { sendUnaryData, ServerUnaryCall, ServerWritableStream, UntypedHandleCall } from '@grpc/grpc-js';
 import type { MemberStats, NodeStats } from '../../../core/live/node-stats.js';
 import type { Standing } from '../../../core/members/standing.js';
@@ -31,7 +31,7 @@ interface ConflictsRequest {
 
 export interface AdminParts {
   readonly admin: AdminService;
-  /** What it tells each second. */
+  /** The source of the node's per-second statistics. */
   readonly live: LiveSource;
   readonly hello: () => Hello;
   readonly editions: () => Editions;
@@ -95,7 +95,7 @@ function recordsHandler(admin: AdminService, hello: () => Hello) {
   };
 }
 
-/** The messages of proto/live.proto have the names of core/live/live-sample.ts, so a sample goes out as it is. */
+/** Streams samples without conversion, because proto/live.proto uses the field names of core/live/live-sample.ts. */
 function watchHandler(live: LiveSource) {
   return (call: ServerWritableStream<object, object>): void => {
     const end = live.watch({
@@ -108,7 +108,7 @@ function watchHandler(live: LiveSource) {
   };
 }
 
-/** What else is in `stats` has no field in the message, and stays here. */
+/** Builds the Status response from the subset of `stats` that the proto defines. */
 function statusMessage({ cluster, process, replicas, nodes }: Hello, stats: NodeStats): object {
   const { ready, stand, peers, repair, standing, members } = stats;
   return {

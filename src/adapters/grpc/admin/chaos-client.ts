@@ -1,4 +1,4 @@
-/** Asks a node for faults inside it (proto/chaos.proto). */
+/** A gRPC client that injects clock and disk faults into a node (proto/chaos.proto). */
 import { Client, type ServiceError } from '@grpc/grpc-js';
 import { FulcrumError } from '../../../core/errors.js';
 import type { ChaosState, ClockFault, DiskFault } from '../../../ports/chaos.js';
@@ -9,7 +9,7 @@ import { diallingWith } from '../tls.js';
 
 const CALL_TIMEOUT_MS = 5_000;
 
-/** One call on a connection of its own; rejects with a FulcrumError. Without `credentials` the connection is plain. */
+/** Makes one call on a new connection, in plaintext without `credentials`. Failures reject with a FulcrumError. */
 function call(
   address: string,
   method: string,
@@ -34,7 +34,7 @@ function call(
   }).finally(() => client.close());
 }
 
-/** Setting a fault again is the same fault, so that an unanswered call may simply be repeated. */
+/** Converts a gRPC error. Setting a fault is idempotent, so a call without a response is retryable. */
 function refusedBy(address: string, error: ServiceError): FulcrumError {
   const { code } = fromGrpc(error, address, false);
   const retryable = code !== 'INVALID_ARGUMENT';

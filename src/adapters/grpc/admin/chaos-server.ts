@@ -3,19 +3,19 @@ import type { sendUnaryData, ServerUnaryCall, UntypedHandleCall } from '@grpc/gr
 import type { ChaosState, ClockFault, DiskFault, NodeChaos } from '../../../ports/chaos.js';
 import { refusal } from '../grpc-errors.js';
 
-/** With a larger offset a clock would leave the range of ballots. */
+/** A larger clock offset would produce ballot times outside the valid range. */
 const OFFSET_MS_MAX = 365 * 24 * 3_600_000;
 const DRIFT_PPM_MAX = 1_000_000;
 const WRITE_DELAY_MS_MAX = 60_000;
 
 const NOT_FOR_CHAOS =
-  'this node was not started for chaos, so that its clock and its disk cannot be touched. Nothing was changed; ' +
+  'clock and disk fault injection is not enabled on this node. Nothing was changed; ' +
   'start the cluster with "fulcrum up --chaos", or in a test with the library fulcrum-kv/chaos';
 
-/** The fields of any request, of which each method reads its own; defaults are filled in. */
+/** The combined fields of all requests. Each method reads only its own, with proto defaults filled in. */
 type Faults = ClockFault & DiskFault;
 
-/** A handler for each method, by name. `chaos` undefined: all of them refuse. */
+/** Returns the handlers by method name. If `chaos` is undefined, they reject every call. */
 export function chaosHandlers(chaos: NodeChaos | undefined): Record<string, UntypedHandleCall> {
   const handler = (change: (node: NodeChaos, request: Faults) => string | undefined): UntypedHandleCall => {
     const handle = ({ request }: ServerUnaryCall<Faults, ChaosState>, answer: sendUnaryData<ChaosState>): void => {
@@ -29,8 +29,8 @@ export function chaosHandlers(chaos: NodeChaos | undefined): Record<string, Unty
   return {
     State: handler(() => undefined),
     SetClock: handler((node, { offsetMs, driftPpm }) => {
-      if (!isWithin(offsetMs, OFFSET_MS_MAX)) return `offset_ms is at most ${OFFSET_MS_MAX}, either way`;
-      if (!isWithin(driftPpm, DRIFT_PPM_MAX)) return `drift_ppm is at most ${DRIFT_PPM_MAX}, either way`;
+      if (!isWithin(offsetMs, OFFSET_MS_MAX)) return `offset_ms is at most ${OFFSET_MS_MAX}, positive or negative`;
+      if (!isWithin(driftPpm, DRIFT_PPM_MAX)) return `drift_ppm is at most ${DRIFT_PPM_MAX}, positive or negative`;
       node.setClock({ offsetMs, driftPpm });
       return undefined;
     }),

@@ -1,4 +1,4 @@
-/** Watches all nodes of a cluster at once, and again after they were away. */
+/** Subscribes to live statistics from every node and reconnects after failures. */
 import { clusterLive, type ClusterLive } from '../../../core/live/cluster-live.js';
 import { LIVE_PERIOD_MS, RECONNECT_BACKOFF_MAX_MS } from '../../../core/defaults.js';
 import type { LiveSample } from '../../../core/live/live-sample.js';
@@ -8,14 +8,14 @@ import { diallingWith, type Dialling } from '../tls.js';
 import { watchNode, type NodeWatcher } from './node-watch.js';
 
 export interface ClusterWatchOptions {
-  /** gRPC addresses, host:port, and the names of the nodes where they are known. */
+  /** The nodes' gRPC addresses (host:port), with their names if known. */
   readonly nodes: readonly { readonly address: string; readonly id?: string | undefined }[];
   readonly clock: Clock;
-  /** What is shown to the nodes; without it, connections are plain. */
+  /** Client credentials. Without them, connections are plaintext. */
   readonly credentials?: Credentials | undefined;
 }
 
-/** What a node told longer ago than this says nothing about now. */
+/** Samples older than this are stale and ignored. */
 const SILENT_AFTER_MS = 2.5 * LIVE_PERIOD_MS;
 
 class Subscription {
@@ -36,7 +36,7 @@ class Subscription {
     this.#watch();
   }
 
-  /** What it told lately. */
+  /** The node's latest sample, or undefined if there is no recent one. */
   get sample(): LiveSample | undefined {
     if (this.#heard === undefined || this.#clock.monotonicMs() - this.#heard.atMs > SILENT_AFTER_MS) return undefined;
     return this.#heard.sample;
@@ -69,18 +69,18 @@ class Subscription {
 export class ClusterWatch {
   readonly #subscriptions: readonly Subscription[];
 
-  /** Begins at once; what has not told anything yet is silent. */
+  /** Subscribes immediately. A node counts as silent until its first sample arrives. */
   constructor({ nodes, clock, credentials }: ClusterWatchOptions) {
     const dialling = diallingWith(credentials);
     this.#subscriptions = nodes.map(({ address, id }) => new Subscription(address, id, clock, dialling));
   }
 
-  /** Whether every node has told something lately. */
+  /** Whether every node has sent a recent sample. */
   get isWhole(): boolean {
     return this.#subscriptions.every(({ sample }) => sample !== undefined);
   }
 
-  /** The cluster as its nodes told it last. */
+  /** Returns a cluster snapshot built from each node's latest sample. */
   now(): ClusterLive {
     return clusterLive(this.#subscriptions.map(({ address, knownAs, sample }) => ({ address, node: knownAs, sample })));
   }

@@ -1,4 +1,4 @@
-/** The part of the Admin service that changes the members (proto/admin.proto). */
+/** Implements membership changes in the Admin service (proto/admin.proto). */
 import type { sendUnaryData, ServerUnaryCall } from '@grpc/grpc-js';
 import { parseAddress } from '../../../core/cluster-file/address.js';
 import { NAME_PATTERN } from '../../../core/cluster-file/schema.js';
@@ -8,7 +8,7 @@ import type { AdminService, RefusedChange } from '../../../ports/admin.js';
 import { failure, refusal } from '../grpc-errors.js';
 
 interface ChangeRequest {
-  /** A number where it is not known. */
+  /** Unknown enum values arrive as numbers. */
   readonly action: 'ADD' | 'REMOVE' | 'REPLICAS' | 'ACCEPT_LOSS' | 'ACTION_UNSPECIFIED' | number;
   readonly node: string;
   readonly at: MemberAddress | null;
@@ -32,28 +32,28 @@ export function changeMembersHandler(admin: AdminService) {
 function errorOf({ code, reason }: RefusedChange): ErrorDetails {
   const [definite, retryable] = [code !== 'OUTCOME_UNKNOWN', code !== 'INVALID_ARGUMENT'];
   const message = definite
-    ? `The members stay as they are: ${reason}.${retryable ? ' Ask again.' : ''}`
-    : `The change may or may not have been taken on: ${reason}. Ask for the same again.`;
+    ? `The membership is unchanged: ${reason}.${retryable ? ' Retry the request.' : ''}`
+    : `The membership change may or may not have been accepted: ${reason}. Retry the same request.`;
   return { code, message, definite, retryable };
 }
 
-/** A text says what is wrong with it. */
+/** Returns the parsed change, or an error message if the request is invalid. */
 function changeOf({ action, node, at, replicas, lost }: ChangeRequest): MemberChange | string {
   switch (action) {
     case 'ADD': {
-      if (!NODE_NAME.test(node)) return `${JSON.stringify(node)} is no name of a node`;
+      if (!NODE_NAME.test(node)) return `${JSON.stringify(node)} is not a valid node name`;
       const wrong =
         at === null ? 'none' : [at.address, at.clients, at.http].find((one) => parseAddress(one) === undefined);
       return wrong === undefined
         ? { kind: 'add', node, at: at! }
-        : `where ${node} is reached is host:port, not ${wrong}`;
+        : `the addresses of ${node} must be host:port, not ${wrong}`;
     }
     case 'REMOVE':
       return { kind: 'remove', node };
     case 'REPLICAS':
-      return replicas > 0 ? { kind: 'replicas', replicas } : 'each key needs one replica at least';
+      return replicas > 0 ? { kind: 'replicas', replicas } : 'the replication factor must be at least 1';
     case 'ACCEPT_LOSS':
-      return lost.length > 0 ? { kind: 'accept-loss', lost } : 'no node is named whose loss is accepted';
+      return lost.length > 0 ? { kind: 'accept-loss', lost } : 'ACCEPT_LOSS requires at least one node name';
     default:
       return 'action is ADD, REMOVE, REPLICAS or ACCEPT_LOSS';
   }

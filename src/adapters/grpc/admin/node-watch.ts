@@ -1,4 +1,4 @@
-/** Watches one node from outside, over Admin.Watch. */
+/** Subscribes to one node's live statistics through Admin.Watch. */
 import { Client } from '@grpc/grpc-js';
 import type { FulcrumError } from '../../../core/errors.js';
 import type { LiveSample } from '../../../core/live/live-sample.js';
@@ -8,11 +8,11 @@ import { PLAIN, type Dialling } from '../tls.js';
 
 export interface NodeWatcher {
   onSample(sample: LiveSample): void;
-  /** The stream is over; undefined: the node ended it in good order. */
+  /** Called when the stream ends. `reason` is undefined if the node closed it normally. */
   onEnd(reason: FulcrumError | undefined): void;
 }
 
-/** Returns what ends it; after that nothing is told any more. Nothing keeps the process alive but the stream itself. */
+/** Returns a function that cancels the subscription and its callbacks. The open stream keeps the process alive. */
 export function watchNode(address: string, watcher: NodeWatcher, dialling: Dialling = PLAIN): () => void {
   const { path, requestSerialize, responseDeserialize } = ADMIN_SERVICE['Watch']!;
   const { credentials: channel, options } = dialling(address);

@@ -1,4 +1,4 @@
-/** The part of the Admin service that is about users (proto/admin.proto). */
+/** Implements user management in the Admin service (proto/admin.proto). */
 import type { sendUnaryData, ServerUnaryCall, UntypedHandleCall } from '@grpc/grpc-js';
 import type { Grants } from '../../../core/rights.js';
 import type { UserChange, UserService } from '../../../ports/access.js';
@@ -6,12 +6,12 @@ import { failure, refusal } from '../grpc-errors.js';
 
 interface ChangeRequest extends Grants {
   readonly name: string;
-  /** A number where it is not known. */
+  /** Unknown enum values arrive as numbers. */
   readonly action: 'ADD' | 'REMOVE' | 'ROTATE' | 'OPEN' | 'ACTION_UNSPECIFIED' | number;
 }
 
 export function userHandlers(service: UserService | undefined): Record<string, UntypedHandleCall> {
-  const none = refusal('UNAVAILABLE', 'This node keeps no users.');
+  const none = refusal('UNAVAILABLE', 'User management is not available on this node.');
   const list = (_call: ServerUnaryCall<object, object>, answer: sendUnaryData<object>): void => {
     if (service === undefined) return answer(none);
     service.confirm(() => {

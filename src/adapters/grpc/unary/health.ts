@@ -1,6 +1,6 @@
 /**
- * gRPC health checking. Loading its library and its protos takes a tenth of a node's start, and most nodes are never asked:
- * it is made when somebody asks first.
+ * The gRPC health service. It loads on the first request, because it would take a tenth of startup time and is rarely
+ * used.
  */
 import { status, type MethodDefinition, type Server, type UntypedHandleCall } from '@grpc/grpc-js';
 import type { HealthImplementation } from 'grpc-health-check';
@@ -9,7 +9,7 @@ import { asIs } from '../frame-stream.js';
 const SERVICE = 'grpc.health.v1.Health';
 const METHODS = ['Check', 'Watch', 'List'] as const;
 
-/** What the library would have added to a server: its methods have small first letters. */
+/** The service definition and handlers captured from the health library. Handler names are lowercase. */
 interface Made {
   readonly health: HealthImplementation;
   readonly service: Readonly<Record<string, MethodDefinition<unknown, unknown>>>;
@@ -28,7 +28,7 @@ export class Health {
   #making: Promise<Made> | undefined;
   #made: Made | undefined;
 
-  /** @param services - whose health is asked for by these names; '' is the server as a whole */
+  /** @param services - the service names to report on; '' means the whole server */
   constructor(private readonly services: readonly string[]) {}
 
   setServing(isServing: boolean): void {
@@ -42,7 +42,7 @@ export class Health {
     server.addService(Object.fromEntries(definitions), Object.fromEntries(handlers));
   }
 
-  /** Requests are read once the library is there. */
+  /** Passes requests through as bytes. The handler decodes them after the library has loaded. */
   #definition(name: string): MethodDefinition<unknown, unknown> {
     return {
       path: `/${SERVICE}/${name}`,

@@ -1,7 +1,4 @@
-/**
- * Whether bytes are a protobuf message at all. The parser behind grpc-js is lenient: it takes a field that is cut
- * short for a shorter one, and a text that is not UTF-8 for one with replacement characters in it.
- */
+/** Strict protobuf validation. The parser behind grpc-js silently accepts truncated fields and invalid UTF-8. */
 import { isUtf8 } from 'node:buffer';
 
 const VARINT_BYTES_MAX = 10;
@@ -9,7 +6,7 @@ const FIXED_64 = 1;
 const DELIMITED = 2;
 const FIXED_32 = 5;
 
-/** What is wrong with a message, or undefined. `texts`: the numbers of its fields that are strings. */
+/** Returns why a message is malformed, or undefined if it is valid. `texts` holds the numbers of its string fields. */
 export function messageProblem(message: Buffer, texts: ReadonlySet<number>): string | undefined {
   for (let at = 0; at < message.length;) {
     const tag = varintAt(message, at);

@@ -1,6 +1,6 @@
 /**
- * gRPC server reflection, in both of its versions. Loading it and indexing the protos takes a tenth of a node's start,
- * and most nodes are never asked: it is made when somebody asks first.
+ * gRPC server reflection (v1 and v1alpha). It loads on the first request, because it would take a tenth of startup time
+ * and is rarely used.
  */
 import type { MethodDefinition, Server, ServerDuplexStream, ServiceDefinition, UntypedHandleCall } from '@grpc/grpc-js';
 import { asIs, type FrameCall } from '../frame-stream.js';
@@ -15,7 +15,7 @@ const METHOD = 'ServerReflectionInfo';
 type Adding = Pick<Server, 'addService'>;
 type Info = MethodDefinition<unknown, unknown>;
 
-/** What the library would have added to a server. */
+/** The method definition and handler captured from the reflection library. */
 interface Reflection {
   readonly info: Info;
   readonly handle: (stream: Stream) => void;
@@ -56,7 +56,7 @@ function bytesService(path: string): ServiceDefinition {
   return { [METHOD]: definition };
 }
 
-/** The reflection services by the path of their method. */
+/** Loads the reflection services, keyed by method path. */
 async function makeReflection(): Promise<ReadonlyMap<string, Reflection>> {
   const [{ ReflectionService }, { loadSync }] = await Promise.all([
     import('@grpc/reflection'),
@@ -74,7 +74,7 @@ async function makeReflection(): Promise<ReadonlyMap<string, Reflection>> {
   return services;
 }
 
-/** A stream whose request could not be read is over: what else is on its way is not answered. */
+/** Serves one reflection stream. A malformed request ends the stream, and later requests are ignored. */
 function answer(call: ServerDuplexStream<Buffer, Buffer>, { info, handle }: Reflection): void {
   let isRefused = false;
   handle({

@@ -1,4 +1,4 @@
-/** The messages of proto/kv.proto as requests, and replies as messages. What comes in may be anything. */
+/** Validates and converts the messages of proto/kv.proto to internal requests, and replies back to messages. */
 import type { Ballot } from '../../../core/register/ballot.js';
 import { FRAME_OPERATIONS_MAX, TOTAL_TIMEOUT_MS } from '../../../core/defaults.js';
 import { boundProblem, narrowed, restAfter } from '../../../core/scan/key-range.js';
@@ -21,7 +21,7 @@ export interface UnaryGet {
   readonly key: string;
   readonly level: string | number;
   readonly allowStale: boolean;
-  /** '': none. */
+  /** Empty if the caller has no cached version. */
   readonly knownVersion?: string;
   readonly acceptEncoding?: string | number;
   readonly timeoutMs: number;
@@ -53,7 +53,7 @@ export interface UnaryList {
   readonly timeoutMs: number;
 }
 
-/** Who mints the operation of a caller that sent no id, and in which form. */
+/** Chooses the operation ID and write mode for a request without an ID. */
 export interface Minter {
   mint(key: string): Ballot;
   formOf(level: Level | null): Form;
@@ -142,7 +142,7 @@ export function listReplyMessage(reply: ListReply): object {
   return { keys: reply.keys, more: reply.through !== null, through: reply.through ?? '' };
 }
 
-/** The id of a request's operation as callers see it; '' for a request that has none. */
+/** Returns the request's operation ID as text, or '' if the request is not a write. */
 export function operationIdOf(request: Request): string {
   return request.kind === 'mutate' ? formatOperationId(request.operation) : '';
 }
@@ -158,7 +158,7 @@ function mutateRequest(message: UnaryMutation, mutation: Mutation, minter: Minte
   return { kind: 'mutate', key, level, operation, name, timeoutMs: timeoutOf(message) };
 }
 
-/** A condition, and a name that outlives its process, are decided by a majority in every policy. */
+/** Conditions and idempotency keys require a majority under every policy. */
 function majorityLevel(level: Level | null): Level {
   if (level === 'ONE') throw new CodecError('a condition or an operation_name needs level QUORUM or ALL, not ONE');
   return level ?? 'QUORUM';
@@ -167,7 +167,7 @@ function majorityLevel(level: Level | null): Level {
 export function knownOperation(text: string): OperationIdentity {
   const operation = parseOperationId(text);
   if (operation === undefined) {
-    throw new CodecError('operation_id is not one that this cluster gave out; leave it empty for a new operation');
+    throw new CodecError('operation_id was not issued by this cluster; leave it empty for a new operation');
   }
   return operation;
 }
@@ -193,7 +193,7 @@ function expectationOf(message: UnaryMutation): Expectation | null {
 
 function versionOf(field: string, text: string): Version {
   const version = parseVersion(text);
-  if (version === undefined) throw new CodecError(`${field} is not a version that this cluster gave out`);
+  if (version === undefined) throw new CodecError(`${field} is not a version issued by this cluster`);
   return version;
 }
 

@@ -1,4 +1,4 @@
-/** What became of a write, as the unary call Resolve: the same looks as the SDK's `client.resolve`. */
+/** The unary Resolve call, which determines a write's outcome with the same lookups as the SDK's `client.resolve`. */
 import { keyProblem } from '../../../core/limits.js';
 import type { Ballot } from '../../../core/register/ballot.js';
 import { LOOK_UP, makeOperation } from '../../../core/register/operation.js';
@@ -16,17 +16,17 @@ export interface UnaryResolve {
 
 export interface ResolveLook {
   readonly request: MutateRequest;
-  /** What is looked up is a latency write, which any one home replica may have taken. */
+  /** Whether the write was last-writer-wins, in which case it may exist on only one replica. */
   readonly isLatency: boolean;
 }
 
-/** What an answer to a look leads to: another look, the reply to the caller, or an error that is his. */
+/** The next step after a lookup: another lookup, a response or an error. */
 type Looked = ResolveLook | { readonly message: object } | { readonly error: ErrorReply };
 
 export function lookOf(message: UnaryResolve, mint: (key: string) => Ballot): ResolveLook {
   const { operationId, operationName } = message;
   if ((operationId === '') === (operationName === '')) {
-    throw new CodecError('name the write by its operation_id or by its operation_name, by one of them');
+    throw new CodecError('set exactly one of operation_id and operation_name');
   }
   const { key } = message;
   const problem = keyProblem(key);
@@ -40,8 +40,8 @@ export function lookOf(message: UnaryResolve, mint: (key: string) => Ballot): Re
 }
 
 /**
- * What follows from the answer to a look. A latency write is judged by every home replica, since any one may have taken it:
- * a majority's word is not enough.
+ * Decides the next step from a lookup's reply. Ruling out a last-writer-wins write requires all replicas, because any
+ * one of them may hold it.
  */
 export function afterLook({ request, isLatency }: ResolveLook, reply: Reply): Looked {
   if (reply.kind === 'mutated') return { message: { outcome: 'APPLIED', receipt: receiptMessage(reply) } };

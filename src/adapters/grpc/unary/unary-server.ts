@@ -1,4 +1,4 @@
-/** The unary calls of proto/kv.proto: the same operations as on a pipe, one at a time. */
+/** Serves the unary calls of proto/kv.proto, which offer the SDK's operations one request at a time. */
 import type {
   MethodDefinition,
   sendUnaryData,
@@ -38,7 +38,7 @@ import {
 } from './unary-messages.js';
 import { afterLook, lookOf, type ResolveLook, type UnaryResolve } from './unary-resolve.js';
 
-/** A message that could not be parsed, so that its sender is told. */
+/** Replaces an unparsable request so that the handler can return the reason. */
 interface Malformed {
   readonly malformed: string;
 }
@@ -48,7 +48,7 @@ type AnyMessage = UnaryGet & UnaryPut & UnaryList & UnaryResolve;
 
 type UnaryCall = ServerUnaryCall<AnyMessage | Malformed, object>;
 
-/** `bytes`: what was read for it, and is kept until the caller has read the answer. */
+/** Sends a response. `bytes` counts against the unread reply budget until the call ends. */
 type Answer = (error: CallStatus | null, message?: object, bytes?: number) => void;
 
 type CarryOut<R> = (what: R, caller: Caller, answer: Answer) => void;
@@ -133,7 +133,7 @@ export class UnaryServer {
       if (bytes > 0 && !call.cancelled) {
         if (!this.#unread.hasRoomFor(connection)) return answer(statusOf({ kind: 'error', error: LET_GO }, ''));
         this.#unread.count(connection, bytes);
-        // grpc-js says by this event that a call is over, also when it went well.
+        // grpc-js emits `cancelled` whenever a call ends, even successfully.
         call.once('cancelled', () => this.#unread.count(connection, -bytes));
       }
       answer(error, message);
@@ -164,7 +164,7 @@ export class UnaryServer {
   }
 }
 
-/** The unary methods of the Kv service, answering what is no valid message with INVALID_ARGUMENT instead of INTERNAL. */
+/** Makes the Kv methods reject a malformed request with INVALID_ARGUMENT instead of INTERNAL. */
 export function withStrictParsing(service: ServiceDefinition): ServiceDefinition {
   const strict: Record<string, Method> = {};
   for (const [name, method] of Object.entries<Method>(service)) {
@@ -218,7 +218,7 @@ function replyMessage(reply: Exclude<Reply, { kind: 'error' }>, operationId: str
   }
 }
 
-/** The caller's gRPC deadline counts as well as the timeout in the message. */
+/** Shortens the request's timeout to the gRPC deadline if that is earlier. */
 function withDeadline<R extends Request>(request: R, deadline: Date | number): R {
   const remainingMs = Number(deadline) - Date.now();
   return remainingMs < request.timeoutMs ? { ...request, timeoutMs: Math.max(remainingMs, 1) } : request;

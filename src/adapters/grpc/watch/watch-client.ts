@@ -1,4 +1,4 @@
-/** Follows the logs of nodes over the Watch call of proto/kv.proto. */
+/** Streams key changes from nodes through the Watch call of proto/kv.proto. */
 import { messageOf } from '../../../core/errors.js';
 import { nodeOfLog, type LogPlace } from '../../../core/watch/coverage.js';
 import { WIRE_VERSION_MAX } from '../../../core/wire-version.js';

@@ -1,4 +1,4 @@
-/** The Watch call of proto/kv.proto: what a node takes in, to whoever may read it. */
+/** Serves the Watch call of proto/kv.proto, which streams changes to the keys that the caller may read. */
 import type { ServerWritableStream, UntypedHandleCall } from '@grpc/grpc-js';
 import { KEY_WATCHERS_MAX } from '../../../core/defaults.js';
 import { ALL_RIGHTS, readableParts, type Grants } from '../../../core/rights.js';
@@ -8,18 +8,18 @@ import { refusal, type CallStatus } from '../grpc-errors.js';
 import { NO_LONGER_USER, type Guard } from '../guard.js';
 
 interface KeyWatchMessage extends ChangedRange {
-  /** '': from now on. */
+  /** ID of the log to resume from. Empty to receive only new changes. */
   readonly log: string;
   readonly position: number;
 }
 
 type WatchCall = ServerWritableStream<KeyWatchMessage | { readonly malformed: string }, ChangePage>;
 
-const CROWDED = `${KEY_WATCHERS_MAX} watchers are served already. Ask another node, or again later`;
+const CROWDED = `This node has reached its limit of ${KEY_WATCHERS_MAX} watchers. Use another node, or retry later`;
 const USERS_NOT_LOADED = 'This node has not loaded the list of users yet. Retry shortly';
 const FORBIDDEN = 'This user may not read any key in the watched range. Grant read access, or watch another range';
 
-/** `guard`: says who asks; rights that change end the stream, so that the watcher asks anew. */
+/** Creates the Watch handler. A change to the user's permissions ends the stream so that the client resubscribes. */
 export function watchHandler(changes: ChangeSource, guard: Guard): UntypedHandleCall {
   let watchers = 0;
   const handle = (call: WatchCall): void => {
@@ -37,7 +37,8 @@ export function watchHandler(changes: ChangeSource, guard: Guard): UntypedHandle
     };
     guard.watch(call, () => {
       if (who.grants === undefined) end(refusal('UNAUTHENTICATED', NO_LONGER_USER));
-      else if (who.grants !== grants) end(refusal('UNAVAILABLE', 'the rights of this user have changed: ask anew'));
+      else if (who.grants !== grants)
+        end(refusal('UNAVAILABLE', "this user's permissions have changed: reopen the watch"));
     });
     watchers += 1;
     call.once('close', () => {

@@ -1,4 +1,4 @@
-/** Ballots as columns: the processes that minted them once, then times, subs and positions. */
+/** Encodes ballots as a dictionary of processes, followed by columns of dictionary indexes, times and sub-counters. */
 import {
   BALLOT_TIME_MAX,
   isIncarnation,
@@ -14,7 +14,7 @@ import type { FrameReader } from '../frame-reader.js';
 import type { FrameWriter } from '../frame-writer.js';
 import { indexAt, readIndexes, readUints, writeIndexes, writeNothing, writeUints } from './number-column.js';
 
-/** One frame holds at most this many processes: as many as it has ballots. */
+/** Maximum size of the process dictionary, whose indexes are 16 bits. */
 const PROCESSES_MAX = 0x1_0000;
 /** A node's name is at most this many UTF-16 units, each at most three bytes. */
 const NODE_NAME_BYTES_MAX = NODE_NAME_LENGTH_MAX * 3;
@@ -33,7 +33,7 @@ export function writeBallots(writer: FrameWriter, ballots: readonly Ballot[]): v
   writeUints(writer, subs);
 }
 
-/** @param allowNone - whether a ballot may be none */
+/** @param allowNone - whether NO_BALLOT is valid */
 export function readBallots(reader: FrameReader, count: number, allowNone: boolean): Ballot[] {
   const processes = readProcesses(reader, count, allowNone);
   const indexes = readIndexes(reader, count, processes.length);
@@ -59,7 +59,7 @@ export function readProcess(reader: FrameReader): ProcessId {
   return { node, incarnation: readIncarnationText(reader) };
 }
 
-/** 64 random bits: of a process, or of a log. */
+/** Reads the random 64-bit ID of a process or a write-ahead log. */
 export function readIncarnationText(reader: FrameReader): string {
   const incarnation = reader.text(16);
   if (!isIncarnation(incarnation)) throw new CodecError('an identity that is not 16 hexadecimal digits');
@@ -88,7 +88,7 @@ function readProcessOrNone(reader: FrameReader): ProcessId {
 }
 
 function none(time: number, sub: number): Ballot {
-  if (time !== 0 || sub !== 0) throw new CodecError('a ballot that nobody minted');
+  if (time !== 0 || sub !== 0) throw new CodecError('a ballot without a node');
   return NO_BALLOT;
 }
 

@@ -1,6 +1,6 @@
-/** What the messages of one frame have in common, written once. */
+/** Dictionary encoding: values that repeat within a frame are written once and referenced by index. */
 
-/** Entries are compared one by one up to this many; beyond it a map is made. */
+/** Dictionaries up to this size use a linear search; larger ones use a Map. */
 const SCAN_MAX = 8;
 
 export class Dictionary<T> {
@@ -10,13 +10,15 @@ export class Dictionary<T> {
   #names: Map<unknown, number> | undefined;
   #last = 0;
 
-  /** @param name - the same for equal entries only */
+  /** @param name - returns a map key that only equal entries share */
   constructor(same: (a: T, b: T) => boolean, name: (entry: T) => unknown) {
     this.#same = same;
     this.#name = name;
   }
 
-  /** The position of an entry, added if it is new. Most often it is the one that was asked for last. */
+  /**
+   * Returns an entry's index, adding the entry if it is new. Checks the previous match first, which is the usual hit.
+   */
   indexOf(entry: T): number {
     const last = this.entries[this.#last];
     if (last !== undefined && this.#same(last, entry)) return this.#last;

@@ -1,4 +1,4 @@
-/** Columns of numbers: one number where all are the same, else raw little-endian ones. */
+/** Encodes columns of little-endian numbers. A constant or consecutive column can shrink to a single number. */
 import { FRAME_OPERATIONS_MAX } from '../../../core/defaults.js';
 import { CodecError } from '../codec-error.js';
 import type { FrameReader } from '../frame-reader.js';
@@ -6,7 +6,7 @@ import type { FrameWriter } from '../frame-writer.js';
 
 export const UINT_MAX = 0xffff_ffff;
 
-/** Integers from 0 to 2^32-1. */
+/** Writes unsigned 32-bit integers, as a single number if all are equal. */
 export function writeUints(writer: FrameWriter, values: readonly number[]): void {
   if (values.length > 0 && risesBy(0, values)) return writer.number(values[0]!);
   const at = writer.column(values.length * 4);
@@ -25,7 +25,7 @@ export function readUints(reader: FrameReader, count: number, max = UINT_MAX): n
   return values;
 }
 
-/** Integers from 0 to 2^53-1: times in microseconds, durations in milliseconds. */
+/** Writes integers from 0 to 2^53-1, such as timestamps and durations. */
 export function writeIntegers(writer: FrameWriter, values: readonly number[]): void {
   const at = writer.column(values.length * 8);
   for (let i = 0; i < values.length; i += 1) writer.putFloat(at + i * 8, values[i]!);
@@ -42,18 +42,18 @@ export function readIntegers(reader: FrameReader, count: number): number[] {
   return values;
 }
 
-/** Positions in a dictionary of `size` entries, two bytes each; nothing is written where there is no choice. */
+/** Writes 16-bit indexes into a dictionary of `size` entries, or nil if it has at most one entry. */
 export function writeIndexes(writer: FrameWriter, indexes: readonly number[], size: number): void {
   if (size <= 1) return writer.nil();
   const at = writer.column(indexes.length * 2);
   for (let i = 0; i < indexes.length; i += 1) writer.putWord(at + i * 2, indexes[i]!);
 }
 
-/** Checks that all positions lie below `size`, and says where they begin; -1: all are 0. */
+/** Checks that all indexes are below `size`. Returns the column's offset, or -1 if all indexes are implicitly 0. */
 export function readIndexes(reader: FrameReader, count: number, size: number): number {
   if (size === 0 && count > 0) throw new CodecError('an empty dictionary for a column that is not empty');
   if (size <= 1) {
-    if (!reader.nil()) throw new CodecError('positions in a dictionary without a choice');
+    if (!reader.nil()) throw new CodecError('unexpected indexes for a dictionary with at most one entry');
     return -1;
   }
   const at = reader.column(count * 2);
@@ -67,14 +67,14 @@ export function indexAt(reader: FrameReader, indexes: number, i: number): number
   return indexes < 0 ? 0 : reader.getWord(indexes + i * 2);
 }
 
-/** As many integers as a frame has messages. Consecutive ones travel as the first of them. */
+/** Writes a count and one integer per message. For consecutive integers, only the first is written. */
 export function writeNumbers(writer: FrameWriter, numbers: readonly number[]): void {
   writer.number(numbers.length);
   if (risesBy(1, numbers)) writer.number(numbers[0] ?? 0);
   else writeIntegers(writer, numbers);
 }
 
-/** What {@link writeNumbers} wrote, each `max` at most. */
+/** Reads the output of {@link writeNumbers}, rejecting values above `max`. */
 export function readNumbers(reader: FrameReader, max: number): number[] {
   const count = reader.uint(FRAME_OPERATIONS_MAX);
   if (!reader.atColumn()) return rising(1, reader.uint(max - Math.max(0, count - 1)), count);
@@ -95,7 +95,7 @@ function rising(step: number, first: number, count: number): number[] {
   return numbers;
 }
 
-/** A column of nothing: an empty dictionary, no positions in it, and so many columns of no numbers. */
+/** Writes an empty dictionary, nil indexes and `columns` empty columns. */
 export function writeNothing(writer: FrameWriter, columns: number): void {
   writer.array(0);
   writer.nil();

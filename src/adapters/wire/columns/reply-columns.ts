@@ -1,4 +1,4 @@
-/** Answers to requests of clients as columns; the same in a pipe's frame and in one that was forwarded. */
+/** Columnar encoding of replies to client requests, used on SDK streams and for forwarded requests. */
 import { isNone, NO_BALLOT, type Ballot, type Micros } from '../../../core/register/ballot.js';
 import type { ErrorDetails } from '../../../core/errors.js';
 import type { ReceiptShape } from '../../../core/receipt.js';
@@ -34,12 +34,12 @@ const EXISTED_KNOWN = 1 << 4;
 const EXISTED = 1 << 5;
 const HAS_VERSION = 1 << 6;
 const HAS_RECEIPT = 1 << 7;
-/** The bits that follow are those of a value; their places have other meanings in other kinds. */
+/** The following flags apply to value replies. Other reply kinds reuse the same bits. */
 const UNCHANGED = 1 << 4;
 const BEHIND = 1 << 5;
-/** The version is not that of the ballot it was accepted under, and stands in a column of its own. */
+/** The version cannot be derived from the accepted ballot, so it is in the version column. */
 const VERSION_APART = 1 << 6;
-/** The value will be gone; when is in a column of its own, which is there only where such a value is. */
+/** The value has an entry in the expiry column. That column is omitted if no value expires. */
 const EXPIRES = 1 << 7;
 const EXISTED_BITS = EXISTED_KNOWN | EXISTED;
 const USED_BITS: readonly number[] = [
@@ -49,10 +49,10 @@ const USED_BITS: readonly number[] = [
   HAS_VERSION | HAS_RECEIPT | EXISTED_BITS,
 ].map((bits) => bits | KIND_BITS);
 
-/** The columns that not every reply has a place in. */
+/** Columns that have entries for only some replies. */
 class SparseColumns {
   readonly versions: Version[] = [];
-  /** One for each answer that has a receipt. */
+  /** One ballot per reply that has a receipt. */
   readonly ballots: Ballot[] = [];
   readonly receipts = new Dictionary<ReceiptShape>(Object.is, (shape) => shape);
   readonly positions: number[] = [];
@@ -120,7 +120,7 @@ function gatherValue(reply: ValueReply, sparse: SparseColumns): number {
   return bits | PRESENT | (encoding === 'msgpack' ? MSGPACK : 0);
 }
 
-/** Most states are still under the ballot that created them, which says the version. */
+/** Omits the version if it can be derived from the accepted ballot, which is the usual case. */
 function versionBits({ version, accepted }: ValueReply | MutateReply, sparse: SparseColumns): number {
   if (isVersionOf(version, accepted)) return 0;
   sparse.versions.push(version);
@@ -193,7 +193,7 @@ function countValue(word: number, counts: Counts): void {
   counts.expiries += 1;
 }
 
-/** Takes from each column what the next reply's bits say it has there. */
+/** Rebuilds replies in order, reading from the columns that each reply's flags select. */
 class ReplyColumns {
   readonly #reader: FrameReader;
   readonly #ballots: readonly Ballot[];

@@ -1,4 +1,4 @@
-/** Receipts, errors and pages of keys, which replies carry one by one and not in columns. */
+/** Encodes the non-columnar parts of replies: receipts, errors and pages of keys. */
 import { LEVELS } from '../../../core/level.js';
 import { POLICIES } from '../../../core/policy.js';
 import { GUARANTEES, OPERATION_KINDS, type ReceiptShape } from '../../../core/receipt.js';
@@ -29,7 +29,7 @@ export function readReceipts(reader: FrameReader, countMax: number): ReceiptShap
   return shapes;
 }
 
-/** The position of a word of the vocabulary, which is what travels. */
+/** Writes an enum value as its index in `words`. */
 export function writeWord<T>(writer: FrameWriter, words: readonly T[], word: T): void {
   writer.number(words.indexOf(word));
 }
@@ -130,7 +130,7 @@ function readError(reader: FrameReader): ErrorDetails {
   };
 }
 
-/** Pages of keys are large and few, so that they share no columns. */
+/** Writes each page of keys separately. Pages are large and rare, so shared columns would not help. */
 export function writeLists(writer: FrameWriter, lists: readonly ListReply[]): void {
   writer.array(lists.length);
   for (const { keys, deleted, through } of lists) {

@@ -1,4 +1,4 @@
-/** Requests of clients as columns; the same in a pipe's frame and in one that forwards them. */
+/** Columnar encoding of client requests, used on SDK streams and for forwarding between nodes. */
 import { LEVELS, type Level } from '../../../core/level.js';
 import type { Ballot, Micros } from '../../../core/register/ballot.js';
 import type { SeenState } from '../../../core/session/seen-state.js';
@@ -34,17 +34,17 @@ const EXPIRES = 1 << 10;
 const NAMED = 1 << 11;
 const REVERSE = 1 << 12;
 const KNOWN = 1 << 13;
-/** What the caller's session has seen: of a read its ballot and version, of a mutation the ballot alone. */
+/** The request includes the state its session last saw: ballot and version for a read, only the ballot for a write. */
 const AFTER = 1 << 14;
 const KNOWN_BITS = (1 << 15) - 1;
 
 const FORMS: readonly Form[] = ['consensus', 'blind', 'latency'];
-/** A time to live that stays an exact number of microseconds. */
+/** Upper limit that keeps a TTL in microseconds a safe integer. */
 const TTL_MS_MAX = 8_000_000_000_000;
-/** Stands for the value's present expiry in the column of times to live. */
+/** The TTL column value that means "keep the current expiry". */
 const KEPT = 0;
 
-/** The columns that not every request has a place in. */
+/** Columns that have entries for only some requests. */
 class SparseColumns {
   readonly operations: Ballot[] = [];
   readonly fingerprints: number[] = [];
@@ -79,8 +79,8 @@ export function writeRequests(writer: FrameWriter, requests: readonly Request[])
 }
 
 /**
- * Throws a CodecError for columns that contradict themselves. Keys and values are not judged here: what is wrong
- * with one of them is the answer to that one request.
+ * Throws a CodecError if the columns are inconsistent. Keys and values are validated later, so that an invalid one
+ * fails only its own request.
  */
 export function readRequests(reader: FrameReader, count: number): Request[] {
   const bits = readUints(reader, count, KNOWN_BITS);
@@ -149,7 +149,7 @@ interface Counts {
   seenBallots: number;
 }
 
-/** How long each sparse column must be; also that no request has bits that its kind has no use for. */
+/** Computes the length of each sparse column and rejects flags that are invalid for a request's kind. */
 function countBits(bits: readonly number[]): Counts {
   const counts: Counts = { mutations: 0, puts: 0, ttls: 0, versions: 0, names: 0, lists: 0, seenBallots: 0 };
   for (const word of bits) {
@@ -187,7 +187,7 @@ function usedBits(kind: number): number {
   }
 }
 
-/** Takes from each column what the next request's bits say it has there. */
+/** Rebuilds requests in order, reading from the columns that each request's flags select. */
 class RequestColumns {
   readonly #operations: readonly Ballot[];
   readonly #fingerprints: readonly number[];
@@ -219,7 +219,7 @@ class RequestColumns {
     this.#ends = readTexts(reader, counts.lists);
     this.#seenBallots = readBallots(reader, counts.seenBallots, false);
     if (this.#ttls.some((ttl) => ttl > TTL_MS_MAX)) throw new CodecError('a time to live out of range');
-    if (this.#operations.some((id) => id.sub !== 0)) throw new CodecError('the id of an operation with a sub');
+    if (this.#operations.some((id) => id.sub !== 0)) throw new CodecError('an operation ID with a nonzero sub-counter');
   }
 
   next(bits: number, key: string, timeoutMs: number): Request {

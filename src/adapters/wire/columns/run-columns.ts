@@ -1,16 +1,16 @@
-/** Texts and values of a frame: the lengths of all in bytes, then their bytes one after the other. */
+/** Encodes strings and byte arrays as a column of lengths followed by their concatenated bytes. */
 import { isUtf8 } from 'node:buffer';
 import { CodecError } from '../codec-error.js';
 import type { FrameReader } from '../frame-reader.js';
 import { utf8Bytes, type FrameWriter } from '../frame-writer.js';
 
 /**
- * ASCII texts are cut out of strings of about this many characters. A cut keeps the string alive that it was
- * cut from, so this bounds what one key that is kept costs; decoding each on its own costs 80 ns instead of 15.
+ * ASCII strings are decoded in chunks of about this length and then sliced, which takes 15 ns each instead of 80 ns. A
+ * slice retains its chunk, so the length limits the memory that one key can pin.
  */
 const RUN_CHARACTERS = 256;
 
-/** What a text that is not UTF-8 decodes to: not well-formed either, so that keyProblem names it. */
+/** Replaces invalid UTF-8. It is a lone surrogate, so `keyProblem` rejects it. */
 const NOT_UTF8 = '\ud800';
 
 export function writeTexts(writer: FrameWriter, texts: readonly string[]): void {
@@ -55,8 +55,8 @@ function readEach(reader: FrameReader, { lengths, count, at: start }: Items): st
 }
 
 /**
- * What is read is copied out of the frame in runs of about this many bytes, and each value is a view of its
- * run. One value that is kept thus keeps at most a run alive, never a frame of a megabyte.
+ * Values are views of chunks of about this size, copied from the frame. A retained value therefore pins one chunk
+ * rather than the whole frame.
  */
 const RUN_BYTES = 8 * 1024;
 
@@ -76,7 +76,7 @@ export function writeByteArrays(writer: FrameWriter, values: readonly Uint8Array
   }
 }
 
-/** Values that may be kept: copied out of the frame. */
+/** Reads byte arrays. They are copied from the frame, so the caller may retain them. */
 export function readByteArrays(reader: FrameReader, count: number): Uint8Array[] {
   return cutRuns(reader, openItems(reader, count), RUN_BYTES, copyBytes, cutBytes);
 }
@@ -85,7 +85,7 @@ function cutBytes(run: ArrayBuffer, from: number, to: number): Uint8Array {
   return new Uint8Array(run, from, to - from);
 }
 
-/** A copy outside the pool that Node shares out: a value that is kept would keep its neighbours there. */
+/** Copies outside Node's Buffer pool, so that a retained value does not pin unrelated buffers. */
 function copyBytes(reader: FrameReader, from: number, to: number): ArrayBuffer {
   const copy = Buffer.allocUnsafeSlow(to - from);
   copy.set(reader.getBytes(from, to - from));
@@ -94,9 +94,9 @@ function copyBytes(reader: FrameReader, from: number, to: number): ArrayBuffer {
 
 interface Items {
   readonly count: number;
-  /** Where the column of the items' lengths begins. */
+  /** Offset of the column of lengths. */
   readonly lengths: number;
-  /** Where the items' bytes begin, and how many there are. */
+  /** Offset of the concatenated bytes. */
   readonly at: number;
   readonly length: number;
 }
@@ -110,7 +110,7 @@ function openItems(reader: FrameReader, count: number): Items {
   return { count, lengths, at, length };
 }
 
-/** Copies runs of about `most` bytes out of the frame, and cuts the items out of them. */
+/** Copies chunks of about `most` bytes from the frame and slices them into items. */
 function cutRuns<R, T>(
   reader: FrameReader,
   { count, lengths, at: start }: Items,

@@ -1,4 +1,4 @@
-/** Versions as columns: incarnations once, then times, subs, indexes and positions. */
+/** Encodes versions as a dictionary of incarnations, followed by one column per field. */
 import { isIncarnation } from '../../../core/register/ballot.js';
 import { VERSION_INDEX_MAX, type Version } from '../../../core/register/version.js';
 import { CodecError } from '../codec-error.js';

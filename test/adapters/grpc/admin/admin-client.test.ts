@@ -1,4 +1,4 @@
-/** What an operator is told where a call of the Admin service fails. */
+/** Tests the errors that AdminClient reports for failed calls. */
 import test, { type ExecutionContext } from 'ava';
 import { AdminClient } from '../../../../src/adapters/grpc/admin/admin-client.js';
 import type { GrpcServerOptions } from '../../../../src/adapters/grpc/grpc-server.js';
@@ -16,37 +16,37 @@ async function connected(t: ExecutionContext, options: Partial<GrpcServerOptions
   return { server, client };
 }
 
-test('what a node refuses is told in its own words, as certain as it is', async (t) => {
+test("a rejection keeps the node's message and its definite and retryable flags", async (t) => {
   const { client } = await connected(t);
   const refusalOf = (node: string) => t.throwsAsync(client.changeMembers({ kind: 'remove', node }, 5_000));
   t.like(await refusalOf('eve'), {
     code: 'INVALID_ARGUMENT',
-    message: 'The members stay as they are: eve may not.',
+    message: 'The membership is unchanged: eve may not.',
     definite: true,
     retryable: false,
   });
   t.like(await refusalOf('early'), {
     code: 'UNAVAILABLE',
-    message: 'The members stay as they are: not now. Ask again.',
+    message: 'The membership is unchanged: not now. Retry the request.',
     definite: true,
     retryable: true,
   });
   t.like(await refusalOf('unsure'), {
     code: 'OUTCOME_UNKNOWN',
-    message: 'The change may or may not have been taken on: nobody has said. Ask for the same again.',
+    message: 'The membership change may or may not have been accepted: no response. Retry the same request.',
     definite: false,
     retryable: true,
   });
 });
 
-test('a change of a user that may have been made is not said to have failed', async (t) => {
+test('a user change with an unknown outcome is not reported as a definite failure', async (t) => {
   const unknown = { code: 'OUTCOME_UNKNOWN', message: 'Who knows.', definite: false, retryable: false } as const;
   const changeUser: UserService['changeUser'] = (_change, done) => done(unknown);
   const { client } = await connected(t, { users: { changeUser } as UserService });
   t.like(await t.throwsAsync(client.changeUser({ action: 'remove', name: 'ada' }, 5_000)), unknown);
 });
 
-test('a change that gets no answer may have been made', async (t) => {
+test('a membership change without a response is not a definite failure', async (t) => {
   const { server, client } = await connected(t);
   await server.stop();
   const error = await t.throwsAsync(client.changeMembers({ kind: 'remove', node: 'n1' }, 5_000));

@@ -4,7 +4,7 @@ import { ADMIN_SERVICE } from '../../../../src/adapters/grpc/grpc-services.js';
 import type { Conflict } from '../../../../src/core/repair/conflict-ledger.js';
 import { startWire, TestPipe, until, type Wire } from '../../wire.js';
 
-/** What a tool that has only the proto files does. */
+/** A generic gRPC client that uses only the proto definitions. */
 class AdminCaller {
   readonly #client: Client;
 
@@ -51,7 +51,7 @@ const conflict = (key: string): Conflict => ({
   seenAt: 1_700_000_002_000_000,
 });
 
-test('Status says who the node is, what it works under, whom it reaches and how repair goes', async (t) => {
+test("Status reports the node's identity, policy, peers and repair progress", async (t) => {
   const wire = await startWire();
   const status = (await new AdminCaller(wire).unary('Status', {})) as { peers: object[]; repair: object };
   t.like(status, {
@@ -73,7 +73,7 @@ test('Status says who the node is, what it works under, whom it reaches and how 
   await wire.server.stop();
 });
 
-test('ChangePolicy streams how it goes, until it has ended', async (t) => {
+test('ChangePolicy streams progress until the change ends', async (t) => {
   const wire = await startWire();
   const common = { policy: 'PC/EC', policyEpoch: 3, waitingFor: ['n3'], settledShare: 0.5, keys: 7 } as const;
   wire.admin.story = [
@@ -85,7 +85,7 @@ test('ChangePolicy streams how it goes, until it has ended', async (t) => {
   await wire.server.stop();
 });
 
-test('ChangePolicy refuses what is no policy', async (t) => {
+test('ChangePolicy rejects an unknown policy', async (t) => {
   const wire = await startWire();
   const error = await t.throwsAsync<ServiceError>(new AdminCaller(wire).stream('ChangePolicy', { policy: 'AP' }));
   t.regex(error.details, /PC\/EC, PC\/EL, PA\/EC, PA\/EL, not "AP"/);
@@ -93,7 +93,7 @@ test('ChangePolicy refuses what is no policy', async (t) => {
   await wire.server.stop();
 });
 
-test('Conflicts gives the ledger page by page', async (t) => {
+test('Conflicts returns the recorded conflicts in pages', async (t) => {
   const wire = await startWire();
   wire.admin.ledger = ['a', 'b', 'c'].map(conflict);
   const admin = new AdminCaller(wire);
@@ -116,7 +116,7 @@ test('Conflicts gives the ledger page by page', async (t) => {
   await wire.server.stop();
 });
 
-test('clients that are connected hear when the node says something else of its cluster', async (t) => {
+test('connected clients are notified when the cluster information changes', async (t) => {
   let policy: 'PC/EC' | 'PA/EL' = 'PC/EC';
   const hello = { cluster: 'wire', process: { node: 'n1', incarnation: '0123456789abcdef' }, replicas: 1, clock: 1 };
   const wire = await startWire({
@@ -126,13 +126,13 @@ test('clients that are connected hear when the node says something else of its c
   await until(() => pipe.hello !== undefined, 'the pipe is open');
   policy = 'PA/EL';
   wire.server.announce();
-  await until(() => pipe.hello?.policy === 'PA/EL', 'the pipe heard of it');
+  await until(() => pipe.hello?.policy === 'PA/EL', 'the client has the new policy');
   pipe.pipe.close();
   await wire.server.stop();
   t.pass();
 });
 
-test('ChangeMembers takes a node, its way out, or another number of replicas, or a loss; what it refuses it says', async (t) => {
+test('ChangeMembers accepts all four actions and explains invalid requests', async (t) => {
   const wire = await startWire();
   const caller = new AdminCaller(wire);
   const at = { address: '127.0.0.1:1', clients: '127.0.0.1:2', http: '127.0.0.1:3' };
@@ -147,15 +147,15 @@ test('ChangeMembers takes a node, its way out, or another number of replicas, or
     { kind: 'accept-loss', lost: ['n2', 'n3'] },
   ]);
   const wrong = [
-    [{ action: 'ADD', node: 'n 4', at }, /"n 4" is no name of a node/],
-    [{ action: 'ADD', node: 'n4' }, /where n4 is reached is host:port, not none/],
+    [{ action: 'ADD', node: 'n 4', at }, /"n 4" is not a valid node name/],
+    [{ action: 'ADD', node: 'n4' }, /the addresses of n4 must be host:port, not none/],
     [{ action: 'ADD', node: 'n4', at: { ...at, http: 'nowhere' } }, /host:port, not nowhere/],
-    [{ action: 'REPLICAS' }, /one replica at least/],
+    [{ action: 'REPLICAS' }, /replication factor must be at least 1/],
     [{}, /action is ADD, REMOVE, REPLICAS or ACCEPT_LOSS/],
-    [{ action: 'ACCEPT_LOSS' }, /no node is named whose loss is accepted/],
-    [{ action: 'ADD', node: 'eve', at }, /The members stay as they are: eve may not/],
+    [{ action: 'ACCEPT_LOSS' }, /ACCEPT_LOSS requires at least one node name/],
+    [{ action: 'ADD', node: 'eve', at }, /The membership is unchanged: eve may not/],
   ] as const;
   for (const [request, message] of wrong) await t.throwsAsync(caller.unary('ChangeMembers', request), { message });
-  t.is(wire.admin.asked.length, 5, 'of these the node was asked for eve alone');
+  t.is(wire.admin.asked.length, 5, 'only the request for eve passed validation');
   await wire.server.stop();
 });

@@ -13,12 +13,12 @@ import type {
 const REFUSED: Partial<Record<string, RefusedChange>> = {
   eve: { code: 'INVALID_ARGUMENT', reason: 'eve may not' },
   early: { code: 'UNAVAILABLE', reason: 'not now' },
-  unsure: { code: 'OUTCOME_UNKNOWN', reason: 'nobody has said' },
+  unsure: { code: 'OUTCOME_UNKNOWN', reason: 'no response' },
 };
 
-/** Tells a made-up story. */
+/** An AdminService with scripted responses. */
 export class FakeAdmin implements AdminService {
-  /** What a change of the policy goes through. */
+  /** The steps that `changePolicy` reports. */
   story: readonly PolicyStep[] = [];
   ledger: readonly Conflict[] = [];
   readonly asked: MemberChange[] = [];
@@ -37,7 +37,7 @@ export class FakeAdmin implements AdminService {
     done(null, this.ledger.slice(from, from + limit), next);
   }
 
-  /** Makes any change but those of the nodes in REFUSED. */
+  /** Accepts every change except for the nodes in REFUSED. */
   changeMembers(change: MemberChange, done: (refused: RefusedChange | undefined) => void): void {
     this.asked.push(change);
     done('node' in change ? REFUSED[change.node] : undefined);

@@ -14,7 +14,7 @@ function somethingSampled(): Pick<LiveSample, 'counterfactual' | 'staleness'> {
   return log.sample(0.01, 0);
 }
 
-/** A sample in which every field has something. */
+/** Returns a sample with every field populated. */
 export function sampleOf(sequence: number, fields: Partial<LiveSample> = {}): LiveSample {
   const log = new RequestLog();
   const error = { code: 'UNAVAILABLE', message: 'no', definite: true, retryable: true } as const;
@@ -53,7 +53,7 @@ export function sampleOf(sequence: number, fields: Partial<LiveSample> = {}): Li
   };
 }
 
-/** A node that tells what the test says, when it says so. */
+/** A live statistics source whose samples the test publishes manually. */
 export class FakeLive extends Watchers {
   room = 10;
 

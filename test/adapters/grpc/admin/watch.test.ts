@@ -6,7 +6,7 @@ import { FakeLive, sampleOf } from './fake-live.js';
 import { UnreadStream } from '../unread-stream.js';
 import { startWire, until } from '../../wire.js';
 
-/** What JSON keeps: fields that are undefined are absent. */
+/** Removes undefined fields with a JSON round trip. */
 const asJson = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
 
 async function watching(t: ExecutionContext, live: FakeLive) {
@@ -22,7 +22,7 @@ async function watching(t: ExecutionContext, live: FakeLive) {
   return { samples, ends, end, address: server.address };
 }
 
-test('a sample arrives over gRPC as it was told, whatever is absent in it', async (t) => {
+test('a sample arrives unchanged over gRPC, including absent optional fields', async (t) => {
   const live = new FakeLive();
   const { samples } = await watching(t, live);
   await until(() => live.count === 1, 'the stream was open');
@@ -36,7 +36,7 @@ test('a sample arrives over gRPC as it was told, whatever is absent in it', asyn
   );
 });
 
-test('a watcher that ends is no watcher any more', async (t) => {
+test('a cancelled watcher is removed from the node', async (t) => {
   const live = new FakeLive();
   const { ends, end } = await watching(t, live);
   await until(() => live.count === 1, 'the stream was open');
@@ -45,7 +45,7 @@ test('a watcher that ends is no watcher any more', async (t) => {
   t.deepEqual(ends, []);
 });
 
-test('a node that stops ends the stream in good order', async (t) => {
+test('a stopping node ends the stream without an error', async (t) => {
   const live = new FakeLive();
   const { ends } = await watching(t, live);
   await until(() => live.count === 1, 'the stream was open');
@@ -54,7 +54,7 @@ test('a node that stops ends the stream in good order', async (t) => {
   t.is(ends[0], undefined);
 });
 
-test('one watcher too many is told so', async (t) => {
+test('a watcher over the limit is rejected with OVERLOADED', async (t) => {
   const live = new FakeLive();
   live.room = 0;
   const { ends } = await watching(t, live);
@@ -63,7 +63,7 @@ test('one watcher too many is told so', async (t) => {
   t.regex(ends[0]!.message, /As many watch this node already/);
 });
 
-test('a watcher that takes nothing is dropped, and costs no memory', async (t) => {
+test('a watcher that never reads is dropped', async (t) => {
   const live = new FakeLive();
   const { server } = await startWire({ live });
   t.teardown(() => server.stop());
@@ -73,7 +73,7 @@ test('a watcher that takes nothing is dropped, and costs no memory', async (t) =
   unread.send(new Uint8Array(0));
   unread.finish();
   await until(() => live.count === 1, 'the stream was open');
-  // Larger than the window of a stream, so that it is not taken by the first one.
+  // Exceed the stream's flow control window so that the first sample already blocks.
   const large = sampleOf(1, { cluster: 'x'.repeat(1024 * 1024) });
   let told = 0;
   await until(() => {

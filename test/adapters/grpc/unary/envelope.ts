@@ -1,4 +1,4 @@
-/** Frames taken apart and put together by hand, as another implementation of the protocol would. */
+/** Wraps and unwraps frame payloads independently of the production codec. */
 
 /** `message Frame { bytes payload = 1; }` around a payload. */
 export function enveloped(payload: Uint8Array): Buffer {

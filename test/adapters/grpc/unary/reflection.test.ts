@@ -15,7 +15,7 @@ interface Listed {
   readonly listServicesResponse: { readonly service: readonly { readonly name: string }[] };
 }
 
-/** What the node answers to this request on a stream of its own. Bytes are sent as they are, and others after them. */
+/** Sends a reflection request on a new stream. A Buffer is sent raw and followed by further requests. */
 async function ask(t: ExecutionContext, version: string, request: object | Buffer): Promise<unknown> {
   const { server } = await startWire();
   t.teardown(() => server.stop());
@@ -60,8 +60,8 @@ for (const version of ['v1', 'v1alpha']) {
   });
 }
 
-test('so does a node that is a process of its own, each time that it starts', async (t) => {
-  for (const _ of ['from its program', 'from what V8 kept of it']) {
+test('reflection works in a node process, with and without the V8 code cache', async (t) => {
+  for (const _ of ['first start', 'cached start']) {
     const cluster = await startCluster({ nodes: 1 });
     t.teardown(() => cluster.stop());
     const { listServicesResponse } = (await askAt(t, cluster.nodes[0]!.address, 'v1', { listServices: '' })) as Listed;

@@ -9,7 +9,7 @@ import {
 import type { MutateRequest } from '../../../../src/core/request.js';
 import { formatVersion } from '../../../../src/core/register/version.js';
 
-/** A node of a cluster whose default is the latency path. */
+/** A node whose policy defaults to last-writer-wins writes. */
 const LATENCY: Minter = {
   mint: () => ({ time: 1_700_000_000_000_000, node: 'n1', incarnation: '00000000000000aa', sub: 0 }),
   formOf: () => 'latency',
@@ -31,7 +31,7 @@ test('a plain put follows the policy', (t) => {
   t.like(putRequest(PUT, LATENCY), { level: null, name: null, operation: { form: 'latency' } });
 });
 
-test('a put with a condition or a name is consensus at QUORUM in every policy', (t) => {
+test('a write with a condition or idempotency key uses consensus at QUORUM under every policy', (t) => {
   for (const fields of [{ ifAbsent: true }, { ifVersion: formatVersion(VERSION) }, { operationName: 'order-1' }]) {
     t.like(putRequest({ ...PUT, ...fields }, LATENCY), { level: 'QUORUM', operation: { form: 'consensus' } });
     t.like(deleteRequest({ ...PUT, ...fields }, LATENCY), { level: 'QUORUM', operation: { form: 'consensus' } });
@@ -40,7 +40,7 @@ test('a put with a condition or a name is consensus at QUORUM in every policy', 
   }
 });
 
-test('a condition, a name and a time to live are taken over', (t) => {
+test('the condition, idempotency key and TTL are copied to the request', (t) => {
   const message = { ...PUT, ifVersion: formatVersion(VERSION), operationName: 'order-1', ttlMs: 30_000 };
   const { name, operation } = putRequest(message, LATENCY) as MutateRequest;
   t.is(name, 'order-1');
@@ -48,7 +48,7 @@ test('a condition, a name and a time to live are taken over', (t) => {
   t.throws(() => putRequest({ ...message, ifVersion: 'v1' }, LATENCY), { name: 'CodecError' });
 });
 
-test('a list begins after a key of its range, whichever way it goes', (t) => {
+test('`after` narrows the range of a list request in both directions', (t) => {
   const list = { after: '', from: '', to: '', reverse: false, limit: 0, timeoutMs: 0 };
   t.deepEqual(listRequest(list), { kind: 'list', from: '', to: '', reverse: false, limit: 1_000, timeoutMs: 5_000 });
   t.like(listRequest({ ...list, from: 'b', to: 'x' }), { from: 'b', to: 'x' });

@@ -10,7 +10,7 @@ import { formatVersion, parseVersion } from '../../../../src/core/register/versi
 import { RECEIPT } from '../../../core/receipts.js';
 import { RawClient, startWire, type Wire } from '../../wire.js';
 
-/** Every client that a package definition describes, called by name: what a generic tool does. */
+/** A dynamically generated client whose methods are called by name, as in generic gRPC tools. */
 type Stub = Record<string, (message: object, done: (error: ServiceError | null, reply: object) => void) => void>;
 type Answer = { readonly reply: object } | { readonly error: ServiceError };
 
@@ -49,7 +49,7 @@ async function errorOf(stub: Stub, method: string, message: object): Promise<Ser
   return answer.error;
 }
 
-/** What reflection says of a service, as a package definition. */
+/** Fetches a service's package definition through reflection. */
 async function reflect(address: string, symbol: string): Promise<PackageDefinition> {
   const stub = stubOf(loadSync(REFLECTION_PROTO, OPTIONS), 'grpc.reflection.v1.ServerReflection', address);
   const files = await new Promise<Buffer[]>((resolve, reject) => {
@@ -64,7 +64,7 @@ async function reflect(address: string, symbol: string): Promise<PackageDefiniti
   return loadFileDescriptorSetFromBuffer(Buffer.concat(files.map(lengthDelimited)), OPTIONS);
 }
 
-/** Field 1 of a message, which is what a FileDescriptorSet is made of. */
+/** Encodes bytes as protobuf field 1, the repeated field of a FileDescriptorSet. */
 function lengthDelimited(bytes: Buffer): Buffer {
   const head = [0x0a];
   let rest = bytes.length;
@@ -81,7 +81,7 @@ async function withWire(use: (wire: Wire, kv: Stub) => Promise<void>): Promise<v
   }
 }
 
-test('a client that has only what reflection tells it puts, gets, lists and deletes', async (t) => {
+test('a client generated from reflection can put, get, list and delete', async (t) => {
   await withWire(async ({ kv: fake }, kv) => {
     const put = await replyTo(kv, 'Put', { key: 'größe', value: Buffer.from('10'), encoding: 'MSGPACK', level: 'ALL' });
     t.is(put['existed'], false);
@@ -106,7 +106,7 @@ test('a client that has only what reflection tells it puts, gets, lists and dele
   });
 });
 
-test('a read that names the version it has is told that it is unchanged, without the value', async (t) => {
+test('Get with a current known_version returns unchanged and omits the value', async (t) => {
   await withWire(async ({ kv: fake }, kv) => {
     const put = await replyTo(kv, 'Put', { key: 'k', value: Buffer.from('a value') });
     const { version } = put['receipt'] as { version: string };
@@ -136,7 +136,7 @@ test('an operation without an id gets one, and a retry that sends it is the same
   });
 });
 
-test('what became of a write is told by its id or its name, and an unknown fate is an answer', async (t) => {
+test('Resolve finds a write by ID or idempotency key, and returns UNKNOWN as a normal outcome', async (t) => {
   await withWire(async ({ kv: fake }, kv) => {
     const put = await replyTo(kv, 'Put', { key: 'k', value: Buffer.from('v') });
     const { operationId } = put;
@@ -180,7 +180,7 @@ test('what became of a write is told by its id or its name, and an unknown fate 
   });
 });
 
-test('conditions, times to live and names of operations reach the node', async (t) => {
+test('conditions, TTLs and idempotency keys reach the node', async (t) => {
   await withWire(async ({ kv: fake }, kv) => {
     const version = { time: 99, incarnation: '0123456789abcdef', sub: 1, index: 2 };
     await replyTo(kv, 'Put', { key: 'k', ifAbsent: true, ttlMs: 5_000_000_000, operationName: 'order 7' });
@@ -190,7 +190,7 @@ test('conditions, times to live and names of operations reach the node', async (
   });
 });
 
-test('an error arrives as a status, with what is certain in the trailing metadata', async (t) => {
+test('an error arrives as a gRPC status with its details in the trailing metadata', async (t) => {
   await withWire(async ({ kv: fake }, kv) => {
     const error = {
       code: 'LEVEL_NOT_MET' as const,
@@ -221,7 +221,7 @@ test('an error arrives as a status, with what is certain in the trailing metadat
   });
 });
 
-test('an error message that is no valid Unicode, or is endless, still arrives', async (t) => {
+test('an error with a malformed or very long message is still delivered', async (t) => {
   await withWire(async ({ kv: fake }, kv) => {
     for (const message of ['half \ud800', 'x'.repeat(1_000_000)]) {
       fake.override = { kind: 'error', error: { code: 'OVERLOADED', message, definite: true, retryable: true } };
@@ -232,7 +232,7 @@ test('an error message that is no valid Unicode, or is endless, still arrives', 
   });
 });
 
-test('what a caller may not send is refused as INVALID_ARGUMENT, and the node was not asked', async (t) => {
+test('invalid requests are rejected with INVALID_ARGUMENT before they execute', async (t) => {
   await withWire(async ({ kv: fake, server }, kv) => {
     const wrong: readonly (readonly [string, object])[] = [
       ['Get', { key: '' }],
@@ -269,7 +269,7 @@ test('what a caller may not send is refused as INVALID_ARGUMENT, and the node wa
   });
 });
 
-test('a message beyond every limit is refused before it is read, and the node lives on', async (t) => {
+test('an oversized message is rejected, and the node keeps serving', async (t) => {
   await withWire(async ({ server }, kv) => {
     const raw = new RawClient(server.address);
     t.like(await raw.unary('/fulcrum.v1.Kv/Put', Buffer.alloc(8 * 1024 * 1024)), { code: status.RESOURCE_EXHAUSTED });
@@ -278,7 +278,7 @@ test('a message beyond every limit is refused before it is read, and the node li
   });
 });
 
-test('the deadline of the call shortens the time that the node is given', async (t) => {
+test("the gRPC deadline shortens the request's timeout", async (t) => {
   await withWire(async ({ kv: fake }, kv) => {
     await new Promise((resolve) => {
       const get = kv['Get'] as unknown as (message: object, options: object, done: (error: unknown) => void) => void;
@@ -288,7 +288,7 @@ test('the deadline of the call shortens the time that the node is given', async 
   });
 });
 
-test('health is answered to any client, for the server and for the service, as the node says', async (t) => {
+test('health checks report the serving status of the server and the Kv service', async (t) => {
   const { server } = await startWire();
   const health = stubOf(loadSync(HEALTH_PROTO, OPTIONS), 'grpc.health.v1.Health', server.address);
   t.deepEqual(await replyTo(health, 'Check', { service: '' }), { status: 'NOT_SERVING' });
@@ -301,7 +301,7 @@ test('health is answered to any client, for the server and for the service, as t
   await server.stop();
 });
 
-test('an address that is taken is named', async (t) => {
+test('the error for a port in use includes the address', async (t) => {
   const { server } = await startWire();
   const error = await t.throwsAsync(startWire({ address: server.address }));
   t.true(error.message.includes(server.address));
