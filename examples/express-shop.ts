@@ -1,6 +1,6 @@
 /**
- * A web shop on Express that was written for Redis: its sessions are kept by connect-redis, and a counter with a life of its
- * own says how often each of them may ask. Here both are in a Fulcrum cluster, and a node of it is killed on the way.
+ * An Express shop written for Redis, running unchanged on Fulcrum. It stores sessions with connect-redis and
+ * rate-limits them with an expiring counter. One node is killed during the run.
  *
  *   npm run example express-shop
  */
@@ -25,20 +25,25 @@ declare module 'express-session' {
 }
 
 await using cluster = await startCluster({ nodes: 3 });
-// As on a command line: npx fulcrum redis
+// Equivalent to: npx fulcrum redis
 const command = join(dirname(createRequire(import.meta.url).resolve('fulcrum-kv/package.json')), 'src/bin/fulcrum.mjs');
 const door = spawn(process.execPath, [command, 'redis', '--cluster', cluster.file, '--port', '0', '--json'], {
   stdio: ['ignore', 'pipe', 'inherit'],
 });
 const [said] = (await once(door.stdout, 'data')) as [Buffer];
 const { url } = JSON.parse(String(said)) as { readonly url: string };
-console.log(`the shop is told that there is a Redis at ${url}`);
+console.log(`the shop connects to the Redis endpoint at ${url}`);
 
 const redis = createClient({ url });
 await redis.connect();
 const app = express();
 app.use(
-  session({ store: new RedisStore({ client: redis }), secret: 'of the shop', resave: false, saveUninitialized: true }),
+  session({
+    store: new RedisStore({ client: redis }),
+    secret: 'example-secret',
+    resave: false,
+    saveUninitialized: true,
+  }),
 );
 app.use(async (request, response, next) => {
   const counter = `calls/${request.sessionID}`;

@@ -1,7 +1,6 @@
 /**
- * A job that must run once, though two workers could: whoever holds the lock does it. The first one is cut off in the
- * middle of it, and does not look whether it still holds the lock. What it writes to is a service that knows nothing of
- * Fulcrum; it refuses the late write all the same, because it remembers the highest token that it has seen.
+ * Two workers compete for one job with a lock. The first is partitioned mid-job and does not notice that it lost the
+ * lock. An external service rejects its late write by checking the fencing token.
  *
  *   npm run example nightly-job
  */
@@ -22,14 +21,16 @@ class Ledger {
 
 await using cluster = await startChaosCluster({ nodes: 3 });
 const ledger = new Ledger();
-// The first worker knows the node beside it and no other.
+// The first worker connects to one node only.
 await using near = await connect({ nodes: [cluster.addresses[0]!], discover: false });
 await using far = await connect({ nodes: cluster.addresses.slice(1), discover: false });
 
 const first = await near.lock('jobs/nightly', { ttlMs: 2_000 });
 ledger.append(first.token, 'first worker: began');
 console.log(`the first worker has the lock, with token ${first.token}, and begins`);
-first.signal.addEventListener('abort', () => console.log(`it could hear: ${(first.signal.reason as Error).message}`));
+first.signal.addEventListener('abort', () =>
+  console.log(`its lease signal is aborted: ${(first.signal.reason as Error).message}`),
+);
 
 await cluster.partition('n1 | n2 n3');
 console.log('its node is cut off from the others');

@@ -1,7 +1,6 @@
 /**
- * Order intake. Every order arrives at least once, from queues that deliver again whatever was not confirmed, while nodes
- * die: each is taken exactly once, by its number as the `opId`. And prices are read through a near cache behind a circuit
- * breaker: when most nodes stop answering, the shop stops asking and goes on with the prices it knew, marked as such.
+ * Exactly-once order intake. Each order is delivered several times while a node fails, and its `opId` deduplicates it.
+ * Prices come from a near cache behind a circuit breaker, which serves cached prices while the cluster is unavailable.
  *
  *   npm run example order-intake
  */
@@ -17,7 +16,7 @@ interface Order {
   readonly article: string;
 }
 
-/** Sends it until somebody confirms it. Only for what may be sent again: reads, and writes under an opId. */
+/** Retries a call until it succeeds. Safe only for reads and for writes with an `opId`. */
 async function untilDone<T>(call: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
@@ -28,7 +27,7 @@ async function untilDone<T>(call: () => Promise<T>): Promise<T> {
   }
 }
 
-/** Takes an order under its own number, by as many workers as like. */
+/** Stores an order. Any number of workers may call this for the same order. */
 function takeOrder(client: Client, order: Order): Promise<MutateResult> {
   const opId = `order-${order.number}`;
   return untilDone(() => client.create(`order/${order.number}`, order, { opId, timeoutMs: 10_000 }));
@@ -38,7 +37,7 @@ interface Price {
   readonly price: number;
 }
 
-/** Prices confirmed by a majority while that answers, and what the cache has while it does not. */
+/** Reads prices from the cluster, and falls back to the cache during an outage. */
 class Prices {
   readonly #cache: NearCache;
   readonly #breaker = new CircuitBreaker({
@@ -57,7 +56,7 @@ class Prices {
 
   async of(article: string): Promise<CachedResult<Price>> {
     const leave = this.#breaker.tryAcquire(performance.now());
-    // Nobody is asked while it is open.
+    // An open breaker sends no requests.
     if (!leave.granted) return this.#cache.get<Price>(`price/${article}`, { maxAgeMs: Infinity });
     try {
       const read = await this.#cache.get<Price>(`price/${article}`, { maxAgeMs: 0, timeoutMs: 1_000 });
@@ -101,7 +100,7 @@ const show = ({ value, source, ageMs, receipt }: CachedResult<Price>): string =>
   `the price is ${value?.price} (${source}, ${(ageMs / 1_000).toFixed(1)} s old, ${receipt.guarantee})`;
 console.log(`all nodes run: ${show(await untilDone(() => prices.of('book')))}`);
 await Promise.all(['n2', 'n3'].map((id) => cluster.pause(id)));
-console.log('two of three nodes stand still:');
+console.log('two of three nodes are paused:');
 while (!prices.isOpen) console.log(`  ${show(await prices.of('book'))}`);
 const askedMs = performance.now();
 const atOnce = await prices.of('book');

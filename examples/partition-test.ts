@@ -1,6 +1,6 @@
 /**
- * A test of your own that survives a partition: a bank's transfers go on while one node is cut off from the others, and
- * what every client was told is recorded and judged afterwards. The links are really cut, by a proxy in each of them.
+ * A partition test. Three clients write to one account while a node is isolated. The test records every result and then
+ * checks the history.
  *
  *   npm run example partition-test
  */
@@ -15,7 +15,7 @@ type Event = Parameters<typeof check>[0][number];
 const history: Event[] = [];
 const startedMs = performance.now();
 
-/** One client that adds to the account, knowing one node only, until it is told to stop. */
+/** Writes and reads the account until `until` returns true. Returns the number of acknowledged writes. */
 async function work(name: string, client: Client, until: () => boolean): Promise<number> {
   let done = 0;
   for (let turn = 0; !until(); turn += 1) {
@@ -29,7 +29,7 @@ async function work(name: string, client: Client, until: () => boolean): Promise
       done += 1;
     } catch (error) {
       if (!(error instanceof FulcrumError)) throw error;
-      // `definite`: it certainly did not happen. The checker holds the SDK to that.
+      // The checker verifies that a write with a definite error never takes effect.
       const type = error.definite ? 'fail' : 'unknown';
       history.push({ ...head, type, time: now(), kind: 'put', code: error.code });
     }
@@ -46,7 +46,7 @@ async function work(name: string, client: Client, until: () => boolean): Promise
   return done;
 }
 
-/** Resolves once the node behind this client refuses, or serves again. */
+/** Waits until the client's node serves reads (`serves` is true) or refuses them (false). */
 async function untilItServes(client: Client, serves: boolean): Promise<void> {
   for (;;) {
     const isServing = await client.get(ACCOUNT, { timeoutMs: 1_000 }).then(
@@ -86,7 +86,7 @@ console.log(`${operations} operations: ${outcomes.ok} answered, ${outcomes.fail}
 for (const { checker, verdict: said, checkedOperations } of verdicts) {
   console.log(`  ${checker.padEnd(20)} ${said} (${checkedOperations} operations)`);
 }
-assert.equal(verdict, 'valid', 'what the clients were told is what a single correct account would have told them');
-assert.ok(outcomes.fail + outcomes.unknown > 0, 'the partition was felt');
+assert.equal(verdict, 'valid', 'the history is linearizable');
+assert.ok(outcomes.fail + outcomes.unknown > 0, 'the partition caused some calls to fail');
 console.log(`writes acknowledged through n1, n2, n3: ${written.join(', ')}. Nothing was lost and nothing was made up`);
 await Promise.all(clients.map((client) => client.close()));

@@ -1,7 +1,6 @@
 /**
- * An HTTP API with a limit for each API key, kept by all servers together: a token bucket in the cluster, taken from by
- * `client.update`, which two servers cannot both do with the same token. In front of it each server has a bucket of its
- * own in memory, so that a caller who hammers one server costs the cluster nothing.
+ * An HTTP API whose servers share one rate limit per API key. The token bucket is stored in the cluster and changed
+ * atomically with `client.update`. A second, in-memory bucket on each server keeps floods away from the cluster.
  *
  *   npm run example rate-limited-api
  */
@@ -15,13 +14,13 @@ const BURST = 10;
 const RATE_PER_SECOND = 1;
 const CALLS = 40;
 
-/** What the cluster holds for an API key. */
+/** The stored token bucket of one API key. */
 interface Bucket {
   readonly tokens: number;
   readonly atMs: number;
 }
 
-/** The bucket after one call, or undefined where there is no token left. */
+/** Returns the bucket after taking one token, or undefined if it is empty. */
 function take(bucket: Bucket = { tokens: BURST, atMs: 0 }, nowMs: number): Bucket | undefined {
   const back = Math.max(0, ((nowMs - bucket.atMs) / 1_000) * RATE_PER_SECOND);
   const tokens = Math.min(BURST, bucket.tokens + back);
@@ -55,12 +54,12 @@ class ApiServer {
       response.writeHead(isAllowed ? 200 : 429, isAllowed ? {} : { 'retry-after': String(1 / RATE_PER_SECOND) });
       response.end(isAllowed ? 'here you are\n' : 'slow down\n');
     } catch (error) {
-      // The cluster cannot say: better none too many than an open door.
+      // Fail closed if the cluster is unavailable.
       response.writeHead(503).end(error instanceof FulcrumError ? `${error.code}\n` : 'failed\n');
     }
   }
 
-  /** Twice the limit here: whoever is above that is above the limit of all servers, too. */
+  /** Applies a local limit of twice the shared one, so it rejects only callers that are over the shared limit too. */
   #allowsHere(key: string): boolean {
     const nowMs = performance.now();
     let bucket = this.#local.get(key);

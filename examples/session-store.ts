@@ -1,8 +1,6 @@
 /**
- * A session store for a web shop in three places that are 40 ms apart: in each a web server and a node, and users whose
- * requests are spread over all of them. Reads and writes are at ONE, which is as fast as the node beside, and may show less
- * than was written a moment ago. The Fulcrum session, whose token travels in the user's cookie, makes users see what they
- * did.
+ * A session store across three sites that are 40 ms apart, each with a web server and a node. Calls at ONE are fast but
+ * can be stale. A session token in the user's cookie provides read-your-writes consistency on any server.
  *
  *   npm run example session-store
  */
@@ -19,14 +17,13 @@ interface Basket {
   readonly items: readonly string[];
 }
 
-/** What the browser keeps. */
 interface Cookie {
   readonly id: string;
-  /** What this user has seen so far. */
+  /** The Fulcrum session token. */
   readonly seen?: string;
 }
 
-/** One web server: it knows the node beside it and no other. */
+/** A web server that connects only to its local node. */
 class WebServer {
   constructor(private readonly client: Client) {}
 
@@ -42,7 +39,7 @@ class WebServer {
     return this.client.session({ token: cookie.seen }).get<Basket>(cookie.id, FAST);
   }
 
-  /** The same without the session, to see the difference. */
+  /** GET /basket without a session, for comparison. */
   async showAnything({ id }: Cookie): Promise<GetResult<Basket>> {
     return this.client.get<Basket>(id, FAST);
   }
@@ -57,7 +54,7 @@ console.log(`${servers.length} web servers, each beside a node of a PA/EL cluste
 
 const missed = { session: 0, without: 0 };
 let bytes = 0;
-/** One user fills his basket, and asks for the next page, which comes from another server. */
+/** Fills a user's basket on one server, then reads it from another. */
 async function visit(user: number): Promise<void> {
   const here = servers[user % servers.length]!;
   const next = servers[(user + 1) % servers.length]!;
