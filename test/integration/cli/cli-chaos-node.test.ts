@@ -31,7 +31,7 @@ test.serial('clock faults are rejected on a cluster started without --chaos', as
   t.is((await cli('up', '--nodes', '1', '--detach', ...(await ownPorts()))).code, 0);
   const { code, err } = await cli('chaos', 'skew', 'n1', '+1h');
   t.is(code, 2);
-  t.regex(err, /not started for chaos.*up --chaos/);
+  t.regex(err, /fault injection is not enabled.*up --chaos/);
 });
 
 test.serial('the scenarios are listed, and an unknown one is refused with their names', async (t) => {

@@ -38,7 +38,7 @@ admin.close();
 console.log(JSON.stringify({
   guarantee: receipt.guarantee, value, seen, up, watched: change?.key,
   isOurs: refused instanceof FulcrumError,
-  lacksDriver: /not installed here: npm install cassandra-driver/.test(String(elsewhere)),
+  lacksDriver: /could not be loaded. Run: npm install cassandra-driver/.test(String(elsewhere)),
   patterns: typeof RetryBudget,
 }));
 `;

@@ -72,19 +72,19 @@ test.serial('a node that was killed comes back to a cluster with TLS', async (t)
 test.serial('a client without TLS is refused, and told what that looks like', async (t) => {
   const error = await refused(t, { nodes: cluster.addresses });
   t.is(error.code, 'UNAVAILABLE');
-  t.regex(error.message, /a node with TLS does where no certificate is shown/);
+  t.regex(error.message, /requires TLS and the client certificate is missing/);
   const admin = await connectAdmin({ nodes: cluster.addresses });
   t.teardown(() => admin.close());
-  await t.throwsAsync(admin.status(), { message: /where no certificate is shown/ });
+  await t.throwsAsync(admin.status(), { message: /client certificate is missing/ });
 });
 
 test.serial('a client with a certificate of another authority is refused', async (t) => {
   const theirs = await Authority.make('theirs');
   const { cert, key } = theirs.issue('client');
   const unknown = await refused(t, { nodes: cluster.addresses, tls: { ca: ours.pem, cert, key } });
-  t.regex(unknown.message, /one that its authority has not signed/);
+  t.regex(unknown.message, /client certificate is missing or untrusted/);
   const unbelieved = await refused(t, { nodes: cluster.addresses, tls: theirs.issue('client') });
-  t.regex(unbelieved.message, /not signed by the authority that is believed here \(tls\.ca\).*self-signed certificate/);
+  t.regex(unbelieved.message, /not signed by the trusted CA \(tls\.ca\).*self-signed certificate/);
 });
 
 test.serial('a client that shows no certificate is refused, and one that shows one is not', async (t) => {
@@ -140,7 +140,7 @@ test.serial('the command works by addresses with certificates, from options or f
   t.regex(half.err, /--tls-cert and --tls-key are missing/);
   const none = await cli(['get', 'named', ...nodes]);
   t.is(none.code, 3);
-  t.regex(none.err, /no certificate is shown/);
+  t.regex(none.err, /client certificate is missing/);
 });
 
 test.serial('certificates that are of no use are refused before anything is started or dialled', async (t) => {
@@ -166,7 +166,7 @@ test.serial('certificates that are of no use are refused before anything is star
   const missing = { ...files.tls, client: { ...files.tls.client, key: join(files.folder, 'nowhere.key') } };
   const error = await t.throwsAsync(startCluster({ tls: missing }), { instanceOf: FulcrumError });
   t.is(error.code, 'INVALID_ARGUMENT');
-  t.regex(error.message, /nowhere\.key, which cannot be read: is not there/);
+  t.regex(error.message, /nowhere\.key, which cannot be read: the file does not exist/);
 });
 
 test.serial('faults are put into a network with TLS, and seen there', async (t) => {

@@ -161,7 +161,7 @@ test.serial('a data folder that may not be written is refused by name, and what 
   const [code] = (await once(denied, 'close')) as [number];
   await everything(join(folder, '..'), (path) => chmod(path, 0o700));
   t.is(code, 11, said);
-  t.regex(said, /cannot be written: .*Nothing was changed. Give this user the right to write there/);
+  t.regex(said, /cannot be written: .*Nothing was changed. Give this user write permission/);
   await othersServe(t, client);
   await cluster.restart('n3');
   await nothingIsLost(t, started);
@@ -197,7 +197,7 @@ test.serial(
     }
     const [code] = await ended;
     t.is(code, 1, said);
-    t.regex(said, /could not write: .*too large.*Everything acknowledged before is kept.*restart the node/i);
+    t.regex(said, /could not write: .*too large.*Acknowledged writes are kept.*restart the node/i);
     t.true(acknowledged.length > 0);
     await othersServe(t, client);
     await cluster.restart('n3');

@@ -29,7 +29,7 @@ test.serial('members cannot be exchanged under the data, nor by a node that come
     reason = answer?.reason ?? '';
     return /n1: .*n2: /.test(reason);
   });
-  t.regex(reason, /^1 of 3 nodes reached.*cluster files differ: that of node n1 names n1, n2, n3 with 3 replicas/);
+  t.regex(reason, /^1 of 3 nodes reached.*cluster files differ: node n1 lists n1, n2, n3 with 3 replicas/);
   t.is(newcomer.exitCode, null, 'it waits for a file that is right');
 
   await cluster.kill('n2');

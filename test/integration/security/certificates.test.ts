@@ -32,7 +32,7 @@ test('one command makes all certificates of a cluster, which a renewal exchanges
   const cluster = await startCluster({ tls });
   t.teardown(() => cluster.stop());
   const status = await run('status', '--cluster', cluster.file);
-  t.regex(status.err, /warning The certificate .*n1\.pem ends in \d days: renew it with `npx fulcrum certs renew`/);
+  t.regex(status.err, /warning The certificate .*n1\.pem expires in \d days: renew it with `npx fulcrum certs renew`/);
 
   const db = await cluster.connect();
   const load = { isOver: false };

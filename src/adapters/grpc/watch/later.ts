@@ -1,4 +1,4 @@
-/** Loads what watches need with the first of them: the protos take longer than a client takes to connect. */
+/** Loads the watch transport on first use, because loading the protos takes longer than connecting a client. */
 import type { ChangeTransport } from '../../../ports/changes.js';
 import type { Credentials } from '../../../ports/tls.js';
 import { paced } from './paced-transport.js';
