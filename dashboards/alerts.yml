@@ -1,4 +1,4 @@
-# Alert rules for Prometheus: what somebody has to look at, and what it means for the data.
+# Alert rules for Prometheus. Each description states the effect on the data.
 groups:
   - name: fulcrum
     rules:
@@ -17,7 +17,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} does not hear {{ $labels.peer }}.'
+          summary: '{{ $labels.instance }} cannot reach {{ $labels.peer }}.'
           description: A node is down or the network is cut. ALL fails or is degraded for keys that live there.
 
       - alert: FulcrumDegraded
@@ -59,7 +59,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $value | humanizePercentage }} of the {{ $labels.level }} reads miss an acknowledged write.'
-          description: At ONE that is what was asked for; the dashboard shows what QUORUM would cost instead.
+          description: Stale reads are expected at ONE; the dashboard shows what QUORUM would cost instead.
 
       - alert: FulcrumStalenessModelOff
         expr: fulcrum_staleness_calibration_error_ratio > 0.1
@@ -76,8 +76,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $value }} writes wait for {{ $labels.target }}.'
-          description: It has been away for long. Beyond 128 MiB on a node, or 3 h, anti-entropy has to do the work.
+          summary: '{{ $value }} hinted writes are queued for {{ $labels.target }}.'
+          description: The target is unreachable. Past 128 MiB per node or 3 h, anti-entropy replaces hinted handoff.
 
       - alert: FulcrumConflicts
         expr: sum(increase(fulcrum_conflicts_total[10m])) > 0
@@ -94,7 +94,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The clocks of {{ $labels.instance }} and {{ $labels.peer }} differ by {{ $value | humanizeDuration }}.'
-          description: Beyond 0.5 s ballots are refused with CLOCK_SKEW. Mend the time service.
+          description: Beyond 0.5 s ballots are refused with CLOCK_SKEW. Check NTP.
 
       - alert: FulcrumPolicyNotSettled
         expr: min(fulcrum_policy_settled) == 0
@@ -102,8 +102,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A stronger policy has been waiting to be settled for 10 minutes.
-          description: Every node has to be there. Until then nothing is called linearizable; see `fulcrum policy`.
+          summary: A change to a stronger policy has not finished after 10 minutes.
+          description: The change needs every node. Until it finishes, no receipt says linearizable; see `fulcrum policy`.
 
       - alert: FulcrumPolicyDiffers
         expr: max(fulcrum_policy_epoch) != min(fulcrum_policy_epoch)
@@ -111,7 +111,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The nodes do not work under the same policy.
+          summary: The nodes disagree on the policy.
           description: A node has missed a change; it learns of it when its links are up.
 
       - alert: FulcrumOverloaded
@@ -120,8 +120,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} has as much work as it takes, or nearly.'
-          description: It sheds with OVERLOADED, which is definite; clients back off.
+          summary: '{{ $labels.instance }} is at or near its request limit.'
+          description: The node sheds load with OVERLOADED, which is definite; clients back off.
 
       - alert: FulcrumCertificateEnds
         expr: fulcrum_certificate_expiry_timestamp_seconds - time() < 14 * 86400
@@ -129,5 +129,5 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'The {{ $labels.certificate }} certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}.'
-          description: Then nobody can connect any more. `fulcrum certs renew` makes a new one, which nodes notice by themselves.
+          summary: 'The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.'
+          description: Connections fail after that. Run `fulcrum certs renew`; nodes reload certificates automatically.

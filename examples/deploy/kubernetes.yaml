@@ -1,11 +1,11 @@
-# Three nodes as a StatefulSet. Their files come from a secret: docs/operations.md has the commands that make it.
+# Three nodes as a StatefulSet. Their files come from a secret: docs/deployment.md has the commands that make it.
 apiVersion: v1
 kind: Service
 metadata:
   name: fulcrum
 spec:
   clusterIP: None
-  # Nodes look for each other before they are ready.
+  # Nodes must resolve each other before they are ready.
   publishNotReadyAddresses: true
   selector: { app: fulcrum }
   ports:
@@ -28,7 +28,7 @@ metadata:
 spec:
   serviceName: fulcrum
   replicas: 3
-  # The first one waits for a second: one after the other they would never be ready.
+  # Start the pods together: a node is not ready until a second one runs.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app: fulcrum }
@@ -36,7 +36,7 @@ spec:
     metadata:
       labels: { app: fulcrum }
     spec:
-      # To write what it has taken.
+      # Time to flush accepted writes.
       terminationGracePeriodSeconds: 60
       securityContext: { runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000 }
       affinity:

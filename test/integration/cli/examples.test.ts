@@ -27,7 +27,7 @@ const SHOWN: Readonly<Record<string, readonly RegExp[]>> = {
   ],
   'express-shop': [/20 of 20 users still had their basket/, /asked 20 times more: 1\d were refused/],
   'nightly-job': [
-    /it could hear: .* is lost/,
+    /lease signal is aborted: .* is lost/,
     /token \d+ is refused: \d+ has been here/,
     /began anew, second worker: done/,
   ],
