@@ -84,7 +84,7 @@ class Row {
     const { guarantee, reasons } = promises[this.level];
     const { answered, failed, stale, reads, p50, p99, staleVersions, staleMs, guarantees } = figures;
     const needed = { ONE: 1, QUORUM: Math.floor(replicas / 2) + 1, ALL: replicas }[this.level];
-    say(this.#waits, `${needed} of ${replicas} replicas`);
+    say(this.#waits, `${needed} of ${replicas} copies`);
     this.#latency.range(place(p50), place(p99), milliseconds(p50), p99 === undefined ? '' : `p99 ${milliseconds(p99)}`);
     const behind =
       staleVersions === undefined ? '' : `${plural(Math.round(staleVersions), 'version')}, ${milliseconds(staleMs)}`;

@@ -25,7 +25,7 @@ const DRAG_FROM = 8;
 
 const STATES: Readonly<Record<NodeView['state'], string>> = {
   up: 'up',
-  'not-ready': 'not ready',
+  'not-ready': 'cut off',
   learning: 'learning',
   joining: 'joining',
   paused: 'paused',

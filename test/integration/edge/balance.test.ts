@@ -98,7 +98,7 @@ test('the command says what it balances, what happens to nodes, and at its end w
   );
 
   await nodes[1]!.close();
-  await cli.says(new RegExp(`out +${addresses[1]}: it refuses connections; 0 connections cut`));
+  await cli.says(new RegExp(`out +${addresses[1]}: connection refused; 0 connections cut`));
   cli.child.kill('SIGTERM');
   const { code, out, err } = await cli.finished;
   t.is(code, 0, err);
