@@ -1,4 +1,4 @@
-/** The package's entry, and the composition root of the SDK. */
+/** The package's entry point: the public exports, and the functions that wire the SDK to its adapters. */
 import { checkedTls, clientCredentials, type TlsOptions } from './adapters/cluster-file/tls-files.js';
 import { readConnectionString } from './adapters/cluster-file/connection-string.js';
 import { readClusterFile } from './adapters/cluster-file/cluster-file.js';
@@ -23,7 +23,7 @@ import { checkOptions, type OptionNames } from './core/option-names.js';
 import type { Credentials } from './ports/tls.js';
 
 export type { Admin, Client };
-/** `systemClock`: for the patterns of `fulcrum-kv/resilience` that wait, such as `Throttle`. */
+/** `systemClock` is exported for the `fulcrum-kv/resilience` classes that need timers, such as `Throttle`. */
 export { FulcrumError, systemClock };
 export type { ErrorCode, ValueIssue } from './core/errors.js';
 export type { TlsOptions };
@@ -94,29 +94,25 @@ export type {
   UpdateOptions,
 } from './client/calls/options.js';
 
-/** Which cluster; `url`, `nodes` and `cluster` exclude each other. */
+/** The options of {@link connect}. Set at most one of `url`, `nodes` and `cluster`. */
 export interface ConnectOptions extends ClientOptions {
   /**
-   * A connection string: `fulcrum://…`, or `cassandra://HOST,HOST/KEYSPACE` for the same calls on a keyspace of Apache
-   * Cassandra, through its driver, which is installed beside this package.
+   * A connection string: `fulcrum://…`, or `cassandra://HOST,HOST/KEYSPACE` to use an Apache Cassandra keyspace. The
+   * Cassandra driver must be installed separately.
    */
   readonly url?: string | undefined;
-  /** Addresses, host:port each. One is enough: the client finds the others. */
+  /** Node addresses as host:port. One is enough, because the client discovers the others. */
   readonly nodes?: readonly string[] | undefined;
   /**
-   * The cluster file, or the folder that holds it. Where neither is given: the file named by the environment
-   * variable FULCRUM_CLUSTER, else .fulcrum/cluster.json in the current folder. FULCRUM_URL, a connection string, goes
-   * before both.
+   * The path of the cluster file or its folder. Without `url`, `nodes` or `cluster`, the client uses the first of: the
+   * connection string in FULCRUM_URL, the path in FULCRUM_CLUSTER, and .fulcrum/cluster.json.
    */
   readonly cluster?: string | undefined;
-  /**
-   * The certificate that this client shows, for a cluster that takes nobody without one. By default what the cluster's
-   * file says; where nodes are named instead, connections are plain without it.
-   */
+  /** The CA, certificate and key for mutual TLS. Default: the cluster file's TLS settings, or no TLS with `nodes`. */
   readonly tls?: TlsOptions | undefined;
   /**
-   * Who this client is, `name:secret` as `fulcrum user add` prints it. By default its certificate says so, or the secret
-   * beside the cluster's file, where it may be read.
+   * The user's token, `name:secret`, as printed by `fulcrum user add`. Default: the client is identified by its
+   * certificate, or by the secret next to the cluster file if that is readable.
    */
   readonly token?: string | undefined;
   /**
@@ -126,7 +122,7 @@ export interface ConnectOptions extends ClientOptions {
   readonly waitForReadyMs?: number | undefined;
 }
 
-/** What an operator's connection needs. */
+/** The options of {@link connectAdmin} and {@link watchCluster}. */
 export type AdminConnectOptions = Pick<ConnectOptions, 'nodes' | 'cluster' | 'tls' | 'token'>;
 
 export type { ChangeMembersOptions, ChangePolicyOptions, ConflictLedger, ConflictsOptions } from './client/admin.js';
@@ -144,11 +140,17 @@ const KEYSPACE_SCHEME = 'cassandra://';
 const TOOLS = { clock: systemClock, random: systemRandom };
 
 /**
- * Connects to a cluster, given its options, or as one text its addresses, `host:port,host:port`, or a connection string,
- * `fulcrum://ada:SECRET@host:port,host:port/?tls=certs`.
+ * Connects to a cluster. Takes options, a list of addresses (`host:port,host:port`), or a connection string
+ * (`fulcrum://ada:SECRET@host:port/?tls=certs`). Without arguments, it uses FULCRUM_URL, FULCRUM_CLUSTER or
+ * .fulcrum/cluster.json. The client keeps the process alive until `close()` is called.
  *
- * Rejects with UNAVAILABLE where no node can be reached, NOT_FOUND where there is no cluster file, and
- * INVALID_ARGUMENT where the options or the file make no sense.
+ * @throws UNAVAILABLE if no node is reachable, or UNAUTHENTICATED if the nodes reject the credentials.
+ * @throws NOT_FOUND if the cluster file does not exist.
+ * @throws INVALID_ARGUMENT if the options or the cluster file are invalid.
+ * @example
+ * const client = await connect({ nodes: ['127.0.0.1:7401'] });
+ * await client.put('greeting', 'hello');
+ * await client.close();
  */
 export async function connect(options: ConnectOptions | string = {}): Promise<Client> {
   const asked: ConnectOptions = typeof options === 'string' ? inText(options) : options;
@@ -167,10 +169,10 @@ async function openClient(asked: ConnectOptions): Promise<Client> {
   return Client.open(settings, { ...TOOLS, codec, seal: hmacCursorSeal, transport, changes });
 }
 
-/** Whom a client asks, and how. */
+/** The nodes and transports of a backend, either Fulcrum or Cassandra. */
 interface Ways extends Pick<ClientParts, 'transport' | 'changes'> {
   readonly nodes: readonly GivenNode[];
-  /** For a client that is not told how long one attempt may take, in milliseconds; undefined: as anywhere. */
+  /** The backend's default `attemptTimeoutMs`, if it differs from the SDK's. */
   readonly attemptTimeoutMs?: number;
 }
 
@@ -179,10 +181,10 @@ async function toNodes(asked: ConnectOptions): Promise<Ways> {
   return { nodes, transport: new GrpcPipeTransport(credentials), changes: changesLater(credentials) };
 }
 
-/** Loaded only here: most clients never need it. */
+/** Opens the Cassandra backend. Its adapter is imported lazily, because most clients do not need it. */
 async function toKeyspace(url: string, { discover, nearCache, ...asked }: ConnectOptions): Promise<Ways> {
   if (isNamed(asked) || asked.tls !== undefined || asked.token !== undefined) {
-    refuse('a cassandra:// address says everything: leave nodes, cluster, tls and token out');
+    refuse('a cassandra:// URL cannot be combined with the options nodes, cluster, tls or token');
   }
   const { ATTEMPT_MS, noChanges, openKeyspace } = await import('./adapters/cassandra/engine.js');
   if (nearCache?.watch === true) throw noChanges.refusal;
@@ -190,24 +192,29 @@ async function toKeyspace(url: string, { discover, nearCache, ...asked }: Connec
 }
 
 /**
- * For operators: the state of each node, the cluster's policy and how it is changed, and the conflict ledger.
+ * Creates an admin client for node status, policy, membership, users and the conflict ledger. It finds the cluster like
+ * {@link connect}, and opens connections on first use.
  *
- * Connects at the first call. Rejects with NOT_FOUND where there is no cluster file, and INVALID_ARGUMENT where the
- * options or the file make no sense.
+ * @throws NOT_FOUND if the cluster file does not exist.
+ * @throws INVALID_ARGUMENT if the options or the cluster file are invalid.
+ * @example
+ * const admin = await connectAdmin();
+ * console.log(await admin.members());
+ * admin.close();
  */
 export async function connectAdmin(options: AdminConnectOptions = {}): Promise<Admin> {
   checkOptions('connectAdmin', options, WHEREABOUTS);
   const { nodes, credentials } = await whereabouts(snapshot(options));
-  // Loaded only here: its protos take longer to load than a client takes to connect without them.
+  // Imported lazily, because loading the admin protos would more than double an ordinary client's connect time.
   const { AdminClient } = await import('./adapters/grpc/admin/admin-client.js');
   const codec = new MsgpackValueCodec();
   return new Admin(nodes, (address) => new AdminClient(address, codec, credentials), systemClock);
 }
 
 /**
- * Watches every node of a cluster, each second: `now()` of what comes back is the whole cluster as its nodes told it
- * last, with what every level would have given. `nodes` are to be all of them. A node that says nothing is `silent`,
- * and watched again once it is back. Runs until `stop()`; rejects as {@link connectAdmin} does.
+ * Streams live statistics from every node once per second, until `stop()` is called. `now()` returns the latest view of
+ * the cluster, with estimates for each consistency level. If you set `nodes`, list all of them. An unreachable node is
+ * reported as `silent` until it reconnects. Rejects like {@link connectAdmin}.
  *
  * @example
  * const watch = await watchCluster({ cluster: '.fulcrum/cluster.json' });
@@ -228,10 +235,10 @@ function isNamed({ nodes, cluster }: AdminConnectOptions): boolean {
   return nodes !== undefined || cluster !== undefined;
 }
 
-/** The connection string of the options, or, where they name no cluster, that of the environment. */
+/** Returns the `url` option, or FULCRUM_URL if the options do not identify a cluster. */
 function urlOf({ url, ...asked }: ConnectOptions): string | undefined {
   if (url === undefined) return isNamed(asked) ? undefined : process.env['FULCRUM_URL'] || undefined;
-  if (isNamed(asked)) refuse('name the cluster by its url, by nodes or by its file, and not by two of them');
+  if (isNamed(asked)) refuse('set only one of the options url, nodes and cluster');
   return typeof url === 'string' ? url : refuse('url must be a connection string, such as fulcrum://db1:7401');
 }
 
@@ -257,14 +264,14 @@ async function whereabouts(asked: ConnectOptions): Promise<Whereabouts> {
   return { nodes: found.topology.nodes.map(givenNode), credentials };
 }
 
-/** What it was is not repeated: errors are written down. */
+/** Validates a token. The error omits the token, because errors are often logged. */
 function checkedToken(token: unknown): string {
   if (typeof token === 'string' && /^[\x21-\x7e]+$/.test(token)) return token;
-  return refuse('token must be a text such as name:secret');
+  return refuse('token must be a string such as name:secret');
 }
 
 function givenNodes(nodes: readonly string[], cluster: string | undefined): GivenNode[] {
-  if (cluster !== undefined) refuse('name the cluster by nodes or by its file, not by both');
+  if (cluster !== undefined) refuse('set either the option nodes or the option cluster, not both');
   if (!Array.isArray(nodes)) refuse('nodes must be an array of addresses, host:port each');
   return nodes.map((address: unknown) => ({ address: typeof address === 'string' ? address.trim() : String(address) }));
 }

@@ -1,4 +1,4 @@
-/** Operators' view of a whole cluster: what its nodes say of themselves, its policy, and its conflict ledger. */
+/** The admin client: node status, policy, membership, users and the conflict ledger of a cluster. */
 import { snapshot } from './calls/capture.js';
 import { compareKeys } from '../core/scan/key-range.js';
 import { FulcrumError, refusedForNow } from '../core/errors.js';
@@ -21,40 +21,40 @@ import {
 import type { GivenNode } from './nodes/nodes.js';
 
 const STATUS_TIMEOUT_MS = 2_000;
-/** Where all nodes are late, it is rather this process that is busy than the cluster that is gone. */
+/** The timeout of the second status request. If every node timed out, this process was probably just busy. */
 const PATIENT_STATUS_TIMEOUT_MS = 8_000;
 const PAGE_TIMEOUT_MS = 5_000;
-/** A read and a conditional write, each at a majority. */
+/** A membership change takes a quorum read and a conditional quorum write. */
 const CHANGE_MEMBERS_TIMEOUT_MS = 15_000;
-/** A stronger policy settles every key whose copies differ. */
+/** A change can take long: switching to a stronger policy repairs every key whose replicas differ. */
 const CHANGE_TIMEOUT_MS = 3_600_000;
 
 export interface ChangePolicyOptions {
-  /** Called again and again while the change is under way. */
+  /** Called repeatedly with the progress of the policy change. */
   readonly onStep?: ((step: PolicyStep) => void) | undefined;
-  /** How long to wait for the end, an hour by default; the change goes on when nobody waits any more. */
+  /** How long to wait, in milliseconds. Default: one hour. The change continues after a timeout. */
   readonly timeoutMs?: number | undefined;
 }
 
 export interface ChangeMembersOptions {
-  /** Called again and again with what is done, 0 to 1. */
+  /** Called repeatedly with the progress of rebalancing, from 0 to 1. */
   readonly onProgress?: ((done: number) => void) | undefined;
-  /** How long to wait for the end, an hour by default; the change goes on when nobody waits any more. */
+  /** How long to wait, in milliseconds. Default: one hour. The change continues after a timeout. */
   readonly timeoutMs?: number | undefined;
 }
 
-/** The conflict ledger of a cluster. */
+/** The cluster's record of writes that were discarded in a conflict. */
 export interface ConflictLedger {
-  /** Conflicts by key, each once, whoever saw it. */
+  /** The conflicts in key order. A conflict that several nodes recorded appears once. */
   readonly conflicts: readonly ReportedConflict[];
-  /** There are more than were asked for. */
+  /** True if the ledger has more than `limit` conflicts. */
   readonly more: boolean;
-  /** Nodes that did not answer: what only they have seen is missing. */
+  /** The nodes that did not respond. Conflicts recorded only on these nodes are not listed. */
   readonly missing: readonly string[];
 }
 
 export interface ConflictsOptions {
-  /** Conflicts at most; 1000 by default. */
+  /** The maximum number of conflicts to return. Default: 1000. */
   readonly limit?: number | undefined;
 }
 
@@ -63,7 +63,7 @@ const CHANGE_MEMBERS: OptionNames<ChangeMembersOptions> = { onProgress: true, ti
 const CONFLICTS: OptionNames<ConflictsOptions> = { limit: true };
 const RIGHTS: OptionNames<Partial<Grants>> = { read: true, write: true, admin: true };
 
-/** Asks the Admin service of every node. Every call rejects with a FulcrumError. Made by `connectAdmin`. */
+/** A client for the Admin service of all nodes, created by `connectAdmin`. Failed calls reject with a FulcrumError. */
 export class Admin {
   readonly #given: readonly GivenNode[];
   readonly #open: (address: string) => AdminCalls;
@@ -77,7 +77,11 @@ export class Admin {
     this.#clock = clock;
   }
 
-  /** Every node of the cluster as the best informed one knows it, in its order. Rejects with UNAVAILABLE where none answers in 10 s. */
+  /**
+   * Returns the status of every node in the newest membership configuration.
+   *
+   * @throws UNAVAILABLE if no node responds within 10 s.
+   */
   async status(): Promise<readonly NodeStatus[]> {
     const asked = await this.#askGiven();
     const known = latestReport(asked);
@@ -91,9 +95,11 @@ export class Admin {
   }
 
   /**
-   * Changes the policy of the whole cluster and resolves once it holds: a weaker one at once, a stronger one when every
-   * key whose copies differ is settled. Rejects with UNAVAILABLE, nothing changed, where it is refused: a stronger one
-   * needs every node. Asking for the same policy again follows the change that is under way.
+   * Changes the cluster's policy and resolves when it is in effect. A weaker policy applies immediately. A stronger
+   * policy needs every node, and applies after all keys whose replicas differ have been repaired. Repeating the call
+   * waits for the change in progress.
+   *
+   * @throws UNAVAILABLE if the cluster refuses the change. The policy is then unchanged.
    */
   async changePolicy(policy: Policy, options: ChangePolicyOptions = {}): Promise<PolicyStep> {
     checkOptions('changePolicy', options, CHANGE_POLICY);
@@ -105,22 +111,24 @@ export class Admin {
     throw new FulcrumError(last.waitingFor.length === 0 ? details : { ...details, missing: last.waitingFor });
   }
 
-  /** Who is in the cluster, those included that come or go. */
+  /** Returns the cluster's members, including nodes that are joining or leaving. */
   async members(): Promise<Members> {
     return (await this.#members()).members;
   }
 
   /**
-   * Adds a node, removes one, or changes how many keep each key, and resolves once the keys have moved; the cluster works
-   * meanwhile. A node that is added runs already. Rejects with INVALID_ARGUMENT, nothing changed, where that cannot be, as
-   * where some keys would have no majority. Asked for again, it follows the change that is under way. The opposite change
-   * takes it back at any time, and this call rejects with CONDITION_FAILED then.
+   * Adds a running node, decommissions a node, or changes the replication factor, and resolves when rebalancing has
+   * finished. The cluster keeps serving requests. Repeating the call waits for the change in progress.
    *
-   * Where no node can take it on, it is asked for again for 30 s. After that it rejects. Any error has `definite` false where
-   * the change may have been taken on all the same.
+   * If no node can accept the change, the request is retried for 30 s. An error with `definite: false` means that the
+   * change may have been accepted.
    *
-   * `accept-loss`: what these nodes remembered is gone for good. Keys that have no majority without them go on with what is left,
-   * so that acknowledged writes may be missing. Resolves once that holds; the nodes learn from the others when they run.
+   * `accept-loss` declares the data of some nodes permanently lost. Keys that have no majority without these nodes
+   * continue from the remaining replicas, so acknowledged writes may be lost. The call resolves when the declaration is
+   * in effect. The lost nodes copy their data from the others once they run again.
+   *
+   * @throws INVALID_ARGUMENT if the change is impossible, for example because some keys would lose their majority.
+   * @throws CONDITION_FAILED if the opposite change is requested meanwhile, which cancels this one.
    */
   async changeMembers(requested: MemberChange, options: ChangeMembersOptions = {}): Promise<Members> {
     checkOptions('changeMembers', options, CHANGE_MEMBERS);
@@ -137,12 +145,12 @@ export class Admin {
     return changedMembers(cluster, change, timeoutMs, onProgress);
   }
 
-  /** Asked before a node's disk is taken: rejects with UNAVAILABLE where some keys have no majority without that node. */
+  /** Call this before wiping a node's disk. Rejects with UNAVAILABLE if some keys have no majority without the node. */
   async checkReplaceable(id: string): Promise<void> {
     checkReplaceable(id, await this.status());
   }
 
-  /** The ledger of all nodes that answer, together. Entries are kept for 7 days. */
+  /** Returns the merged conflict ledgers of all nodes that respond. Entries are kept for 7 days. */
   async conflicts(options: ConflictsOptions = {}): Promise<ConflictLedger> {
     checkOptions('conflicts', options, CONFLICTS);
     const { limit = 1_000 } = options;
@@ -159,34 +167,34 @@ export class Admin {
     return { conflicts, more: false, missing: [...missing] };
   }
 
-  /** The users of the cluster and what each may do, as the first node that answers knows them. */
+  /** Returns the cluster's users and their permissions, as reported by one node. */
   async users(): Promise<UserReport> {
     return (await this.#ready()).users(PAGE_TIMEOUT_MS);
   }
 
-  /** Resolves with its token, which nobody can read again. In force everywhere within a second. */
+  /** Creates a user and returns its token, which cannot be retrieved later. All nodes accept it within a second. */
   async addUser(name: string, rights: Partial<Grants>): Promise<string> {
     checkOptions('addUser', rights, RIGHTS);
     const { read = [], write = [], admin = [] } = rights;
     return (await this.#ready()).changeUser({ action: 'add', name, grants: { read, write, admin } }, PAGE_TIMEOUT_MS);
   }
 
-  /** Streams that it has open end. Without any users left the cluster stays closed to all but root: see `openToAll`. */
+  /** Removes a user and closes its streams. After the last user is removed, only root has access: see `openToAll`. */
   async removeUser(name: string): Promise<void> {
     await (await this.#ready()).changeUser({ action: 'remove', name }, PAGE_TIMEOUT_MS);
   }
 
-  /** Resolves with its new token; the one it had is good for nothing any more. */
+  /** Revokes a user's token and returns a new one. */
   async rotateUser(name: string): Promise<string> {
     return (await this.#ready()).changeUser({ action: 'rotate', name }, PAGE_TIMEOUT_MS);
   }
 
-  /** Nobody has to say any more who he is, as before the first user. Rejects with INVALID_ARGUMENT while there are users. */
+  /** Turns user authentication off. Rejects with INVALID_ARGUMENT if any user still exists. */
   async openToAll(): Promise<void> {
     await (await this.#ready()).changeUser({ action: 'open' }, PAGE_TIMEOUT_MS);
   }
 
-  /** Whoever waits for a change of the members is told ABORTED; the change goes on. */
+  /** Closes the connections. A pending `changeMembers` call rejects with ABORTED, but the change continues. */
   close(): void {
     this.#isClosed = true;
     for (const calls of this.#calls.values()) calls.close();
@@ -207,7 +215,7 @@ export class Admin {
     return this.members();
   }
 
-  /** Of a node that answers, if possible of one that takes requests, and of one of these only where there is no other. */
+  /** Returns a client for one responding node. Prefers nodes that are not in `except`, and among those a ready one. */
   async #ready(except: readonly string[] = []): Promise<AdminCalls> {
     return this.#readyOf(await this.status(), except);
   }
@@ -263,8 +271,8 @@ function nobodyAnswers(asked: readonly NodeStatus[]): FulcrumError {
 }
 
 /**
- * The conflict ledgers of several nodes as one: a conflict that several home replicas saw is listed once. Each ledger is in the
- * order in which nodes list them, by key and then by the discarded version.
+ * Merges the conflict ledgers of several nodes and removes duplicates. Each ledger must be sorted by key and then by
+ * discarded version.
  */
 export async function* mergedConflicts(
   ledgers: readonly AsyncIterator<ReportedConflict>[],
@@ -285,12 +293,12 @@ function compareNames(a: ReportedConflict, b: ReportedConflict): number {
   return compareKeys(nameOf(a), nameOf(b));
 }
 
-/** The name of a conflict, as nodes name their entries. */
+/** Returns the identifier under which nodes store and sort a conflict. */
 function nameOf({ key, discarded }: ReportedConflict): string {
   return `${key}\n${discarded.version}`;
 }
 
-/** The first sighting, every holder, and the surer judgement. */
+/** Merges two reports of one conflict: keeps the earlier time, all holders, and the winner that is certain. */
 function mergedSightings(a: ReportedConflict, b: ReportedConflict): ReportedConflict {
   const [first, second] = a.seenAtMs <= b.seenAtMs ? [a, b] : [b, a];
   const surer = second.certain && !first.certain ? second : first;

@@ -1,4 +1,4 @@
-/** One call of the SDK and the attempts it is made of. */
+/** The state of one SDK call and of its attempts. */
 import type { Micros } from '../core/register/ballot.js';
 import type { FulcrumError } from '../core/errors.js';
 import type { Level } from '../core/level.js';
@@ -12,32 +12,37 @@ import type { CallObserver } from './telemetry.js';
 import type { LoadScore } from './resilience/load-score.js';
 
 /**
- * `new`: not started. `throttled`: the client's own limit. `inLine`: too many calls are under way. `refused`: so many that
- * its caller is about to be told. `asked`: an attempt is out. `pausing`: before the next attempt. `ended`: the caller
- * has its answer.
+ * The life cycle of a call.
+ * - `new`: not started.
+ * - `throttled`: waiting for the client's rate limit.
+ * - `inLine`: queued because too many calls are in flight.
+ * - `refused`: dropped by load shedding; the caller gets the error after a short delay.
+ * - `asked`: an attempt is in flight.
+ * - `pausing`: backing off before a retry.
+ * - `ended`: the caller has received the result or error.
  */
 type Phase = 'new' | 'throttled' | 'inLine' | 'refused' | 'asked' | 'pausing' | 'ended';
 
-/** What carries attempts to one node. */
+/** A channel that sends attempts to one node, with the client's view of that node's health. */
 export interface Carrier {
   readonly name: string;
   readonly ready: boolean;
-  /** The node has said nothing for a while. */
+  /** True if the node has stopped responding to heartbeats. */
   readonly isSilent: boolean;
-  /** When it last sent a large value; others may be waiting behind it. */
+  /** When the node last sent a large value, which may delay its other replies. */
   readonly largeMs: number;
   readonly breaker: CircuitBreaker;
   readonly load: LoadScore;
-  /** Until when the node asked not to be asked again; reads go elsewhere where they can. */
+  /** The end of the node's last `retryAfterMs`. Until then, reads prefer other nodes. */
   heldUntilMs: number;
-  /** Until when others are asked before it, because it could not reach a majority; -Infinity once it could again. */
+  /** Other nodes are preferred until this time, because this one had no quorum. -Infinity after it has recovered. */
   cutOffUntilMs: number;
   send(attempt: Attempt): void;
-  /** Nobody waits for this attempt any more. */
+  /** Stops tracking the attempt; a late reply is ignored. */
   forget(attempt: Attempt): void;
 }
 
-/** Calls of one class take about equally long: what counts is the level, and whether something must be written. */
+/** Groups of calls with similar latency, used for metrics and hedge delays. */
 export const CALL_CLASSES = [
   'get ONE',
   'get QUORUM',
@@ -49,55 +54,55 @@ export const CALL_CLASSES = [
 ] as const;
 export type CallClass = (typeof CALL_CLASSES)[number];
 
-/** Bookkeeping of one call in memory, besides its key and value. */
+/** The estimated memory overhead of a call, excluding its key and value. */
 const CALL_BYTES = 512;
 
 export abstract class Call extends Waiting {
   phase: Phase = 'new';
   /** When the call was made, on the monotonic clock. */
   startedMs = 0;
-  /** Whom its caller's hook left behind to be told of the outcome. */
+  /** The callback that the `onCall` hook returned for this call. */
   observer: CallObserver | null = null;
   /** Attempts made so far, whether they were sent or not. */
   tries = 0;
-  /** Attempts that were sent and not refused definitely: each of them may have acted, or may still act. */
+  /** The number of attempts that were sent and not definitely refused. Each may have been applied, or may still be. */
   unresolved = 0;
   last: Attempt | null = null;
-  /** Whether it is a later entry of a batch: to its caller it was under way before it began. */
+  /** True for a later entry of a batch that has already started. */
   isSequel = false;
   /** Whether it waited in the client's queue. */
   wasQueued = false;
   /** Calls in flight when this one was admitted, including itself. */
   concurrency = 0;
-  /** Second nodes that were asked, or were not because the budget was spent. */
+  /** The number of hedges that were due, including those that could not be sent. */
   hedges = 0;
-  /** Places in the retry budget that this call holds. */
+  /** The number of retry budget slots that this call holds. */
   extra = 0;
-  /** Whether this call may still wait for a place in the retry budget: it may once. */
+  /** True until this call has used its one chance to wait for the retry budget. */
   isPatient = true;
   /** Why its last attempt failed, while the call pauses before the next one. */
   failure: FulcrumError | null = null;
-  /** Whether the retry that it waits for has no place in the budget yet. */
+  /** True if the retry budget has not yet granted this call's next retry. */
   isOwing = false;
-  /** The signal by which its caller may give it up, while `Aborts` listens to it. */
+  /** The caller's abort signal, set while `Aborts` listens to it. */
   signal: AbortSignal | null = null;
-  /** The place of its class in {@link CALL_CLASSES}. */
+  /** The index of `callClass` in {@link CALL_CLASSES}. */
   readonly classIndex: number;
 
-  /** Whether the outcome matters to the data. */
+  /** Whether the call can change stored data. */
   abstract readonly mutates: boolean;
-  /** What the call does, as a word: `get`, `put`, `compare-and-set`, … */
+  /** The operation's name, such as `get`, `put` or `compare-and-set`. */
   abstract readonly operation: string;
-  /** null: it has none. */
+  /** The consistency level, or null for a key listing. */
   abstract readonly level: Level | null;
 
   protected constructor(
     readonly key: string,
-    /** On the monotonic clock. */
+    /** The call's deadline, on the monotonic clock. */
     readonly deadlineMs: number,
-    /** The bytes of its key and value. */
+    /** The combined size of the key and value. */
     readonly payloadBytes: number,
-    /** The one node that can answer; null: any. */
+    /** The node that must serve this call, or null if any node may. */
     readonly target: Carrier | null,
     readonly callClass: CallClass,
   ) {
@@ -105,72 +110,76 @@ export abstract class Call extends Waiting {
     this.classIndex = CALL_CLASSES.indexOf(callClass);
   }
 
-  /** Whether the caller gave the operation a name. */
+  /** Whether the call has an idempotency key (`opId`). */
   get isNamed(): boolean {
     return false;
   }
 
-  /** What messages call it: `put of "greeting"`. */
+  /** Describes the call in messages, for example `put of "greeting"`. */
   get title(): string {
     return `${this.operation} of ${JSON.stringify(this.key)}`;
   }
 
-  /** What this call keeps in memory, roughly. */
+  /** The approximate memory used by this call. */
   get bytes(): number {
     return CALL_BYTES + this.payloadBytes;
   }
 
   abstract request(timeoutMs: number, nowMs: number, clock: ClusterClock): Request;
-  /** Gives the caller its result; false if this reply cannot be the answer to this call. */
+  /** Delivers the reply to the caller. Returns false if the reply is of the wrong kind for this call. */
   abstract answer(reply: Reply): boolean;
   abstract fail(error: FulcrumError): void;
-  /** The operation certainly did not happen: go on as a new one. False: it has no operation. */
+  /**
+   * Discards the ID of a write that was definitely not applied, so the retry gets a new one. Returns false otherwise.
+   */
   startOver(): boolean {
     return false;
   }
 
-  /** The largest time in a reply that later operations should come after; 0: none. */
+  /** Returns the newest timestamp in the reply, which later writes must exceed, or 0 if it has none. */
   timeIn(_reply: Reply): Micros {
     return 0;
   }
 
-  /** Home replicas, of so many, without which it is certain to be refused. */
+  /** Returns the minimum number of replicas this call needs, given the replication factor and policy. */
   abstract required(replicas: number, policy: Policy): number;
 }
 
-/** One try of a call at one node; it stays known until the call has ended, so that a late answer counts too. */
+/**
+ * One request of a call to one node. It is tracked until the call ends, so a late reply can still complete the call.
+ */
 export class Attempt implements PipeRequest {
-  /** Chosen when it is sent. */
+  /** The request ID, assigned by the connection. */
   id = 0;
-  /** On the monotonic clock; 0 until it is sent. */
+  /** When the attempt was sent, on the monotonic clock; 0 while it is queued. */
   sentMs = 0;
-  /** What its outcome is reported to; null: that was done, and nothing is expected of this attempt any more. */
+  /** The circuit breaker's permit for this attempt, or null once the outcome has been reported. */
   lease: Lease | null = null;
-  /** This attempt was sent while another one of the call was out. */
+  /** True if the attempt was sent while another attempt of the call was in flight. */
   isHedge = false;
 
   constructor(
     readonly call: Call,
     readonly carrier: Carrier,
     public request: Request,
-    /** How long its node may take before another one is asked, in milliseconds. */
+    /** The timeout of this attempt, in milliseconds. */
     public patienceMs: number,
     readonly previous: Attempt | null,
   ) {}
 }
 
-/** Whether its outcome is still to be reported. */
+/** Returns whether the attempt is pending: it has not been answered, lost or timed out. */
 export function isOut(attempt: Attempt): boolean {
   return attempt.lease !== null;
 }
 
-/** Whether an answer may still come that was not given up. */
+/** Returns whether any attempt of the call is pending. */
 export function hasOut(call: Call): boolean {
   for (let attempt = call.last; attempt !== null; attempt = attempt.previous) if (isOut(attempt)) return true;
   return false;
 }
 
-/** When one of the attempts that are out has had its time. */
+/** Returns the earliest time at which an in-flight attempt of the call times out. */
 export function firstDue(call: Call): number {
   let dueMs = Infinity;
   for (let attempt = call.last; attempt !== null; attempt = attempt.previous) {
@@ -179,7 +188,7 @@ export function firstDue(call: Call): number {
   return dueMs;
 }
 
-/** When the first of the attempts that are out was sent. */
+/** Returns when the call's oldest in-flight attempt was sent. */
 export function oldestOut(call: Call): number {
   let sentMs = Infinity;
   for (let attempt = call.last; attempt !== null; attempt = attempt.previous) {
@@ -188,13 +197,13 @@ export function oldestOut(call: Call): number {
   return sentMs;
 }
 
-/** Where attempts end up. */
+/** The callbacks through which a connection reports the progress of attempts. */
 export interface AttemptSink {
-  /** The attempt is handed to the pipe now, at `attempt.sentMs`, as one of so many. */
+  /** The attempt is being written to the stream, in a frame of `calls` requests. */
   sent(attempt: Attempt, calls: number): void;
   /** The call's deadline passed before this attempt could be sent, so it was dropped. */
   expired(attempt: Attempt): void;
   replied(attempt: Attempt, reply: Reply): void;
-  /** The attempt will not be answered. `sent` false: the node has certainly not seen it. */
+  /** The connection closed before a reply arrived. If `sent` is false, the node never received the attempt. */
   lost(attempt: Attempt, sent: boolean, reason: Error): void;
 }

@@ -36,16 +36,16 @@ export interface ClientParts extends Omit<EngineParts, 'client'> {
   readonly codec: ValueCodec;
   readonly seal: CursorSeal;
   readonly changes: ChangeTransport;
-  /** Where the client lives in the process of a node: what a read at ONE gives at once; undefined: it has to be asked. */
+  /** For a client embedded in a node: reads the local replica synchronously, or returns undefined if it cannot. */
   readonly atHand?: (key: string) => ValueReply | undefined;
 }
 
 /**
- * A connection to a cluster, for any number of calls at the same time. Made by `connect`.
+ * A client for one cluster, created by `connect`. Share one client among all concurrent calls of a process.
  *
- * Every call rejects with a FulcrumError and nothing else. `error.definite` tells whether the write certainly did
- * not happen; OUTCOME_UNKNOWN is the one to look at. Calls are retried within their timeout, always as the same
- * operation, so that a write takes effect at most once.
+ * Failed calls reject with a FulcrumError. `error.definite` is true if the write certainly did not happen; after
+ * OUTCOME_UNKNOWN, use {@link Client.resolve}. Calls are retried within their timeout under the same operation ID, so a
+ * write takes effect at most once.
  */
 export class Client extends KeyCalls {
   readonly #settings: Settings;
@@ -56,10 +56,7 @@ export class Client extends KeyCalls {
   readonly #locks: Locks;
   readonly #tapped: Client[] = [];
 
-  /**
-   * Reads through a cache in this process, where `connect` was given `nearCache`: `client.nearCache?.get(key)`. Kept up
-   * with whatever this client writes.
-   */
+  /** The in-process cache, or undefined unless `connect` was given `nearCache`. This client's writes update it. */
   readonly nearCache: NearCache | undefined;
 
   private constructor(settings: Settings, engine: Engine, parts: ClientParts) {
@@ -70,7 +67,7 @@ export class Client extends KeyCalls {
     if (settings.nearCache !== undefined) {
       this.nearCache = new NearCache(settings.nearCache, { ...parts, nodes: engine.nodes, dispatch: this.dispatch });
       this.dispatch.cache = this.nearCache;
-      // What a user was allowed to read is not to be read by whoever is none any more.
+      // A user whose access was revoked must not keep reading cached values.
       engine.events.listen(({ kind }) => {
         if (kind === 'unauthenticated') this.nearCache?.invalidate();
       });
@@ -82,7 +79,7 @@ export class Client extends KeyCalls {
     if (settings.nearCache?.watch === true) this.#watches.follow(dropsChanged(this.nearCache!));
   }
 
-  /** Rejects with UNAVAILABLE where no node can be reached. */
+  /** Internal: use `connect`. Rejects with UNAVAILABLE if no node is reachable. */
   static async open(settings: Settings, parts: ClientParts): Promise<Client> {
     const client = { node: settings.name, incarnation: parts.random.hex64() };
     const engine = new Engine(settings, { ...parts, client });
@@ -95,7 +92,7 @@ export class Client extends KeyCalls {
     return new Client(settings, engine, parts);
   }
 
-  /** The cluster as this client sees it now. */
+  /** The cluster's name, policy and nodes, as currently known to this client. */
   get cluster(): ClusterView {
     return this.#engine.nodes.view;
   }
@@ -105,34 +102,32 @@ export class Client extends KeyCalls {
     return this.#engine.nodes.breakers(this.#parts.clock.monotonicMs());
   }
 
-  /**
-   * Counters and latency histograms since the client was made, by kind of call and level; JSON as it is. Costs some ten
-   * microseconds for each kind; what it is made of is kept at less than one for each call.
-   */
+  /** Returns JSON-serializable counters and latency histograms since the client was created, by operation and level. */
   metrics(): ClientMetrics {
     return this.#engine.metrics();
   }
 
   /**
-   * Tells of what happens beside the calls' own results: breakers, retries, hedges, waiting for the throttle,
-   * connections, changes of the cluster. Returns what ends it.
+   * Subscribes to circuit breaker, retry, hedge, throttle, connection and cluster events. Returns a function that
+   * unsubscribes.
    */
   onEvent(listener: ClientListener): () => void {
     return this.#engine.events.listen(listener);
   }
 
   /**
-   * Keys and values of the whole cluster in key order, the order of the bytes of their UTF-8, read a page at a time
-   * while the caller goes on: `for await (const { key, value } of client.scan({ prefix: 'user/' }))`.
+   * Iterates over keys and values in UTF-8 byte order, fetching one page at a time.
    *
-   * Every key that has a value throughout appears exactly once, none twice, whatever else is written, deleted or fails
-   * meanwhile; each item is as its own read found it, at the level asked, so that the whole is not one moment's
-   * picture. A key that comes or goes meanwhile may appear or not. That is said of values that a majority of their home
-   * replicas holds, at QUORUM and ALL; one written at ONE, or degraded, and any value at ONE, appears where it has
-   * reached a node that answers.
+   * At QUORUM and ALL, a key that has a value on a majority of its replicas throughout the scan appears exactly once,
+   * despite concurrent writes and node failures. A scan at ONE can miss values that have not reached a responding node,
+   * and any scan can miss such a value if it was written at ONE or degraded. A scan is not a snapshot: each item is a
+   * separate read, and keys that are created or deleted meanwhile may or may not appear.
    *
-   * Throws INVALID_ARGUMENT at once for options that make no sense. While it runs: UNAVAILABLE where so few home
-   * replicas of some keys answer that one could be missing (never silence), or what a read of a value fails with.
+   * @throws INVALID_ARGUMENT synchronously for invalid options.
+   * @throws UNAVAILABLE during iteration if a key could be missed because too few replicas respond. Errors of `get`
+   * also end the scan.
+   * @example
+   * for await (const { key, value } of client.scan({ prefix: 'user/' })) console.log(key, value);
    */
   scan<T = unknown>(options: ScanOptions = {}): AsyncGenerator<ScanItem<T>, void, undefined> {
     checkOptions('scan', options, SCAN);
@@ -140,17 +135,20 @@ export class Client extends KeyCalls {
   }
 
   /**
-   * One page of a scan. It ends after `limit` items (50 by default, 1000 at most), 1 MiB of keys and values, 10 000
-   * records looked at on one node, or half of its timeout; so it may be short, or empty, and go on all the same.
-   * ONLY where `pagination.nextCursor` is undefined is there nothing more.
+   * Returns one page of a scan. A page ends after `limit` items (default 50, maximum 1000), 1 MiB of keys and values,
+   * 10,000 examined records per node, or half of its timeout. A short or empty page is therefore not the end: continue
+   * until `pagination.nextCursor` is undefined.
    *
-   * A cursor is a position and nothing else: any client of the cluster takes it, at any time, after restarts and
-   * changes of the cluster's members. It goes on at the level it was made at. INVALID_ARGUMENT for one that was changed,
-   * is of a later version, or comes with another range or level.
+   * A cursor does not expire, survives restarts and membership changes, and keeps the level of its first page. `offset`
+   * lists all earlier keys again for each page, and concurrent writes make it skip or repeat items. Use it to jump to a
+   * position, then continue with `nextCursor`.
    *
-   * `offset` instead of a cursor leaves out that many items. Every such page lists all keys before it again, and a key
-   * that is put or deleted before the page moves all that follow by one, so that items are seen twice or not at all.
-   * What is sure of a cursor is not sure of offsets; take them to jump, and its `nextCursor` to go on from there.
+   * @throws INVALID_ARGUMENT if the cursor was modified, comes from a newer SDK, or is used with another range or
+   * level.
+   * @throws UNAVAILABLE if a key could be missed because too few replicas respond.
+   * @example
+   * const { items, pagination } = await client.page({ prefix: 'user/', limit: 20 });
+   * if (pagination.hasMore) await client.page({ prefix: 'user/', limit: 20, cursor: pagination.nextCursor });
    */
   async page<T = unknown>(options: PageOptions = {}): Promise<Page<T>> {
     checkOptions('page', options, PAGE);
@@ -158,31 +156,43 @@ export class Client extends KeyCalls {
   }
 
   /**
-   * What changes from now on, or after the `cursor` of an earlier change, also on another machine:
-   * `for await (const { key, value, deleted, cursor } of client.watch({ prefix: 'user/' }))`.
+   * Streams changes from now on, or from the `cursor` of an earlier change, which may come from another process.
    *
-   * The last version of every key comes for certain, each key's versions in their order, deletions and expiry included.
-   * Those in between may be left out, and one may come again. Begins at once; `await watch.begun` to know since when
-   * nothing is missed. Throws INVALID_ARGUMENT for options that make no sense, and for a cursor that is too old.
+   * The latest state of every changed key is delivered, including deletions and expiry, and the versions of a key
+   * arrive in order. Intermediate versions may be skipped, and a version may be repeated. The watch starts immediately;
+   * no change made after `await watch.begun` is missed.
+   *
+   * @throws INVALID_ARGUMENT for invalid options or a cursor that is too old.
+   * @example
+   * for await (const { key, value, deleted } of client.watch({ prefix: 'user/' })) console.log(key, value, deleted);
    */
   watch<T = unknown>(options: WatchOptions = {}): Watcher<T> {
     return this.#watches.begin(options) as Watcher<T>;
   }
 
   /**
-   * Waits until nobody else holds the lock of this name, and holds it until it is released:
-   * `await using lease = await client.lock('jobs/nightly')`. Renewed meanwhile; `lease.signal` is aborted where it is
-   * lost, and `lease.token` rises with every holder, so that others can refuse one that does not know yet.
+   * Acquires a distributed lock, by default waiting without a time limit. The lease (default `ttlMs`: 10000) is renewed
+   * automatically until it is released. `lease.signal` is aborted if the lock is lost. `lease.token` is a fencing
+   * token, which increases with every holder.
+   *
+   * @throws TIMEOUT after `waitMs`, ABORTED if `signal` fires, or INVALID_ARGUMENT if the key holds other data.
+   * @example
+   * await using lease = await client.lock('jobs/nightly', { waitMs: 5_000 });
+   * await runJob({ signal: lease.signal, fencingToken: lease.token });
    */
   lock(key: string, options: LockOptions = {}): Promise<Lease> {
     return this.#locks.acquire(key, options);
   }
 
   /**
-   * Begins a session: its reads show what it wrote and never less than it saw, at ONE too. Given the `token` of another
-   * one, alone or as an option, it goes on from there, in this process or another.
+   * Starts a session, which provides read-your-writes and monotonic reads at every level. Pass the `token` of an
+   * earlier session to resume it in any process.
    *
-   * Throws INVALID_ARGUMENT at once for a token that was changed or belongs to another cluster.
+   * @throws INVALID_ARGUMENT if the token was modified or belongs to another cluster.
+   * @example
+   * const session = client.session();
+   * await session.put('basket/7', ['book'], { level: 'ONE' });
+   * const { value } = await client.session(session.token).get('basket/7', { level: 'ONE' });
    */
   session(options: string | SessionOptions = {}): Session {
     const asked: SessionOptions = typeof options === 'string' ? { token: options } : options;
@@ -191,7 +201,15 @@ export class Client extends KeyCalls {
     return new Session(asked, { ...this.#parts, cursorSecret, engine: this.#engine, dispatch: this.dispatch });
   }
 
-  /** Typed values under a prefix, checked by a schema of zod, valibot, arktype or others, where one is given. */
+  /**
+   * Returns a typed view of the keys under a prefix. An optional Standard Schema (zod, valibot, arktype and others)
+   * validates values on reads and writes.
+   *
+   * @throws INVALID_ARGUMENT for an invalid prefix or schema.
+   * @example
+   * const users = client.collection('user/', z.object({ name: z.string() }));
+   * await users.put('1', { name: 'Ada' });
+   */
   collection<In = unknown, Out = In>(prefix: string, schema?: StandardSchema<In, Out>): Collection<In, Out> {
     return new Collection(this, prefix, schema);
   }
@@ -208,12 +226,12 @@ export class Client extends KeyCalls {
     return client;
   }
 
-  /** Internal: the node in whose process this client lives. */
+  /** Internal: the ID of the node that embeds this client, if any. */
   get own(): string | undefined {
     return this.#settings.own;
   }
 
-  /** Internal, for the Redis door of a node: a read that need not leave its process; undefined: `get` has to ask. */
+  /** Internal, for the Redis endpoint: reads the local replica at ONE. Returns undefined if `get` must be used. */
   atHand(key: string, level?: Level): ReadAtHand | undefined {
     const { atHand, codec } = this.#parts;
     if (atHand === undefined || (level ?? this.dispatch.level(ANY_LEVEL)) !== 'ONE') return undefined;
@@ -221,14 +239,14 @@ export class Client extends KeyCalls {
     return reply && new ReadAtHand(reply, codec);
   }
 
-  /** Internal, for the Redis door: which keys change, without their values. Returns what ends it. */
+  /** Internal, for the Redis endpoint: reports changed keys without values. Returns a function that unsubscribes. */
   followKeys(listener: KeyListener): () => void {
     return this.#watches.follow(listener);
   }
 
   /**
-   * Internal, for `fulcrum export`: every key that has a value, in byte order, a page at a time. Fails where so many
-   * nodes are unreachable that a key could be missing.
+   * Internal, for `fulcrum export`: yields pages of all keys that have a value, in byte order. Fails if a key could be
+   * missed because too many nodes are unreachable.
    */
   listKeys(options: ListKeysOptions = {}): AsyncGenerator<readonly string[], void, undefined> {
     return listKeys(

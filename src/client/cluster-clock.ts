@@ -1,13 +1,13 @@
 /**
- * The cluster's time as this client knows it: an offset learnt from replies, on the monotonic clock, never the
- * machine's wall clock (PROTOCOL.md, "operation"). Mints the identities of this client's operations.
+ * Estimates the cluster's time and generates operation IDs from it. The estimate is the monotonic clock plus an offset
+ * learned from replies, so the client machine's wall clock has no effect.
  */
 import { BALLOT_TIME_MAX, type Ballot, type Micros, type ProcessId } from '../core/register/ballot.js';
 import { CLOCK_BOUND_MS } from '../core/defaults.js';
 
 const MICROS_PER_MS = 1_000;
 const CLOCK_BOUND = CLOCK_BOUND_MS * MICROS_PER_MS;
-/** 200 parts per million, in microseconds per millisecond: how fast two clocks are taken to drift apart at most. */
+/** The assumed maximum drift between two clocks, in microseconds per millisecond (200 ppm). */
 const DRIFT = 0.2;
 
 /** A node's clock minus our monotonic clock, in microseconds, known to within `error` when it was taken. */
@@ -17,7 +17,7 @@ interface Sample {
   readonly takenMs: number;
 }
 
-/** One exchange with a node, in milliseconds of the monotonic clock; `clock` is the node's own time in between. */
+/** One round trip to a node, timed on the monotonic clock. `clock` is the time that the node reported. */
 export interface ClockExchange {
   readonly sentMs: number;
   readonly receivedMs: number;
@@ -29,7 +29,7 @@ export class ClusterClock {
   #offset = 0;
   /** An upper bound for the offset of every node that is within the allowed skew. */
   #latestOffset = 0;
-  /** The largest time seen that may be followed. */
+  /** The largest timestamp accepted by `follow`. */
   #seen: Micros = 0;
   #minted: Micros = 0;
 
@@ -38,7 +38,7 @@ export class ClusterClock {
     private readonly newIncarnation: () => string,
   ) {}
 
-  /** Learns from a node's clock. What cannot be a clock is ignored. */
+  /** Updates the estimate from a node's reported time. Ignores times that are out of range. */
   learn(node: string, exchange: ClockExchange): void {
     const { clock, receivedMs } = exchange;
     if (!Number.isSafeInteger(clock) || clock <= 0 || clock > BALLOT_TIME_MAX) return;
@@ -65,8 +65,8 @@ export class ClusterClock {
   }
 
   /**
-   * Later operations get a time above this one. False: it is further ahead of the cluster's time than replicas
-   * follow (rule 1), and following it would have every later operation of this client refused.
+   * Gives later operations a timestamp above `time`. Returns false and ignores `time` if it is beyond the allowed clock
+   * skew (docs/protocol.md rule 1), because replicas would then refuse all of this client's writes.
    */
   follow(time: Micros, nowMs: number): boolean {
     if (!(time > this.#seen)) return true;
@@ -75,7 +75,7 @@ export class ClusterClock {
     return true;
   }
 
-  /** A new operation's identity: above every one minted before, but for those from before the cluster's clocks were set back. */
+  /** Returns a new operation ID. IDs increase strictly, unless the cluster's clocks are set back. */
   mint(nowMs: number): Ballot {
     const now = Math.ceil(this.#estimate(nowMs));
     if (Math.max(this.#minted, this.#seen) > now + 2 * CLOCK_BOUND) this.#beginAnew();
@@ -85,8 +85,8 @@ export class ClusterClock {
   }
 
   /**
-   * The cluster's time was ahead and has been put right: above what was minted, every operation would be refused until it is
-   * there again. Its times may come a second time, hence under another incarnation.
+   * Resets the timestamps after the cluster's clocks were set back; otherwise replicas would refuse new operations as
+   * too far in the future. A new incarnation keeps IDs unique when timestamps repeat.
    */
   #beginAnew(): void {
     this.client = { node: this.client.node, incarnation: this.newIncarnation() };
@@ -104,14 +104,14 @@ function sampleOf({ sentMs, receivedMs, clock }: ClockExchange): Sample {
   return { offset: clock - receivedMs * MICROS_PER_MS + error, error, takenMs: receivedMs };
 }
 
-/** A sharper sample replaces a known one, and so does one that shows that a clock was set or the machine slept. */
+/** A new sample replaces the known one if it is more precise, or contradicts it after a clock step or a suspend. */
 function replaces(sample: Sample, known: Sample): boolean {
   const drift = (sample.takenMs - known.takenMs) * DRIFT;
   const contradicts = Math.abs(sample.offset - known.offset) > sample.error + known.error + drift + MICROS_PER_MS;
   return contradicts || sample.error <= known.error + drift;
 }
 
-/** One fast node does not set the time for the others; of two nodes, the slower one does. */
+/** Using the lower median prevents one node with a fast clock from setting the time, even in a two-node cluster. */
 function lowerMedian(offsets: number[]): number {
   offsets.sort((a, b) => a - b);
   return offsets[(offsets.length - 1) >> 1]!;

@@ -1,15 +1,15 @@
 /**
- * When each call stops waiting. A hashed wheel (Varghese and Lauck, 1987): hanging up and taking off are O(1) and
- * the whole client needs one timer, however many calls are under way.
+ * A hashed timing wheel (Varghese and Lauck, 1987) for call timeouts. Scheduling and cancelling are O(1), and the
+ * client needs only one timer for any number of calls.
  */
 import type { Clock, Timer } from '../ports/clock.js';
 
-/** How late an expiry may come. */
+/** The resolution of the wheel: an entry expires up to this much later than scheduled. */
 export const TICK_MS = 10;
-/** One round of the wheel is longer than the usual deadline; what is further off stays for another round. */
+/** One revolution is longer than the default timeout. Entries that are due later stay for another revolution. */
 const SLOTS = 1024;
 
-/** Something that waits, in at most one ring at a time. The fields belong to whoever has the ring. */
+/** A node of an intrusive circular linked list. It is in at most one list, whose owner manages the fields. */
 export class Waiting {
   dueTick = 0;
   before: Waiting | null = null;
@@ -17,7 +17,7 @@ export class Waiting {
 }
 
 export class Deadlines<T extends Waiting> {
-  /** Each slot is a ring of entries around a head that never expires. */
+  /** Each slot is a circular list with a sentinel head. */
   readonly #slots = Array.from({ length: SLOTS }, emptyRing);
   /** Every entry due up to this tick has expired. */
   #tick = 0;
@@ -30,7 +30,7 @@ export class Deadlines<T extends Waiting> {
     private readonly expired: (entry: T) => void,
   ) {}
 
-  /** Calls `expired` with the entry at `atMs` of the monotonic clock or up to a tick later, unless it is taken off. */
+  /** Schedules or reschedules the entry to expire at `atMs` on the monotonic clock. */
   hang(entry: T, atMs: number): void {
     if (entry.before !== null) this.takeOff(entry);
     if (this.#count === 0) this.#tick = Math.floor(this.clock.monotonicMs() / TICK_MS);
@@ -46,7 +46,7 @@ export class Deadlines<T extends Waiting> {
     this.#count -= 1;
   }
 
-  /** Ends it for good: nothing expires any more. */
+  /** Stops the wheel permanently. Remaining entries never expire. */
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
@@ -57,7 +57,7 @@ export class Deadlines<T extends Waiting> {
     if (!this.#isStopped) this.#timer ??= this.clock.setTimer(TICK_MS, this.#awake);
   }
 
-  /** Answers that arrived while the process was busy are handled before anything is said to be late. */
+  /** Defers the sweep, so that replies that arrived while the process was busy are handled before their timeouts. */
   readonly #awake = (): void => {
     this.clock.defer(this.#sweep);
   };
@@ -87,7 +87,7 @@ export class Deadlines<T extends Waiting> {
   }
 }
 
-/** A ring of those who wait, in order, around a head that does not. */
+/** Returns the sentinel head of an empty circular list. */
 export function emptyRing(): Waiting {
   const head = new Waiting();
   head.before = head;
@@ -95,7 +95,7 @@ export function emptyRing(): Waiting {
   return head;
 }
 
-/** Adds an entry at the end of a ring. */
+/** Appends an entry to a circular list. */
 export function link(entry: Waiting, head: Waiting): void {
   const last = head.before!;
   entry.before = last;

@@ -1,13 +1,13 @@
-/** What a client tells about itself while it works. */
+/** The diagnostic events of a client. */
 import type { FulcrumError } from '../core/errors.js';
 import type { Clock } from '../ports/clock.js';
 import type { BreakerState } from './resilience/circuit-breaker.js';
 
-/** Each variant has only what it needs. `operation` is for people, such as `put of "greeting"`. */
+/** An event passed to `client.onEvent` listeners. `operation` is a description such as `put of "greeting"`. */
 export type ClientEvent =
-  /** Times in `to` are on the client's monotonic clock, as `performance.now()` gives them. */
+  /** A node's circuit breaker changed state. Times in `to` are on the clock of `performance.now()`. */
   | { readonly kind: 'breaker'; readonly node: string; readonly from: BreakerState['kind']; readonly to: BreakerState }
-  /** An attempt failed and the call goes on after `pauseMs`: at another node where nothing says otherwise. */
+  /** An attempt failed. The call is retried after `pauseMs`, on another node if possible. */
   | {
       readonly kind: 'retry';
       readonly operation: string;
@@ -16,12 +16,11 @@ export type ClientEvent =
       readonly pauseMs: number;
       readonly reason: FulcrumError;
     }
-  /** A node did not answer for `afterMs`, and `node` is asked as well. */
+  /** A call had no reply after `afterMs`, so it was also sent to `node`. */
   | { readonly kind: 'hedge'; readonly operation: string; readonly node: string; readonly afterMs: number }
   /**
-   * `node` cannot be asked for the keys whose primary it is, and the first call for one of them went to `to` instead:
-   * `unreachable`: no connection that answers; `breaker`: its circuit breaker; `minority`: it answers, but cannot reach a
-   * majority. Told once, until it is used again.
+   * A call for a key whose primary is `node` went to `to` instead. `why` is `unreachable` (no working connection),
+   * `breaker` (circuit breaker open) or `minority` (the node has no quorum). Emitted once until the next `failback`.
    */
   | {
       readonly kind: 'failover';
@@ -29,16 +28,16 @@ export type ClientEvent =
       readonly to: string;
       readonly why: 'unreachable' | 'breaker' | 'minority';
     }
-  /** Calls for the keys whose primary it is go to `node` again. */
+  /** `node` again receives the calls for the keys whose primary it is. */
   | { readonly kind: 'failback'; readonly node: string }
-  /** The call waits for the client's own limit, behind `waiting` others. */
+  /** A call is waiting for the client's rate limit, behind `waiting` other calls. */
   | { readonly kind: 'throttle'; readonly operation: string; readonly waiting: number }
-  /** The connection to a node was lost or fell silent, or is there (again). Told when that changes. */
+  /** The connection to a node was established, was lost, stopped responding, or recovered. */
   | { readonly kind: 'connection'; readonly node: string; readonly connected: true }
   | { readonly kind: 'connection'; readonly node: string; readonly connected: false; readonly reason: Error }
-  /** `node` takes this client for nobody: its user was removed, or has another token. Told each time that it says so. */
+  /** `node` rejected the client's credentials, for example after a token rotation. Emitted on every rejection. */
   | { readonly kind: 'unauthenticated'; readonly node: string; readonly reason: FulcrumError }
-  /** A node announced another policy, or other nodes. */
+  /** The cluster's policy or membership changed. */
   | { readonly kind: 'cluster'; readonly policy: string; readonly nodes: readonly string[] };
 
 export type ClientListener = (event: ClientEvent) => void;
@@ -48,18 +47,18 @@ export class Events {
 
   constructor(private readonly clock: Clock) {}
 
-  /** Events are made only for somebody. */
+  /** Whether there are any listeners. Callers check this to avoid building unused events. */
   get isHeard(): boolean {
     return this.#listeners.size > 0;
   }
 
-  /** Returns what ends it. */
+  /** Adds a listener and returns a function that removes it. */
   listen(listener: ClientListener): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
   }
 
-  /** Listeners are called once this turn's work is done: what a listener throws is nobody's answer. */
+  /** Emits an event. Listeners are called asynchronously, so a listener that throws cannot affect a call. */
   tell(event: ClientEvent): void {
     for (const listener of this.#listeners) this.clock.defer(() => listener(event));
   }

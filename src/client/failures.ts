@@ -1,4 +1,4 @@
-/** Why an attempt failed, and what that makes of the whole call. Pure: no clock, no state. */
+/** Builds the errors of failed attempts and derives the final error of a call from them. */
 import {
   FulcrumError,
   invalidArgument,
@@ -10,27 +10,27 @@ import {
 import { causeOnly, withoutNestedClaim } from '../core/nested-failure.js';
 import { RETRY_BACKOFF_MAX_MS, RETRY_BACKOFF_MIN_MS } from '../core/defaults.js';
 
-/** What the rules need to know of a call. */
+/** The fields of a call that determine its error. */
 interface Tried {
   readonly title: string;
   readonly mutates: boolean;
-  /** Whether the same call again is the same operation: its caller gave it a name (PROTOCOL.md rule 20). */
+  /** Whether the call has an idempotency key, which makes it safe to repeat (docs/protocol.md rule 20). */
   readonly isNamed: boolean;
   /** Attempts that were sent and not refused definitely. */
   readonly unresolved: number;
 }
 
 /**
- * Answers rather than refusals: the operation was looked up or recorded in the key's window (PROTOCOL.md rule 7b,
- * 7c), or applied (rule 10), so that every other attempt of it gets the same one and another try changes nothing.
+ * Error codes that are the final outcome of an operation. The operation was recorded in the key's deduplication window
+ * (docs/protocol.md rules 7b and 7c) or applied (rule 10), so a retry would return the same error.
  *
- * That holds for CONDITION_FAILED after attempts that were lost, too, and rule 21 does not make it unknown. The
- * failure was recorded in a state that a majority chose before it was reported (7c, 7d), at a ballot above everything
- * the lost attempts could still have chosen; whoever goes on from there finds it in the window (7b), or is told
- * "too old" where the window has forgotten it, which is OUTCOME_UNKNOWN or TOO_OLD and no answer. Had a lost attempt
- * been applied, this one would have found that in the window and succeeded. A coordinator that itself sent an accept
- * with the effect says OUTCOME_UNKNOWN instead (6d, 7f), which is retried as the same operation and then answered
- * from the window. Under a name (rule 20) the claim fixes the operation for every process, so it is the same there.
+ * CONDITION_FAILED is final even after lost attempts, despite rule 21:
+ * - A majority stored the failure before it was reported (7c, 7d), at a ballot above any that a lost attempt can win.
+ * - A later attempt finds the failure in the window (7b), or gets TOO_OLD or OUTCOME_UNKNOWN once it was evicted.
+ * - If a lost attempt had been applied, this attempt would have found it in the window and succeeded.
+ * - A coordinator that already sent an accept with the write reports OUTCOME_UNKNOWN (6d, 7f), which is retried.
+ *
+ * With an idempotency key (rule 20), all processes send the same operation, so the same argument applies.
  */
 const ANSWERS: readonly ErrorCode[] = ['CONDITION_FAILED', 'OP_MISMATCH', 'LEVEL_NOT_MET'];
 
@@ -39,11 +39,10 @@ export function isAnswer(code: ErrorCode): boolean {
 }
 
 /**
- * The error of the whole call, after its last attempt failed with `failure`.
+ * Returns the final error of a call whose last attempt failed with `failure`.
  *
- * Rule 21: a definite refusal is final only if no other attempt may act. An attempt that was itself refused
- * definitely has sent no accept (rule 7f) and is over, so it does not count; one that was lost, or is still
- * unanswered, does, and then nobody knows the outcome.
+ * A write fails definitely only if none of its attempts can take effect (docs/protocol.md rule 21). A definitely
+ * refused attempt sent no accept (rule 7f). A lost or unanswered attempt makes the outcome unknown.
  */
 export function outcomeOf(call: Tried, failure: FulcrumError): FulcrumError {
   if (isAnswer(failure.code)) return failure;
@@ -55,22 +54,22 @@ export function outcomeOf(call: Tried, failure: FulcrumError): FulcrumError {
     `the outcome of the ${call.title} is unknown: ${why}. It may have been applied, or may still be; ` +
     (call.isNamed
       ? 'send it again under the same opId, it takes effect once'
-      : 'ask client.resolve(key, error.operation) before you decide to send it again');
+      : 'call client.resolve(key, error.operation) before you decide to send it again');
   return new FulcrumError(
     { code: 'OUTCOME_UNKNOWN', message, definite: false, missing: failure.missing, retryable: call.isNamed },
     { cause: failure },
   );
 }
 
-/** Where an attempt was not answered in time, its refusal may have come since. */
+/** Marks an error as definite. An attempt that timed out may since have been refused by a late reply. */
 function asDefinite(failure: FulcrumError): FulcrumError {
   if (failure.definite) return failure;
   return new FulcrumError({ ...failure.toJSON(), definite: true }, { cause: failure.cause });
 }
 
 /**
- * The client, which keeps the operation, may try again after every unknown outcome; its caller only after that of a
- * named one.
+ * Adapts a node's OUTCOME_UNKNOWN for the caller. The client's own retries reuse the operation ID and are always safe,
+ * but the caller may retry only a write that has an idempotency key.
  */
 function reportedUnknown({ isNamed }: Tried, failure: FulcrumError): FulcrumError {
   const message = withoutNestedClaim(failure.message);
@@ -79,8 +78,8 @@ function reportedUnknown({ isNamed }: Tried, failure: FulcrumError): FulcrumErro
 }
 
 /**
- * Full jitter: anywhere between nothing and a bound that doubles with each try, from the moment on that the node asks
- * for, so that clients which were told the same do not come back together.
+ * Returns the delay before attempt `nextTry` in milliseconds: the error's `retryAfterMs` plus exponential backoff with
+ * full jitter, so that clients do not retry in step. `unit` is a random number from 0 to 1.
  */
 export function pauseBefore(nextTry: number, failure: FulcrumError, unit: number): number {
   const bound = Math.min(RETRY_BACKOFF_MAX_MS, RETRY_BACKOFF_MIN_MS * 2 ** (nextTry - 2));
@@ -99,16 +98,16 @@ export function connectionLost(call: Tried, node: string, sent: boolean, cause: 
 }
 
 export function nobodyToAsk(call: Tried, nodes: string, cause: Error | undefined): FulcrumError {
-  const message = `no node could be asked for the ${call.title}: ${nodes}`;
+  const message = `no node is available for the ${call.title}: ${nodes}`;
   return unreached(message, cause);
 }
 
-/** Whether a node has closed a connection because it does not know who has opened it. */
+/** Returns whether a node closed the connection because authentication failed. */
 export function isUnknownCaller(reason: Error | undefined): reason is FulcrumError {
   return reason instanceof FulcrumError && reason.code === 'UNAUTHENTICATED';
 }
 
-/** No node could be asked. Where nodes do not know the caller, asking again changes nothing. */
+/** Returns the error for a call with no usable node: UNAUTHENTICATED if that was the cause, otherwise UNAVAILABLE. */
 export function unreached(message: string, cause: Error | undefined): FulcrumError {
   const isUnknown = isUnknownCaller(cause);
   const code = isUnknown ? 'UNAUTHENTICATED' : 'UNAVAILABLE';
@@ -116,7 +115,7 @@ export function unreached(message: string, cause: Error | undefined): FulcrumErr
 }
 
 export function wrongAnswer(call: Tried, node: string, kind: string): FulcrumError {
-  const message = `node ${node} answered the ${call.title} with ${JSON.stringify(kind)}, which does not belong to it`;
+  const message = `node ${node} answered the ${call.title} with an unexpected reply of kind ${JSON.stringify(kind)}`;
   return new FulcrumError({ code: 'UNAVAILABLE', message, definite: !call.mutates, retryable: true });
 }
 
@@ -143,13 +142,12 @@ export function lineIsFull(call: Tried, waiting: number): FulcrumError {
   return refusedForNow('OVERLOADED', message);
 }
 
-/** Large values that were here first take longer than this call has. */
+/** Returns the error for a large write that would time out behind the large writes ahead of it. */
 export function tooMuchAhead(call: Tried, aheadBytes: number, missingMs: number): FulcrumError {
   const retryAfterMs = Math.ceil(missingMs);
   const message =
-    `the ${call.title} was not sent: ${Math.round(aheadBytes / 1024)} KiB of large values are before it, and as fast as ` +
-    `the cluster takes them it would not be done in its time. Try again in ${retryAfterMs} ms, with fewer at once, or ` +
-    'with a longer timeoutMs';
+    `the ${call.title} was not sent: it would time out behind ${Math.round(aheadBytes / 1024)} KiB of large values. ` +
+    `Try again in ${retryAfterMs} ms, with fewer concurrent writes or a longer timeoutMs`;
   return new FulcrumError({ code: 'OVERLOADED', message, definite: true, retryable: true, retryAfterMs });
 }
 
@@ -157,12 +155,12 @@ export function clientIsClosed(call: Tried): FulcrumError {
   return refusedForGood('UNAVAILABLE', `the ${call.title} was not sent: this client is closed`);
 }
 
-/** The breakers leave too few of the key's home replicas for what is asked, or nobody who could be asked. */
+/** Returns the error for a call that has too few usable replicas because circuit breakers are open. */
 export function circuitOpen(call: Tried, { broken, required, received, retryAfterMs }: Broken): FulcrumError {
   const message =
-    `the ${call.title} was not sent: the circuit breakers of ${broken.join(', ')} are open, because most of the last ` +
-    `calls to them failed, and ${required} home replicas are needed where ${received} are left. ` +
-    `Ask again in ${Math.ceil(retryAfterMs)} ms, or at a lower level`;
+    `the ${call.title} was not sent: the circuit breakers of ${broken.join(', ')} are open after repeated failures ` +
+    `(replicas needed: ${required}, available: ${received}). ` +
+    `Try again in ${Math.ceil(retryAfterMs)} ms, or use a lower level`;
   return new FulcrumError({
     code: 'CIRCUIT_OPEN',
     message,
@@ -175,7 +173,7 @@ export function circuitOpen(call: Tried, { broken, required, received, retryAfte
   });
 }
 
-/** What the breakers leave. */
+/** The nodes with open circuit breakers, and the numbers of replicas that a call needs and has left. */
 export interface Broken {
   readonly broken: readonly string[];
   readonly required: number;
@@ -183,17 +181,17 @@ export interface Broken {
   readonly retryAfterMs: number;
 }
 
-/** The caller gave it up. Definite where no attempt that was sent may have acted, or may still act. */
+/** Returns the error for an aborted call. It is definite unless a write was sent and may take effect. */
 export function aborted(call: Tried, reason: unknown): FulcrumError {
   const definite = !call.mutates || call.unresolved === 0;
   const fate = definite
     ? 'Nothing was changed'
-    : 'It was sent and may have been applied, or may still be; ask client.resolve(key, error.operation) what became of it';
+    : 'It was sent and may have been applied, or may still be; call client.resolve(key, error.operation) to find out';
   const message = `the ${call.title} was aborted by its caller. ${fate}`;
   return new FulcrumError({ code: 'ABORTED', message, definite, retryable: false }, { cause: reason });
 }
 
-/** `reason`: what the client's own limit refused it with. */
+/** Returns the error for a call refused by the client's own rate limit. `reason` is the throttle's error. */
 export function throttledHere(call: Tried, reason: unknown): FulcrumError {
   const known = reason instanceof FulcrumError ? reason : undefined;
   const message = `the ${call.title} was not sent: ${known?.message ?? String(reason)}`;

@@ -1,4 +1,4 @@
-/** What can be asked of single keys, and of several at once. */
+/** The client's read and write methods, for single keys and batches. */
 import { checkOptions } from '../core/option-names.js';
 import type { CursorSeal } from '../ports/cursor-seal.js';
 import { getMany, putMany, type Entry, type PutEntry } from './calls/batch.js';
@@ -44,7 +44,15 @@ export abstract class KeyCalls {
     this.#seal = parts.seal;
   }
 
-  /** The value of a key; `found` is false where it has none. Bytes come back as a Buffer of the caller's own. */
+  /**
+   * Reads a key. If the key has no value, `found` is false. Binary values are returned as a new Buffer. `level` and
+   * `timeoutMs` default to the client's settings (the policy's level and 5000 ms).
+   *
+   * @throws UNAVAILABLE, TIMEOUT or CIRCUIT_OPEN if too few replicas respond for the level.
+   * @throws INVALID_ARGUMENT for an invalid key or option.
+   * @example
+   * const { found, value, version } = await client.get<{ name: string }>('user/1', { level: 'QUORUM' });
+   */
   get<T = unknown>(key: string, options: GetOptions = NO_OPTIONS): Promise<GetResult<T>> {
     return new Promise((resolve, reject) => {
       checkOptions('get', options, GET);
@@ -54,9 +62,16 @@ export abstract class KeyCalls {
   }
 
   /**
-   * Stores a value: a Uint8Array as it is, anything else as MessagePack. Map, Set, Date, bigint, typed arrays and
-   * undefined inside objects come back as they were; instances of other classes as plain objects. What cannot be
-   * stored is INVALID_ARGUMENT before anything is sent.
+   * Stores a value of up to 1 MiB: a Uint8Array as raw bytes, anything else as MessagePack. Map, Set, Date, bigint,
+   * typed arrays and undefined fields are preserved; docs/values.md has the full rules. The value does not expire
+   * unless `ttlMs` is set. `level` and `timeoutMs` default to the client's settings.
+   *
+   * @throws INVALID_ARGUMENT for an invalid key, value or option. Nothing is sent.
+   * @throws UNAVAILABLE, TIMEOUT or CIRCUIT_OPEN if too few replicas respond. The write was not applied.
+   * @throws LEVEL_NOT_MET if the write was applied, but on fewer replicas than the level requires.
+   * @throws OUTCOME_UNKNOWN if the write may have been applied. Pass `error.operation` to {@link resolve}.
+   * @example
+   * const { version } = await client.put('user/1', { name: 'Ada' }, { ttlMs: 60_000 });
    */
   put(key: string, value: unknown, options: PutOptions = NO_OPTIONS): Promise<MutateResult> {
     return new Promise((resolve, reject) => {
@@ -66,10 +81,14 @@ export abstract class KeyCalls {
   }
 
   /**
-   * Stores a value only if `expect` is what is there: the version of an earlier result, or `absent`. Otherwise
-   * rejects with CONDITION_FAILED, having changed nothing; `error.currentVersion` is what would have held.
+   * Stores a value only if the key has the version `expect`, or has no value if `expect` is `absent`. The call needs a
+   * majority under every policy: the default level is at least QUORUM, and ONE is refused.
    *
-   * Decided by a majority in every policy. Where the call names no level it is at QUORUM at least; ONE is refused.
+   * @throws CONDITION_FAILED if the key has another version, which is in `error.currentVersion`. Nothing is written.
+   * The errors of {@link put} also apply.
+   * @example
+   * const { version } = await client.put('stock/7', 10);
+   * await client.compareAndSet('stock/7', 9, { expect: version });
    */
   compareAndSet(key: string, value: unknown, options: CompareAndSetOptions): Promise<MutateResult> {
     return new Promise((resolve, reject) => {
@@ -80,15 +99,24 @@ export abstract class KeyCalls {
     });
   }
 
-  /** Stores a value only if the key has none: `compareAndSet` that expects `absent`. */
+  /**
+   * Stores a value only if the key has none. Equivalent to {@link compareAndSet} with `expect: 'absent'`.
+   *
+   * @throws CONDITION_FAILED if the key already has a value.
+   * @example
+   * await client.create('username/ada', { userId: 1 });
+   */
   async create(key: string, value: unknown, options: CreateOptions = NO_OPTIONS): Promise<MutateResult> {
     checkOptions('create', options, PUT);
     return this.compareAndSet(key, value, { ...options, expect: 'absent' });
   }
 
   /**
-   * Removes a key's value. Succeeds, too, where there is none. With `expect`, only if that is what is there; else it
-   * rejects as `compareAndSet` does.
+   * Deletes a key. Without `expect`, deleting a key that has no value succeeds.
+   *
+   * @throws CONDITION_FAILED if `expect` is set and the key has another version. The errors of {@link put} also apply.
+   * @example
+   * await client.delete('user/1');
    */
   delete(key: string, options: DeleteOptions = NO_OPTIONS): Promise<MutateResult> {
     return new Promise((resolve, reject) => {
@@ -100,11 +128,14 @@ export abstract class KeyCalls {
   }
 
   /**
-   * Atomic read-modify-write: reads the key, applies the function, and stores the result with a compare-and-set, retrying
-   * after a conflict. Concurrent updates of one key by one client run in call order and are committed together.
+   * Atomic read-modify-write: reads the key, applies the function, and stores the result with a compare-and-set,
+   * retrying after a conflict. Concurrent updates of one key by one client run in call order and are committed
+   * together. If the function throws, the call rejects with that error and writes nothing.
    *
-   * Rejects with whatever the function throws, with CONDITION_FAILED after `attempts` conflicts, or with TIMEOUT; the
-   * call wrote nothing in these cases. Pass an `opId` to make it safe to repeat the call after OUTCOME_UNKNOWN.
+   * @throws CONDITION_FAILED after `attempts` conflicts (default 25), or TIMEOUT. The call wrote nothing.
+   * @throws OUTCOME_UNKNOWN if the write may have been applied. Pass an `opId` to make the call safe to repeat.
+   * @example
+   * const { value } = await client.update<number>('visits', (count = 0) => count + 1);
    */
   async update<T = unknown>(
     key: string,
@@ -115,9 +146,13 @@ export abstract class KeyCalls {
   }
 
   /**
-   * Several keys, one entry for each in the same order. A key that cannot be read has `ok: false` and its error, and
-   * does not hide the others. Rejects only where `keys` or `options` are wrong. `timeoutMs` is for all of them
-   * together.
+   * Reads several keys and returns one entry per key, in order. A failed read has `ok: false` and an `error`, and does
+   * not affect the others. `timeoutMs` covers the whole batch.
+   *
+   * @throws INVALID_ARGUMENT if `keys` is not an array or the options are invalid.
+   * @example
+   * const entries = await client.getMany(['user/1', 'user/2']);
+   * for (const entry of entries) console.log(entry.key, entry.ok ? entry.result.value : entry.error.code);
    */
   async getMany<T = unknown>(
     keys: readonly string[],
@@ -126,19 +161,31 @@ export abstract class KeyCalls {
     return (await getMany(this.dispatch, keys, options)) as Entry<GetResult<T>>[];
   }
 
-  /** Several puts, each on its own and in no particular order: not a transaction. Entries as in `getMany`. */
+  /**
+   * Writes several keys independently and in no particular order; this is not a transaction. Returns one entry per key,
+   * like {@link getMany}.
+   *
+   * @throws INVALID_ARGUMENT if `entries` is not an array or the options are invalid.
+   * @example
+   * const entries = await client.putMany([{ key: 'a', value: 1 }, { key: 'b', value: 2 }]);
+   * const failed = entries.filter(({ ok }) => !ok);
+   */
   async putMany(entries: readonly PutEntry[], options: PutManyOptions = NO_OPTIONS): Promise<Entry<MutateResult>[]> {
     return putMany(this.dispatch, entries, options);
   }
 
   /**
-   * What became of a write whose answer was lost: given its `opId`, or the `operation` of the error it failed with, in
-   * this process or another.
+   * Determines the outcome of a write whose reply was lost. `operation` is the write's `opId` or the `operation` of its
+   * error, from any process.
    *
-   * It decides the matter: a write that it does not find is kept from taking effect later, so that `notApplied` is for
-   * good. So do not resolve an `opId` that is still to be used: to have such a write carried out once, send it again
-   * under the same `opId`. Never applies anything. Looks by a majority in every policy, and rejects with UNAVAILABLE or
-   * TIMEOUT where none answers; OP_MISMATCH where the `opId` was another key's.
+   * The call never applies the write. A write that has not been applied is fenced, so `notApplied` is final. If you
+   * still want a write with an `opId` to happen, send it again instead of resolving it.
+   *
+   * @throws UNAVAILABLE or TIMEOUT if no majority responds, under every policy.
+   * @throws OP_MISMATCH if the `opId` was used for another key.
+   * @example
+   * const { outcome } = await client.resolve('order/7', error.operation);
+   * if (outcome === 'notApplied') await client.put('order/7', order);
    */
   async resolve(key: string, operation: string, options: CallOptions = NO_OPTIONS): Promise<Resolution> {
     checkOptions('resolve', options, CALL);

@@ -1,4 +1,4 @@
-/** An operator's change of the members, from asking for it until the keys have moved. */
+/** Requests a membership change (join, decommission or replication factor) and waits for the rebalance to finish. */
 import { causeOnly } from '../core/nested-failure.js';
 import { FulcrumError, type ErrorCode } from '../core/errors.js';
 import type { LayoutChange } from '../core/members/layout.js';
@@ -6,16 +6,16 @@ import type { MemberReport } from '../ports/admin.js';
 import type { Clock } from '../ports/clock.js';
 import { latestReport, type Members, type NodeStatus } from './members.js';
 
-/** How long a change is asked for again: a node that was killed is back by then, and a cluster without a majority is told. */
+/** How long the request is retried: enough for a node to restart, without hanging on a cluster that has no majority. */
 const ASKING_MS = 30_000;
-/** What a node that dies, a majority that is missing for a moment, or another change at the same time come to. */
+/** Transient errors, caused by a node crash, a brief loss of quorum, or a concurrent membership change. */
 const PASSING: readonly ErrorCode[] = ['UNAVAILABLE', 'TIMEOUT', 'OUTCOME_UNKNOWN'];
 
-/** How often the cluster is asked: at first, and once it takes its time. */
+/** The initial polling interval, which grows to the maximum below. */
 const LOOK_MS = 200;
 const LOOK_MS_MAX = 1_000;
 
-/** What the nodes tell of the members together, and the latest that one of them knows. */
+/** The combined member status from all nodes, and the newest membership configuration among them. */
 export interface SeenMembers {
   readonly members: Members;
   readonly latest: MemberReport;
@@ -23,15 +23,15 @@ export interface SeenMembers {
 
 export interface ChangingCluster {
   readonly clock: Clock;
-  /** Nobody is to wait any more. */
+  /** Returns true once the admin client is closed, which ends the wait. */
   readonly isClosed: () => boolean;
   readonly status: () => Promise<readonly NodeStatus[]>;
-  /** Asks one of these nodes to take the change on. */
+  /** Submits the change to one of these nodes. */
   readonly ask: (nodes: readonly NodeStatus[]) => Promise<void>;
   readonly look: () => Promise<SeenMembers>;
 }
 
-/** Resolves once the keys have moved; `Admin.changeMembers` says how it rejects. */
+/** Submits the change and resolves when rebalancing has finished. See `Admin.changeMembers` for the errors. */
 export async function changedMembers(
   cluster: ChangingCluster,
   change: LayoutChange,
@@ -42,12 +42,12 @@ export async function changedMembers(
   const beganMs = clock.monotonicMs();
   const before = await takenOn(cluster, beganMs + Math.min(timeoutMs, ASKING_MS));
   for (let [most, looks] = [0, 0]; ; looks += 1) {
-    // Nodes may be away for a moment.
+    // Tolerate failed polls, because nodes may be briefly unreachable.
     let failure: unknown;
     const seen = await cluster.look().catch((error: unknown) => void (failure = error));
     if (seen?.members.wanted === null) {
       if (isMade(change, seen.latest)) return seen.members;
-      // Otherwise those who answer have not heard of it yet.
+      // A newer epoch without the change means it was reverted. At the old epoch, it has not propagated yet.
       if (seen.latest.epoch > before.epoch) throw takenBack(seen.latest);
     } else if (seen !== undefined) {
       most = Math.max(most, seen.members.left);
@@ -59,10 +59,10 @@ export async function changedMembers(
   }
 }
 
-/** Asks until a node has taken the change on, which is safe since a change made twice is made once. Tells what held before. */
+/** Retries the change, which is idempotent, until a node accepts it. Returns the previous membership configuration. */
 async function takenOn(cluster: ChangingCluster, endMs: number): Promise<MemberReport> {
   const { clock, status, ask } = cluster;
-  // Where nobody answers from the start, the addresses are wrong or the cluster does not run: that is said at once.
+  // Fail immediately if no node responds at the start: the addresses are wrong or the cluster is not running.
   let nodes = await status();
   let failure: FulcrumError | undefined;
   for (let asks = 0; ; asks += 1) {
@@ -72,7 +72,7 @@ async function takenOn(cluster: ChangingCluster, endMs: number): Promise<MemberR
       return latestReport(nodes)!.members;
     } catch (error) {
       if (!(error instanceof FulcrumError)) throw error;
-      // No later refusal undoes what may have been taken on.
+      // If an earlier attempt may have been accepted, a later refusal leaves the outcome unknown.
       if (!PASSING.includes(error.code)) throw failure?.definite === false ? refusedSince(error) : error;
       if (failure?.definite !== false || !error.definite) failure = error;
       if (clock.monotonicMs() >= endMs) throw failure;
@@ -81,11 +81,12 @@ async function takenOn(cluster: ChangingCluster, endMs: number): Promise<MemberR
   }
 }
 
-/** `times`: how many there were before; each is a little longer. */
+/** Sleeps between polls, longer as `times` grows. Throws ABORTED if the admin client was closed. */
 async function pause({ clock, isClosed }: ChangingCluster, times: number): Promise<void> {
   await new Promise<void>((resolve) => clock.setTimer(Math.min(LOOK_MS * 1.1 ** times, LOOK_MS_MAX), resolve));
   if (!isClosed()) return;
-  const message = 'The admin was closed; a change that was taken on goes on. Ask for the same again to follow it.';
+  const message =
+    'The admin client was closed. If the change was accepted, it continues. Repeat the request to follow it.';
   throw new FulcrumError({ code: 'ABORTED', message, definite: false, retryable: true });
 }
 
@@ -95,20 +96,20 @@ function isMade(change: LayoutChange, { nodes, replicas }: MemberReport): boolea
 }
 
 function takenBack({ nodes, replicas }: MemberReport): FulcrumError {
-  const now = `the nodes are ${nodes.join(', ')}, and ${replicas} keep each key`;
-  const message = `Somebody has taken this change back meanwhile: ${now}. Ask for it again if it is still wanted.`;
+  const now = `the nodes are ${nodes.join(', ')}, and the replication factor is ${replicas}`;
+  const message = `Another request reverted this membership change: ${now}. Repeat the request if you still want the change.`;
   return new FulcrumError({ code: 'CONDITION_FAILED', message, definite: true, retryable: false });
 }
 
 function refusedSince(refusal: FulcrumError): FulcrumError {
   const message =
-    `This change may have been taken on: a node did not confirm it. Asked for again, it was refused: ${causeOnly(refusal.message)}. ` +
-    'The members of the cluster tell what holds.';
+    `The membership change may have been accepted: a node did not confirm it, and the retry was refused: ${causeOnly(refusal.message)}. ` +
+    'Check the result with "fulcrum members".';
   return new FulcrumError({ code: 'OUTCOME_UNKNOWN', message, definite: false, retryable: false }, { cause: refusal });
 }
 
 function stillMoving(timeoutMs: number): FulcrumError {
-  const message = `The keys are still moving after ${timeoutMs} ms, and go on moving. Ask for the same again to follow them.`;
+  const message = `Rebalancing has not finished after ${timeoutMs} ms and continues in the background. Repeat the request to follow it.`;
   return new FulcrumError({ code: 'TIMEOUT', message, definite: false, retryable: true });
 }
 

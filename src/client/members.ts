@@ -1,4 +1,4 @@
-/** The members of a cluster, as its nodes tell of them together. */
+/** Combines the status reports of all nodes into one view of the cluster's membership. */
 import type { Layout } from '../core/members/layout.js';
 import { Ring, type Membership } from '../core/ring.js';
 import { workLeft } from '../core/members/progress.js';
@@ -8,56 +8,61 @@ import type { FulcrumError } from '../core/errors.js';
 import { invalidArgument, refusedForNow } from '../core/errors.js';
 import { isSaid, WIRE_VERSION_MIN } from '../core/wire-version.js';
 
-/** What one node says of itself, or why it says nothing. */
+/** One node's status report, or the error from requesting it. */
 export interface NodeStatus extends NodeAddress {
   readonly report: NodeReport | undefined;
   readonly problem: FulcrumError | undefined;
 }
 
 /**
- * `voting`: it takes part in everything. `joining`: it gets its first keys. `leaving`: others take its keys over. `learning`:
- * what it remembers was in doubt. `starting`: it asks what it has missed. `down`: it does not answer.
+ * The state of a cluster member.
+ * - `voting`: a full member.
+ * - `joining`: receiving its first keys.
+ * - `leaving`: being decommissioned; its keys are moving to other nodes.
+ * - `learning`: may have lost data, and is copying it from other replicas before it votes.
+ * - `starting`: catching up on writes that it missed.
+ * - `down`: not responding.
  */
 export type MemberState = 'voting' | 'joining' | 'leaving' | 'learning' | 'starting' | 'down';
 
 export interface Member {
   readonly id: string;
-  /** host:port at which clients reach it. */
+  /** The node's client address, as host:port. */
   readonly address: string;
-  /** host:port of its HTTP server. */
+  /** The node's HTTP address, as host:port. */
   readonly http: string;
   readonly state: MemberState;
-  /** Why it does not vote; empty: it does, or does not answer. */
+  /** Why the node is not voting. Empty if it is voting or down. */
   readonly reason: string;
-  /** Share of its learning that is done, 0 to 1; 0 also where it does not say. */
+  /** The progress of a learner's data copy, from 0 to 1; 0 if the node does not report it. */
   readonly learnt: number;
-  /** Share of all keys that the node keeps now, 0 to 1. */
+  /** The fraction of all keys that the node stores, from 0 to 1. */
   readonly share: number;
-  /** Its release of Fulcrum, such as 0.1.0; of one that is down the last that others heard of. Empty: it does not say. */
+  /** The node's Fulcrum release, such as 0.1.0, or its last known release if it is down. Empty if unknown. */
   readonly release: string;
-  /** The highest wire version that it speaks; 0: it does not answer. */
+  /** The highest wire version that the node supports, or 0 if it is down. */
   readonly wireVersion: number;
 }
 
 export interface Members {
-  /** Home replicas of each key. */
+  /** The replication factor. */
   readonly replicas: number;
   readonly nodes: readonly Member[];
-  /** What was asked for and is not reached yet; null: nothing. */
+  /** The target of the membership change in progress, or null if there is none. */
   readonly wanted: Membership | null;
-  /** What is left to be done for it, in nodes and copies that come or go. */
+  /** The remaining work of that change, counted in nodes and replicas to add or remove. */
   readonly left: number;
-  /** What all members speak, as far as they have been heard. It rises by itself with the last node that is upgraded. */
+  /** The highest wire version known to be supported by all members. It rises when a rolling upgrade completes. */
   readonly wireVersion: number;
 }
 
-/** Of the node that knows the latest members; undefined: none answers. */
+/** Returns the report with the newest membership epoch, or undefined if no node responded. */
 export function latestReport(nodes: readonly NodeStatus[]): NodeReport | undefined {
   const reports = nodes.flatMap(({ report }) => report ?? []);
   return reports.toSorted((one, other) => other.members.epoch - one.members.epoch)[0];
 }
 
-/** `latest`: of what these nodes say. */
+/** Builds the membership view. `latest` is the newest membership configuration that `nodes` reported. */
 export function membersOf(nodes: readonly NodeStatus[], latest: MemberReport): Members {
   const { replicas, goal, addresses } = latest;
   const ring = new Ring({ nodes: latest.nodes, replicas });
@@ -82,20 +87,20 @@ export function membersOf(nodes: readonly NodeStatus[], latest: MemberReport): M
 }
 
 /**
- * Throws INVALID_ARGUMENT where a node may be of a release that would go on counting lost seats. Lost nodes that are down
- * have no say: whoever has started since their end never hears which version they spoke.
+ * Throws INVALID_ARGUMENT if any node may run a release that does not support `accept-loss`. Lost nodes that are down
+ * are exempt, because nodes that started later cannot learn their wire version.
  */
 export function checkLossUnderstood({ nodes, wireVersion }: Members, lost: readonly string[]): void {
   if (isSaid('acceptedLoss', wireVersion)) return;
   for (const node of nodes.filter((one) => !isSaid('acceptedLoss', one.wireVersion))) {
     if (node.state !== 'down')
-      throw invalidArgument(`A loss can be accepted once ${node.id} is of this release, too. Nothing was changed.`);
+      throw invalidArgument(`Upgrade ${node.id} to this release before accepting a data loss. Nothing was changed.`);
     if (!lost.includes(node.id))
       throw invalidArgument(`${node.id} does not answer: wait for it, or accept its loss, too. Nothing was changed.`);
   }
 }
 
-/** Throws UNAVAILABLE unless the others that vote are a majority for every key of this node (rule 18b). */
+/** Throws UNAVAILABLE unless the other voters are a majority for every key of this node (docs/protocol.md rule 18b). */
 export function checkReplaceable(id: string, nodes: readonly NodeStatus[]): void {
   const ring = new Ring(latestReport(nodes)!.members);
   const others = nodes.filter((node) => node.id !== id);
@@ -106,12 +111,12 @@ export function checkReplaceable(id: string, nodes: readonly NodeStatus[]): void
     ring.replicas < 3 ? 'since they have fewer than three replicas' : `until ${absent.join(', ')} can vote again`;
   throw refusedForNow(
     'UNAVAILABLE',
-    `${id} keeps its disk: without it some keys have no majority, ${why}. Nothing was changed. ` +
-      'Where disks are lost for good: npx fulcrum members --accept-loss',
+    `Cannot wipe the disk of ${id}: without it some keys have no majority, ${why}. Nothing was changed. ` +
+      'If disks are permanently lost, run: npx fulcrum members --accept-loss',
   );
 }
 
-/** The release of a node that does not answer, as another one heard it last. */
+/** Returns the last release that other nodes recorded for an unreachable node. */
 function heardOf(id: string, nodes: readonly NodeStatus[]): string {
   return nodes.map(({ report }) => report?.peerReleases[id]).find(Boolean) ?? '';
 }
@@ -127,7 +132,7 @@ function layoutOf({ nodes, replicas, addresses, goal, next, isSettling }: Member
   return { nodes, replicas, addresses, goal, move: next && { to: next, isSettling } };
 }
 
-/** Share of the present step that is done by those who will keep keys after it. */
+/** Returns the progress of the current rebalancing step, from 0 to 1, averaged over its target nodes. */
 function movedBy(nodes: readonly NodeStatus[], { epoch, next }: MemberReport): number {
   if (next === null) return 0;
   const moved = next.nodes.map((id) => {

@@ -1,4 +1,4 @@
-/** What a client has done so far, as plain numbers. */
+/** The result types of `client.metrics()`. */
 import type { ErrorCode } from '../core/errors.js';
 import type { Level } from '../core/level.js';
 import type { BreakerState } from './resilience/circuit-breaker.js';
@@ -7,23 +7,23 @@ import type { BreakerState } from './resilience/circuit-breaker.js';
 export interface LatencySummary {
   readonly count: number;
   readonly sum: number;
-  /** Quantiles, each at most a sixteenth above the exact one; 0 where there are no latencies. */
+  /** The median. All quantiles overestimate by at most 1/16, and are 0 if there are no samples. */
   readonly p50: number;
   readonly p90: number;
   readonly p99: number;
   readonly p999: number;
   readonly max: number;
-  /** Every bucket that holds any: those below `belowMs` and not below the one before. Not cumulative. */
+  /** The non-empty histogram buckets, each with its exclusive upper bound. Counts are not cumulative. */
   readonly buckets: readonly { readonly belowMs: number; readonly count: number }[];
 }
 
-/** Calls of one kind and level since the client was made. */
+/** The metrics of one operation and level since the client was created. */
 export interface CallMetrics {
   readonly operation: 'get' | 'write' | 'list';
-  /** null: listings have none. */
+  /** The consistency level, or null for key listings. */
   readonly level: Level | null;
   readonly succeeded: number;
-  /** Calls that failed, by the code of their error; only codes that occurred. */
+  /** The number of failed calls for each error code that occurred. */
   readonly failed: Readonly<Partial<Record<ErrorCode, number>>>;
   readonly latencyMs: LatencySummary;
 }
@@ -31,27 +31,27 @@ export interface CallMetrics {
 export interface NodeMetrics {
   readonly node: string;
   readonly connected: boolean;
-  /** The node's connection is open, but it has said nothing for a second: others are asked before it. */
+  /** True if the connection is open but the node has not responded for a second. Calls then prefer other nodes. */
   readonly silent: boolean;
-  /** Attempts that are not answered yet. */
+  /** The number of attempts awaiting a reply from this node. */
   readonly inFlight: number;
   readonly breaker: BreakerState['kind'];
 }
 
-/** All counters are since the client was made; JSON as it is. */
+/** A JSON-serializable snapshot of a client's counters, which start at 0 when the client is created. */
 export interface ClientMetrics {
-  /** Only kinds and levels that were called. */
+  /** One entry for each operation and level that has been used. */
   readonly calls: readonly CallMetrics[];
-  /** Attempts handed to nodes. */
+  /** The number of requests to nodes, including retries and hedges. */
   readonly attempts: number;
-  /** Calls sent again after an attempt failed, each time counted. */
+  /** The number of retries. One call can contribute several. */
   readonly retries: number;
-  /** Second nodes that were asked meanwhile, and how often one of them answered first. */
+  /** The number of hedged requests. `hedgesWon` counts those that replied first. */
   readonly hedges: number;
   readonly hedgesWon: number;
   /** Calls that had to wait for the client's own throttle. */
   readonly throttled: number;
-  /** Calls under way now, and those that wait until fewer are. */
+  /** The number of calls currently in flight. `waiting` counts the queued calls. */
   readonly inFlight: number;
   readonly waiting: number;
   readonly nodes: readonly NodeMetrics[];

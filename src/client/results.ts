@@ -1,4 +1,4 @@
-/** What calls resolve to: plain objects that always have the same fields. */
+/** The result types of reads and writes, and their conversion from wire replies. */
 import type { Level } from '../core/level.js';
 import type { Policy } from '../core/policy.js';
 import type { Receipt, ReceiptShape } from '../core/receipt.js';
@@ -10,23 +10,23 @@ import type { ValueCodec } from '../ports/value-codec.js';
 export interface GetResult<T = unknown> {
   readonly key: string;
   readonly found: boolean;
-  /** The caller's own copy; undefined where the key has no value, or where it is `unchanged`. */
+  /** A private copy of the value. Undefined if the key has no value or `unchanged` is true. */
   readonly value: T | undefined;
-  /** Opaque. Undefined where the key never had a value; a deleted key has the version of its deletion. */
+  /** An opaque version. Undefined if the key never had a value; a deleted key has the version of its deletion. */
   readonly version: string | undefined;
-  /** The version is the one that `knownVersion` named, so that its value was not sent again. */
+  /** True if the version equals `knownVersion`, in which case the value was not transferred. */
   readonly unchanged: boolean;
-  /** When the value will be gone, in milliseconds since 1970 by the cluster's clock; undefined: never, or there is none. */
+  /** The expiry time in Unix milliseconds on the cluster's clock. Undefined if there is no TTL or no value. */
   readonly expiresAtMs: number | undefined;
   readonly receipt: Receipt;
 }
 
-/** What became of a put or a delete. */
+/** The result of a put or a delete. */
 export interface MutateResult {
   readonly key: string;
-  /** Whether the key had a value before; undefined where the latency path did not look. */
+  /** Whether the key had a value before. Undefined for a last-writer-wins write that did not check. */
   readonly existed: boolean | undefined;
-  /** Opaque; names the state that this call created. */
+  /** The opaque version that this write created. */
   readonly version: string;
   readonly receipt: Receipt;
 }
@@ -47,7 +47,7 @@ export function toGetResult(key: string, reply: ValueReply, codec: ValueCodec): 
   }
 }
 
-/** A read that did not leave the process: only what somebody looks at is made. */
+/** The result of an in-process read of the local replica. The value and receipt are built only on access. */
 export class ReadAtHand implements Pick<GetResult, 'found' | 'value' | 'receipt'> {
   constructor(
     private readonly reply: ValueReply,
@@ -58,7 +58,7 @@ export class ReadAtHand implements Pick<GetResult, 'found' | 'value' | 'receipt'
     return this.reply.value !== null;
   }
 
-  /** Bytes are not copied: whoever keeps them does so. */
+  /** The decoded value. Raw bytes are shared with the store, so copy them if you keep them. */
   get value(): unknown {
     const { value, encoding } = this.reply;
     return value === null || encoding === 'bytes' ? value : this.codec.decode(value, encoding);
@@ -76,20 +76,20 @@ export function toMutateResult(key: string, reply: MutateReply): MutateResult {
   return { key, existed: reply.existed ?? undefined, version, receipt };
 }
 
-/** An error that answers the call, with what a condition was judged by. */
+/** Converts a final error reply. For CONDITION_FAILED, adds the key's current version and the receipt. */
 export function toAnswerError({ error, version, existed, receipt, serverMicros = 0 }: ErrorReply): FulcrumError {
   if (error.code !== 'CONDITION_FAILED' || version === undefined) return new FulcrumError(error);
   const text = version.time === 0 ? undefined : formatVersion(version);
   const currentVersion = existed === false || text === undefined ? 'absent' : text;
   return new FulcrumError({
     ...error,
-    message: `${error.message} (what is there: ${currentVersion})`,
+    message: `${error.message} (current version: ${currentVersion})`,
     currentVersion,
     receipt: receipt === undefined ? undefined : toReceipt(receipt, text, serverMicros),
   });
 }
 
-/** Field by field: this is made for every answer, and a spread costs several times as much. */
+/** Copies the fields one by one, because this runs for every reply and a spread is several times slower. */
 function toReceipt(shape: ReceiptShape, version: string | undefined, serverMicros: number): Receipt {
   return {
     operation: shape.operation,
@@ -121,7 +121,7 @@ function unreadable(key: string, cause: unknown): FulcrumError {
   return invalidArgument(message, cause);
 }
 
-/** The receipt of a near cache's own answer: nobody was asked, so that it vouches for no more than that the key once had this. */
+/** Returns the receipt of a near cache hit. No replica was contacted, so the guarantee is only `eventual`. */
 export function hitReceipt(level: Level, policy: Policy, version: string | undefined): Receipt {
   return {
     operation: 'get',

@@ -1,30 +1,31 @@
-/** A hook around every call, made for tracers and meters: OpenTelemetry plugs into it as it is. */
+/** The types of the `onCall` hook, which is designed for OpenTelemetry tracing and metrics. */
 import type { FulcrumError } from '../core/errors.js';
 
-/** Attributes, as spans and measurements of OpenTelemetry take them. */
+/** Attributes in the format of OpenTelemetry spans and metrics. */
 export type Attributes = Readonly<Record<string, string | number | boolean>>;
 
 export interface CallStart {
-  /** What spans are named by: `fulcrum get`, `fulcrum put`, `fulcrum compare-and-set`, … */
+  /** The span name, such as `fulcrum get` or `fulcrum compare-and-set`. */
   readonly name: string;
-  /** The key; not among the attributes, since there may be millions. Empty for a listing. */
+  /** The key, or an empty string for a key listing. It is not an attribute, because of its high cardinality. */
   readonly key: string;
-  /** `db.system.name`, `db.operation.name` and, where the call has one, `fulcrum.level`. */
+  /** The attributes `db.system.name`, `db.operation.name` and, if the call has a level, `fulcrum.level`. */
   readonly attributes: Attributes;
 }
 
 export interface CallEnd {
   /** Time from the call to its outcome, in milliseconds: waiting, retries and pauses included. */
   readonly durationMs: number;
-  /** Why it failed; undefined: it succeeded. */
+  /** The call's error, or undefined if it succeeded. */
   readonly error: FulcrumError | undefined;
-  /** `fulcrum.attempts`, `fulcrum.hedges`; `fulcrum.node`, which was asked last; `error.type`, the code, where it failed. */
+  /** `fulcrum.attempts`, `fulcrum.hedges`, `fulcrum.node` (the last node tried) and, on failure, `error.type`. */
   readonly attributes: Attributes;
 }
 
 /**
- * Called as each call begins, within the caller's own context (so that a span finds its parent); what it returns is
- * called once with the outcome. What either throws is nobody's answer: it is thrown again outside of the call.
+ * Called at the start of each call, in the caller's async context, so that a span finds its parent. The returned
+ * function is called once with the outcome. An exception from either function does not affect the call: it is rethrown
+ * asynchronously as an uncaught exception.
  *
  * @example
  * const tracer = trace.getTracer('shop');

@@ -17,8 +17,8 @@ test('lost nodes that nobody has heard do not keep their loss from being accepte
 });
 
 test('a node of the release before that runs does, lost or not', (t) => {
-  t.throws(() => checkLossUnderstood(members(8, 8, DOWN, DOWN), ['n2', 'n3']), { message: /once n1 is of this/ });
-  t.throws(() => checkLossUnderstood(members(8, 9, 8, DOWN), ['n2', 'n3']), { message: /once n2 is of this/ });
+  t.throws(() => checkLossUnderstood(members(8, 8, DOWN, DOWN), ['n2', 'n3']), { message: /Upgrade n1 to this/ });
+  t.throws(() => checkLossUnderstood(members(8, 9, 8, DOWN), ['n2', 'n3']), { message: /Upgrade n2 to this/ });
 });
 
 test('so does a silent node that is to stay, unless the others know its version', (t) => {

@@ -1,40 +1,40 @@
-/** How a near cache did. */
+/** Hit and miss statistics of the near cache. */
 import type { Bounds, CachedValues } from './cached-values.js';
 
 /** Each call of `get` counts as exactly one of these. */
 const MEANINGS = {
-  hits: 'given at once',
-  refreshing: 'given at once, asked again behind',
-  shared: 'joined a question under way',
-  revalidated: 'asked, unchanged: no value sent',
-  stale: 'asked, changed',
-  misses: 'not there: fetched',
-  fallbacks: 'the cluster could not answer',
-  failed: 'nothing to give',
+  hits: 'served from the cache',
+  refreshing: 'served stale, refreshed in the background',
+  shared: 'shared a read in flight',
+  revalidated: 'unchanged: no value transferred',
+  stale: 'changed: fetched again',
+  misses: 'not cached: fetched',
+  fallbacks: 'served stale: cluster unavailable',
+  failed: 'failed with no fallback value',
 };
 export type Lookup = keyof typeof MEANINGS;
 const LOOKUPS = Object.keys(MEANINGS) as Lookup[];
 
 export interface CacheStats {
-  /** Given from this process, nobody was asked. */
+  /** Lookups served from the cache without a request. */
   readonly hits: number;
-  /** Given at once although too old, and asked again behind the answer. */
+  /** Lookups that returned a stale value immediately and refreshed it in the background. */
   readonly refreshing: number;
-  /** Joined in a question that another call had asked already. */
+  /** Lookups that shared another lookup's request. */
   readonly shared: number;
-  /** Too old, and still current: no value was sent. */
+  /** Lookups whose entry was too old but still current, so no value was transferred. */
   readonly revalidated: number;
-  /** Too old, and the key had changed. */
+  /** Lookups whose entry was too old and whose key had changed. */
   readonly stale: number;
-  /** Reads of keys that were not there. */
+  /** Lookups of keys that were not cached. */
   readonly misses: number;
-  /** Too old, and given because the cluster could not answer. */
+  /** Lookups that returned a stale value because the cluster was unavailable. */
   readonly fallbacks: number;
-  /** The cluster could not answer, or the caller gave it up, and there was nothing to fall back to. */
+  /** Lookups that were aborted, or that failed with no cached value to fall back to. */
   readonly failed: number;
-  /** What was given at once among all lookups, 0 to 1; 0 before the first. */
+  /** `hits` plus `refreshing` as a fraction of all lookups; 0 before the first lookup. */
   readonly hitRatio: number;
-  /** Dropped for want of room. */
+  /** Entries dropped because the cache was full. */
   readonly evicted: number;
   readonly entries: number;
   readonly bytes: number;

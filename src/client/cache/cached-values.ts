@@ -1,16 +1,16 @@
 /**
- * A bounded map of values, by number and by bytes. Two generations, as the nodes cache registers: what is used moves to
- * the younger one, and when that holds half of what may be held, the older one is dropped whole.
+ * An approximate LRU map, bounded by entries and bytes. Entries move to the young generation when they are used. When
+ * the young generation reaches half the capacity, it replaces the old generation.
  */
 import type { ValueEncoding } from '../../core/register/state.js';
 
 export interface CachedValue {
-  /** Encoded; null: the key has no value. */
+  /** The encoded value, or null if the key has no value. */
   readonly value: Uint8Array | null;
   readonly encoding: ValueEncoding;
-  /** undefined: the key never had a value. */
+  /** Undefined if the key never had a value. */
   readonly version: string | undefined;
-  /** When the value was asked for, or written, on the monotonic clock. */
+  /** When the read or write that produced this entry started, on the monotonic clock. */
   readonly atMs: number;
   /** When the value's TTL ends, on the cluster's clock; undefined if it has none. */
   readonly expiresAtMs: number | undefined;
@@ -21,7 +21,7 @@ export interface Bounds {
   readonly maxBytes: number;
 }
 
-/** What an entry takes beside its key and value. */
+/** The estimated memory overhead of an entry, excluding its key and value. */
 const ENTRY_BYTES = 200;
 
 class Generation {
@@ -48,7 +48,7 @@ export class CachedValues {
   readonly #bytesMax: number;
   #young = new Generation();
   #old = new Generation();
-  /** Dropped for want of room. */
+  /** The number of entries dropped because the cache was full. */
   evicted = 0;
 
   constructor({ maxEntries, maxBytes }: Bounds) {
@@ -77,7 +77,7 @@ export class CachedValues {
     return value;
   }
 
-  /** What is larger than half of all that may be held is not kept. */
+  /** Stores an entry, unless it is larger than half of `maxBytes`. */
   set(key: string, value: CachedValue): void {
     this.delete(key);
     const bytes = bytesOf(key, value);
@@ -93,7 +93,7 @@ export class CachedValues {
     this.#young.set(key, value);
   }
 
-  /** Keeps a value that was read. Of two, the one that was asked for later stays, whichever came first. */
+  /** Stores the result of a read, unless the cached entry comes from a request that started later. */
   renew(key: string, value: CachedValue): void {
     const held = this.#young.entries.get(key) ?? this.#old.entries.get(key);
     if (held === undefined || held.atMs <= value.atMs) this.set(key, value);

@@ -1,4 +1,4 @@
-/** What the cluster has answered to a cache. */
+/** Converts the reply to a read into a near cache entry. */
 import type { Receipt } from '../../core/receipt.js';
 import type { ValueReply } from '../../core/request.js';
 import type { GetResult } from '../results.js';
@@ -11,7 +11,7 @@ export interface Fetched {
   readonly lookup: Extract<Lookup, 'misses' | 'revalidated' | 'stale'>;
 }
 
-/** `known`: what the question had said that the cache has. */
+/** `known` is the cached entry whose version was sent with the read, if any. */
 export function fetchedBy(
   { version, expiresAtMs, receipt }: GetResult,
   { value, encoding, unchanged }: ValueReply,
@@ -25,7 +25,7 @@ export function fetchedBy(
       lookup: 'revalidated',
     };
   }
-  // A copy: the bytes are part of a frame, which would be kept with them.
+  // Copy the bytes, or the cache would keep the whole network frame in memory.
   const own = value === null ? null : Uint8Array.from(value);
   const held = { value: own, encoding, version, atMs: sentMs, expiresAtMs };
   return { value: held, receipt, lookup: known === undefined ? 'misses' : 'stale' };

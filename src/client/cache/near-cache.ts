@@ -1,4 +1,4 @@
-/** Values kept in this process, bounded and revalidated by version, so that what is read often is not fetched as often. */
+/** The near cache: a bounded in-process cache whose entries are revalidated by version. */
 import { FulcrumError, type ErrorCode } from '../../core/errors.js';
 import type { Level } from '../../core/level.js';
 import { KEEP_EXPIRY, type Mutation } from '../../core/register/operation.js';
@@ -21,29 +21,31 @@ import type { Dispatch } from '../calls/dispatch.js';
 import * as failures from '../failures.js';
 
 /**
- * Where a value came from. `cache`: this process, no older than was allowed; nobody was asked. `refreshing`: this process,
- * older than that, and asked for again behind the answer. `revalidated`: this
- * process, and the cluster said at the level asked that it is still current. `cluster`: sent just now. `shared`: the
- * answer to what another call had asked a moment before, as of then. `fallback`: this process, because the cluster could
- * not answer.
+ * The origin of a near cache result.
+ * - `cache`: a fresh cached value; no request was sent.
+ * - `refreshing`: a stale cached value, which is being refreshed in the background.
+ * - `revalidated`: a cached value that the cluster confirmed at the requested level.
+ * - `cluster`: a value that this call fetched.
+ * - `shared`: the reply to a read that another call had already sent.
+ * - `fallback`: a stale cached value, returned because the cluster was unavailable.
  */
 export type CacheSource = 'cache' | 'refreshing' | 'revalidated' | 'cluster' | 'shared' | 'fallback';
 
 export interface CachedResult<T = unknown> extends GetResult<T> {
   readonly source: CacheSource;
-  /** How long ago the value was asked for, or written by this client, in milliseconds; 0 where this call asked. */
+  /** Milliseconds since this client requested or wrote the value; 0 if this call sent the request. */
   readonly ageMs: number;
 }
 
 interface HeldValue {
-  /** The version as results have it: undefined where the key never had a value. */
+  /** The cached version, or undefined if the key never had a value. */
   readonly version: string | undefined;
-  /** How long ago it was asked for or written, in milliseconds. */
+  /** Milliseconds since this client requested or wrote the value. */
   readonly ageMs: number;
 }
 
 export interface CachedGetOptions extends CallOptions {
-  /** How old the value may be without asking, in milliseconds; as the cache was made where it is not given. */
+  /** The maximum age of a value returned without revalidation, in milliseconds. Default: the cache's `maxAgeMs`. */
   readonly maxAgeMs?: number | undefined;
 }
 
@@ -56,52 +58,54 @@ interface NearCacheParts {
   readonly dispatch: Dispatch;
 }
 
-/** One question to the cluster, for all that ask the same meanwhile. */
+/** A read in flight, shared by concurrent lookups of the same key and level. */
 interface Flight {
   readonly level: Level;
   readonly sentMs: number;
   readonly answer: Promise<Fetched>;
-  /** This client has written the key since, so that what comes is nothing to keep. */
+  /** True if the key was written or invalidated after the read started, so the reply must not be cached. */
   isOutdated: boolean;
 }
 
-/** What is under way on one key. */
+/** This client's in-flight writes of one key. */
 interface Writing {
   count: number;
-  /** Several at once: which of them came last is not known here. */
+  /** True if writes overlapped, so the client does not know which was applied last. */
   isMixed: boolean;
 }
 
-/** The cluster could not answer; everything else is an answer. */
+/** Errors that mean the cluster is unavailable. Only these allow a fallback to a stale value. */
 const SILENT: readonly ErrorCode[] = ['UNAVAILABLE', 'TIMEOUT', 'CIRCUIT_OPEN', 'OVERLOADED', 'THROTTLED'];
 
 /**
- * Reads through a cache in this process: `connect({ nearCache: {} })`, then `client.nearCache.get(key)`. A value that is
- * young enough is given at once; an older one is revalidated by its version, which costs no value where it is unchanged;
- * several that ask for one key at once share one question. This client's own writes, by whatever call, are in the cache
- * when they are acknowledged, and what they overwrite is not from the moment they begin.
+ * An in-process read-through cache. Fresh values are returned without a request. Older values are revalidated by
+ * version, and concurrent lookups of a key share one request. A write by this client evicts the key when it starts and
+ * caches the new value when it is acknowledged.
  *
- * A hit vouches for `eventual` and nothing more: others may have written since, up to `maxAgeMs` ago. So does the answer
- * to another call's question, which may have been given before this call began. A revalidated value has the receipt of the
- * read that found it current. No option lets the cache return a value after its TTL has ended.
+ * Hits and shared reads have the guarantee `eventual`: they can miss other clients' writes of the last `maxAgeMs`. A
+ * revalidated value has the receipt of the read that confirmed it. A value is never returned after its TTL has ended.
+ *
+ * @example
+ * const client = await connect({ nearCache: { maxAgeMs: 500 } });
+ * const { value, source } = await client.nearCache!.get('config/theme');
  */
 export class NearCache {
   readonly #settings: CacheSettings;
   readonly #parts: NearCacheParts;
   readonly #values: CachedValues;
-  /** Reads under way of each key, in the order in which they began. */
+  /** The in-flight reads of each key, oldest first. */
   readonly #flights = new Map<string, Set<Flight>>();
   readonly #writing = new Map<string, Writing>();
   readonly #counters = new CacheCounters();
 
-  /** Made by `connect`. */
+  /** Internal: use the `nearCache` option of `connect`. */
   constructor(settings: CacheSettings, parts: NearCacheParts) {
     this.#settings = settings;
     this.#parts = parts;
     this.#values = new CachedValues(settings);
   }
 
-  /** The value of a key. Rejects as `client.get` does, where there is nothing to fall back to. */
+  /** Reads a key through the cache. Rejects like `client.get` unless `fallbackMs` allows a stale value. */
   async get<T = unknown>(key: string, options: CachedGetOptions = {}): Promise<CachedResult<T>> {
     checkOptions('nearCache.get', options, CACHED_GET);
     checkKey(key);
@@ -130,7 +134,7 @@ export class NearCache {
     }
   }
 
-  /** What `get` would give without asking anybody, at once; undefined: it would ask. */
+  /** Returns a fresh cached value synchronously, or undefined if there is none. */
   fresh<T = unknown>(key: string): CachedResult<T> | undefined {
     const nowMs = this.#parts.clock.monotonicMs();
     const known = this.#unexpired(key, nowMs);
@@ -139,7 +143,7 @@ export class NearCache {
     return this.#result(key, known, 'cache', this.#hitReceipt(this.#parts.dispatch.level({}), known), nowMs);
   }
 
-  /** What it has of a key, whatever its age; nobody is asked, and nothing counted. */
+  /** Returns the version and age of a cached entry, however old. Sends no request and does not affect `stats`. */
   held(key: string): HeldValue | undefined {
     const nowMs = this.#parts.clock.monotonicMs();
     const known = this.#unexpired(key, nowMs);
@@ -153,7 +157,7 @@ export class NearCache {
     return Math.max(0, expiresAtMs - nodes.clusterClock.latestMs(clock.monotonicMs()));
   }
 
-  /** Forgets what it has of a key, or of all. */
+  /** Removes one key from the cache, or all keys if none is given. */
   invalidate(key?: string): void {
     if (key === undefined) this.#values.clear();
     else this.#values.delete(key);
@@ -161,17 +165,17 @@ export class NearCache {
     for (const name of flights) this.#outdate(name);
   }
 
-  /** Since the client was made; entries and bytes as they are now. */
+  /** The counters since the client was created, and the current size of the cache. */
   get stats(): CacheStats {
     return this.#counters.stats(this.#values);
   }
 
-  /** The same for people to read. */
+  /** Returns `stats` as a human-readable table. */
   report(): string {
     return this.#counters.report(this.#values, this.#settings);
   }
 
-  /** Internal: a write of this client begins. What it resolves and rejects with is to go through the returned waiter. */
+  /** Internal: called when this client starts a write. The write's outcome must be passed to the returned waiter. */
   watch(key: string, mutation: Mutation, waiter: Waiter<MutateResult>, hasOpId = false): Waiter<MutateResult> {
     const startedMs = this.#parts.clock.monotonicMs();
     const ttlMs = mutation.kind === 'put' ? mutation.ttlMs : 0;
@@ -205,9 +209,9 @@ export class NearCache {
     return isAllowed && ageMs <= maxAgeMs + staleWhileRevalidateMs;
   }
 
-  /** Whether it is known that this write was the last one of this client. */
+  /** Records the end of a write. Returns true if no other write of the key by this client overlapped it. */
   #wrote(key: string, writing: Writing): boolean {
-    // A read that began before the write ended may have found what it overwrote.
+    // A read that overlapped the write may return the overwritten value.
     this.#outdate(key);
     writing.count -= 1;
     if (writing.count > 0) return false;
@@ -256,7 +260,7 @@ export class NearCache {
     const answer = new Promise<Fetched>((resolve, reject) => (settle = { resolve, reject }));
     const flight: Flight = { level, sentMs, answer, isOutdated: false };
     this.#flights.set(key, (this.#flights.get(key) ?? new Set()).add(flight));
-    // Last: a call that is refused at once ends while it is begun.
+    // Register the read before sending it, because `dispatch.get` can reject synchronously.
     dispatch.get(key, asked, deadlineMs, {
       resolve: (result, reply) => {
         this.#land(key, flight);
@@ -272,7 +276,7 @@ export class NearCache {
     return flight;
   }
 
-  /** The last one to have begun. */
+  /** Returns the newest in-flight read of the key at this level. */
   #flightOf(key: string, level: Level): Flight | undefined {
     return [...(this.#flights.get(key) ?? [])].findLast((flight) => flight.level === level);
   }
@@ -282,7 +286,7 @@ export class NearCache {
     if (ofKey?.delete(flight) === true && ofKey.size === 0) this.#flights.delete(key);
   }
 
-  /** What is being fetched of a key is not kept, and nobody joins in any more. */
+  /** Prevents the key's in-flight reads from being cached or shared with later lookups. */
   #outdate(key: string): void {
     const ofKey = this.#flights.get(key);
     if (ofKey === undefined) return;
@@ -308,7 +312,7 @@ export class NearCache {
     return {
       key,
       found: value !== null,
-      // Decoded anew for each caller: it is the caller's own.
+      // Decode on every lookup, so that each caller gets its own copy.
       value: value === null ? undefined : (this.#parts.codec.decode(value, encoding) as T),
       version,
       unchanged: source === 'revalidated',
@@ -329,7 +333,7 @@ function contentOf(mutation: Mutation): Pick<CachedValue, 'value' | 'encoding'> 
   return { value: Uint8Array.from(mutation.value), encoding: mutation.encoding };
 }
 
-/** Where nothing older than now will do, also what was asked for this very moment may be. */
+/** With a `maxAgeMs` of 0 no value is fresh, not even one of age 0. */
 function isYoung(ageMs: number, maxAgeMs: number): boolean {
   return maxAgeMs > 0 && ageMs <= maxAgeMs;
 }

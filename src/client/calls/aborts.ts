@@ -1,4 +1,4 @@
-/** Calls that their callers may give up: one listener for each signal, however many calls it is for. */
+/** AbortSignal helpers. Calls that share a signal also share one event listener. */
 import type { Clock } from '../../ports/clock.js';
 import type { Call } from '../call.js';
 
@@ -12,7 +12,7 @@ export class Aborts<T extends Pick<Call, 'signal'> = Call> {
 
   constructor(private readonly aborted: (call: T, reason: unknown) => void) {}
 
-  /** Gives the call up once the signal is aborted, until `unwatch`, which must follow. */
+  /** Aborts the call when the signal fires. The caller must call `unwatch` when the call ends. */
   watch(call: T, signal: AbortSignal): void {
     const watched = this.#bySignal.get(signal) ?? this.#listen(signal);
     call.signal = signal;
@@ -43,8 +43,8 @@ export class Aborts<T extends Pick<Call, 'signal'> = Call> {
 }
 
 /**
- * Ends as the promise does, or rejects with what `aborted` makes of the signal's reason: where several callers wait for one
- * answer, each gives up for itself alone.
+ * Settles like `promise`, or rejects with `aborted(signal.reason)` if the signal fires first. The underlying work is
+ * not cancelled, so other callers can keep waiting for it.
  */
 export function unlessAborted<T>(
   promise: Promise<T>,
@@ -56,12 +56,12 @@ export function unlessAborted<T>(
     const giveUp = (): void => reject(aborted(signal.reason));
     const stop = onAbort(signal, giveUp);
     if (signal.aborted) giveUp();
-    // The promise is heard also where nobody waits for it any more: a rejection that nobody hears ends the process.
+    // Attach the handlers even after an abort: an unhandled rejection would crash the process.
     promise.then(resolve, reject).finally(stop);
   });
 }
 
-/** Calls `abort` once the signal, which is not aborted yet, is. Returns what ends that. */
+/** Calls `abort` when the signal fires, but not if it already has. Returns a function that removes the listener. */
 export function onAbort(signal: AbortSignal | undefined, abort: () => void): () => void {
   if (signal === undefined) return () => undefined;
   signal.addEventListener('abort', abort, { once: true });

@@ -6,7 +6,7 @@
 
 /** The calls in flight must be able to finish even if the cluster becomes this many times slower. */
 const SAFETY_FACTOR = 3;
-/** The average follows about this share of the calls in flight. */
+/** The length of the moving average, as a fraction of the number of calls in flight. */
 const AVERAGED_SHARE = 0.25;
 
 export class BacklogEstimator {

@@ -1,4 +1,4 @@
-/** Many calls as one: their outcomes side by side, so that one failure does not hide the others. */
+/** Implements `getMany` and `putMany`. Each entry succeeds or fails independently. */
 import type { EncodedValue } from '../../ports/value-codec.js';
 import { BacklogEstimator } from './backlog-estimator.js';
 import { captureOptions } from './capture.js';
@@ -11,15 +11,15 @@ import type { GetResult, MutateResult } from '../results.js';
 import { checkTtl } from './writes.js';
 import { FulcrumError } from '../../core/errors.js';
 
-/** One entry of a getMany or putMany: what it would have resolved to on its own, or why it failed. */
+/** The result or error for one key of a `getMany` or `putMany` call. */
 export type Entry<R> =
   | { readonly key: string; readonly ok: true; readonly result: R; readonly error: undefined }
   | { readonly key: string; readonly ok: false; readonly result: undefined; readonly error: FulcrumError };
 
-/** Entries of one batch under way at once: enough to fill a pipe, and room for other calls. */
+/** The concurrency limit of one batch: enough to keep a connection busy without starving other calls. */
 const ENTRIES_IN_FLIGHT = 256;
 
-/** Starts call number `index`; may throw instead, where the entry is wrong. */
+/** Starts the call for entry `index`. Throws a FulcrumError if the entry is invalid. */
 type StartEntry<R> = (index: number, waiter: Waiter<R>) => void;
 
 /** The deadline that all entries of a batch share, and the monotonic clock it refers to. */
@@ -67,7 +67,7 @@ export function runBatch<R>(
     };
     const mayStart = (inFlight: number, queued: number): boolean =>
       queued > 0 && inFlight < ENTRIES_IN_FLIGHT && estimator.maySend(deadlineMs - now(), inFlight, queued);
-    /** A loop and not a recursion: entries may end while they are started. */
+    /** Starts as many entries as allowed. Guards against recursion, because entries can fail synchronously. */
     const fill = (): void => {
       if (isFilling) return;
       isFilling = true;
@@ -104,7 +104,10 @@ export function putMany(
   options: PutManyOptions,
 ): Promise<Entry<MutateResult>[]> {
   if (!isList(entries)) refuse('putMany takes an array of { key, value }');
-  if ('opId' in options) refuse('an opId names one write: putMany takes none, give each put its own');
+  if ('opId' in options)
+    refuse(
+      'putMany does not accept an opId, which identifies a single write. Call put with a separate opId for each key',
+    );
   checkOptions('putMany', options, PUT_MANY);
   const captured = captureOptions(options, PUT_MANY);
   const ttlMs = checkTtl(captured.ttlMs);
@@ -125,7 +128,7 @@ export function putMany(
 /** Returns the value of an entry as bytes that the caller cannot change, or the error of that entry. */
 function encoded(dispatch: Dispatch, entry: unknown): EncodedValue | FulcrumError {
   try {
-    if (typeof entry !== 'object' || entry === null) refuse('an entry of putMany is { key, value }');
+    if (typeof entry !== 'object' || entry === null) refuse('each putMany entry must be an object { key, value }');
     return dispatch.encode((entry as PutEntry).value);
   } catch (error) {
     if (error instanceof FulcrumError) return error;
@@ -133,12 +136,12 @@ function encoded(dispatch: Dispatch, entry: unknown): EncodedValue | FulcrumErro
   }
 }
 
-/** Array.isArray would make `any` of what it looks at. */
+/** Like `Array.isArray`, but does not narrow the argument's type to `any[]`. */
 export function isList(value: unknown): boolean {
   return Array.isArray(value);
 }
 
-/** Options that are wrong for every entry are the whole batch's error. */
+/** Validates the shared options and returns the deadline. Invalid options fail the whole batch. */
 function checked(dispatch: Dispatch, options: CallOptions): BatchDeadline {
   dispatch.level(options);
   return { deadlineMs: dispatch.deadline(options), now: () => dispatch.now() };

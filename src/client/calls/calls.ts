@@ -22,23 +22,23 @@ const WRITE_CLASSES: Readonly<Record<Level, CallClass>> = {
   ALL: 'write ALL',
 };
 
-/** Whoever waits for a call's outcome; told exactly once. */
+/** Receives the outcome of a call, exactly once. */
 export interface Waiter<R> {
-  /** `reply`: what the result was made of. */
+  /** `reply` is the wire reply from which `result` was built. */
   resolve(result: R, reply: Reply): void;
   reject(error: FulcrumError): void;
-  /** As {@link Call.isSequel}. */
+  /** See {@link Call.isSequel}. */
   readonly isSequel?: boolean;
 }
 
-/** Everything about a read but its key. */
+/** The parameters of a read, excluding the key. */
 interface Read {
   readonly level: Level;
   readonly allowStale: boolean;
   readonly known: Version | undefined;
-  /** What the session it belongs to has seen of the key. */
+  /** For a session read, the newest state of the key that the session has seen. */
   readonly after: SeenState | undefined;
-  /** The one node to ask; null: any. */
+  /** The node that must serve the read, or null if any node may. */
   readonly target: Carrier | null;
 }
 
@@ -131,7 +131,7 @@ export class MutateCall extends Call {
     this.waiter.reject(error.definite ? error : this.#named(error));
   }
 
-  /** Whoever is told that it may have happened can ask what became of it. */
+  /** Sets `error.operation`, which the caller can pass to `client.resolve` to learn the outcome. */
   #named(error: FulcrumError): FulcrumError {
     const operation = this.write.name ?? (this.#operation && formatHandle(this.key, this.#operation));
     return new FulcrumError({ ...error.toJSON(), operation }, { cause: error.cause });
@@ -147,7 +147,7 @@ export class MutateCall extends Call {
     return reply.kind === 'mutated' ? newestTime(reply) : 0;
   }
 
-  /** A condition, and a name, are decided by a majority in every policy. */
+  /** A write with a condition or an idempotency key needs a majority under every policy. */
   required(replicas: number, policy: Policy): number {
     const { level, mutation, name } = this.write;
     if (!servesWithoutMajority(policy)) return requiredReplicas(level, replicas);
@@ -155,7 +155,7 @@ export class MutateCall extends Call {
   }
 }
 
-/** One page of the keys that one node holds. */
+/** Requests one page of the keys that one node stores. */
 export class ListCall extends Call {
   readonly mutates = false;
   readonly operation = 'list';
@@ -166,7 +166,7 @@ export class ListCall extends Call {
     target: Carrier,
     private readonly range: KeyRange,
     private readonly limit: number,
-    /** The epoch under which the pages of several nodes are put together, and the level of the whole. */
+    /** The membership epoch and consistency level of the scan that this page belongs to. */
     private readonly whole: { readonly members: number; readonly level: Level },
     private readonly waiter: Waiter<KeyPage>,
   ) {
@@ -197,7 +197,7 @@ export class ListCall extends Call {
   }
 }
 
-/** A version may have been accepted under a later ballot: only what is minted above that is not superseded by it. */
+/** A version may have been re-accepted under a later ballot. A new write must exceed both timestamps to win. */
 function newestTime({ version, accepted }: ValueReply | MutateReply): Micros {
   return Math.max(version.time, accepted.time);
 }

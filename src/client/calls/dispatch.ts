@@ -1,4 +1,4 @@
-/** Makes calls of what a caller asks, checked and with its defaults filled in, and hands them to the engine. */
+/** Validates the arguments of reads and writes, applies defaults, and starts the calls on the engine. */
 import type { Ballot } from '../../core/register/ballot.js';
 import { valueProblem } from '../../core/limits.js';
 import type { SeenState } from '../../core/session/seen-state.js';
@@ -15,18 +15,18 @@ import { ResolveCall, type ResolveParts, type Sought } from './resolve.js';
 import type { GetResult, MutateResult } from '../results.js';
 import { checkVersion, ttlOf, writeOf, type Terms, type Write } from './writes.js';
 
-/** What a session asks of a read beside what its caller does. */
+/** Extra read parameters that only sessions set. */
 interface Aim {
   readonly after?: SeenState | undefined;
-  /** The one node to ask; null: any. */
+  /** The node that must serve the read, or null if any node may. */
   readonly target?: Carrier | null;
 }
 
 const ANY: Aim = Object.freeze({});
 
-/** Looks on at each write, from its beginning to its answer. */
+/** Observes the start and the outcome of every write. */
 interface WriteWatcher {
-  /** Whom to tell the outcome instead of `waiter`, which is then told as well. */
+  /** Returns a waiter that observes the write's outcome and forwards it to `waiter`. */
   watch(key: string, mutation: Mutation, waiter: Waiter<MutateResult>, hasOpId: boolean): Waiter<MutateResult>;
 }
 
@@ -38,7 +38,7 @@ export interface CallTap {
 
 export class Dispatch {
   tap: CallTap | undefined;
-  /** The near cache, which is kept up with what this client writes. */
+  /** The near cache, which is notified of this client's writes. */
   cache: WriteWatcher | undefined;
 
   constructor(
@@ -94,7 +94,7 @@ export class Dispatch {
     this.#start(new MutateCall(key, deadlineMs, write, this.tap?.write(key, write, told) ?? told), waiter, signal);
   }
 
-  /** Looks once what became of an operation. */
+  /** Sends one request that looks up the outcome of an earlier write. */
   look(
     key: string,
     sought: Sought,
@@ -107,13 +107,13 @@ export class Dispatch {
     });
   }
 
-  /** The level of a call that may name one. */
+  /** Returns the call's level, falling back to the client's level and then to the policy's default. */
   level({ level }: CallOptions): Level {
     if (level !== undefined) return checkLevel(level);
     return this.settings.level ?? defaultLevel(this.engine.nodes.policy);
   }
 
-  /** When a call that begins now must have ended, on the monotonic clock. */
+  /** Returns the deadline of a call that starts now, on the monotonic clock. */
   deadline({ timeoutMs }: CallOptions): number {
     const allowedMs = timeoutMs === undefined ? this.settings.timeoutMs : checkTimeout('timeoutMs', timeoutMs);
     return this.engine.exactNow() + allowedMs;

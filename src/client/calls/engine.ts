@@ -1,4 +1,4 @@
-/** Carries calls out: sends attempts, retries and hedges what may be, and ends each call once. */
+/** Executes calls: routes and sends attempts, retries, hedges, and settles each call exactly once. */
 import type { Micros } from '../../core/register/ballot.js';
 import { RETRY_ATTEMPTS } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
@@ -48,7 +48,7 @@ export class Engine implements AttemptSink, GateKeeper {
   readonly #stragglers = new Stragglers();
   #closed: Promise<void> | undefined;
   #drained: (() => void) | undefined;
-  /** The turn of the event loop in which it was last looked at which nodes the others hear from. */
+  /** The last event loop iteration in which replica liveness was updated from a receipt. */
   #noticedTurn = -1;
 
   constructor(options: EngineOptions, parts: EngineParts) {
@@ -66,17 +66,17 @@ export class Engine implements AttemptSink, GateKeeper {
     this.nodes = new Nodes(options, { ...parts, ...shared }, this.#time);
   }
 
-  /** The monotonic clock; the same reading serves several uses. */
+  /** Returns the monotonic time, which may be cached from earlier in this event loop iteration. */
   now(): number {
     return this.#clock.now();
   }
 
-  /** For a new deadline: the application may have blocked the event loop since the last reading. */
+  /** Returns the uncached monotonic time. New deadlines need it, because the event loop may have been blocked. */
   exactNow(): number {
     return this.#clock.exactNow();
   }
 
-  /** Later operations come after this, where that is a time that the replicas follow. */
+  /** Gives later writes a timestamp above `time`, unless `time` is beyond the allowed clock skew. */
   follow(time: Micros): void {
     this.#time.follow(time, this.now());
   }
@@ -92,12 +92,11 @@ export class Engine implements AttemptSink, GateKeeper {
     else this.#gate.enter(call);
   }
 
-  /** What was done so far. */
   metrics(): ClientMetrics {
     return metricsOf(this.#observers.meters, this.#gate, this.nodes.metrics(this.now()));
   }
 
-  /** Takes no more calls, waits until those under way have ended, then closes the pipes. */
+  /** Refuses new calls, waits for pending calls, then closes the connections. */
   close(): Promise<void> {
     this.#closed ??= new Promise<void>((resolve) => {
       this.#drained = resolve;
@@ -167,7 +166,7 @@ export class Engine implements AttemptSink, GateKeeper {
     call.tries += 1;
     if (carrier !== undefined) return void this.#send(call, carrier, now);
     const refusal = this.nodes.refusal(call, now);
-    // A call that was under way when the breakers opened waits for them in its time; a new one is told at once.
+    // A new call fails fast on open breakers. A call that has already started waits for them until its deadline.
     if (refusal.code === 'CIRCUIT_OPEN' && call.last === null && !call.isSequel) {
       // A burst can open the breakers of healthy nodes. Its queued calls wait for them, unless the nodes are gone.
       if (!call.wasQueued || !this.#areConnected(refusal.missing)) return this.#reject(call, refusal);
@@ -213,8 +212,8 @@ export class Engine implements AttemptSink, GateKeeper {
   }
 
   /**
-   * Rule 7c: the window may have forgotten this operation. Where no attempt of it can have acted, a new one above
-   * the window's floor takes its place; otherwise nobody can tell.
+   * Handles TOO_OLD (docs/protocol.md rule 7c): the key's deduplication window no longer covers this operation. If no
+   * attempt can have been applied, retries with a new operation ID above the window's floor. Otherwise the call fails.
    */
   #startOver(call: Call, failure: FulcrumError): void {
     const isAbove = failure.floor === undefined || this.#time.follow(failure.floor, this.now());
@@ -223,7 +222,7 @@ export class Engine implements AttemptSink, GateKeeper {
     else this.#reject(call, failures.outcomeOf(call, failure));
   }
 
-  /** An attempt failed; where another one is still out, that one is waited for. */
+  /** Handles a failed attempt. The call keeps waiting if another of its attempts is pending. */
   #missed(call: Call, failure: FulcrumError, why: Missed = 'refused'): void {
     if (!hasOut(call)) this.#failed(call, failure, why);
   }
@@ -249,12 +248,12 @@ export class Engine implements AttemptSink, GateKeeper {
     else this.#failed(entry, entry.failure!, 'owed');
   }
 
-  /** An attempt has had its time, the call has, or another node is to be asked as well. */
+  /** Handles a call's timer, which fires for an attempt timeout, the call's deadline, or a hedge. */
   #overdue(call: Call): void {
     const now = this.now();
     let late = call.last!;
     for (let attempt = call.last; attempt !== null; attempt = attempt.previous) {
-      // One that is still queued has not been sent.
+      // An attempt that is still queued cannot time out.
       if (!isOut(attempt) || attempt.sentMs === 0) continue;
       late = attempt;
       if (isLate(attempt, this.#attemptTimeoutMs, now)) this.#report(attempt, 'failed');
@@ -266,7 +265,7 @@ export class Engine implements AttemptSink, GateKeeper {
     this.#hang(call);
   }
 
-  /** Asks another node as well, once the first one has taken longer than nearly all calls do. */
+  /** Sends the call to another replica if the hedge delay has passed and the retry budget allows it. */
   #hedge(call: Call, now: number): void {
     const delayMs = this.#hedging.delayMs(call, now);
     const waitedMs = now - oldestOut(call);
@@ -280,7 +279,7 @@ export class Engine implements AttemptSink, GateKeeper {
     this.#send(call, carrier, now).isHedge = true;
   }
 
-  /** Has the call looked at again when the next thing is due: an attempt is late, a hedge may be sent, or its time is up. */
+  /** Sets the call's timer to the earliest of its attempt timeout, hedge time and deadline. */
   #hang(call: Call): void {
     const now = this.now();
     const hedgeMs = oldestOut(call) + (this.#hedging.delayMs(call, now) ?? Infinity);
@@ -313,7 +312,7 @@ export class Engine implements AttemptSink, GateKeeper {
     this.#checkDrained();
   }
 
-  /** Nobody waits for this attempt any more. */
+  /** Releases an attempt of a finished call. An unanswered attempt stays tracked for the node's circuit breaker. */
   #leave(attempt: Attempt): void {
     const straggler = isOut(attempt) && attempt.sentMs > 0 ? this.#stragglers.take(attempt) : undefined;
     if (straggler !== undefined) return this.#deadlines.hang(straggler, attempt.sentMs + attempt.patienceMs);
@@ -328,7 +327,7 @@ export class Engine implements AttemptSink, GateKeeper {
     return report(attempt, verdict, now, this.#hedging);
   }
 
-  /** Which nodes the others hear from: looked at once a turn. */
+  /** Marks the replicas named in the reply's receipt as alive. Runs once per event loop iteration. */
   #notice(reply: Reply): void {
     this.#noticedTurn = this.#clock.turn;
     if (reply.kind === 'value' || reply.kind === 'mutated') this.nodes.answeredBy(reply.receipt.replicas, this.now());

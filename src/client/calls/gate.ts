@@ -1,4 +1,7 @@
-/** How fast calls begin, and how many are under way at once; the others wait in order. */
+/**
+ * Client-side admission control. Applies backpressure by limiting the rate and concurrency of calls and queueing the
+ * rest, and load shedding by refusing calls that cannot finish in time.
+ */
 import { LARGE_UNDER_WAY_BYTES, LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import type { FulcrumError } from '../../core/errors.js';
 import { Pace } from '../../core/limits/pace.js';
@@ -9,17 +12,17 @@ import type { Events } from '../events.js';
 import * as failures from '../failures.js';
 import { Throttle, type ThrottleOptions } from '../resilience/throttle.js';
 
-/** Who is refused at once and asks again at once takes the processor from those who are not. */
+/** Refusals are delayed so that callers that retry in a tight loop cannot starve admitted calls of CPU time. */
 const REFUSAL_PAUSE_MS = 100;
-/** Places that were left are given back to memory once there are this many and they are the greater part. */
+/** The queue's array is compacted when more than this many slots, and more than half of all slots, are empty. */
 const EMPTY_PLACES_MAX = 1024;
 /** An overloaded queue drops its oldest call if its newest call has this many times as much time left. */
 const NEWER_WORK_FACTOR = 2;
-/** Calls that poll for a circuit breaker to close. The others stay queued, which costs no CPU time. */
+/** The maximum number of calls that poll for a circuit breaker to close. The others stay queued and use no CPU. */
 const BLOCKED_MAX = 256;
 
 export interface ThrottleSettings extends ThrottleOptions {
-  /** Tokens for each byte of a value that is sent, beside the one for each call. */
+  /** The tokens charged per byte of key and value, in addition to one token per call. */
   readonly perByte: number;
 }
 
@@ -31,13 +34,13 @@ export interface GateOptions {
 }
 
 export interface GateKeeper {
-  /** The call is under way now. */
+  /** Called when the call is admitted and should be sent. */
   begin(call: Call): void;
-  /** The call waits for others to end, until its deadline. */
+  /** Called when the call joins the queue, where it may wait until its deadline. */
   wait(call: Call): void;
-  /** The call is the next one in line, and waits no longer. */
+  /** Called when the call leaves the front of the queue. */
   waited(call: Call): void;
-  /** The call never began, and fails with this error. */
+  /** Fails a call that was never admitted. */
   turnAway(call: Call, error: FulcrumError): void;
 }
 
@@ -45,12 +48,12 @@ export class Gate {
   readonly #line: WaitingLine;
   readonly #large: LargeValues;
   readonly #throttle: Throttle | undefined;
-  /** Calls that have begun and not ended. */
+  /** The number of admitted calls that have not ended. */
   inFlight = 0;
   #inFlightBytes = 0;
-  /** Calls whose callers are about to be told that there is no room. */
+  /** The number of refused calls whose error is being delayed. */
   #refused = 0;
-  /** Exists only while calls are queued. */
+  /** The throughput estimate, kept only while calls are queued. */
   #backlog: BacklogEstimator | undefined;
   /** Calls that left the queue and found the circuit breakers open. */
   readonly #blocked = new Set<Call>();
@@ -76,12 +79,12 @@ export class Gate {
     return this.#line.size + this.#large.line.size + (this.#throttle?.waiting ?? 0);
   }
 
-  /** Large values under way. */
+  /** The total size of the large values in flight. */
   get largeBytes(): number {
     return this.#large.pace.underWay;
   }
 
-  /** Nobody is under way, and nobody waits for it. */
+  /** True if no call is in flight, queued for admission, or awaiting a delayed refusal. */
   get isEmpty(): boolean {
     return this.inFlight + this.#refused === 0 && this.#line.isEmpty && this.#large.line.isEmpty;
   }
@@ -99,7 +102,7 @@ export class Gate {
     this.#blocked.add(call);
   }
 
-  /** A call that began is over. */
+  /** Records the end of an admitted call and admits queued calls. */
   left(call: Call): void {
     if (!this.#line.isEmpty) this.#measure(call);
     if (this.#blocked.size > 0) this.#blocked.delete(call);
@@ -109,7 +112,7 @@ export class Gate {
     this.admit();
   }
 
-  /** Calls that wait in line still get their turn; those that wait for the limit, and later ones, do not. */
+  /** Refuses new calls and calls that wait for the throttle. Calls queued for admission still run. */
   close(): void {
     this.#isClosed = true;
     this.#throttle?.stop(new Error('the client was closed'));
@@ -173,7 +176,7 @@ export class Gate {
     this.#backlog.record(this.clock.monotonicMs() - last.sentMs, Math.max(concurrency, this.inFlight));
   }
 
-  /** Starts the queued calls that have room and time. Not reentrant: calls that fail at once make room for the next. */
+  /** Starts the queued calls that fit the limits. Guards against reentry, because calls can fail synchronously. */
   admit(): void {
     if (this.#admitting) return;
     this.#admitting = true;
@@ -194,7 +197,7 @@ export class Gate {
     }
   }
 
-  /** Decides on the first call of a queue. */
+  /** Decides whether to send, hold or fail the call at the front of a queue. */
   #decide(call: Call, nowMs: number): 'send' | 'hold' | FulcrumError {
     if (nowMs >= call.deadlineMs) return failures.outOfTime(call);
     if (this.#blocked.size >= BLOCKED_MAX) return 'hold';
@@ -209,7 +212,7 @@ export class Gate {
     return isOverloaded && hasNewerWork ? failures.outOfTime(call) : 'hold';
   }
 
-  /** One call is always carried out, however large. */
+  /** Returns whether the call fits the in-flight limits. An idle client admits a call of any size. */
   #hasRoomFor(call: Call): boolean {
     const { maxInFlight, maxInFlightBytes } = this.options;
     if (this.inFlight === 0) return true;
@@ -218,11 +221,11 @@ export class Gate {
   }
 }
 
-/** Calls that wait in order until fewer are under way. */
+/** A bounded FIFO queue of calls that wait for admission. */
 class WaitingLine {
   #calls: (Call | undefined)[] = [];
   #head = 0;
-  /** What the calls hold. */
+  /** The memory used by the queued calls. */
   bytes = 0;
   /** The deadline of the call that joined last. */
   lastDeadlineMs = 0;
@@ -237,13 +240,13 @@ class WaitingLine {
     return this.isEmpty ? 0 : this.#calls.length - this.#head;
   }
 
-  /** Who is next; those whose time was up while they waited have left. */
+  /** The call at the front of the queue, skipping calls that timed out or were aborted. */
   get first(): Call | undefined {
     while (this.#head < this.#calls.length && this.#calls[this.#head]!.phase === 'ended') this.leave();
     return this.#calls[this.#head];
   }
 
-  /** False: the line is full. */
+  /** Appends the call. Returns false if the queue is full. */
   join(call: Call): boolean {
     if (this.size >= this.limit) return false;
     call.phase = 'inLine';
@@ -254,7 +257,7 @@ class WaitingLine {
     return true;
   }
 
-  /** The first one leaves. */
+  /** Removes the call at the front of the queue. */
   leave(): void {
     this.bytes -= this.#calls[this.#head]!.bytes;
     this.#calls[this.#head] = undefined;
@@ -267,9 +270,9 @@ class WaitingLine {
 }
 
 /**
- * Calls with large values. A few of them keep a cluster busy; what is sent beyond that only waits at the nodes until it
- * is too late, with an outcome that nobody knows. So they wait here, where nothing has happened to them yet, and one
- * that cannot be done in its time is refused before it waits.
+ * A separate queue for writes of large values. A few of them saturate a cluster, and any more would time out on the
+ * nodes with an unknown outcome. They wait in the client instead, where a failure is definite. A write that cannot
+ * finish before its deadline is refused early.
  */
 class LargeValues {
   readonly line: WaitingLine;
@@ -279,15 +282,15 @@ class LargeValues {
     this.line = new WaitingLine(maxWaiting);
   }
 
-  /** Whether another one may begin. */
+  /** Whether another large write may start. */
   get hasRoom(): boolean {
     return this.pace.underWay < LARGE_UNDER_WAY_BYTES;
   }
 
-  /** Why a call that would be the next to begin, or to wait, is not worth it; undefined: there is time enough for it. */
+  /** Returns an OVERLOADED error if the call cannot finish in time. `isNext` is true at the front of the queue. */
   refusal(call: Call, isNext: boolean, nowMs: number): FulcrumError | undefined {
     const waitingBytes = isNext ? 0 : this.line.bytes;
-    // With nobody in line, what ends would leave a gap until somebody comes back.
+    // Always allow a short queue, so that the next write is ready when one finishes.
     if (!isNext && waitingBytes < LARGE_UNDER_WAY_BYTES) return undefined;
     const missingMs = nowMs + this.pace.msFor(call.bytes, waitingBytes) - call.deadlineMs;
     return missingMs <= 0 ? undefined : failures.tooMuchAhead(call, this.pace.underWay + waitingBytes, missingMs);

@@ -1,4 +1,4 @@
-/** How long each kind of call takes, and so when a second node is asked. */
+/** Tracks latency per class of call to decide when to send a hedged request. */
 import { CALL_CLASSES, type Call } from '../call.js';
 import { HedgeDelay, type HedgeDelayOptions } from '../resilience/hedge-delay.js';
 
@@ -16,12 +16,12 @@ export class Hedging {
     this.#isHedged = (call) => call.target === null && (call.mutates ? writes : reads);
   }
 
-  /** How long the first attempt of a call took, or had been waited for when it was given up. */
+  /** Records how long a call's first attempt took to be answered or to time out. */
   observe(call: Call, latencyMs: number, nowMs: number): void {
     this.#classes[call.classIndex]!.observe(latencyMs, nowMs);
   }
 
-  /** How long after it was sent another node is asked; undefined: none is. */
+  /** Returns the delay before the call is hedged, or undefined if it should not be hedged. */
   delayMs(call: Call, nowMs: number): number | undefined {
     return this.#isHedged(call) ? this.#classes[call.classIndex]!.delayMs(call.hedges, nowMs) : undefined;
   }

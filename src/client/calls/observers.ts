@@ -1,4 +1,4 @@
-/** Everybody who looks on while a client works: its own counters, and the caller's hook. */
+/** Reports the start and end of each call to the client's metrics and to the `onCall` hook. */
 import type { ErrorCode, FulcrumError } from '../../core/errors.js';
 import { LatencyCounts } from '../../core/live/latency-counts.js';
 import type { Level } from '../../core/level.js';
@@ -8,7 +8,7 @@ import type { Clock } from '../../ports/clock.js';
 import type { Attributes, CallEnd, CallHook, CallStart } from '../telemetry.js';
 
 export interface ObserverOptions {
-  /** Whether to count. */
+  /** Whether to record call counts and latencies. */
   readonly metrics: boolean;
   readonly onCall: CallHook | undefined;
 }
@@ -55,7 +55,7 @@ export class Observers {
   }
 }
 
-/** What all calls of an operation at a level have in common: what their spans are named by, and their attributes. */
+/** The span name and attributes shared by all calls with the same operation and level. */
 class Kind {
   readonly name: string;
   readonly attributes: Attributes;
@@ -70,7 +70,7 @@ class Kind {
   }
 }
 
-/** A few at most, each made once. */
+/** A cache with one entry per combination of operation and level. */
 const kinds: Kind[] = [];
 
 function startOf({ operation, level, key }: Call): CallStart {
@@ -79,7 +79,7 @@ function startOf({ operation, level, key }: Call): CallStart {
   return { name: kind.name, key, attributes: kind.attributes };
 }
 
-/** Attributes are made for whoever reads them: that is most of what a hook costs. */
+/** Builds the attributes lazily, because they are most of the cost of a hook. */
 class Ended implements CallEnd {
   constructor(
     private readonly call: Call,
@@ -107,7 +107,7 @@ class ClassMeter {
   }
 }
 
-/** Counts what a client does. Cheap enough for every call: a few additions, and nothing is allocated. */
+/** The client's counters. Recording a call takes a few additions and no allocation. */
 class Meters {
   attempts = 0;
   retries = 0;
@@ -128,7 +128,7 @@ class Meters {
   }
 }
 
-/** `now`: what is under way, and what waits. */
+/** Builds the result of `client.metrics()`. `now` holds the admission queue's current counts. */
 export function metricsOf(
   meters: Meters,
   now: Pick<ClientMetrics, 'throttled' | 'inFlight' | 'waiting'>,

@@ -1,4 +1,4 @@
-/** What a client and its calls can be told. */
+/** The options of the client and of its calls. */
 import type { OptionNames } from '../../core/option-names.js';
 import type { Level } from '../../core/level.js';
 import type { Balance } from '../nodes/balancer.js';
@@ -9,167 +9,163 @@ import { THROTTLE_OPTIONS } from '../resilience/throttle.js';
 import type { CallHook } from '../telemetry.js';
 
 export interface ClientOptions {
-  /** For calls that name none. Default: the one of the cluster's policy, QUORUM where E is C and ONE where it is L. */
+  /** The default consistency level of calls. Default: QUORUM under an EC policy, ONE under an EL policy. */
   readonly level?: Level | undefined;
-  /** How long a call may take in all, retries included, in milliseconds; 5000 by default, 30000 at most. */
+  /** The total timeout of a call including retries, in milliseconds. Default: 5000. Maximum: 30000. */
   readonly timeoutMs?: number | undefined;
   /**
-   * How long one node may take before another one is asked, in milliseconds; 1000 by default. One that is sent more than 100
-   * calls at once has this time for each hundred, unless it falls silent.
+   * How long to wait for one node before trying another, in milliseconds. Default: 1000. A node that receives more than
+   * 100 calls in one frame gets this time per 100 calls, as long as it responds to heartbeats.
    */
   readonly attemptTimeoutMs?: number | undefined;
   /**
-   * How long a call may wait for others to share its frame, in whole milliseconds; 20 by default, 0: never. Only one waits
-   * that is made upon an answer while 16 or more at its level are under way: until most of those are answered, and
-   * no longer than the last answer took.
+   * The longest that a call waits to be batched with others, in whole milliseconds. Default: 20; 0 disables waiting. A
+   * call waits only if it was made directly after a reply and at least 16 calls at its level are in flight. It waits
+   * until most of those are answered, and no longer than the latency of the last reply.
    */
   readonly lingerMs?: number | undefined;
-  /** Calls under way at once, 10000 by default; further ones wait in order, within their own timeout. */
+  /** The maximum number of calls in flight. Further calls queue until their timeout. Default: 10000. */
   readonly maxInFlight?: number | undefined;
-  /** Keys and values under way at once, in bytes; 128 MiB by default. */
+  /** The maximum total size of the keys and values in flight, in bytes. Default: 128 MiB. */
   readonly maxInFlightBytes?: number | undefined;
-  /** Calls that may wait, 100000 by default; further ones fail with OVERLOADED. */
+  /** The maximum number of queued calls. Further calls fail with OVERLOADED. Default: 100000. */
   readonly maxWaiting?: number | undefined;
-  /** Whether to use nodes of the cluster that were not given; true by default. False where a proxy must be passed. */
+  /** Whether to connect to the other nodes that the cluster advertises. Default: true. Set false behind a proxy. */
   readonly discover?: boolean | undefined;
   /**
-   * Seals the cursors of `page` and the tokens of sessions, 1 to 1024 characters: for callers that hand them to somebody
-   * else, such as a browser.
-   * The same for every client that is to take them. By default the cluster's name, which is no secret.
+   * The secret that signs cursors and session tokens, 1 to 1024 characters. Set it if you pass them to untrusted
+   * parties such as browsers. Clients that exchange cursors need the same secret. Default: the cluster's name, which
+   * detects corruption but not forgery.
    */
   readonly cursorSecret?: string | undefined;
   /**
-   * This client's own limit. A call takes a token, and `perByte` tokens for each byte of its key and value; where there
-   * are none it waits its turn until its deadline, and fails with THROTTLED where that would be too late.
+   * A client-side rate limit. Default: none. A call costs one token plus `perByte` tokens per byte of key and value. It
+   * waits for its tokens, or fails with THROTTLED if they would not be available before its deadline.
    */
   readonly throttle?: ThrottleOption | undefined;
   /**
-   * Whether a call that has taken longer than 99 in 100 do (10 to 500 ms) asks a second node as well; the first answer
-   * counts. Reads by default; `{ writes: true }`: writes too, which are the same operation wherever they are sent, but
-   * may get in each other's way. Costs at most what the retry budget allows.
+   * Hedged requests: a call that is slower than the recent p99 (clamped to 10–500 ms) is also sent to a second node,
+   * and the first reply wins. Default: reads only. `{ writes: true }` also hedges writes, which are still applied at
+   * most once but may contend with each other. Hedges count against the retry budget.
    */
   readonly hedge?: false | HedgeOption | undefined;
-  /** What retries and hedges may add; false: as many as there are attempts for. */
+  /** Limits the extra load from retries and hedges. On by default; false leaves only the per-call attempt limit. */
   readonly retryBudget?: false | RetryBudgetOptions | undefined;
-  /** When calls are kept away from a node that fails most of them; false: never. */
+  /** Configures the per-node circuit breakers. On by default; false disables them. */
   readonly breaker?: false | Omit<CircuitBreakerOptions, 'onChange'> | undefined;
-  /** How reads at ONE are spread over a key's home replicas; `primary` by default. Writes ask the primary. */
+  /** How reads at ONE are spread over a key's replicas. Default: `primary`. Writes go to the primary. */
   readonly balance?: Balance | undefined;
-  /** Names of nodes near this client: reads ask them first where they have the key. */
+  /** The names of nearby nodes. Reads prefer these nodes for the keys that they store. Default: none. */
   readonly preferNodes?: readonly string[] | undefined;
-  /** Keeps values in this process: `client.nearCache` reads through it. None where it is not given. */
+  /** Enables the in-process cache `client.nearCache`. Default: disabled. */
   readonly nearCache?: NearCacheOptions | undefined;
   /** A hook around every call, for tracers and meters such as OpenTelemetry's: see {@link CallHook}. None by default. */
   readonly onCall?: CallHook | undefined;
-  /** Whether calls are counted and their latencies kept for `client.metrics()`; true by default. */
+  /** Whether to record call counts and latencies for `client.metrics()`. Default: true. */
   readonly metrics?: boolean | undefined;
   /**
-   * This client's name, 1 to 64 characters; `client` by default. Part of the identity of its operations, and what nodes
-   * that limit their clients know it by: all clients of one name share a limit; without one, all of one address do.
+   * The client's name, 1 to 64 characters. Default: `client`. It is part of operation IDs, and nodes use it for rate
+   * limits: clients with the same name share a limit, and unnamed clients share one per address.
    */
   readonly name?: string | undefined;
 }
 
 export interface NearCacheOptions {
-  /** Values that are kept, 10000 by default. */
+  /** The maximum number of cached entries. Default: 10000. */
   readonly maxEntries?: number | undefined;
-  /** Keys and values that are kept, with what keeping them takes, in bytes; 32 MiB by default. */
+  /** The maximum size of the cache in bytes, including per-entry overhead. Default: 32 MiB. */
   readonly maxBytes?: number | undefined;
-  /** How old a value may be without asking, in milliseconds; 1000 by default. 0: every read is revalidated. */
+  /** How long a value is served without revalidation, in milliseconds. Default: 1000; 0 revalidates every read. */
   readonly maxAgeMs?: number | undefined;
   /**
-   * How much older a value may be that is given at once and asked for again behind the answer, in milliseconds; 0 by
-   * default. Not where a call names its own `maxAgeMs`. It is stale-while-revalidate of RFC 5861.
+   * How long after `maxAgeMs` a value is still served while it is refreshed in the background (RFC 5861), in
+   * milliseconds. Default: 0. Does not apply to calls that pass their own `maxAgeMs`.
    */
   readonly staleWhileRevalidateMs?: number | undefined;
-  /** How old a value may be where the cluster cannot answer, in milliseconds; 0 by default: never. */
+  /** The maximum age of a value served while the cluster is unavailable, in milliseconds. Default: 0 (disabled). */
   readonly fallbackMs?: number | undefined;
   /**
-   * Whether to drop a value as soon as a node says that somebody has changed it, mostly within milliseconds; false by
-   * default. `maxAgeMs` then bounds only how old a value may be while nodes cannot be heard, and may be long. Every node
-   * tells this client of every key that changes, so that it suits clusters that are read much and written little.
+   * Whether to evict a value when a node reports that it changed, usually within milliseconds. Default: false.
+   * `maxAgeMs` then bounds staleness only while nodes are unreachable, so it can be long. Every node reports every
+   * changed key to this client, so this option suits read-heavy clusters.
    */
   readonly watch?: boolean | undefined;
 }
 
 export interface ThrottleOption {
-  /** Tokens that come back in a second, above 0. */
+  /** The tokens added per second. Must be above 0. */
   readonly ratePerSecond: number;
-  /** The most that can be taken at once; a second's worth by default. No less than the largest call costs. */
+  /** The capacity of the token bucket, which must cover the most expensive call. Default: one second of tokens. */
   readonly burst?: number | undefined;
-  /** Tokens for each byte of a call's key and value, beside the one for the call; 0 by default. */
+  /** The tokens charged per byte of key and value, in addition to one token per call. Default: 0. */
   readonly perByte?: number | undefined;
-  /** Calls that may wait, 10000 by default; further ones fail with THROTTLED at once. */
+  /** The maximum number of calls that wait for tokens. Further calls fail with THROTTLED. Default: 10000. */
   readonly maxWaiting?: number | undefined;
 }
 
 export interface HedgeOption extends HedgeDelayOptions {
-  /** True by default. */
+  /** Whether to hedge reads. Default: true. */
   readonly reads?: boolean | undefined;
-  /** False by default. */
+  /** Whether to hedge writes. Default: false. */
   readonly writes?: boolean | undefined;
 }
 
 export interface CallOptions {
-  /** How many home replicas must have answered. */
+  /** The consistency level: how many replicas must respond. Default: the client's `level`. */
   readonly level?: Level | undefined;
-  /** How long this call may take in all, in milliseconds; 30000 at most. */
+  /** The total timeout including retries, in milliseconds. Default: the client's `timeoutMs`. Maximum: 30000. */
   readonly timeoutMs?: number | undefined;
   /**
-   * Gives this call up, and no other: it rejects with ABORTED, whose `cause` is the signal's reason. `definite` is true
-   * where the write certainly did not happen, because it was not sent or every attempt was refused; a write that was
-   * sent may have been applied.
+   * Cancels this call, which rejects with ABORTED and the signal's reason as `cause`. A write that was already sent may
+   * still be applied; `error.definite` is true only if it was not sent or every attempt was refused.
    */
   readonly signal?: AbortSignal | undefined;
 }
 
 export interface GetOptions extends CallOptions {
-  /** Under PC: take what one node has where a majority cannot be reached. The receipt then says `eventual`. */
+  /** Under a PC policy, accepts one node's value if no majority is reachable (guarantee `eventual`). Default: false. */
   readonly allowStale?: boolean | undefined;
   /**
-   * The version of an earlier result whose value the caller still has. Where that is what is read now, at the level
-   * asked, the result says `unchanged` and carries no value.
+   * The version of a value that the caller already has. If the read finds this version, the result has `unchanged:
+   * true` and no value.
    */
   readonly knownVersion?: string | undefined;
 }
 
 export interface MutateOptions extends CallOptions {
   /**
-   * The caller's own name for this operation, 1 to 255 characters. For 24 hours, whoever sends a write under it, from
-   * whatever process, has the same write carried out once and gets the outcome of the first; another key or another
-   * value under the same name is OP_MISMATCH. Decided by a majority in every policy, so that level ONE is refused.
+   * An idempotency key of 1 to 255 characters. For 24 hours, the write is applied at most once, and repeating it from
+   * any process returns the first outcome. Reusing the `opId` with another key or value fails with OP_MISMATCH. The
+   * write needs a majority under every policy, so level ONE is refused.
    */
   readonly opId?: string | undefined;
 }
 
 export interface PutOptions extends MutateOptions {
-  /**
-   * How long the value lives from now on, in milliseconds; for ever where it is not given, also where the value before
-   * would have expired.
-   */
+  /** The value's time to live, in milliseconds. Default: no expiry, even if the previous value had one. */
   readonly ttlMs?: number | undefined;
 }
 
-/** One `opId` could not stand for several writes. */
+/** `putMany` has no `opId`, because an idempotency key identifies a single write. */
 export type PutManyOptions = Omit<PutOptions, 'opId'>;
 export type CreateOptions = PutOptions;
 
 export interface CompareAndSetOptions extends PutOptions {
-  /** The version that must be there, from an earlier result; `absent`: the key must have no value. */
+  /** The version that the key must have, taken from an earlier result, or `absent` if it must have no value. */
   readonly expect: string;
-  /** The new value expires when the one that it takes the place of would have; instead of `ttlMs`. */
+  /** Keeps the expiry time of the replaced value. Cannot be combined with `ttlMs`. Default: false. */
   readonly keepExpiry?: boolean | undefined;
 }
 
 export interface DeleteOptions extends MutateOptions {
-  /** Only if this version is there; whatever is there where it is not given. */
+  /** Deletes only if the key has this version. Default: deletes unconditionally. */
   readonly expect?: string | undefined;
 }
 
 export interface SessionOptions {
-  /** A session's `token`, to go on from what that session had seen. */
+  /** The `token` of a session to resume. */
   readonly token?: string | undefined;
-  /** Keys that it keeps in mind, 1000 by default and 10000 at most; at a further one its calls fail with OVERLOADED. */
+  /** How many keys the session tracks. Calls for further keys fail with OVERLOADED. Default: 1000. Maximum: 10000. */
   readonly keysMax?: number | undefined;
 }
 
@@ -181,10 +177,7 @@ export interface UpdateOptions extends CallOptions {
   readonly opId?: string | undefined;
   /** How often the function may be called before the update gives up with CONDITION_FAILED; 25 by default. */
   readonly attempts?: number | undefined;
-  /**
-   * How long the new value lives from now on, in milliseconds; `Infinity`: for ever. Where it is not given, an expiring
-   * value goes on to expire when it would have.
-   */
+  /** The new value's time to live in milliseconds, or `Infinity` for no expiry. Default: keeps the current expiry. */
   readonly ttlMs?: number | undefined;
 }
 

@@ -1,22 +1,24 @@
-/** How long one node may take before another one is asked. */
+/** Computes attempt timeouts: how long the client waits for one node before it tries another. */
 import { PIPE_BEAT_MS, RETRY_ATTEMPTS } from '../../core/defaults.js';
 import { attemptTime } from '../../core/limits/attempt-time.js';
 import { firstDue, oldestOut, type Attempt, type Call } from '../call.js';
 import { isLarge } from './gate.js';
 
-/** How much earlier than the client a node gives up, where a tenth of its time is no less. */
+/** A node times out this much earlier than the client, or a tenth of the timeout earlier if that is less. */
 const ANSWER_MARGIN_MS = 50;
 
 /**
- * Time for the answer to an attempt that is sent now, in milliseconds. A large value takes its time, and so do those
- * before it. After the last attempt nobody else is asked, so that it has what is left of the call's time.
+ * Returns the timeout of a new attempt, in milliseconds. A large write gets extra time for all large values in flight.
+ * The last attempt gets all of the call's remaining time.
  */
 export function patienceWith(call: Call, attemptTimeoutMs: number, leftMs: number, largeBytes: number): number {
   const patienceMs = attemptTime(attemptTimeoutMs, 1, isLarge(call) ? largeBytes : 0);
   return call.tries < RETRY_ATTEMPTS ? patienceMs : Math.max(patienceMs, leftMs);
 }
 
-/** How many calls go to a node together is known only when they leave. */
+/**
+ * Extends the timeout of an attempt that is sent in a frame of many calls. The frame size is known only when sending.
+ */
 export function allowForBurst(attempt: Attempt, attemptTimeoutMs: number, calls: number): void {
   const patienceMs = Math.min(attemptTime(attemptTimeoutMs, calls, 0), attempt.call.deadlineMs - attempt.sentMs);
   if (patienceMs <= attempt.patienceMs) return;
@@ -25,8 +27,8 @@ export function allowForBurst(attempt: Attempt, attemptTimeoutMs: number, calls:
 }
 
 /**
- * A node that has fallen silent gets no more time for a large value, or a burst, than for one small one. Of one that sends
- * large values it is not known how many more of them it has to send before this answer.
+ * Returns whether the attempt has timed out. An unresponsive node gets no extra time for large values or bursts. A
+ * read's timeout restarts whenever the node sends a large value, because the reply may be queued behind such values.
  */
 export function isLate(
   { call, carrier, sentMs, patienceMs }: Attempt,
@@ -38,14 +40,16 @@ export function isLate(
   return nowMs - sinceMs >= (carrier.isSilent && !isLast ? attemptTimeoutMs : patienceMs);
 }
 
-/** When to look at the attempts of a call again: once one is late, and now and then at those for which there is more time. */
+/** Returns when to check the call's attempts next. Attempts with an extended timeout are checked at each heartbeat. */
 export function nextLook(call: Call, attemptTimeoutMs: number, nowMs: number): number {
   const dueMs = firstDue(call);
   const againMs = nowMs + PIPE_BEAT_MS;
   return Math.min(dueMs > nowMs ? dueMs : againMs, Math.max(oldestOut(call) + attemptTimeoutMs, againMs));
 }
 
-/** How much of its time a node is told; it can then still say what kept it, and is not taken for one that says nothing. */
+/**
+ * Returns the timeout to send to the node. It is shorter than the client's, so that the node's error arrives in time.
+ */
 export function timeForNode(waitedMs: number): number {
   return Math.max(1, Math.ceil(waitedMs - Math.min(ANSWER_MARGIN_MS, waitedMs / 10)));
 }

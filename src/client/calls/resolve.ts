@@ -1,4 +1,4 @@
-/** What became of a write whose answer was lost (PROTOCOL.md rules 20 and 21). */
+/** Determines the outcome of a write whose reply was lost (docs/protocol.md rules 20 and 21). */
 import { operationNameProblem } from '../../core/claim.js';
 import { FulcrumError, type ErrorCode } from '../../core/errors.js';
 import { withoutNestedClaim } from '../../core/nested-failure.js';
@@ -14,42 +14,44 @@ import { refuse } from './settings.js';
 import { toMutateResult, type MutateResult } from '../results.js';
 
 /**
- * `applied`: it took effect, once. `notApplied`: it did not, and never will. `unknown`: the key no longer remembers
- * whether it did, or a home replica that could not be reached may still take it.
+ * The outcome of a write.
+ * - `applied`: the write took effect exactly once.
+ * - `notApplied`: the write did not take effect and never will.
+ * - `unknown`: the key's history no longer covers the write, or an unreachable replica may still apply it.
  */
 export type Fate = 'applied' | 'notApplied' | 'unknown';
 
 export interface Resolution {
   readonly key: string;
   readonly outcome: Fate;
-  /** The version that it created; undefined unless it was applied. */
+  /** The version that the write created, or undefined unless it was applied. */
   readonly version: string | undefined;
-  /** What the look at the key, or at the record of the name, vouches for; undefined where it is unknown. */
+  /** The receipt of the lookup, or undefined if the outcome is unknown. */
   readonly receipt: Receipt | undefined;
-  /** Why it is unknown. */
+  /** The explanation of an `unknown` outcome. */
   readonly reason: string | undefined;
 }
 
-/** What is to be looked up: an operation of the SDK's own, or one that its caller named. */
+/** Identifies the write to look up, by its SDK-generated operation ID or by its idempotency key. */
 export type Sought = { readonly operation: OperationIdentity } | { readonly name: string };
 
-/** Throws INVALID_ARGUMENT. */
+/** Parses an `opId` or an `error.operation` handle. Throws INVALID_ARGUMENT. */
 export function soughtBy(key: string, operation: unknown): Sought {
   if (typeof operation !== 'string') refuse('resolve takes the opId of a write, or the `operation` of its error');
   if (isHandle(operation)) {
     const identity = parseHandle(key, operation);
     if (identity !== undefined) return { operation: identity };
     refuse(
-      `this is not the operation of a write of ${JSON.stringify(key)}: pass the key, and error.operation as it is`,
+      `the operation does not belong to a write of ${JSON.stringify(key)}: pass the key of the write and the unmodified error.operation`,
     );
   }
   const problem = operationNameProblem(operation);
   return problem === undefined ? { name: operation } : refuse(problem);
 }
 
-/** Looks once, at one level. */
+/** One lookup of a write's outcome at one consistency level. */
 export class ResolveCall extends Call {
-  /** The look itself may be carried out twice; it must not race a second node as reads do. */
+  /** A lookup is safe to repeat, but counts as a write so that it is not hedged like a read. */
   readonly mutates = true;
   readonly operation = 'resolve';
 
@@ -63,7 +65,7 @@ export class ResolveCall extends Call {
     super(key, deadlineMs, key.length, null, level === 'ALL' ? 'write ALL' : 'write QUORUM');
   }
 
-  /** Looking again is the same look. */
+  /** A lookup is idempotent, like a write with an `opId`. */
   override get isNamed(): boolean {
     return true;
   }
@@ -84,7 +86,7 @@ export class ResolveCall extends Call {
     return true;
   }
 
-  /** An attempt that was lost is no answer: what it was lost by is why nothing could be looked up. */
+  /** If the lookup itself was lost, reports the underlying error instead of an unknown outcome of the write. */
   fail(error: FulcrumError): void {
     const told = error.code === 'OUTCOME_UNKNOWN' && error.cause instanceof FulcrumError ? error.cause : error;
     if (isFate(told)) this.waiter.resolve(told);
@@ -107,9 +109,9 @@ function isFate({ code }: FulcrumError): boolean {
 }
 
 export interface ResolveParts {
-  /** Looks once. Rejects where it could not. */
+  /** Looks the write up once. Rejects if the lookup itself fails. */
   look(sought: Sought, level: Level): Promise<MutateResult | FulcrumError>;
-  /** How many home replicas the key has. */
+  /** The number of replicas of the key. */
   readonly replicas: number;
 }
 
@@ -125,13 +127,13 @@ export async function resolve(key: string, sought: Sought, parts: ResolveParts):
 }
 
 /**
- * A write at ONE is applied where any one replica takes it, without asking a majority. From the moment on that every home
- * replica holds what was written over it, none can take it any more.
+ * Resolves a last-writer-wins write that the majority does not have. Any single replica can apply such a write, so it
+ * is `notApplied` only after every replica has stored a newer state.
  */
 async function everywhere(key: string, sought: Sought, parts: ResolveParts): Promise<Resolution> {
   const reason =
-    'a majority does not have it, and a home replica that did not answer may have taken it or may still do; it loses ' +
-    'to what the others hold when that one is back. Resolve again then';
+    'a majority does not have the write, but a replica that did not answer may have applied it or may still apply it. ' +
+    'That copy is overwritten when the replica returns. Call resolve again then';
   const last = await parts.look(sought, 'ALL').catch((error: unknown) => {
     if (error instanceof FulcrumError && error.code !== 'ABORTED') return undefined;
     throw error;

@@ -1,4 +1,4 @@
-/** Whether and when a call is tried again, and what that takes from the budget that all calls share. */
+/** Decides whether and when to retry a call, and charges retries to the client's retry budget. */
 import { RETRY_ATTEMPTS } from '../../core/defaults.js';
 import type { ErrorDetails, FulcrumError } from '../../core/errors.js';
 import { STOPPING } from '../../core/refusals.js';
@@ -8,15 +8,22 @@ import { pauseBefore } from '../failures.js';
 import { RetryBudget, type RetryBudgetOptions, type RetryCause } from '../resilience/retry-budget.js';
 
 /**
- * `refused`: the node said so. `cutOff`: it could not reach a majority, so another node is asked at once. `elsewhere`:
- * its connection was lost, likewise. `late`: it did not answer, likewise. `unsent`: it never saw the attempt. `nobody`:
- * there was no node to ask. `owed`: the budget was spent, and the call has waited for a place in it.
+ * Why an attempt failed. `refused` and `nobody` are retried after a delay, the others immediately.
+ * - `refused`: the node returned an error.
+ * - `cutOff`: the node could not reach a majority.
+ * - `elsewhere`: the connection was lost after the attempt was sent.
+ * - `late`: the attempt timed out.
+ * - `unsent`: the connection was lost before the attempt was sent.
+ * - `nobody`: no node was available.
+ * - `owed`: the call has been waiting for the retry budget.
  */
 export type Missed = 'refused' | 'cutOff' | 'elsewhere' | 'late' | 'unsent' | 'nobody' | 'owed';
 
-/** A retry with less time than this would most likely only make an outcome unknown that is known. */
+/**
+ * The minimum time that a retry needs. With less, it would probably turn a definite failure into an unknown outcome.
+ */
 const RETRY_ROOM_MS = 30;
-/** How often a call that found no node to ask looks for one. */
+/** The polling interval of a call that is waiting for any node to become available. */
 const LOOK_AGAIN_MS = 50;
 
 export class Retries {
@@ -30,9 +37,9 @@ export class Retries {
   }
 
   /**
-   * How long to pause before the next attempt, in milliseconds; 0: not at all; undefined: there is none. Where the
-   * budget is spent, a call waits for others to succeed: once where it was refused, and for as long as it has time where
-   * an attempt was not answered in time, may still be, or may have acted.
+   * Returns the delay before the next attempt in milliseconds, or undefined if the call must fail. If the budget is
+   * exhausted, a refused call waits for it once. A call that timed out or may have been applied waits until its
+   * deadline.
    */
   next(call: Call, failure: FulcrumError, why: Missed, nowMs: number, underWay: number): number | undefined {
     const leftMs = call.deadlineMs - nowMs;
@@ -49,7 +56,7 @@ export class Retries {
     return pauseMs;
   }
 
-  /** After a pause: whether the next attempt may be made now. */
+  /** Returns whether a call whose backoff has ended has the budget and the time for another attempt. */
   isDue({ isOwing, deadlineMs }: Call, nowMs: number): boolean {
     return !isOwing && deadlineMs - nowMs >= RETRY_ROOM_MS / 2;
   }
@@ -64,7 +71,7 @@ export class Retries {
     this.#budget.succeeded();
   }
 
-  /** None of its extra attempts is waited for any more. */
+  /** Releases the call's retry budget slots. */
   ended(call: Call): void {
     if (call.extra === 0) return;
     this.#budget.ended(call.extra);
@@ -78,15 +85,15 @@ export class Retries {
     return isPaid;
   }
 
-  /** Never nothing: the call waits for something. */
+  /** Returns the backoff delay. It is at least 1 ms, because 0 means an immediate retry. */
   #pauseMs(call: Call, failure: FulcrumError): number {
     return Math.max(1, pauseBefore(call.tries + 1, failure, this.random.unit()));
   }
 }
 
 /**
- * Why a refused attempt has missed. A node that stops is as good as none, and the attempt does not count: it is about to close
- * its connection, and behind a balancer the next one leads to another node.
+ * Classifies a refused attempt. A refusal from a node that is shutting down does not use up an attempt: the node is
+ * about to close the connection, and behind a load balancer the next connection reaches another node.
  */
 export function noteRefusal(call: Call, { message }: ErrorDetails, isCutOff: boolean): Missed {
   if (isCutOff) return 'cutOff';
@@ -105,9 +112,9 @@ function isAtOnce(why: Missed): boolean {
 }
 
 /**
- * What sends nothing more than was meant to be sent costs nothing. So does the first attempt after a lost connection:
- * its node is gone, and of all calls that it takes with it at once the budget would save but a few. A connection that
- * is lost again and again has to pay. A node that is cut off did no work, and is not asked again soon.
+ * Returns whether a retry is exempt from the budget. It is if the failed attempt caused no work: it was not sent, or
+ * the node had no quorum. The first retry after a lost connection is also exempt, because all calls on the connection
+ * fail together and the budget would cover only a few.
  */
 function isFree({ tries }: Call, why: Missed): boolean {
   return why === 'unsent' || why === 'nobody' || why === 'cutOff' || (why === 'elsewhere' && tries === 1);

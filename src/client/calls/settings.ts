@@ -1,4 +1,4 @@
-/** Everything that a client was told, checked and with its defaults; and the checks that its calls share. */
+/** Validates client and call options and applies their defaults. */
 import { NODE_NAME_LENGTH_MAX } from '../../core/register/ballot.js';
 import {
   ATTEMPT_TIMEOUT_MS,
@@ -28,10 +28,10 @@ import {
 } from './options.js';
 import type { ObserverOptions } from './observers.js';
 
-/** Calls under way at once; further ones wait in order. */
+/** The default limit on calls in flight. Further calls are queued. */
 const MAX_IN_FLIGHT = 10_000;
 const MAX_IN_FLIGHT_BYTES = 128 * 1024 * 1024;
-/** Calls that wait; further ones fail with OVERLOADED. */
+/** The default limit on queued calls. Further calls fail with OVERLOADED. */
 const MAX_WAITING = 100_000;
 const SECRET_LENGTH_MAX = 1_024;
 const CACHE_ENTRIES = 10_000;
@@ -57,13 +57,13 @@ export interface Settings extends EngineOptions {
   readonly nearCache: CacheSettings | undefined;
 }
 
-/** Every option with its default. Throws INVALID_ARGUMENT. */
+/** Validates the client options and fills in the defaults. Throws INVALID_ARGUMENT. */
 export function settingsOf(options: ClientOptions, given: readonly GivenNode[]): Settings {
   const { name = CLIENT_NAME_DEFAULT, discover = true } = options;
   if (given.length === 0) refuse('a client needs the address of at least one node');
   for (const { address } of given) checkAddress(address);
   if (typeof name !== 'string' || name.length === 0 || name.length > NODE_NAME_LENGTH_MAX) {
-    refuse(`name must be a text of 1 to ${NODE_NAME_LENGTH_MAX} characters`);
+    refuse(`name must be a string of 1 to ${NODE_NAME_LENGTH_MAX} characters`);
   }
   if (typeof discover !== 'boolean') refuse('discover must be true or false');
   return {
@@ -97,7 +97,7 @@ function watchedBy({ metrics = true, onCall }: ClientOptions): ObserverOptions {
   return { metrics, onCall };
 }
 
-/** The options of the patterns themselves are checked where those are made. */
+/** The breaker, retry budget, hedge and throttle classes validate their own numeric options. */
 function resilienceOf(options: ClientOptions): Resilience {
   const attemptTimeoutMs = checkTimeout('attemptTimeoutMs', options.attemptTimeoutMs ?? ATTEMPT_TIMEOUT_MS);
   const { breaker = {}, retryBudget = {} } = options;
@@ -113,7 +113,7 @@ function resilienceOf(options: ClientOptions): Resilience {
 
 function balancingOf({ balance = 'primary', preferNodes = [] }: ClientOptions): BalancerOptions {
   if (!BALANCES.includes(balance)) refuse(`balance must be one of ${BALANCES.join(', ')}, not ${balance as string}`);
-  if (!isNames(preferNodes)) refuse('preferNodes must be an array of names of nodes');
+  if (!isNames(preferNodes)) refuse('preferNodes must be an array of node names');
   return { balance, preferNodes };
 }
 
@@ -146,7 +146,7 @@ export function checkLevel(level: unknown): Level {
   return isLevel(level) ? level : refuse(`level must be one of ${LEVELS.join(', ')}, not ${String(level)}`);
 }
 
-/** Bounded by what an operation may take (PROTOCOL.md rule 14). */
+/** Validates a timeout, which must not exceed the lifetime of an operation (docs/protocol.md rule 14). */
 export function checkTimeout(name: string, timeoutMs: unknown): number {
   if (typeof timeoutMs === 'number' && timeoutMs > 0 && timeoutMs <= OPERATION_LIFETIME_MS) return timeoutMs;
   return refuse(`${name} must be above 0 and at most ${OPERATION_LIFETIME_MS} milliseconds, not ${String(timeoutMs)}`);
@@ -158,7 +158,7 @@ export function refuse(message: string, cause?: unknown): never {
 
 function checkSecret(secret: unknown): string {
   if (typeof secret === 'string' && secret.length > 0 && secret.length <= SECRET_LENGTH_MAX) return secret;
-  return refuse(`cursorSecret must be a text of 1 to ${SECRET_LENGTH_MAX} characters`);
+  return refuse(`cursorSecret must be a string of 1 to ${SECRET_LENGTH_MAX} characters`);
 }
 
 function checkCount(name: string, count: unknown, least: number): number {
@@ -193,7 +193,7 @@ function cacheSettingsOf(options: NearCacheOptions): CacheSettings {
 
 export function checkAge(ageMs: unknown): number {
   if (typeof ageMs === 'number' && ageMs >= 0) return ageMs;
-  return refuse(`an age must be a number of milliseconds of at least 0, not ${String(ageMs)}`);
+  return refuse(`a near cache age must be 0 or more milliseconds, not ${String(ageMs)}`);
 }
 
 export function signalOf({ signal }: CallOptions): AbortSignal | undefined {

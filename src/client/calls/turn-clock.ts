@@ -1,11 +1,11 @@
-/** The monotonic clock, read anew each turn of the event loop and every few uses within one. */
+/** A cached monotonic clock, refreshed in each event loop iteration and after a fixed number of uses. */
 import type { Clock } from '../../ports/clock.js';
 
-/** How many uses one reading serves within a turn: reading the clock is most of a cheap call. */
+/** How many times one clock reading is reused. Reading the clock would otherwise dominate the cost of a cheap call. */
 const USES_OF_A_READING = 32;
 
 export class TurnClock {
-  /** Counts the turns in which it was used. */
+  /** The number of event loop iterations in which the clock was used. */
   turn = 0;
   #nowMs = 0;
   #usesLeft = 0;

@@ -1,4 +1,4 @@
-/** What each attempt says about the node that it went to. */
+/** Feeds the outcome of each attempt into its node's circuit breaker and load score, and into the hedge delay. */
 import { STRAGGLER_BYTES_MAX, STRAGGLERS_MAX } from '../../core/defaults.js';
 import type { Attempt } from '../call.js';
 import { Waiting } from '../deadlines.js';
@@ -8,14 +8,18 @@ import { isAnswer } from '../failures.js';
 import type { Hedging } from './hedging.js';
 
 /**
- * `answered`: it did what was asked. `refused`: it works, also where it has too much to do (whom it turns away need not
- * be kept away by a breaker), but how soon it said no tells nothing about how fast it is.
- * `failed`: it did not answer in time. `lost`: it cannot serve, or was not given the time to answer. `nothing`: nothing
- * was learnt.
+ * What an attempt shows about its node's health.
+ * - `answered`: the node served the request.
+ * - `refused`: the node is up but declined, for example under overload. A success for the breaker; latency is ignored.
+ * - `failed`: the attempt timed out.
+ * - `lost`: the connection broke.
+ * - `nothing`: the attempt shows nothing about the node.
  */
 export type Verdict = 'answered' | 'refused' | 'failed' | 'lost' | 'nothing';
 
-/** Refusals that are about the cluster rather than this node: a minority refuses, others did not answer it. */
+/**
+ * Errors caused by the rest of the cluster, such as a missing quorum. They do not count against the responding node.
+ */
 const ABOUT_OTHERS: readonly ErrorCode[] = ['UNAVAILABLE', 'TIMEOUT', 'OUTCOME_UNKNOWN', 'CLOCK_SKEW', 'STALE_EPOCH'];
 
 export function verdictOf(reply: Reply): Verdict {
@@ -25,13 +29,13 @@ export function verdictOf(reply: Reply): Verdict {
   return isAnswer(code) ? 'answered' : 'refused';
 }
 
-/** The node said when it wants to be asked again. */
+/** Records the `retryAfterMs` of a throttled or overloaded node, so that reads avoid the node for that long. */
 export function notePushback({ carrier }: Attempt, { code, retryAfterMs }: ErrorDetails, nowMs: number): void {
   if (retryAfterMs === undefined || (code !== 'THROTTLED' && code !== 'OVERLOADED')) return;
   carrier.heldUntilMs = Math.max(carrier.heldUntilMs, nowMs + retryAfterMs);
 }
 
-/** False: it was reported before. */
+/** Records the outcome of an attempt. Returns false if an outcome was already recorded. */
 export function report(attempt: Attempt, verdict: Verdict, nowMs: number, hedging: Hedging): boolean {
   const { lease, carrier, call } = attempt;
   if (lease === null) return false;
@@ -40,7 +44,7 @@ export function report(attempt: Attempt, verdict: Verdict, nowMs: number, hedgin
   switch (verdict) {
     case 'answered':
       lease.succeed(nowMs);
-      // What comes sooner was answered before it was cut off.
+      // An earlier reply may have been produced before the node lost its quorum, so it does not prove recovery.
       if (nowMs >= carrier.cutOffUntilMs) carrier.cutOffUntilMs = -Infinity;
       carrier.load.answered(latencyMs, nowMs);
       if (attempt.previous === null) hedging.observe(call, latencyMs, nowMs);
@@ -72,14 +76,14 @@ export class Straggler extends Waiting {
 }
 
 /**
- * Attempts whose call ended without them: by another node's answer, or because its caller had no more time. Each is watched
- * for as long as any attempt may take, since whether its node answers at all is what its breaker must know.
+ * Counts attempts that are still unanswered after their call has ended. They are tracked until their own timeout,
+ * because the circuit breaker needs to know whether the node ever replies.
  */
 export class Stragglers {
   #count = 0;
   #bytes = 0;
 
-  /** undefined: so many are watched that nothing more is learnt from this one. */
+  /** Starts tracking the attempt. Returns undefined if the count or byte limit has been reached. */
   take(attempt: Attempt): Straggler | undefined {
     const { bytes } = attempt.call;
     if (this.#count >= STRAGGLERS_MAX || this.#bytes + bytes > STRAGGLER_BYTES_MAX) return undefined;
@@ -88,7 +92,7 @@ export class Stragglers {
     return new Straggler(attempt);
   }
 
-  /** The time in which the node had to answer is up. */
+  /** Stops tracking an attempt whose timeout has passed. */
   drop({ attempt }: Straggler): void {
     this.#count -= 1;
     this.#bytes -= attempt.call.bytes;

@@ -1,4 +1,4 @@
-/** What a mutation asks of the cluster: its condition, its name, its level, and the path that follows from them. */
+/** Validates the options of a write and chooses between the consensus and last-writer-wins paths. */
 import type { Ballot } from '../../core/register/ballot.js';
 import { operationNameProblem } from '../../core/claim.js';
 import type { Level } from '../../core/level.js';
@@ -9,18 +9,18 @@ import { parseVersion, type Version } from '../../core/register/version.js';
 import { refuse } from './settings.js';
 import type { MutateOptions, PutOptions } from './options.js';
 
-/** Everything about a mutation but its key. */
+/** The parameters of a write, excluding the key. */
 export interface Write {
   readonly mutation: Mutation;
   readonly level: Level;
   readonly form: Form;
-  /** The caller's own name for the operation (PROTOCOL.md rule 20). */
+  /** The idempotency key (docs/protocol.md rule 20), or null. */
   readonly name: string | null;
-  /** What a session has seen the key accepted under. */
+  /** For a session write, the highest ballot that the session has seen for the key. */
   readonly above: Ballot | undefined;
 }
 
-/** What a write is to find, and to come after. */
+/** The precondition, expiry handling and ordering constraint of a write. */
 export interface Terms {
   readonly expect: Expectation | null;
   readonly keepExpiry?: boolean | undefined;
@@ -29,15 +29,15 @@ export interface Terms {
 
 export const ANYTHING: Terms = Object.freeze({ expect: null });
 
-/** The level of calls that name none. */
+/** The cluster's policy, and the level to use if the call sets none. */
 interface Defaults {
   readonly policy: Policy;
   readonly level: Level;
 }
 
 /**
- * A condition, and a name that outlives its process, are decided by a majority in every policy: such a write is
- * consensus whatever the policy prefers, at QUORUM where the call names no level, and refuses ONE.
+ * Builds a write from a call's options. A write with a condition or an idempotency key uses consensus under every
+ * policy: it defaults to at least QUORUM and refuses ONE.
  */
 export function writeOf(
   mutation: Mutation,
@@ -53,15 +53,15 @@ export function writeOf(
   return { mutation, level: majorityLevel(level, defaults.level), form: 'consensus', name, above };
 }
 
-/** The level of a call that a majority must decide. Throws INVALID_ARGUMENT where the call asks for ONE. */
+/** Returns the level of a call that needs a majority. Throws INVALID_ARGUMENT if the call requests ONE. */
 export function majorityLevel(asked: Level | undefined, usual: Level): Level {
   if (asked === 'ONE') {
-    refuse('a write with a condition or an opId, or an update, is decided by a majority: level QUORUM or ALL, not ONE');
+    refuse('conditional writes, writes with an opId and updates need a majority: use level QUORUM or ALL, not ONE');
   }
   return asked ?? (usual === 'ONE' ? 'QUORUM' : usual);
 }
 
-/** What `expect` says. Throws INVALID_ARGUMENT for what is neither a version nor `absent`. */
+/** Parses the `expect` option. Throws INVALID_ARGUMENT unless it is a version or `absent`. */
 export function expectationOf(expect: unknown): Expectation {
   if (expect === 'absent') return expect;
   return (
@@ -69,7 +69,7 @@ export function expectationOf(expect: unknown): Expectation {
   );
 }
 
-/** Throws INVALID_ARGUMENT for what is no version. */
+/** Parses a version string. Throws INVALID_ARGUMENT if it is malformed. */
 export function checkVersion(name: string, text: unknown): Version {
   return versionIn(text) ?? refuse(`${name} must be the version of an earlier result, not ${String(text)}`);
 }
@@ -78,7 +78,7 @@ function versionIn(text: unknown): Version | undefined {
   return typeof text === 'string' ? parseVersion(text) : undefined;
 }
 
-/** The time to live as an operation has it. Where there is no value there is no expiry to keep. */
+/** Returns the TTL to send: milliseconds, 0 for none, or KEEP_EXPIRY if an existing value's expiry is kept. */
 export function ttlOf({ ttlMs }: PutOptions, { expect, keepExpiry = false }: Terms): number {
   if (!keepExpiry) return checkTtl(ttlMs);
   if (ttlMs !== undefined) return refuse('ttlMs and keepExpiry contradict each other: give one of them');
@@ -91,7 +91,7 @@ export function checkTtl(ttlMs: unknown): number {
   return refuse('ttlMs must be a whole number of milliseconds above 0, at most 100 years, or Infinity');
 }
 
-/** What messages call a mutation. */
+/** Returns the name of the mutation for use in messages. */
 export function titleOf({ kind, expect }: Mutation): string {
   if (expect === null) return kind;
   if (kind === 'delete') return 'conditional delete';
@@ -99,7 +99,7 @@ export function titleOf({ kind, expect }: Mutation): string {
 }
 
 export function checkName(opId: unknown): string {
-  if (typeof opId !== 'string') return refuse(`opId must be a text, not ${typeof opId}`);
+  if (typeof opId !== 'string') return refuse(`opId must be a string, not ${typeof opId}`);
   const problem = operationNameProblem(opId);
   return problem === undefined ? opId : refuse(problem);
 }

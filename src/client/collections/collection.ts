@@ -20,7 +20,7 @@ import { SchemaCheck, type CheckedValue } from './schema-check.js';
 import { allOf, andThen, type MaybePromise } from './maybe-promise.js';
 import type { StandardSchema } from './standard-schema.js';
 
-/** What a collection asks of the client. */
+/** The client methods that a collection uses. */
 export interface CollectionStore {
   get(key: string, options?: GetOptions): Promise<GetResult>;
   put(key: string, value: unknown, options?: PutOptions): Promise<MutateResult>;
@@ -34,7 +34,7 @@ export interface CollectionStore {
   page(options?: PageOptions): Promise<Page>;
 }
 
-/** As {@link Change}: it is given what the schema gives, and returns what the schema takes. */
+/** Like {@link Change}, but receives the schema's output type and returns its input type. */
 export type CollectionChange<Input, Output> = (
   value: Output | undefined,
   read: GetResult<Output>,
@@ -45,24 +45,24 @@ export interface CollectionEntry<Input = unknown> {
   readonly value: Input;
 }
 
-/** No key that begins with the prefix and goes on is less than the prefix and this. */
+/** The smallest key suffix. Starting a range at `prefix + LEAST` excludes the key that equals the prefix. */
 const LEAST = '\0';
 
 /**
- * Values of one kind, under the keys that begin with a prefix and go on. Made by `client.collection()`.
+ * A typed view of the keys under a prefix, created by `client.collection()`.
  *
- * Its calls are the client's, with the same options, results, receipts and errors; keys are given and returned without
- * the prefix, also in `prefix`, `from` and `to` of a range. Where there is a schema, what is written is checked before
- * anything is sent, and what is read is checked as well. What does not fit is INVALID_ARGUMENT: `error.issues` says
- * where and why, and `error.currentVersion` of a stored value which version to mend.
+ * The methods have the same options, results and errors as the client's. Keys are passed and returned without the
+ * prefix, including a range's `prefix`, `from` and `to`. If there is a schema, values are validated before writing and
+ * after reading. An invalid value fails with INVALID_ARGUMENT: `error.issues` lists the problems, and for a stored
+ * value `error.currentVersion` is the version to replace.
  */
 export class Collection<Input = unknown, Output = Input> {
-  /** What its keys begin with in the store: `client.get(users.prefix + key)` reads a value as it is. */
+  /** The prefix of the stored keys. `client.get(users.prefix + key)` reads a value without validation. */
   readonly prefix: string;
   readonly #store: CollectionStore;
   readonly #check: SchemaCheck<Output>;
 
-  /** Made by `client.collection()`. Throws INVALID_ARGUMENT. */
+  /** Internal: use `client.collection()`. Throws INVALID_ARGUMENT. */
   constructor(store: CollectionStore, prefix: string, schema: StandardSchema<Input, Output> | undefined) {
     const problem = boundProblem('the prefix of a collection', prefix);
     if (problem !== undefined) refuse(problem);
@@ -71,35 +71,35 @@ export class Collection<Input = unknown, Output = Input> {
     this.#check = new SchemaCheck(schema);
   }
 
-  /** As `client.get`. */
+  /** Like `client.get`, and validates the stored value. */
   async get(key: string, options?: GetOptions): Promise<GetResult<Output>> {
     return this.#read(key, await this.#store.get(this.#stored(key), options));
   }
 
-  /** As `client.put`. */
+  /** Like `client.put`, and validates the value first. */
   put(key: string, value: Input, options?: PutOptions): Promise<MutateResult> {
     const captured = copyOf(options);
     return this.#write(key, value, (stored, checked) => this.#store.put(stored, checked, captured));
   }
 
-  /** As `client.compareAndSet`. */
+  /** Like `client.compareAndSet`, and validates the value first. */
   compareAndSet(key: string, value: Input, options: CompareAndSetOptions): Promise<MutateResult> {
     const captured = copyOf(options);
     return this.#write(key, value, (stored, checked) => this.#store.compareAndSet(stored, checked, captured));
   }
 
-  /** As `client.create`. */
+  /** Like `client.create`, and validates the value first. */
   create(key: string, value: Input, options?: CreateOptions): Promise<MutateResult> {
     const captured = copyOf(options);
     return this.#write(key, value, (stored, checked) => this.#store.create(stored, checked, captured));
   }
 
-  /** As `client.delete`. What is there need not fit the schema. */
+  /** Like `client.delete`. The stored value does not have to match the schema. */
   async delete(key: string, options?: DeleteOptions): Promise<MutateResult> {
     return { ...(await this.#store.delete(this.#stored(key), options)), key };
   }
 
-  /** As `client.update`. The function gets the value as `get` gives it, and returns one as `put` takes it. */
+  /** Like `client.update`, and validates both the stored value and the function's result. */
   async update(
     key: string,
     change: CollectionChange<Input, Output>,
@@ -128,7 +128,7 @@ export class Collection<Input = unknown, Output = Input> {
     }
   }
 
-  /** As `client.getMany`. A value that does not fit is the error of its own entry. */
+  /** Like `client.getMany`. An invalid value fails only its own entry. */
   async getMany(keys: readonly string[], options?: GetOptions): Promise<Entry<GetResult<Output>>[]> {
     const asked = isList(keys) ? [...keys] : keys;
     const stored = isList(asked) ? asked.map((key) => this.#stored(key)) : asked;
@@ -142,7 +142,7 @@ export class Collection<Input = unknown, Output = Input> {
     );
   }
 
-  /** As `client.putMany`. A value that does not fit is the error of its own entry, and the others are written. */
+  /** Like `client.putMany`. An invalid value fails only its own entry, and the others are written. */
   async putMany(entries: readonly CollectionEntry<Input>[], options?: PutManyOptions): Promise<Entry<MutateResult>[]> {
     if (!isList(entries)) return this.#store.putMany(entries, options);
     const keys = Array.from(entries, (entry) => (isObject(entry) ? entry.key : ''));
@@ -161,18 +161,18 @@ export class Collection<Input = unknown, Output = Input> {
     });
   }
 
-  /** As `client.scan`, within the collection. A value that does not fit ends it with an error that names the key. */
+  /** Like `client.scan`, within the collection. An invalid value ends the scan with an error that names the key. */
   scan(options?: ScanOptions): AsyncGenerator<ScanItem<Output>, void, undefined> {
     return this.#items(this.#store.scan(this.#range(options)));
   }
 
-  /** As `client.page`, within the collection. Rejects where a value does not fit. */
+  /** Like `client.page`, within the collection. Rejects if any value is invalid. */
   async page(options?: PageOptions): Promise<Page<Output>> {
     const { items, pagination } = await this.#store.page(this.#range(options));
     return { items: await Promise.all(items.map((item) => this.#item(item))), pagination };
   }
 
-  /** What is empty or no text is no key: it goes on as it is, and the client says so. */
+  /** Adds the prefix. An empty or non-string key is passed through, so that the client rejects it. */
   #stored(key: string): string {
     return typeof key === 'string' && key !== '' ? this.prefix + key : key;
   }
@@ -193,7 +193,7 @@ export class Collection<Input = unknown, Output = Input> {
     return { ...(await sent), key };
   }
 
-  /** What is no entry goes on as it is, as with keys. */
+  /** Validates one `putMany` entry. A non-object is passed through, so that the client rejects it. */
   #entryToPut(entry: CollectionEntry<Input>): MaybePromise<PutEntry | FulcrumError> {
     if (!isObject(entry)) return entry;
     const key = this.#stored(entry.key);

@@ -1,6 +1,6 @@
 /**
- * Whether two values are stored alike. False, too, where that would take a closer look: bytes that were copied, and
- * instances of classes.
+ * Returns whether two values would be stored identically. The check is conservative: binary data and class instances
+ * are equal only if they are the same object.
  */
 export function isSameValue(one: unknown, other: unknown): boolean {
   if (Object.is(one, other)) return true;
@@ -15,7 +15,7 @@ export function isSameValue(one: unknown, other: unknown): boolean {
   return names.every((name) => Object.hasOwn(other, name) && isSameValue(fields![name], others![name]));
 }
 
-/** The time of a Date; undefined: the value is none. */
+/** Returns the timestamp of a Date, or undefined for any other value. */
 function timeOf(value: object): number | undefined {
   return 'getTime' in value && typeof value.getTime === 'function' ? Number(value.valueOf()) : undefined;
 }
@@ -26,7 +26,7 @@ function isMapOrSet(value: object): value is Map<unknown, unknown> | Set<unknown
   return tag === 'Map' || tag === 'Set';
 }
 
-/** An array or a plain object, of any realm. */
+/** Returns whether the value is an array or a plain object, from any realm. */
 function hasFieldsAlone(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value);
   return Array.isArray(value) || prototype === null || Object.getPrototypeOf(prototype) === null;

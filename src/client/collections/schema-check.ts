@@ -1,4 +1,4 @@
-/** A schema between a collection and its store. */
+/** Validates a collection's values against its schema on reads and writes. */
 import { FulcrumError, messageOf, type ValueIssue } from '../../core/errors.js';
 import { snapshot } from '../calls/capture.js';
 import { refuse } from '../calls/settings.js';
@@ -7,13 +7,13 @@ import { andThen, type MaybePromise } from './maybe-promise.js';
 import { isStandardSchema, type SchemaIssue, type SchemaResult, type StandardSchema } from './standard-schema.js';
 
 export interface CheckedValue<Output> {
-  /** What goes into the store. */
+  /** The value to store. */
   readonly stored: unknown;
-  /** What a reader will get of it. */
+  /** The schema's output, which is the value that readers will receive. */
   readonly value: Output;
 }
 
-/** Issues that a message repeats; `issues` has them all. */
+/** The maximum number of issues quoted in an error message. `error.issues` has all of them. */
 const ISSUES_TOLD = 3;
 
 export class SchemaCheck<Output> {
@@ -21,15 +21,15 @@ export class SchemaCheck<Output> {
   /** Whether the schema has returned a promise. Standard Schema has no way to ask in advance. */
   #isAsync = false;
 
-  /** Everything fits where there is no schema. Throws INVALID_ARGUMENT for what is none. */
+  /** Without a schema, every value is valid. Throws INVALID_ARGUMENT if `schema` is not a Standard Schema. */
   constructor(schema: StandardSchema<unknown, Output> | undefined) {
     if (schema !== undefined && !isStandardSchema(schema)) {
-      refuse('the schema of a collection must be a Standard Schema, as zod 3.24, valibot 1 and arktype 2 make them');
+      refuse('the schema of a collection must be a Standard Schema, such as one from zod 3.24, valibot 1 or arktype 2');
     }
     this.#schema = schema;
   }
 
-  /** `key` as the store knows it. Throws, or rejects with, INVALID_ARGUMENT, which names the version. */
+  /** Validates a stored value. `key` includes the prefix. Fails with INVALID_ARGUMENT, which includes the version. */
   read(key: string, stored: unknown, version: string | undefined): MaybePromise<Output> {
     if (this.#schema === undefined) return stored as Output;
     return andThen(checked(this.#schema, stored), (result) =>
@@ -38,9 +38,9 @@ export class SchemaCheck<Output> {
   }
 
   /**
-   * Stored is what the schema makes of a value, with defaults filled in and unknown fields gone, if the schema leaves that
-   * as it is. Where it does not, because it turns text into a Date or the like, the value is stored as it was given, and
-   * made into the other anew by each read. Either way a reader gets what the schema made of it now.
+   * Validates a value before a write. The schema's output (defaults added, unknown fields removed) is stored if
+   * validating it again leaves it unchanged. Otherwise, for example if the schema turns a string into a Date, the input
+   * is stored and every read transforms it. Readers receive the schema's output in both cases.
    */
   written(key: string, given: unknown): MaybePromise<CheckedValue<Output>> {
     if (!this.#isAsync) {
@@ -89,8 +89,8 @@ function unfitForWriting(key: string, found: readonly SchemaIssue[]): never {
 function unfitForReading(key: string, found: readonly SchemaIssue[], version: string | undefined): never {
   const issues = found.map(issueOf);
   const message =
-    `what is stored under ${JSON.stringify(key)} does not fit the schema: ${inWords(issues)}. It is unchanged; to mend it, ` +
-    `compareAndSet a value that fits, with expect: ${JSON.stringify(version)} (currentVersion of this error)`;
+    `the value stored under ${JSON.stringify(key)} does not fit the schema: ${inWords(issues)}. It is unchanged; to fix it, ` +
+    `compareAndSet a valid value with expect: ${JSON.stringify(version)} (currentVersion of this error)`;
   const details = { code: 'INVALID_ARGUMENT', message, definite: true, retryable: false } as const;
   throw new FulcrumError({ ...details, issues, currentVersion: version });
 }

@@ -1,11 +1,11 @@
-/** What zod, valibot, arktype and others have in common: version 1 of https://standardschema.dev. */
+/** Version 1 of https://standardschema.dev, the interface implemented by zod, valibot, arktype and others. */
 export interface StandardSchema<Input = unknown, Output = Input> {
   readonly '~standard': {
     readonly version: 1;
-    /** The library that made it. */
+    /** The name of the schema library. */
     readonly vendor: string;
     readonly validate: (value: unknown) => SchemaResult<Output> | Promise<SchemaResult<Output>>;
-    /** The types, for the compiler alone. */
+    /** Used only for type inference. */
     readonly types?: { readonly input: Input; readonly output: Output } | undefined;
   };
 }
@@ -19,7 +19,7 @@ export interface SchemaIssue {
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 
-/** Some libraries make functions of their schemas. */
+/** Accepts functions as well as objects, because some libraries' schemas are callable. */
 export function isStandardSchema(schema: unknown): boolean {
   if ((typeof schema !== 'object' && typeof schema !== 'function') || schema === null) return false;
   const standard = (schema as Partial<StandardSchema>)['~standard'];

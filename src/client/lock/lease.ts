@@ -34,7 +34,7 @@ export class Lease implements AsyncDisposable {
   #releaseError: Error | undefined;
   #isHeld = true;
 
-  /** Made by `client.lock`. */
+  /** Internal: use `client.lock`. */
   constructor(
     context: LockContext,
     readonly key: string,
@@ -94,7 +94,7 @@ export class Lease implements AsyncDisposable {
     const record = { ...this.#grant.record, expiresAtMs: clusterClock.latestMs(sinceMs) + this.#grant.record.ttlMs };
     try {
       const version = await this.#write(record, Math.min(Math.max(1, this.#leftMs), WRITE_TIMEOUT_MS));
-      if (version === undefined) return this.#lose('somebody else has taken it, or its key was changed');
+      if (version === undefined) return this.#lose('another client has taken it, or its key was changed');
       this.#grant = { record, version, sinceMs };
       this.#renewalError = undefined;
       if (this.#isHeld) this.#schedule();

@@ -4,7 +4,7 @@ import type { GetResult } from '../results.js';
 import { isConflict, type LockContext } from './lock.js';
 
 export interface LockRecord {
-  /** null if the lock is free. */
+  /** The holder's random ID, or null if the lock is free. */
   readonly holder: string | null;
   readonly token: number;
   readonly ttlMs: number;
@@ -19,7 +19,7 @@ export function recordIn({ key, found, value }: GetResult): LockRecord | undefin
   const isRecord = (holder === null || typeof holder === 'string') && Number.isSafeInteger(token) && ttlMs! > 0;
   return isRecord
     ? (value as LockRecord)
-    : refuse(`${JSON.stringify(key)} holds a value that is no lock: use another key`);
+    : refuse(`${JSON.stringify(key)} holds a value that is not a lock: use another key`);
 }
 
 export function freed({ token, ttlMs }: LockRecord): LockRecord {

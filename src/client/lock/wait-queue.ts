@@ -1,6 +1,6 @@
 /**
  * One contender's view of the clients that wait for a lock. The queue has its own key, so waiters never conflict with
- * the holder's renewals. That key extends the lock's key, so the same prefix rights cover both.
+ * the holder's renewals. That key extends the lock's key, so the same prefix permissions cover both.
  */
 import { keyProblem } from '../../core/limits.js';
 import { pause } from '../calls/aborts.js';
@@ -16,7 +16,7 @@ const CONFLICT_BACKOFF_MS = 20;
 
 interface Waiter {
   readonly id: string;
-  /** The position. A waiter whose entry expired in an outage rejoins with the same ticket. */
+  /** The position in the queue. A waiter whose entry expired in an outage rejoins with the same ticket. */
   readonly ticket: number;
   readonly expiresAtMs: number;
 }

@@ -1,4 +1,4 @@
-/** Whom to ask: which of a key's home replicas, and which node where none of them can be asked. */
+/** Chooses the node for a call: one of the key's replicas, or any other node if no replica is usable. */
 import type { ClientEvent, Events } from '../events.js';
 import { isWell, isUsable } from './node-problems.js';
 import type { Linger } from './linger.js';
@@ -11,28 +11,29 @@ import { PowerOfTwo, RoundRobin, type Picker, type Scored } from '../resilience/
 
 export const BALANCES = ['primary', 'leastLoaded', 'roundRobin'] as const;
 /**
- * Whom reads at ONE ask of a key's home replicas. `primary`: its first one, which sees writes first, so that whoever
- * writes at ONE reads it back; where it cannot be asked, the better of two of the others. Many callers who go on upon their
- * answers share a frame to any of them, but for keys that this client has written in the last 5 s. `leastLoaded`: the better
- * of two drawn at random, by latency and calls in flight; a busy client draws once for each frame.
- * `roundRobin`: one after the other.
+ * How reads at ONE are spread over a key's replicas.
+ * - `primary`: the first replica, which receives writes first, so a client usually reads its own writes. If it is
+ * unusable, the less loaded of two others. A busy client batches reads to any replica, except for keys that it wrote in
+ * the last 5 s.
+ * - `leastLoaded`: the better of two random replicas, by latency and calls in flight. A busy client picks once per
+ * frame.
+ * - `roundRobin`: each replica in turn.
  */
 export type Balance = (typeof BALANCES)[number];
 
 export interface BalancerOptions {
   readonly balance: Balance;
-  /** Names of nodes; reads go to them where they can. */
+  /** The names of the nodes that reads prefer. */
   readonly preferNodes: readonly string[];
-  /** The node in whose process this client lives: whatever one of its keys' home replicas can answer alone is asked of it. */
+  /** The node that embeds this client. It receives all calls at ONE for the keys that it stores. */
   readonly own?: string | undefined;
 }
 
 /**
- * Writes go to the key's primary, which needs one round trip where others need two
- * (PROTOCOL.md rule 6). Where that cannot be asked, or was asked already, a read takes the better of two others by
- * their load; a write takes the next one in ring order, as other clients do: several coordinators of one key would have
- * to take it from each other. A read of a majority takes one round trip at any home replica: where many are under way, it
- * joins a frame that is being filled.
+ * Writes go to the key's primary, which needs one round trip instead of two (docs/protocol.md rule 6). If the primary
+ * is unusable or was already tried, a read picks the less loaded of two other replicas. A write picks the next replica
+ * in ring order, so that all clients choose the same coordinator and avoid contention. A quorum read costs the same on
+ * any replica, so a busy client adds it to a frame that is already being filled.
  */
 export class Balancer {
   readonly slowStart = new SlowStart();
@@ -56,7 +57,9 @@ export class Balancer {
     else if (balance === 'roundRobin') this.#spread = new RoundRobin();
   }
 
-  /** One that can be asked now; one not asked before comes first. `homes` are in ring order. */
+  /**
+   * Returns a usable node, preferring one that the call has not tried. `homes` are the key's replicas in ring order.
+   */
   pick(call: Call, homes: readonly NodePipe[], all: readonly NodePipe[], nowMs: number): NodePipe | undefined {
     if (call.mutates) this.#written.add(call.key, nowMs);
     const home = this.pickHome(call, homes, nowMs);
@@ -72,7 +75,7 @@ export class Balancer {
     );
   }
 
-  /** A home replica that was not asked before. */
+  /** Returns a healthy replica that the call has not tried, if any. */
   pickHome(call: Call, homes: readonly NodePipe[], nowMs: number): NodePipe | undefined {
     if (!call.mutates && this.#preferred.size > 0) {
       const near = homes.filter((pipe) => this.#preferred.has(pipe.name));
@@ -86,7 +89,9 @@ export class Balancer {
     return this.#pickWarm(call, homes, nowMs) ?? this.#pickOf(call, homes, nowMs);
   }
 
-  /** Not at ONE, which costs a new process little, and where the primary gives back what was written. */
+  /**
+   * Avoids replicas in slow start. Calls at ONE are exempt: they are cheap, and need the primary to see recent writes.
+   */
   #pickWarm(call: Call, homes: readonly NodePipe[], nowMs: number): NodePipe | undefined {
     const { slowStart, linger } = this;
     if (!slowStart.isUnderWay(nowMs) || call.level === 'ONE' || linger.frameCalls === 0) return undefined;
@@ -111,7 +116,7 @@ export class Balancer {
     return this.linger.isUponAnswer && !this.#written.has(key, nowMs);
   }
 
-  /** The home replica with the fullest frame that has room. */
+  /** Returns the replica with the largest pending frame that is not yet full. */
   #filling(call: Call, homes: readonly NodePipe[], nowMs: number): NodePipe | undefined {
     const { frameCalls } = this.linger;
     let fullest: NodePipe | undefined;
@@ -126,7 +131,7 @@ export class Balancer {
   }
 }
 
-/** Whether the call has not asked this node before, and the node has not asked to be left alone. */
+/** Returns whether the node is healthy, has no pending `retryAfterMs`, and has not been tried by this call. */
 function isFree(call: Call, pipe: NodePipe, nowMs: number): boolean {
   return nowMs >= pipe.heldUntilMs && isWell(pipe, nowMs) && !wasAsked(call, pipe);
 }
@@ -148,14 +153,13 @@ function wasAsked(call: Call, pipe: NodePipe): boolean {
 }
 
 /**
- * Tells when the calls for a node's own keys go to another one, and when they come back: a call for a key of `primary` goes
- * to `picked` now.
+ * Emits `failover` when calls start to bypass a primary and `failback` when they return. `picked` is the chosen node.
  */
 export function noteFailover(events: Events, primary: NodePipe | undefined, picked: NodePipe, nowMs: number): void {
   if (primary === undefined || primary.isPassedOver === (picked !== primary)) return;
-  // The primary is well, and was left out for how reads are balanced.
+  // Skipping a healthy primary for load balancing is not a failover.
   if (picked !== primary && isWell(primary, nowMs)) return;
-  // The primary was asked only to see whether it is back.
+  // Probing a primary that had lost its quorum is not yet a failback.
   if (picked === primary && primary.cutOffUntilMs > -Infinity) return;
   primary.isPassedOver = picked !== primary;
   if (!events.isHeard) return;

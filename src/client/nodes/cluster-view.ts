@@ -6,12 +6,12 @@ import type { NodePipe } from './node-pipe.js';
 export interface ClusterView {
   readonly name: string;
   readonly policy: Policy;
-  /** Home replicas of a key. */
+  /** The replication factor. */
   readonly replicas: number;
   readonly nodes: readonly { readonly id: string; readonly address: string; readonly connected: boolean }[];
 }
 
-/** `pipeTo`: the pipe to a node; undefined where there is none. */
+/** Builds the view from a node's hello message. `pipeTo` returns the connection to a node, if there is one. */
 export function viewOf(
   { cluster, policy, replicas, nodes }: Hello,
   pipeTo: (id: string) => NodePipe | undefined,

@@ -1,4 +1,4 @@
-/** How a client waits, when it connects, until its nodes are there. */
+/** Decides when `connect` resolves or fails, based on the first connection attempt to each node. */
 import { CONNECT_TIMEOUT_MS } from '../../core/defaults.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import { unreached } from '../failures.js';
@@ -16,7 +16,7 @@ export class FirstContact {
     private readonly pipes: () => readonly NodePipe[],
   ) {}
 
-  /** Resolves once the nodes that can be reached are; rejects with UNAVAILABLE where none can. */
+  /** Resolves when the reachable nodes are connected. Rejects with UNAVAILABLE if none is reachable. */
   wait(): Promise<void> {
     return new Promise((resolve, reject) => {
       const timer = this.clock.setTimer(CONNECT_TIMEOUT_MS, () => this.#giveUp());
@@ -24,7 +24,7 @@ export class FirstContact {
     });
   }
 
-  /** A pipe was opened or failed. */
+  /** Called whenever a connection opens or fails. */
   look(): void {
     if (this.#waiter === undefined) return;
     const open = this.pipes().some((pipe) => pipe.open);

@@ -1,18 +1,18 @@
 /**
- * Asks every node from time to time whether it is still there. A connection may look open long after the machine at its
- * other end froze or lost its network: nothing but silence tells.
+ * Pings idle connections to detect unresponsive nodes. A TCP connection can look open long after the remote machine has
+ * frozen or lost its network.
  */
 import { PIPE_LOST_AFTER_MS, SUSPECT_AFTER_MS, PIPE_BEAT_MS } from '../../core/defaults.js';
 import { AwakeClock } from '../../core/peers/awake-clock.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 
 interface Beaten {
-  /** `awakeMs`: milliseconds that this process was not stopped. */
+  /** Called on each heartbeat. `awakeMs` is a clock that excludes pauses of this process. */
   beat(awakeMs: number): void;
 }
 
 export class PipeHeartbeat {
-  /** This process's own pauses are no silence of the nodes. */
+  /** Excludes pauses of this process, so that they are not mistaken for unresponsive nodes. */
   readonly #awake = new AwakeClock(2 * PIPE_BEAT_MS);
   #timer: Timer | undefined;
 
@@ -23,7 +23,7 @@ export class PipeHeartbeat {
 
   start(): void {
     this.#timer = this.clock.setTimer(PIPE_BEAT_MS, () => {
-      // What has arrived meanwhile is read first.
+      // Defer, so that frames that have already arrived are processed first.
       this.clock.defer(this.#beat);
     });
   }
@@ -44,24 +44,27 @@ export class PipeHeartbeat {
 }
 
 /**
- * `heard`: it said something since the last beat. `quiet`: it did not, and is to be asked whether it is there.
- * `silent`: for so long that others are asked before it. `lost`: for so long that its connection is to be replaced.
+ * The liveness of a connection at a heartbeat.
+ * - `heard`: there was traffic since the last heartbeat.
+ * - `quiet`: there was none, so the node is pinged.
+ * - `silent`: quiet for SUSPECT_AFTER_MS, so other nodes are preferred.
+ * - `lost`: quiet for PIPE_LOST_AFTER_MS, so the connection is replaced.
  */
 type Hearing = 'heard' | 'quiet' | 'silent' | 'lost';
 
-/** How long one node has said nothing on its pipe. */
+/** Tracks how long a connection has had no traffic from its node. */
 export class Silence {
   #sinceMs: number | undefined;
   #isHeard = true;
   #queuedBytes = 0;
   #isSilent = false;
 
-  /** Whether the node has said nothing for so long that others are asked before it. */
+  /** Whether the node has been unresponsive for at least SUSPECT_AFTER_MS. */
   get isSilent(): boolean {
     return this.#isSilent;
   }
 
-  /** A frame came from the node. True: it had been silent. */
+  /** Records a frame from the node. Returns true if the node had been considered unresponsive. */
   heard(): boolean {
     this.#isHeard = true;
     const wasSilent = this.#isSilent;
@@ -69,7 +72,9 @@ export class Silence {
     return wasSilent;
   }
 
-  /** `queuedBytes` that become fewer are taken by somebody: what we sent, and the question, may still be on its way. */
+  /**
+   * Returns the current liveness. A shrinking send queue counts as traffic, because the ping may be queued behind data.
+   */
   beat(awakeMs: number, queuedBytes: number): Hearing {
     const isHeard = this.#isHeard || queuedBytes < this.#queuedBytes;
     this.#isHeard = false;

@@ -1,8 +1,8 @@
 /**
- * What is under way, by consecutive numbers.
+ * An array-backed table of in-flight requests, keyed by sequential IDs.
  *
- * Not a Map: a Map that lives long and churns leaves dead tables behind in the old generation, and each of them
- * keeps alive all that was in it when it was rebuilt. Under load that was most of what was ever put in.
+ * A Map is unsuitable here. A long-lived Map with high churn leaves obsolete hash tables in V8's old generation, and
+ * each of them retains its entries. Under load, that keeps most finished requests in memory.
  */
 const SLOTS_MIN = 256;
 
@@ -38,7 +38,7 @@ export class IdTable<T> {
     this.#size -= 1;
   }
 
-  /** What is in the table, in the order of the numbers. */
+  /** Returns the entries sorted by ID. */
   entries(): [id: number, value: T][] {
     const found = this.#slots.filter((slot) => slot !== undefined).map(({ id, value }): [number, T] => [id, value]);
     return found.sort(([a], [b]) => a - b);
@@ -49,7 +49,7 @@ export class IdTable<T> {
     this.#size = 0;
   }
 
-  /** Doubles until no two share a slot, which consecutive numbers reach soon. */
+  /** Doubles the array until no two IDs share a slot, which takes few steps for sequential IDs. */
   #grow(): void {
     const before = this.#slots;
     let length = before.length;

@@ -1,8 +1,8 @@
 import type { Hello } from '../../ports/pipe.js';
 
 /**
- * What a node says, but a policy and members of before their last change: a node that was away may not have heard of it yet.
- * `known`: what others have said.
+ * Merges a node's hello message with the known one, keeping the newer policy and the newer membership. A node that was
+ * offline may still report outdated ones.
  */
 export function latestHello(hello: Hello, known: Hello | undefined): Hello {
   if (known === undefined) return hello;

@@ -1,66 +1,67 @@
 /**
- * When queued attempts leave for their nodes: at the end of the turn, unless many like them are under way.
+ * Batches attempts into frames. Queued attempts are sent at the end of the event loop iteration, or slightly later if
+ * many calls are in flight.
  *
- * A frame costs both sides as much as dozens of calls in it. Callers who go on when they have their answer split every frame
- * of answers into one of requests for each node, so that frames shrink to a few calls however many are under way. So a few
- * calls wait for the answers to many, whose callers then join them: the rule of Nagle (RFC 896), clocked by answers. The
- * timer only bounds it. Calls that come by themselves, not upon an answer, have nobody to wait for and leave at once.
+ * A frame costs both sides as much as dozens of the calls in it. Closed-loop callers, which make a new call after each
+ * reply, split every reply frame into one request frame per node, so frames shrink to a few calls. To prevent that, a
+ * small batch waits for the outstanding replies and the calls that follow them, as in Nagle's algorithm (RFC 896). A
+ * timer bounds the wait. Calls that do not follow a reply never wait.
  */
 import { FULL_FRAME_CALLS, LARGE_VALUE_BYTES, LINGER_FROM_CALLS } from '../../core/defaults.js';
 import { perLevel } from '../../core/level.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Attempt, Call } from '../call.js';
 
-/** Calls wait until they are so many times as many as those that they wait for. */
+/** Queued calls are sent once they outnumber the unanswered calls by this factor. */
 const OUTNUMBER = 8;
-/** A frame with this share of all that is under way waits for nobody: its node works on it while the client reads on. */
+/** A frame with this fraction of all pending calls is sent immediately, so that node and client work in parallel. */
 const FRAME_SHARE = 1 / 3;
-/** No call spends more than this share of its time here. */
+/** The largest fraction of an attempt's timeout that may be spent waiting for a batch. */
 const TIME_SHARE = 0.1;
-/** No timer is shorter. */
+/** The resolution of timers. Shorter waits are skipped. */
 const TIMER_LEAST_MS = 1;
 
-/** The attempts at one level: who has asked for less never waits for those who have asked for more. */
+/** The attempts at one consistency level. Levels are separate so that fast calls never wait for slower ones. */
 interface Lane {
-  /** Queued, or sent and not answered. */
+  /** The number of attempts that are queued or awaiting a reply. */
   open: number;
   queued: number;
-  /** What the last answer took. */
+  /** The latency of the most recent reply. */
   latencyMs: number;
 }
 
 export class Linger {
   readonly #lanes = perLevel((): Lane => ({ open: 0, queued: 0, latencyMs: 0 }));
-  /** The lanes of what is queued. */
+  /** The lanes that have queued attempts. */
   #waiting: Lane[] = [];
-  /** Each sends one frame. */
+  /** One callback per connection with queued attempts. Each sends one frame. */
   #flushes: (() => void)[] = [];
   #queued = 0;
   #open = 0;
-  /** Attempts that ended in this turn, less those that began in it. */
+  /** Attempts that ended minus attempts that started in this event loop iteration. */
   #answered = 0;
   #isUrgent = false;
   #isLooking = false;
   #timer: Timer | undefined;
 
-  /** `mostMs`: how long an attempt may wait; 0: until the end of the turn. */
+  /** `mostMs` is the longest wait. With 0, attempts are sent at the end of the event loop iteration. */
   constructor(
     private readonly mostMs: number,
     private readonly clock: Clock,
   ) {}
 
-  /** How many calls a frame should have before another node is given one; 0: too few are under way for it to matter. */
+  /** The number of calls to put in a frame before starting one for another node, or 0 if the client is not busy. */
   get frameCalls(): number {
     const callers = this.#open + Math.max(0, this.#answered);
     return this.mostMs === 0 || callers < LINGER_FROM_CALLS / 2 ? 0 : Math.max(FULL_FRAME_CALLS, callers / 2);
   }
 
-  /** Whether the next call takes the place of one that was answered in this turn. */
+  /** Whether the next call follows a reply that arrived in this event loop iteration. */
   get isUponAnswer(): boolean {
     return this.#answered > 0;
   }
 
-  /** An attempt is about to be queued; `ended` follows. */
+  /** Records an attempt that is about to be queued. The caller must call `ended` later. */
   began({ call, previous, request }: Attempt): void {
     const lane = this.#laneOf(call);
     if (lane.queued === 0) this.#waiting.push(lane);
@@ -77,7 +78,7 @@ export class Linger {
     this.#lookLater();
   }
 
-  /** Nothing is expected of this attempt any more. */
+  /** Records that an attempt was answered, lost or abandoned. */
   ended({ call, sentMs }: Attempt, nowMs: number): void {
     const lane = this.#laneOf(call);
     lane.open -= 1;
@@ -87,26 +88,26 @@ export class Linger {
     this.#lookLater();
   }
 
-  /** Calls back once, when what is queued is to be sent. */
+  /** Calls `flush` once, when the queued attempts should be sent. */
   whenDue(flush: () => void): void {
     this.#flushes.push(flush);
   }
 
   /**
-   * An attempt has been queued. Once all who were answered have gone on, full frames leave at once: at the end of the turn
-   * they would be written only after the next answers had been read, with their nodes idle meanwhile.
+   * Called after an attempt is queued. Sends full frames as soon as every reply has been followed by a new call.
+   * Waiting for the end of the event loop iteration would leave the nodes idle while the client reads more replies.
    */
   joined(): void {
     if (this.#answered !== 0 || this.#isUrgent || this.#open < LINGER_FROM_CALLS) return;
     if (this.#framesHave(this.#open * FRAME_SHARE)) this.#flush();
   }
 
-  /** On average. */
+  /** Returns whether the pending frames hold at least this many calls on average. */
   #framesHave(calls: number): boolean {
     return this.#queued >= this.#flushes.length * calls;
   }
 
-  /** A listing asks one node. */
+  /** A key listing has no level. It involves one node, so it uses the lane of ONE. */
   #laneOf({ level }: Call): Lane {
     const lanes = this.#lanes;
     return level === 'QUORUM' ? lanes.QUORUM : level === 'ALL' ? lanes.ALL : lanes.ONE;

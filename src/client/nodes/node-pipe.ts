@@ -1,4 +1,4 @@
-/** The client's way to one node: a pipe that is opened again, with growing pauses, whenever it is lost. */
+/** The client's channel to one node: a multiplexed stream that reconnects with backoff, and the node's health state. */
 import {
   CONNECT_TIMEOUT_MS,
   LARGE_VALUE_BYTES,
@@ -36,7 +36,7 @@ export interface NodePipeOwner {
   opened(pipe: NodePipe, hello: Hello, exchange: ClockExchange): void;
   changed(pipe: NodePipe, hello: Hello): void;
   failed(pipe: NodePipe): void;
-  /** The node has fallen silent on an open connection, or speaks again. */
+  /** Called when the node stops or resumes responding on an open connection. */
   wavered(pipe: NodePipe): void;
   /** The node's breaker opened, closed, or became half-open. */
   judged(pipe: NodePipe): void;
@@ -44,26 +44,26 @@ export interface NodePipeOwner {
 }
 
 export class NodePipe implements Carrier, ConnectionOwner, Scored {
-  /** The node's name, from the caller, from another node, or from the node itself once it was reached. */
+  /** The node's ID. Undefined for a bare address until the first connection succeeds. */
   id: string | undefined;
-  /** The address at which the pipe is opened from the next time on. */
+  /** The address to use for the next connection attempt. */
   address: string;
-  /** Whether it was ever opened, or failed to. */
+  /** Whether a connection attempt has completed, successfully or not. */
   tried = false;
-  /** The address stays, whatever the cluster says: there may be a proxy on the way. */
+  /** If true, the address that the cluster advertises is ignored, because the given one may be a proxy. */
   readonly fixed: boolean;
-  /** Why it is not open. */
+  /** The error that closed the connection, or undefined while it is open. */
   problem: Error | undefined;
   readonly breaker: CircuitBreaker;
   readonly load = new LoadScore();
   heldUntilMs = -Infinity;
   cutOffUntilMs = -Infinity;
   largeMs = -Infinity;
-  /** Calls for keys whose primary it is go elsewhere, because it cannot be asked. */
+  /** True while calls for this node's primary keys fail over to other nodes. */
   isPassedOver = false;
-  /** What was told of its connection last. */
+  /** The state reported in the last `connection` event. */
   isToldConnected: boolean | undefined;
-  /** When the connection was lost last. */
+  /** When the connection was last lost. */
   #lostMs = -Infinity;
   #openedMs = -Infinity;
   #seenMs = -Infinity;
@@ -75,7 +75,7 @@ export class NodePipe implements Carrier, ConnectionOwner, Scored {
   #startedMs = 0;
   #reopening: Timer | undefined;
   #stopped = false;
-  /** Whether its breaker is anything but closed. */
+  /** Whether the circuit breaker is open or half-open. */
   #isTroubled = false;
 
   constructor(place: NodePlace, parts: NodePipeParts, owner: NodePipeOwner) {
@@ -103,17 +103,19 @@ export class NodePipe implements Carrier, ConnectionOwner, Scored {
     return this.#open && this.#connection!.ready;
   }
 
-  /** Attempts in the frame that is being filled for it. */
+  /** The number of attempts queued for the next frame. */
   get queued(): number {
     return this.#connection?.queued ?? 0;
   }
 
-  /** Open, but it has said nothing for a while: asked only where nobody else can be. */
+  /** True if the connection is open but unresponsive. The node is then used only as a last resort. */
   get isSilent(): boolean {
     return this.#open && this.#connection!.isSilent;
   }
 
-  /** Whether it is worth waiting for: it takes no more just now, or was lost a moment ago and may be restarting. */
+  /**
+   * Returns whether the node may soon be usable: it is only congested, or disconnected recently and may be restarting.
+   */
   mayReturn(nowMs: number): boolean {
     return this.#open || (!isUnknownCaller(this.problem) && nowMs - this.#lostMs < TOTAL_TIMEOUT_MS);
   }
@@ -126,14 +128,16 @@ export class NodePipe implements Carrier, ConnectionOwner, Scored {
     return this.load.score(nowMs);
   }
 
-  /** Another node had an answer from this one: it works as a replica, whatever this client's way to it is like. */
+  /**
+   * Records that another node got a reply from this one, so it works as a replica even if this client cannot reach it.
+   */
   seenAsReplica(nowMs: number): void {
     this.#seenMs = nowMs;
   }
 
   /**
-   * Whether nothing speaks for this node: its breaker is open, and no other node has heard from it since. What others
-   * heard shortly before counts at first, until they would have had the time to hear from it again.
+   * Returns whether the node should be counted as a failed replica: its breaker is open and no receipt has named it
+   * since. A node that was named just before the breaker opened gets a grace period of SUSPECT_AFTER_MS.
    */
   isBroken(nowMs: number): boolean {
     const state = this.breaker.stateAt(nowMs);
@@ -148,14 +152,14 @@ export class NodePipe implements Carrier, ConnectionOwner, Scored {
     this.#connection.start(this.address, this.tried ? PIPE_RECONNECT_MAX_MS : CONNECT_TIMEOUT_MS);
   }
 
-  /** Closes the pipe for good. */
+  /** Closes the connection and stops reconnecting. */
   stop(reason: Error): void {
     this.#stopped = true;
     this.#reopening?.cancel();
     this.#connection?.close(reason);
   }
 
-  /** Closes the pipe that is open, and opens it again later. */
+  /** Closes the current connection and reconnects after a backoff. */
   refuse(reason: Error): void {
     this.#connection?.close(reason);
   }
@@ -182,7 +186,7 @@ export class NodePipe implements Carrier, ConnectionOwner, Scored {
   }
 
   heard(batch: readonly PipeReply[]): void {
-    // Large values come apart from others, so that one tells of all.
+    // Large values are sent in separate frames, so checking the first reply is enough.
     const isLarge = isLargeValue(batch[0]?.reply);
     if (!isLarge && !this.#isTroubled) return;
     const nowMs = this.#parts.clock.monotonicMs();
@@ -221,8 +225,8 @@ export class NodePipe implements Carrier, ConnectionOwner, Scored {
   }
 
   /**
-   * Doubles from the least to the most, jittered by half, so that clients do not come back in step. The time that the
-   * attempt itself took counts: one that is not answered is not waited for twice.
+   * Returns the reconnect delay: exponential backoff with 50% jitter, so that clients do not reconnect in step. The
+   * duration of the failed connection attempt is subtracted.
    */
   #pauseMs(): number {
     const bound = Math.min(PIPE_RECONNECT_MAX_MS, RECONNECT_BACKOFF_MIN_MS * 2 ** this.#failures);

@@ -1,15 +1,15 @@
-/** What keeps calls away from nodes, for errors and reports. */
+/** Node health checks for routing, and descriptions of unhealthy nodes for error messages. */
 import { withoutStop } from '../../core/errors.js';
 import type { Carrier } from '../call.js';
 import type { Broken } from '../failures.js';
 import type { NodePipe } from './node-pipe.js';
 
-/** Whether an attempt handed to it now would be sent. */
+/** Returns whether the node's connection and circuit breaker would accept an attempt now. */
 export function isUsable(carrier: Carrier, nowMs: number): boolean {
   return carrier.ready && carrier.breaker.isAvailable(nowMs);
 }
 
-/** Whether nothing is known to speak against it. */
+/** Returns whether the node is usable, is responsive, and has not recently lost its quorum. */
 export function isWell(pipe: NodePipe, nowMs: number): boolean {
   return !pipe.isSilent && nowMs >= pipe.cutOffUntilMs && isUsable(pipe, nowMs);
 }
@@ -19,7 +19,7 @@ export function brokenBy(pipes: readonly NodePipe[], required: number, received:
   return { broken: pipes.map(({ name }) => name), required, received, retryAfterMs: Math.min(...waitsMs) };
 }
 
-/** Asking takes no leave where none is given. */
+/** Returns the time until the node's breaker allows a call. `tryAcquire` has no side effect if it refuses. */
 export function retryAfterMs({ breaker }: NodePipe, nowMs: number): number {
   if (breaker.isAvailable(nowMs)) return 0;
   const refused = breaker.tryAcquire(nowMs);
@@ -32,6 +32,6 @@ export function describeProblems(pipes: readonly NodePipe[]): string {
 
 function problemOf(pipe: NodePipe): string {
   if (pipe.problem !== undefined) return withoutStop(pipe.problem.message);
-  if (pipe.isSilent) return 'it has said nothing for a while';
-  return pipe.open ? 'its connection takes no more' : 'not connected yet';
+  if (pipe.isSilent) return 'not responding';
+  return pipe.open ? 'its send queue is full' : 'not connected yet';
 }

@@ -1,4 +1,4 @@
-/** The nodes of the cluster as this client knows them: whom it was told of, whom it found, and whom to ask. */
+/** The client's pool of node connections. Discovers nodes, tracks membership and policy, and routes calls. */
 import type { Hello } from '../../ports/pipe.js';
 import { CUT_OFF_RETRY_MS } from '../../core/defaults.js';
 import type { ErrorDetails, FulcrumError } from '../../core/errors.js';
@@ -19,15 +19,15 @@ import { NodePipe, type NodePipeOwner, type NodePipeParts, type NodePlace } from
 import type { BreakerState, CircuitBreakerOptions } from '../resilience/circuit-breaker.js';
 
 export interface GivenNode {
-  /** Where it is known, the cluster may move the node to another address. */
+  /** The node's ID. If it is set, the client follows address changes that the cluster advertises. */
   readonly id?: string | undefined;
-  /** host:port. */
+  /** The node's client address, as host:port. */
   readonly address: string;
 }
 
 export interface NodesSettings extends BalancerOptions {
   readonly given: readonly GivenNode[];
-  /** Whether to open pipes to nodes that were not given. */
+  /** Whether to connect to advertised nodes that are not in `given`. */
   readonly discover: boolean;
   readonly breaker: CircuitBreakerOptions;
 }
@@ -35,9 +35,9 @@ export interface NodesSettings extends BalancerOptions {
 /** One node's circuit breaker as this client sees it. */
 export interface NodeBreaker {
   readonly node: string;
-  /** Times are on the client's monotonic clock, as `performance.now()` gives them. */
+  /** The breaker's state. Its times are on the clock of `performance.now()`. */
   readonly state: BreakerState;
-  /** When a call may be sent there again, in milliseconds from now; 0: now. */
+  /** Milliseconds until the breaker allows a call, or 0 if it does now. */
   readonly retryAfterMs: number;
 }
 
@@ -50,11 +50,11 @@ export class Nodes implements NodePipeOwner {
   readonly #balancer: Balancer;
   readonly #heartbeat: PipeHeartbeat;
   readonly #contact: FirstContact;
-  /** Pipes by the list of names that the ring gives out. */
+  /** Caches the connections of each replica set, keyed by the identity of the array that the ring returns. */
   readonly #homes = new Map<readonly string[], readonly NodePipe[]>();
-  /** Some node's breaker is not closed. */
+  /** True if any node's circuit breaker is open or half-open. */
   #isTroubled = false;
-  /** The newest; undefined until a node answered. */
+  /** The newest cluster description, or undefined until a node has responded. */
   #hello: Hello | undefined;
   #ring = new Ring({ nodes: [], replicas: 0 });
 
@@ -68,7 +68,7 @@ export class Nodes implements NodePipeOwner {
     for (const { id, address } of options.given) this.#add({ id, address, fixed: id === undefined });
   }
 
-  /** Resolves once the nodes that can be reached are; rejects with UNAVAILABLE where none can. */
+  /** Resolves when the reachable nodes are connected. Rejects with UNAVAILABLE if none is reachable. */
   connect(): Promise<void> {
     const contact = this.#contact.wait();
     for (const pipe of [...this.#pipes]) pipe.start();
@@ -85,7 +85,7 @@ export class Nodes implements NodePipeOwner {
     return this.#time;
   }
 
-  /** Known from the moment that `connect` resolved. */
+  /** The current view of the cluster. Available after `connect` has resolved. */
   get view(): ClusterView {
     return viewOf(this.#known(), (id) => this.#byId.get(id));
   }
@@ -94,22 +94,22 @@ export class Nodes implements NodePipeOwner {
     return this.#known().policy;
   }
 
-  /** The pipe to each node of the cluster; undefined where there is none. */
+  /** Every cluster member, with its connection if this client has one. */
   get members(): readonly { readonly id: string; readonly pipe: NodePipe | undefined }[] {
     return this.#known().nodes.map(({ id }) => ({ id, pipe: this.#byId.get(id) }));
   }
 
-  /** Which nodes are whose home replicas. */
+  /** The hash ring that maps keys to replicas. */
   get ring(): Ring {
     return this.#ring;
   }
 
-  /** Rises with every change of the members. */
+  /** A counter that increases with every membership change. */
   get membersEpoch(): number {
     return this.#known().membersEpoch;
   }
 
-  /** Whom to ask next; undefined: nobody, and `refusal` says why. */
+  /** Returns the node for the call's next attempt, or undefined if none is usable (see `refusal`). */
   route(call: Call, nowMs: number): Carrier | undefined {
     if (call.target !== null) return isUsable(call.target, nowMs) ? call.target : undefined;
     const homes = this.#homesOf(call);
@@ -119,12 +119,14 @@ export class Nodes implements NodePipeOwner {
     return picked;
   }
 
-  /** Another home replica to ask as well. */
+  /** Returns a replica that the call has not tried, for a hedged request. */
   routeHedge(call: Call, nowMs: number): Carrier | undefined {
     return this.#balancer.pickHome(call, this.#homesOf(call), nowMs);
   }
 
-  /** Why `route` found nobody: CIRCUIT_OPEN where breakers are the reason, else UNAVAILABLE. */
+  /**
+   * Returns the error for a call that `route` could not place: CIRCUIT_OPEN if breakers are the cause, or UNAVAILABLE.
+   */
   refusal(call: Call, nowMs: number): FulcrumError {
     const broken = this.#tooFew(call, nowMs) ?? this.#nobody(call, nowMs);
     if (broken !== undefined) return failures.circuitOpen(call, broken);
@@ -132,7 +134,7 @@ export class Nodes implements NodePipeOwner {
     return failures.nobodyToAsk(call, describeProblems(unready), this.#lastProblem);
   }
 
-  /** Whether a call that found nobody may soon find somebody. Where nodes have been gone for long, it is told at once. */
+  /** Returns whether a node may soon be available for the call. After a long outage, calls fail fast instead. */
   mayReturn({ target }: Call, nowMs: number): boolean {
     return target === null && this.#pipes.some((pipe) => pipe.mayReturn(nowMs));
   }
@@ -157,11 +159,11 @@ export class Nodes implements NodePipeOwner {
   }
 
   /**
-   * A node refused. Where that was for want of a majority, others are asked before it for a while, and the answer is
-   * whether one of them can be: the call need not wait until the node has a majority again.
+   * Deprioritizes a node for a while if its error shows that it cannot reach a majority. Returns true in that case if
+   * another replica is available, so that the call can be retried immediately.
    */
   noteCutOff({ call, carrier }: Attempt, { code, ...error }: ErrorDetails, nowMs: number): boolean {
-    // Nodes of wire version 8 that are stopping do not say that they have asked nobody.
+    // A node with wire version 8 omits `received` while it is shutting down.
     const received = error.received ?? (code === 'UNAVAILABLE' ? 0 : undefined);
     const needed = majority(this.#ring.homeReplicas(call.key).length);
     if (failures.isAnswer(code) || received === undefined || received >= needed) return false;
@@ -170,7 +172,7 @@ export class Nodes implements NodePipeOwner {
     return call.target === null && this.routeHedge(call, nowMs) !== undefined;
   }
 
-  /** A node answered, with these home replicas: it had an answer from each. */
+  /** Marks the replicas named in a receipt as alive. */
   answeredBy(replicas: readonly string[], nowMs: number): void {
     for (const id of replicas) this.#byId.get(id)?.seenAsReplica(nowMs);
   }
@@ -196,7 +198,7 @@ export class Nodes implements NodePipeOwner {
 
   failed(pipe: NodePipe): void {
     this.#tellConnection(pipe, false);
-    if (this.#isGone(pipe)) this.#remove(pipe, 'its node is no member of the cluster any more');
+    if (this.#isGone(pipe)) this.#remove(pipe, 'the node is no longer a member of the cluster');
     const { problem: reason, name: node } = pipe;
     const { events } = this.#parts;
     if (events.isHeard && failures.isUnknownCaller(reason)) events.tell({ kind: 'unauthenticated', node, reason });
@@ -215,7 +217,7 @@ export class Nodes implements NodePipeOwner {
     if (pipe.id !== undefined) this.#time.learn(pipe.id, exchange);
   }
 
-  /** Two addresses may lead to one node: the pipe that is open stays. False: `pipe` is not needed. */
+  /** Registers `pipe` under the node's ID. Returns false and closes it if that node already has an open connection. */
   #claim(pipe: NodePipe, id: string): boolean {
     const holder = this.#byId.get(id);
     if (holder !== undefined && holder !== pipe) {
@@ -243,13 +245,13 @@ export class Nodes implements NodePipeOwner {
     if (isNews && events.isHeard) events.tell({ kind: 'cluster', policy: latest.policy, nodes });
   }
 
-  /** After a pipe was opened or failed: finds further nodes, and tells who waits for the first ones. */
+  /** Runs after a connection opens or fails: discovers more nodes and updates the pending `connect` call. */
   #lookAround(): void {
     this.#discover();
     this.#contact.look();
   }
 
-  /** Opens pipes to nodes nobody gave, once it is known which node each given address leads to. */
+  /** Connects to advertised nodes. Waits until every given address has been tried, to avoid duplicate connections. */
   #discover(): void {
     const { discover } = this.#options;
     if (!discover || this.#hello === undefined) return;
@@ -269,7 +271,7 @@ export class Nodes implements NodePipeOwner {
     return pipe;
   }
 
-  /** Whether the pipe's node has left the cluster, and others are known. */
+  /** Returns whether the node has left the cluster. Always false if discovery is off. */
   #isGone({ id }: NodePipe): boolean {
     if (id === undefined || !this.#options.discover) return false;
     return this.#hello?.nodes.every((node) => node.id !== id) === true;
@@ -287,7 +289,7 @@ export class Nodes implements NodePipeOwner {
     return this.#pipes.find((pipe) => pipe.problem !== undefined)?.problem;
   }
 
-  /** The pipes to a key's home replicas, in ring order; kept for each range of the ring. */
+  /** Returns the connections to the replicas of the call's key, in ring order. */
   #homesOf(call: Call): readonly NodePipe[] {
     const ids = this.#ring.homeReplicas(call.key);
     let homes = this.#homes.get(ids);
@@ -298,7 +300,7 @@ export class Nodes implements NodePipeOwner {
     return homes;
   }
 
-  /** The home replicas that are broken, where the others are too few for what the call asks. */
+  /** Returns the failed replicas if the remaining ones are too few for the call, otherwise undefined. */
   #tooFew(call: Call, nowMs: number): failures.Broken | undefined {
     if (call.target !== null) return undefined;
     const broken = this.#homesOf(call).filter((pipe) => pipe.isBroken(nowMs));
@@ -309,7 +311,7 @@ export class Nodes implements NodePipeOwner {
       : brokenBy(broken, required, replicas - broken.length, nowMs);
   }
 
-  /** Nodes that are connected, where none of them may be asked. */
+  /** After routing has failed, returns the connected nodes, which only their breakers can have excluded. */
   #nobody(call: Call, nowMs: number): failures.Broken | undefined {
     const ready = this.#pipes.filter((pipe) => pipe.ready && (call.target === null || pipe === call.target));
     return ready.length === 0 ? undefined : brokenBy(ready, 1, 0, nowMs);
@@ -322,11 +324,12 @@ export class Nodes implements NodePipeOwner {
     if (!events.isHeard) return;
     const { name: node, problem } = pipe;
     if (connected) events.tell({ kind: 'connection', node, connected });
-    else events.tell({ kind: 'connection', node, connected, reason: problem ?? new Error('it says nothing') });
+    else
+      events.tell({ kind: 'connection', node, connected, reason: problem ?? new Error('the node is not responding') });
   }
 
   #known(): Hello {
-    if (this.#hello === undefined) throw new Error('asked about the cluster before any node has answered');
+    if (this.#hello === undefined) throw new Error('the cluster view is not available until a node has responded');
     return this.#hello;
   }
 }

@@ -1,4 +1,4 @@
-/** One life of one pipe: what is queued for its next frame, and what was sent and not answered yet. */
+/** One multiplexed stream to a node, from open to close. Tracks its queued and unanswered attempts. */
 import type { Micros, ProcessId } from '../../core/register/ballot.js';
 import { LINK_QUEUE_BYTES_MAX, PIPE_LOST_AFTER_MS } from '../../core/defaults.js';
 import { IdTable } from './id-table.js';
@@ -9,7 +9,7 @@ import type { ClockExchange } from '../cluster-clock.js';
 import { Silence } from './heartbeat.js';
 import type { Linger } from './linger.js';
 
-/** The shortest thing that a node sends back. */
+/** The heartbeat ping: the smallest possible echo request. */
 const QUESTION = [{ id: 0, key: '', value: new Uint8Array(0) }];
 
 export interface ConnectionParts {
@@ -23,14 +23,14 @@ export interface ConnectionParts {
 export interface ConnectionOwner {
   opened(hello: Hello, exchange: ClockExchange): void;
   changed(hello: Hello): void;
-  /** Answers came, also to what nobody waits for any more. */
+  /** Called for every frame of replies, including replies to abandoned attempts. */
   heard(batch: readonly PipeReply[]): void;
-  /** Once; before the attempts that are lost with it are reported. */
+  /** Called once when the stream closes, before its pending attempts are reported as lost. */
   closed(reason: Error): void;
-  /** The node has said nothing for so long that others are better asked; `heardAgain` or `closed` follows. */
+  /** Called when the node becomes unresponsive. Either `heardAgain` or `closed` follows. */
   silent(): void;
   heardAgain(): void;
-  /** A reply told the node's clock. */
+  /** Called with a sample of the node's clock, taken from a reply. */
   timed(exchange: ClockExchange): void;
 }
 
@@ -44,7 +44,7 @@ export class PipeConnection implements PipeEvents {
   #congested = false;
   #nextId = 1;
   readonly #silence = new Silence();
-  /** A question whether the node is there is not answered yet. */
+  /** True while a heartbeat ping is unanswered. */
   #isAsking = false;
 
   constructor(
@@ -63,18 +63,18 @@ export class PipeConnection implements PipeEvents {
     } catch (error) {
       this.closed(error as Error);
     }
-    // The connection may have been lost while it was opened.
+    // `transport.open` may have reported a failure synchronously.
     if (this.#hasEnded()) this.#pipe?.close();
   }
 
-  /** Whether an attempt handed over now would be sent at once. */
+  /** Whether the stream is open and its send queue is below the backpressure limit. */
   get ready(): boolean {
     if (this.#phase !== 'open') return false;
     if (this.#congested) this.#congested = this.#isCongested();
     return !this.#congested;
   }
 
-  /** Whether the node has said nothing for a while. */
+  /** Whether the node has stopped responding to heartbeats. */
   get isSilent(): boolean {
     return this.#silence.isSilent;
   }
@@ -84,19 +84,19 @@ export class PipeConnection implements PipeEvents {
     const wasSilent = this.#silence.isSilent;
     const hearing = this.#silence.beat(awakeMs, this.#pipe.queuedBytes);
     if (hearing === 'heard') return;
-    if (hearing === 'lost') return this.close(new Error(`it has said nothing for ${PIPE_LOST_AFTER_MS} ms`));
+    if (hearing === 'lost') return this.close(new Error(`the node has not responded for ${PIPE_LOST_AFTER_MS} ms`));
     if (hearing === 'silent' && !wasSilent) this.owner.silent();
     if (this.#isAsking) return;
     this.#isAsking = true;
     this.#pipe.echo(QUESTION);
   }
 
-  /** Attempts in the frame that is being filled. */
+  /** The number of attempts queued for the next frame. */
   get queued(): number {
     return this.#queue.length;
   }
 
-  /** Sent with everything else that is queued by then, as one batch. */
+  /** Queues the attempt for the next frame. */
   send(attempt: Attempt): void {
     attempt.id = this.#nextId;
     this.#nextId += 1;

@@ -1,11 +1,11 @@
-/** Which keys this client has written lately, in memory of a fixed size: keys that share a slot pass for each other. */
+/** A fixed-size, approximate set of the keys that this client wrote recently. Hash collisions cause false positives. */
 import { READ_BACK_MS } from '../../core/defaults.js';
 import { hashText } from '../../core/hash.js';
 
 const SLOTS = 16_384;
 
 export class RecentWrites {
-  /** Until when the keys of each slot count as written lately; a client that never writes has none. */
+  /** The expiry time of each hash slot. Allocated on the first write. */
   #untilMs: Float64Array | undefined;
   #lastUntilMs = -Infinity;
 
@@ -14,7 +14,7 @@ export class RecentWrites {
     this.#untilMs[hashText(key) % SLOTS] = this.#lastUntilMs = nowMs + READ_BACK_MS;
   }
 
-  /** Never false of a key that was. */
+  /** Returns whether the key may have been written recently. There are no false negatives. */
   has(key: string, nowMs: number): boolean {
     return nowMs < this.#lastUntilMs && nowMs < this.#untilMs![hashText(key) % SLOTS]!;
   }

@@ -1,42 +1,42 @@
 /**
- * A node that has started anew is behind, owns no key and runs code that is not compiled. With its whole share at once, all
- * callers of a busy client end up waiting for it. So it gets its keys little by little, as with `slowstart` of HAProxy.
+ * Ramps up traffic to a restarted node, like HAProxy's `slowstart`. Such a node is still catching up, owns no keys, and
+ * has a cold JIT. With its full share of traffic, all callers of a busy client would end up waiting for it.
  */
 import { SLOW_START_MS } from '../../core/defaults.js';
 import { hashText } from '../../core/hash.js';
 import type { ProcessId } from '../../core/register/ballot.js';
 
-/** It is asked for some keys from the first moment: how else would it be known that it takes part? */
+/** The initial fraction of keys. It is above 0 so that the client notices when the node starts to serve requests. */
 const SHARE_LEAST = 0.01;
 const PLACES = 1_000;
 
 export class SlowStart {
   readonly #incarnations = new Map<string, string>();
-  /** When the slow start of each node ends, and the last of them. */
+  /** When each node's slow start ends. */
   readonly #endsMs = new Map<string, number>();
   #lastEndsMs = -Infinity;
 
-  /** False: no node is spared. */
+  /** Returns whether any node is in slow start. */
   isUnderWay(nowMs: number): boolean {
     return nowMs < this.#lastEndsMs;
   }
 
-  /** This process has said hello. */
+  /** Records a node's hello message. A new incarnation means a restart, which begins a slow start. */
   met({ node, incarnation }: ProcessId, nowMs: number): void {
     if ((this.#incarnations.get(node) ?? incarnation) !== incarnation) this.#begin(node, nowMs);
     this.#incarnations.set(node, incarnation);
   }
 
-  /** It does not take part yet: its time counts from when it does. */
+  /** Restarts the ramp of a node that is still refusing requests. */
   refused(node: string, nowMs: number): void {
     if (this.#leftMs(node, nowMs) > 0) this.#begin(node, nowMs);
   }
 
-  /** Whether others are asked first for this key. A key that the node has got stays with it. */
+  /** Returns whether calls for this key should avoid the node. The node's set of keys only grows during the ramp. */
   spares(node: string, key: string, nowMs: number): boolean {
     const leftMs = this.#leftMs(node, nowMs);
     if (leftMs <= 0) return false;
-    // Slowly at first, while each call costs it most.
+    // The ramp is quadratic, because calls are most expensive just after a restart.
     const share = (1 - leftMs / SLOW_START_MS) ** 2 + SHARE_LEAST;
     return (hashText(key) % PLACES) / PLACES >= share;
   }

@@ -1,4 +1,4 @@
-/** Keeps calls away from a node that fails most of them, and finds out with a few when it is well again. */
+/** A circuit breaker: stops calls to a failing node and detects its recovery with a few probe calls. */
 import {
   BREAKER_BUCKETS,
   BREAKER_CALLS_MIN,
@@ -14,36 +14,36 @@ import { checkedNumbers } from '../../core/limits/checked.js';
 import { refusedFor, type Refusal } from '../../core/limits/token-bucket.js';
 import { SlidingCounts } from './sliding-counts.js';
 
-/** Every default but that of `probeLeaseMs` and `probes` is Hystrix's; the doubling is ours. */
+/** The defaults follow Hystrix, except for `probes`, `probeLeaseMs` and the doubling of the open time. */
 export interface CircuitBreakerOptions {
-  /** What outcomes are counted over, in milliseconds; 10000 by default. */
+  /** The length of the sliding window of outcomes, in milliseconds. Default: 10000. */
   readonly windowMs?: number | undefined;
-  /** Parts of the window, forgotten one at a time; 10 by default. */
+  /** The number of buckets in the window, which expire one at a time. Default: 10. */
   readonly buckets?: number | undefined;
-  /** Fewer calls than this in the window say nothing; 20 by default. */
+  /** The minimum number of calls in the window before the breaker can open. Default: 20. */
   readonly callsMin?: number | undefined;
-  /** Opens where at least this share of the calls in the window failed, 0 to 1; 0.5 by default. */
+  /** The failure rate at which the breaker opens, from 0 to 1. Default: 0.5. */
   readonly failingShare?: number | undefined;
-  /** How long it stays open the first time, in milliseconds; 5000 by default. Doubles whenever a probe fails. */
+  /** How long the breaker first stays open, in milliseconds. Doubles after each failed probe. Default: 5000. */
   readonly openMinMs?: number | undefined;
-  /** The longest it stays open, in milliseconds; 30000 by default. */
+  /** The longest time that the breaker stays open, in milliseconds. Default: 30000. */
   readonly openMaxMs?: number | undefined;
-  /** Calls let through while half-open; all must succeed. 3 by default. */
+  /** The number of probe calls allowed while half-open. All must succeed to close the breaker. Default: 3. */
   readonly probes?: number | undefined;
-  /** How long a probe may stay unreported, in milliseconds; 2000 by default. More than a call can take. */
+  /** How long a probe may stay unreported, in milliseconds. Set it above your call timeout. Default: 2000. */
   readonly probeLeaseMs?: number | undefined;
-  /** Told of every change once it has happened; must not throw. */
+  /** Called after every state change. Must not throw. */
   readonly onChange?: ((change: BreakerChange) => void) | undefined;
 }
 
 type SettingName = Exclude<keyof CircuitBreakerOptions, 'onChange'>;
 
-/** What a breaker is doing; each variant has only what it needs. Times are on the caller's monotonic clock. */
+/** The state of a circuit breaker. Times are on the caller's monotonic clock. */
 export type BreakerState =
   | { readonly kind: 'closed'; readonly calls: number; readonly failures: number }
-  /** Past `untilMs` the next call finds it half-open. */
+  /** The first call after `untilMs` makes the breaker half-open. */
   | { readonly kind: 'open'; readonly untilMs: number; readonly openMs: number }
-  /** `out`: probes not reported yet. */
+  /** `out` is the number of probes in flight. */
   | { readonly kind: 'halfOpen'; readonly out: number; readonly succeeded: number };
 
 export interface BreakerChange {
@@ -53,19 +53,18 @@ export interface BreakerChange {
 }
 
 /**
- * Leave for one call, to be reported exactly once. While the breaker is closed all calls share one object, so that
- * nothing is allocated; a probe has its own. A report that comes once the breaker has changed, or after
- * `deadlineMs`, is ignored.
+ * A permit for one call. Report the outcome exactly once; a report after a state change or after `deadlineMs` is
+ * ignored. While the breaker is closed, all calls share one object to avoid allocation.
  */
 export interface Lease {
   readonly granted: true;
-  /** A probe that was not reported by then makes room for another one; Infinity for other calls. */
+  /** When an unreported probe expires and frees its slot. Infinity if the call is not a probe. */
   readonly deadlineMs: number;
-  /** The node answered. A refusal that says nothing against the node (a failed comparison) is an answer, too. */
+  /** Reports that the node responded. Application errors, such as a failed condition, count as success. */
   succeed(nowMs: number): void;
-  /** The node failed: it did not answer, the connection broke, or it said that it cannot serve. */
+  /** Reports a node failure: a timeout, a broken connection, or a server error. */
   fail(nowMs: number): void;
-  /** The call says nothing about the node: it was not sent, or its caller gave it up. */
+  /** Returns the permit without an outcome, for a call that was aborted or never sent. */
   release(nowMs: number): void;
 }
 
@@ -84,30 +83,28 @@ interface Open {
 
 interface HalfOpen {
   readonly kind: 'halfOpen';
-  /** How long it was open before. */
+  /** The duration of the preceding open state. */
   readonly openMs: number;
   readonly out: Set<Lease>;
   succeeded: number;
 }
 
 /**
- * Closed, open or half-open. Open: refuses every call. Half-open: lets a few calls through, each with a lease that
- * ends by itself, and refuses the rest at once; nobody ever waits behind a breaker. When all probes have succeeded
- * it closes, with nothing remembered; when one fails it opens again for twice as long. A call that fails is what
- * opens it: a node that has just answered is not given up.
+ * A circuit breaker with three states. Closed, it allows all calls. Open, it refuses all calls. Half-open, it allows a
+ * few probes and refuses the rest without queueing them. If all probes succeed, it closes with an empty window; if one
+ * fails, it opens for twice as long. Only a failed call can open it.
  *
- * Throws INVALID_ARGUMENT for options that make no sense.
- *
+ * @throws INVALID_ARGUMENT for invalid options.
  * @example
  * const breaker = new CircuitBreaker({ onChange: ({ to }) => console.warn(`the node's breaker is ${to.kind}`) });
- * const leave = breaker.tryAcquire(performance.now());
- * if (!leave.granted) throw new Error(`not asked; try again in ${leave.retryAfterMs} ms`);
+ * const permit = breaker.tryAcquire(performance.now());
+ * if (!permit.granted) throw new Error(`circuit open; try again in ${permit.retryAfterMs} ms`);
  * try {
  *   const response = await fetch(url);
- *   if (response.status < 500) leave.succeed(performance.now());
- *   else leave.fail(performance.now());
+ *   if (response.status < 500) permit.succeed(performance.now());
+ *   else permit.fail(performance.now());
  * } catch (error) {
- *   leave.fail(performance.now());
+ *   permit.fail(performance.now());
  *   throw error;
  * }
  */
@@ -133,7 +130,7 @@ export class CircuitBreaker {
     this.#period = this.#closed();
   }
 
-  /** Leave for a call that begins now, or a refusal. Allocates nothing while the breaker is closed. */
+  /** Returns a permit for one call, or a refusal. Allocates nothing while the breaker is closed. */
   tryAcquire(nowMs: number): Lease | Refusal {
     const period = this.#period;
     if (period.kind === 'closed') return period.lease;
@@ -144,7 +141,7 @@ export class CircuitBreaker {
     return this.#probe(halfOpen, nowMs);
   }
 
-  /** Whether a call that begins now would get leave. Takes none and changes nothing. */
+  /** Returns whether `tryAcquire` would grant a permit now. Has no side effects. */
   isAvailable(nowMs: number): boolean {
     const period = this.#period;
     if (period.kind === 'closed') return true;
@@ -153,8 +150,8 @@ export class CircuitBreaker {
   }
 
   /**
-   * The node has shown otherwise that it is there (it answered late, or took a new connection): what is left of the
-   * time for which the breaker stays open is forgiven, all but the first second.
+   * Reports other evidence that the node is alive, such as a late reply or a new connection. An open breaker then
+   * allows probes early, once it has been open for a second.
    */
   heard(nowMs: number): void {
     const period = this.#period;
@@ -187,7 +184,7 @@ export class CircuitBreaker {
     return probe;
   }
 
-  /** Gives the lease back. False: it had ended before. */
+  /** Frees a probe's slot. Returns false if the probe expired, was already reported, or belongs to an earlier state. */
   #returns(period: HalfOpen, probe: Lease, nowMs: number): boolean {
     return this.#period === period && period.out.delete(probe) && nowMs < probe.deadlineMs;
   }
@@ -230,7 +227,7 @@ export class CircuitBreaker {
   }
 }
 
-/** What the window counts. */
+/** The indexes of the two counters in the sliding window. */
 const [SUCCEEDED, FAILED] = [0, 1];
 
 function outcomesIn(window: SlidingCounts, nowMs: number): { readonly calls: number; readonly failures: number } {

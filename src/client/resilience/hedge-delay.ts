@@ -1,4 +1,4 @@
-/** When a call that is still unanswered asks a second node. */
+/** Computes how long an unanswered call waits before it sends a hedged request to a second node. */
 import {
   HEDGE_DELAY_MAX_MS,
   HEDGE_DELAY_MIN_MS,
@@ -11,14 +11,14 @@ import { checkOptions, type OptionNames } from '../../core/option-names.js';
 import { LATENCY_DIGEST, LatencyDigest, type LatencyDigestOptions } from './latency-digest.js';
 
 export interface HedgeDelayOptions extends LatencyDigestOptions {
-  /** The share of calls that are answered without one, 0 to 1; 0.99 by default. */
+  /** The latency quantile to use as the delay, from 0 to 1. Default: 0.99. */
   readonly quantile?: number | undefined;
-  /** The least and the longest delay, in milliseconds; 10 and 500 by default. */
+  /** `minMs` and `maxMs` bound the delay, in milliseconds. Defaults: 10 and 500. */
   readonly minMs?: number | undefined;
   readonly maxMs?: number | undefined;
-  /** Fewer latencies than this in the window say nothing, and nobody hedges; 100 by default. */
+  /** The minimum number of latency samples in the window before calls are hedged. Default: 100. */
   readonly samplesMin?: number | undefined;
-  /** Extra requests of one call; 1 by default. */
+  /** The maximum number of hedged requests per call. Default: 1. */
   readonly hedgesMax?: number | undefined;
 }
 
@@ -31,16 +31,15 @@ export const HEDGE_DELAY_OPTIONS: OptionNames<HedgeDelayOptions> = {
   hedgesMax: true,
 };
 
-/** How long a delay is used before it is worked out anew. */
+/** How long a computed delay is cached. */
 const REFRESH_MS = 100;
 
 /**
- * The live p99, clamped. Calls that wait longer than that are about one in a hundred, so that hedging costs about
- * one request in a hundred (Dean and Barroso, "The Tail at Scale", 2013). Keep one for each kind of call: a durable
- * write and a read from memory have nothing in common.
+ * Uses the recent p99 latency, clamped, as the hedge delay, so hedging adds about 1% more requests (Dean and Barroso,
+ * "The Tail at Scale", 2013). Use one instance per kind of call, because their latencies differ. Hedge only idempotent
+ * requests.
  *
- * Only for what may be carried out twice. Throws INVALID_ARGUMENT for options that make no sense.
- *
+ * @throws INVALID_ARGUMENT for invalid options.
  * @example
  * const hedge = new HedgeDelay();
  * const startedMs = performance.now();
@@ -69,14 +68,14 @@ export class HedgeDelay {
   }
 
   /**
-   * How long the FIRST attempt of a call took, also where a hedge was quicker: with the quicker of the two the p99
-   * would shrink, and hedging feed on itself. One that was given up counts with the time it had been waited for.
+   * Records the latency of a call's first attempt, even if a hedge was faster. Recording the faster one would lower the
+   * p99 and cause ever more hedging. For an attempt that timed out, pass the time waited.
    */
   observe(latencyMs: number, nowMs: number): void {
     this.#digest.record(latencyMs, nowMs);
   }
 
-  /** How long after the last attempt to send another, in milliseconds; undefined: not at all. */
+  /** Returns the delay before the next hedge in milliseconds, or undefined if none should be sent. */
   delayMs(hedgesSent: number, nowMs: number): number | undefined {
     if (hedgesSent >= this.#hedgesMax) return undefined;
     if (nowMs >= this.#freshUntilMs) this.#refresh(nowMs);

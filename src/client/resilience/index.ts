@@ -1,29 +1,29 @@
 /**
- * The resilience patterns of the SDK, each usable on its own: `import { CircuitBreaker } from 'fulcrum-kv/resilience'`.
+ * The SDK's resilience patterns, each usable on its own: `import { CircuitBreaker } from 'fulcrum-kv/resilience'`.
  *
- * None of them reads a clock or draws a number by itself. Times are milliseconds of a monotonic clock
- * (`performance.now()`, never `Date.now()`), passed to each call; a random source is `{ unit: Math.random }`, or a
- * seeded one in tests. What does not make sense is refused with a FulcrumError, INVALID_ARGUMENT.
+ * The caller supplies time and randomness. Times are monotonic milliseconds (`performance.now()`, never `Date.now()`).
+ * A random source is `{ unit: Math.random }`, or a seeded one in tests. Invalid options throw a FulcrumError with the
+ * code INVALID_ARGUMENT.
  *
- * - `CircuitBreaker` keeps calls away from a node that fails most of them.
+ * - `CircuitBreaker` stops calls to a failing node.
  *
- *       const leave = breaker.tryAcquire(nowMs);
- *       if (leave.granted) leave.succeed(laterMs);
+ *       const permit = breaker.tryAcquire(nowMs);
+ *       if (permit.granted) permit.succeed(laterMs);
  *
- * - `TokenBucket` is a rate with a burst; `Throttle` lets callers wait for one, in order.
+ * - `TokenBucket` limits a rate and allows bursts. `Throttle` adds a FIFO queue of waiting callers.
  *
  *       const taken = bucket.tryTake(1, nowMs);
  *       await throttle.take({ cost: 3, timeoutMs: 200 });
  *
- * - `RetryBudget` bounds what retries and hedges add; `pauseBefore` is how long a retry waits (full jitter).
+ * - `RetryBudget` limits the load from retries and hedges. `pauseBefore` computes a backoff with full jitter.
  *
- *       if (error.retryable && budget.tryRetry(underWay)) await sleep(pauseBefore(2, error, Math.random()));
+ *       if (error.retryable && budget.tryRetry(inFlight)) await sleep(pauseBefore(2, error, Math.random()));
  *
- * - `HedgeDelay` tells when to ask a second node: the p99 of a `LatencyDigest`.
+ * - `HedgeDelay` computes when to send a hedged request, from the p99 of a `LatencyDigest`.
  *
  *       const delayMs = hedge.delayMs(0, nowMs);
  *
- * - `PowerOfTwo` and `RoundRobin` pick a node; `LoadScore` tells how busy each is.
+ * - `PowerOfTwo` and `RoundRobin` pick a node. `LoadScore` estimates a node's load.
  *
  *       const node = new PowerOfTwo({ unit: Math.random }).pick(nodes, nowMs);
  */
@@ -36,7 +36,7 @@ export { Throttle } from './throttle.js';
 export type { TakeOptions, ThrottleClock, ThrottleOptions } from './throttle.js';
 export { RetryBudget } from './retry-budget.js';
 export type { RetryBudgetOptions, RetryCause } from './retry-budget.js';
-/** How long to pause before a try: anywhere up to 50 ms that doubles to 1 s, and not before the node asks for. */
+/** Retry backoff: the error's `retryAfterMs` plus a random delay whose bound doubles from 50 ms to 1 s. */
 export { pauseBefore } from '../failures.js';
 export { HedgeDelay } from './hedge-delay.js';
 export type { HedgeDelayOptions } from './hedge-delay.js';

@@ -1,4 +1,4 @@
-/** Quantiles of the latencies of the last while. */
+/** Latency quantiles over a sliding time window. */
 import { LATENCY_SLICES, LATENCY_WINDOW_MS } from '../../core/defaults.js';
 import { checked } from '../../core/limits/checked.js';
 import { checkOptions, type OptionNames } from '../../core/option-names.js';
@@ -6,20 +6,19 @@ import { bucketQuantileMs, LATENCY_BUCKETS, latencyBucket } from '../../core/liv
 import { SlidingCounts } from './sliding-counts.js';
 
 export interface LatencyDigestOptions {
-  /** What it remembers, in milliseconds; 30000 by default. */
+  /** The length of the window, in milliseconds. Default: 30000. */
   readonly windowMs?: number | undefined;
-  /** Parts of the window, forgotten one at a time; 6 by default. */
+  /** The number of slices in the window, which expire one at a time. Default: 6. */
   readonly slices?: number | undefined;
 }
 
 export const LATENCY_DIGEST: OptionNames<LatencyDigestOptions> = { windowMs: true, slices: true };
 
 /**
- * A histogram with log-linear buckets (as HdrHistogram) over microseconds, which forgets a slice of its window at a
- * time. Recording costs a few integer operations and allocates nothing; a quantile looks at all buckets.
+ * A sliding-window histogram with log-linear microsecond buckets, like HdrHistogram. Recording takes a few integer
+ * operations and no allocation. Computing a quantile scans all buckets.
  *
- * Throws INVALID_ARGUMENT for options that make no sense.
- *
+ * @throws INVALID_ARGUMENT for invalid options.
  * @example
  * const digest = new LatencyDigest({ windowMs: 60_000 });
  * const startedMs = performance.now();
@@ -37,7 +36,7 @@ export class LatencyDigest {
     this.#counts = new SlidingCounts(windowMs, slices, LATENCY_BUCKETS);
   }
 
-  /** One latency, in milliseconds; below nothing counts as nothing. */
+  /** Records one latency, in milliseconds. Negative values count as 0. */
   record(latencyMs: number, nowMs: number): void {
     this.#counts.add(latencyBucket(latencyMs), nowMs);
   }
@@ -47,8 +46,8 @@ export class LatencyDigest {
   }
 
   /**
-   * The latency in milliseconds that the share `q` (0 to 1) of the window did not exceed; undefined where it is empty.
-   * Above the exact one by a sixteenth and a microsecond at most, never below it; 67 s stand for everything longer.
+   * Returns the quantile `q` (0 to 1) in milliseconds, or undefined if the window is empty. The result is rounded up by
+   * at most 1/16 plus one microsecond, and is capped at 67 s.
    */
   quantile(q: number, nowMs: number): number | undefined {
     checked('q', q, { least: 0, most: 1 });

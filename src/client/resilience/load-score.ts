@@ -1,30 +1,29 @@
-/** How busy a node is, as far as this client can tell. */
+/** Estimates a node's load from this client's latencies and requests in flight. */
 import { LOAD_DECAY_MS } from '../../core/defaults.js';
 import { checked } from '../../core/limits/checked.js';
 import { checkOptions, type OptionNames } from '../../core/option-names.js';
 import type { Scored } from './picker.js';
 
 export interface LoadScoreOptions {
-  /** How fast a peak is forgotten: to 37 % in this time, in milliseconds; 10000 by default (as Finagle and linkerd2). */
+  /** The time in which a latency peak decays to 37%, in milliseconds. Default: 10000, as in Finagle and linkerd2. */
   readonly decayMs?: number | undefined;
 }
 
 const LOAD_SCORE: OptionNames<LoadScoreOptions> = { decayMs: true };
 
-/** A clock too coarse to see a latency must not make a node look free of cost. */
+/** The minimum recorded latency, so that a coarse clock cannot give a node a score of 0. */
 const LATENCY_LEAST_MS = 0.001;
-/** Latency of a node that has been asked and has never answered: it is only a last resort. */
+/** The assumed latency of a node whose first reply is still pending, which makes the node a last resort. */
 const UNKNOWN_LATENCY_MS = 1e9;
 
 /**
- * Peak-EWMA (Finagle): the latency to expect times the requests in flight, this one included. A latency above the
- * average replaces it at once; those below draw it down as time passes, so that a node that was slow a moment ago
- * is avoided at once and trusted again slowly. Two things keep a node from being flooded before it has answered:
- * one that was never heard is asked once and then left alone until it answers, and one that was left alone is
- * forgiven only as long as nothing is in flight.
+ * Finagle's peak EWMA: the expected latency times the number of requests in flight, including the next one. A latency
+ * above the average replaces it immediately, and lower ones reduce it gradually.
  *
- * Throws INVALID_ARGUMENT for options that make no sense.
+ * Two rules keep a node from being flooded before it replies: a new node is avoided after its first request until it
+ * replies, and an idle node's score decays only while it has nothing in flight.
  *
+ * @throws INVALID_ARGUMENT for invalid options.
  * @example
  * const nodes = addresses.map((address) => ({ address, load: new LoadScore() }));
  * const picker = new PowerOfTwo({ unit: Math.random });
@@ -32,7 +31,7 @@ const UNKNOWN_LATENCY_MS = 1e9;
  */
 export class LoadScore implements Scored {
   readonly #decayMs: number;
-  /** 0: never heard. */
+  /** The moving average of the latency, or 0 before the first reply. */
   #latencyMs = 0;
   #updatedMs = 0;
   #inFlight = 0;
@@ -46,12 +45,12 @@ export class LoadScore implements Scored {
     return this.#inFlight;
   }
 
-  /** A request was sent; `answered` or `abandoned` follows. */
+  /** Records that a request was sent. Call `answered` or `abandoned` when it ends. */
   started(): void {
     this.#inFlight += 1;
   }
 
-  /** An attempt was answered, or given up after that long: a timeout is a latency, too. */
+  /** Ends a request and records its latency. For a timeout, pass the time waited. */
   answered(latencyMs: number, nowMs: number): void {
     this.#ended();
     const latest = Math.max(LATENCY_LEAST_MS, latencyMs);
@@ -63,12 +62,12 @@ export class LoadScore implements Scored {
     this.#updatedMs = Math.max(this.#updatedMs, nowMs);
   }
 
-  /** An attempt ended in a way that says nothing about how fast the node is. */
+  /** Ends a request without recording a latency. */
   abandoned(): void {
     this.#ended();
   }
 
-  /** The load as a number. Only comparisons mean anything; the lower, the better. */
+  /** Returns the load score. Lower is better, and only comparisons between scores are meaningful. */
   score(nowMs: number): number {
     const inFlight = this.#inFlight;
     if (this.#latencyMs === 0) return inFlight === 0 ? 0 : UNKNOWN_LATENCY_MS * (inFlight + 1);

@@ -1,19 +1,20 @@
-/** Whom of several nodes to ask. */
+/** Load balancing strategies that pick one of several nodes. */
 import type { Random } from '../../ports/random.js';
 
 export interface Scored {
-  /** The lower, the better. */
+  /** Returns the candidate's load. Lower is better. */
   score(nowMs: number): number;
 }
 
 export interface Picker {
-  /** One of the candidates; undefined where there are none. */
+  /** Returns one of the candidates, or undefined if the list is empty. */
   pick<T extends Scored>(candidates: readonly T[], nowMs: number): T | undefined;
 }
 
 /**
- * The better of two drawn at random (Mitzenmacher, "The power of two choices in randomized load balancing", 2001):
- * nearly as even as asking the best of all, without the herd that rushes to the one node that looks best.
+ * Picks the less loaded of two random candidates (Mitzenmacher, "The power of two choices in randomized load
+ * balancing", 2001). This balances almost as well as picking the least loaded, but does not send all clients to the
+ * same node.
  *
  * @example
  * const picker = new PowerOfTwo({ unit: Math.random });
@@ -30,7 +31,7 @@ export class PowerOfTwo implements Picker {
     const count = candidates.length;
     if (count < 2) return candidates[0];
     const one = Math.floor(this.#random.unit() * count);
-    // Any but that one, each as likely.
+    // Choose the second candidate uniformly from the remaining ones.
     const step = 1 + Math.floor(this.#random.unit() * (count - 1));
     const a = candidates[one]!;
     const b = candidates[(one + step) % count]!;
@@ -39,10 +40,10 @@ export class PowerOfTwo implements Picker {
 }
 
 /**
- * One after the other, whatever their scores.
+ * Picks the candidates in turn and ignores their scores.
  *
  * @example
- * const picker: Picker = isEven ? new RoundRobin() : new PowerOfTwo(random);
+ * const node = new RoundRobin().pick(nodes);
  */
 export class RoundRobin implements Picker {
   #next = 0;

@@ -1,4 +1,4 @@
-/** Bounds what retries and hedges may add to the load of a cluster that is in trouble. */
+/** Limits the extra load that retries and hedges put on a failing cluster. */
 import {
   EXTRA_ATTEMPTS_MIN,
   EXTRA_ATTEMPTS_SHARE,
@@ -10,17 +10,17 @@ import {
 import { checkedNumbers } from '../../core/limits/checked.js';
 
 export interface RetryBudgetOptions {
-  /** The most tokens it holds, and has at first; 500 by default (as the costs, from the AWS SDKs). */
+  /** The initial and maximum number of tokens. Default: 500. This default and the costs follow the AWS SDKs. */
   readonly tokens?: number | undefined;
-  /** What a retry or a hedge costs; 5 by default. */
+  /** The tokens charged for a retry or hedge. Default: 5. */
   readonly cost?: number | undefined;
-  /** What a retry costs after an attempt that was not answered, which may still be at work; 10 by default. */
+  /** The tokens charged for a retry after a timeout, when the earlier attempt may still be running. Default: 10. */
   readonly timeoutCost?: number | undefined;
-  /** What each success puts back; 1 by default. */
+  /** The tokens refunded for each successful call. Default: 1. */
   readonly refund?: number | undefined;
-  /** Extra attempts at once, as a share of the calls under way, 0 to 1; 0.2 by default (as Envoy). */
+  /** The limit on concurrent retries and hedges, as a fraction of the calls in flight. Default: 0.2, as in Envoy. */
   readonly share?: number | undefined;
-  /** Extra attempts at once that the share never forbids, however few calls are under way; 3 by default (as Envoy). */
+  /** The number of concurrent retries and hedges allowed regardless of `share`. Default: 3, as in Envoy. */
   readonly least?: number | undefined;
 }
 
@@ -34,17 +34,16 @@ const SETTINGS = {
 } as const;
 
 /**
- * What went before a retry. `waiting`: it was refused by this budget, and its caller rather waits than fails. Without
- * tokens such calls are tried a few at a time, since nothing else may be left that could succeed and put tokens back.
+ * The reason for a retry. `waiting` means that the budget refused the call earlier and the caller chose to wait. A few
+ * such retries are allowed even without tokens, because otherwise no call might ever succeed and refill the budget.
  */
 export type RetryCause = 'failure' | 'timeout' | 'waiting';
 
 /**
- * One for all calls of a client. An extra attempt (a retry or a hedge) needs both tokens, which only successes put
- * back, and a place among those at work at once. When everything fails, a client so ends up sending each call once, but for a few.
+ * A budget shared by all calls of a client. Each retry or hedge needs tokens, which only successes refill, and a
+ * concurrency slot. During a total outage, the client therefore sends almost every call only once.
  *
- * Throws INVALID_ARGUMENT for options that make no sense.
- *
+ * @throws INVALID_ARGUMENT for invalid options.
  * @example
  * const budget = new RetryBudget();
  * async function get(key: string) {
@@ -53,7 +52,7 @@ export type RetryCause = 'failure' | 'timeout' | 'waiting';
  *     budget.succeeded();
  *     return result;
  *   } catch (error) {
- *     if (!budget.tryRetry(callsUnderWay)) throw error;
+ *     if (!budget.tryRetry(callsInFlight)) throw error;
  *     return await kv.get(key).finally(() => budget.ended());
  *   }
  * }
@@ -72,30 +71,30 @@ export class RetryBudget {
     return this.#tokens;
   }
 
-  /** Retries and hedges that were let through and have not ended. */
+  /** The number of retries and hedges in flight. */
   get extra(): number {
     return this.#extra;
   }
 
-  /** Whether to try again; if so, `ended` must follow. `underWay`: calls that have not ended yet, each counted once. */
+  /** Returns whether a retry is allowed, given the number of calls in flight. If it is, call `ended` afterwards. */
   tryRetry(underWay: number, cause: RetryCause = 'failure'): boolean {
     const cost = cause === 'timeout' ? this.#settings.timeoutCost : this.#settings.cost;
     const isFew = cause === 'waiting' && this.#extra < this.#settings.least;
     return this.#tryExtra(underWay, isFew ? Math.min(cost, this.#tokens) : cost);
   }
 
-  /** Whether to ask a second node meanwhile; if so, `ended` must follow. */
+  /** Returns whether a hedge is allowed, given the number of calls in flight. If it is, call `ended` afterwards. */
   tryHedge(underWay: number): boolean {
     return this.#tryExtra(underWay, this.#settings.cost);
   }
 
-  /** Gives back the places of so many extra attempts that are over, whatever became of them. */
+  /** Frees the concurrency slots of `count` finished retries or hedges, whatever their outcome. */
   ended(count = 1): void {
-    if (count > this.#extra) throw new Error(`${count} extra attempts ended, but only ${this.#extra} were under way`);
+    if (count > this.#extra) throw new Error(`${count} extra attempts ended, but only ${this.#extra} were in flight`);
     this.#extra -= count;
   }
 
-  /** A call succeeded. */
+  /** Refunds tokens for a successful call. */
   succeeded(): void {
     this.#tokens = Math.min(this.#settings.tokens, this.#tokens + this.#settings.refund);
   }

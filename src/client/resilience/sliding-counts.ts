@@ -1,4 +1,4 @@
-/** How often each of some things, known by number, happened in the last while. */
+/** An array of counters over a sliding time window. */
 import { SlidingSlices } from '../../core/sliding-slices.js';
 
 export class SlidingCounts {
@@ -17,7 +17,7 @@ export class SlidingCounts {
     this.#totals[thing]! += 1;
   }
 
-  /** The counts as they are now; they go on to change. */
+  /** Returns the current totals. The array is not a copy, so later calls change it. */
   at(nowMs: number): Uint32Array {
     this.#slices.at(nowMs);
     return this.#totals;

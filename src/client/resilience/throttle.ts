@@ -1,4 +1,4 @@
-/** A rate that callers wait for in order, each up to its own deadline. */
+/** A rate limiter with a FIFO queue, in which each caller waits until its own deadline. */
 import { THROTTLE_WAITING_MAX, TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
@@ -8,26 +8,26 @@ import { emptyRing, link, unlink, Waiting } from '../deadlines.js';
 import { TOKEN_BUCKET, TokenBucket, type TokenBucketOptions } from '../../core/limits/token-bucket.js';
 
 export interface ThrottleOptions extends TokenBucketOptions {
-  /** How many may wait at once, 10000 by default; further ones are refused at once. */
+  /** The maximum number of waiting callers. Further callers are refused immediately. Default: 10000. */
   readonly maxWaiting?: number | undefined;
 }
 
 export interface TakeOptions {
-  /** Tokens, 0 to the burst; 1 by default. Fractions are allowed. */
+  /** The number of tokens to take, from 0 to `burst`. Fractions are allowed. Default: 1. */
   readonly cost?: number | undefined;
-  /** How long to wait at most, in milliseconds; 5000 by default, 0: not at all. */
+  /** The longest wait, in milliseconds. Default: 5000; 0 never waits. */
   readonly timeoutMs?: number | undefined;
-  /** Gives the place up; what was rejected with is the signal's reason. */
+  /** Cancels the wait. `take` then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
 }
 
 export const THROTTLE_OPTIONS: OptionNames<ThrottleOptions> = { ...TOKEN_BUCKET, maxWaiting: true };
 const TAKE: OptionNames<TakeOptions> = { cost: true, timeoutMs: true, signal: true };
 
-/** What it needs of a clock: time that never goes back, and timers. */
+/** The clock that a throttle needs: monotonic time and timers. */
 export type ThrottleClock = Pick<Clock, 'monotonicMs' | 'setTimer'>;
 
-/** Longer timers fire at once (Node, browsers). */
+/** The longest timer delay. Node and browsers fire longer timers immediately. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 class Waiter extends Waiting {
@@ -40,28 +40,21 @@ class Waiter extends Waiting {
     super();
   }
 
-  /** Ends what watches for its deadline and its signal. */
+  /** Cancels the deadline timer and removes the abort listener. */
   unwatch: () => void = () => undefined;
 }
 
 /**
- * Tokens of a `TokenBucket`, given strictly in the order of asking: a large cost holds the small ones behind it back
- * until it is met, so that it is never starved. Who cannot be served in time is refused at once (as in Go's
- * x/time/rate), with THROTTLED and the time after which asking again may help; nothing was taken then.
+ * Grants the tokens of a `TokenBucket` in strict FIFO order, so cheap requests cannot starve an expensive one. As in
+ * Go's x/time/rate, a request that cannot be served in time is refused immediately. It fails with THROTTLED and a
+ * `retryAfterMs`, and takes no tokens.
  *
- * The burst bounds what a timer that fires late can make good: give it some 20 ms' worth of the rate at least.
+ * Set `burst` to at least 20 ms of the rate. With less, late timers lower the effective rate.
  *
- * Throws INVALID_ARGUMENT for options that make no sense.
- *
+ * @throws INVALID_ARGUMENT for invalid options.
  * @example
- * const clock = {
- *   monotonicMs: () => performance.now(),
- *   setTimer(delayMs: number, run: () => void) {
- *     const timer = setTimeout(run, delayMs);
- *     return { cancel: () => clearTimeout(timer) };
- *   },
- * };
- * const throttle = new Throttle({ ratePerSecond: 50, burst: 10 }, clock);
+ * import { systemClock } from 'fulcrum-kv';
+ * const throttle = new Throttle({ ratePerSecond: 50, burst: 10 }, systemClock);
  * await throttle.take({ timeoutMs: 200 });
  * await kv.put('greeting', 'hello');
  */
@@ -69,11 +62,11 @@ export class Throttle {
   readonly #clock: ThrottleClock;
   readonly #bucket: TokenBucket;
   readonly #maxWaiting: number;
-  /** Those who wait, in the order of asking. */
+  /** The waiting callers, oldest first. */
   readonly #queue = emptyRing();
   #waiting = 0;
   #queuedCost = 0;
-  /** Wakes the first in the queue. */
+  /** Fires when the first waiter's tokens are available. */
   #timer: Timer | undefined;
 
   constructor(options: ThrottleOptions, clock: ThrottleClock) {
@@ -86,20 +79,22 @@ export class Throttle {
     return this.#waiting;
   }
 
-  /** The most that can be taken at once. */
+  /** The capacity of the bucket, which is also the highest allowed cost. */
   get burst(): number {
     return this.#bucket.burst;
   }
 
-  /** Takes `cost` tokens now, or none; false also where others are waiting, because they come first. */
+  /** Takes `cost` tokens without waiting. Returns false if there are too few or other callers are waiting. */
   tryTake(cost = 1): boolean {
     this.#check(cost);
     return this.#waiting === 0 && this.#bucket.tryTake(cost, this.#clock.monotonicMs()).granted;
   }
 
   /**
-   * Resolves once the tokens are taken. Rejects with THROTTLED (definite, retryable, with `retryAfterMs`) where that
-   * cannot be in time or too many wait, with INVALID_ARGUMENT for a cost above the burst, and with the signal's reason.
+   * Waits for the tokens and takes them. Rejects with the signal's reason if it is aborted.
+   *
+   * @throws THROTTLED (definite, retryable, with `retryAfterMs`) if the wait would be too long or the queue is full.
+   * @throws INVALID_ARGUMENT if `cost` exceeds `burst`.
    */
   async take(options: TakeOptions = {}): Promise<void> {
     checkOptions('take', options, TAKE);
@@ -114,7 +109,7 @@ export class Throttle {
     await this.#wait(cost, timeoutMs, signal);
   }
 
-  /** Everyone who waits is rejected with the reason, and no timer is left. */
+  /** Rejects all waiters with `reason` and cancels all timers. */
   stop(reason: Error): void {
     for (let waiter = this.#first; waiter !== undefined; waiter = this.#first) {
       this.#leave(waiter);
@@ -146,7 +141,7 @@ export class Throttle {
     });
   }
 
-  /** Everyone at the front whose tokens are there by now. */
+  /** Grants tokens to the waiters in order until the bucket runs out. */
   readonly #serve = (): void => {
     this.#timer?.cancel();
     this.#timer = undefined;
@@ -167,13 +162,13 @@ export class Throttle {
     }
   };
 
-  /** What came back until this moment is given out first. */
+  /** Handles a waiter's deadline. Serves the queue first, in case its tokens have just become available. */
   #expire(waiter: Waiter): void {
     this.#serve();
     if (waiter.before !== null) this.#giveUp(waiter, this.#tooLate(this.#waitMs(waiter.cost, waiter.deadlineMs)));
   }
 
-  /** The next ones in the queue are served at once, since they may cost less. */
+  /** Rejects a waiter, then serves the queue, because the next waiters may need fewer tokens. */
   #giveUp(waiter: Waiter, reason: unknown): void {
     this.#leave(waiter);
     waiter.reject(reason);
@@ -184,11 +179,11 @@ export class Throttle {
     waiter.unwatch();
     unlink(waiter);
     this.#waiting -= 1;
-    // Sums of fractions drift; an empty queue costs exactly nothing.
+    // Reset to exactly 0 when the queue is empty, so that floating-point errors do not accumulate.
     this.#queuedCost = this.#waiting === 0 ? 0 : this.#queuedCost - waiter.cost;
   }
 
-  /** How long it takes until `cost` is met behind everyone who waits, in milliseconds. */
+  /** Returns how many milliseconds a request for `cost` tokens would wait at the end of the queue. */
   #waitMs(cost: number, nowMs: number): number {
     return this.#bucket.waitMs(this.#queuedCost + cost, nowMs);
   }
@@ -198,15 +193,18 @@ export class Throttle {
   }
 
   #tooLate(waitMs: number): FulcrumError {
-    return this.#throttled(`the limit of ${this.#bucket.ratePerSecond} a second leaves no room for it in time`, waitMs);
+    return this.#throttled(
+      `it would time out waiting for the rate limit of ${this.#bucket.ratePerSecond} a second`,
+      waitMs,
+    );
   }
 
   #tooMany(waitMs: number): FulcrumError {
-    return this.#throttled(`${this.#waiting} wait already, as many as maxWaiting allows`, waitMs);
+    return this.#throttled(`${this.#waiting} calls are already waiting, the limit set by maxWaiting`, waitMs);
   }
 
   #throttled(reason: string, retryAfterMs: number): FulcrumError {
-    const message = `it was not begun: ${reason}. Ask again in ${Math.ceil(retryAfterMs)} ms, or raise the limit`;
+    const message = `the call was throttled: ${reason}. Try again in ${Math.ceil(retryAfterMs)} ms, or raise the limit`;
     return new FulcrumError({ code: 'THROTTLED', message, definite: true, retryable: true, retryAfterMs });
   }
 }

@@ -1,4 +1,4 @@
-/** Cursors as callers see them: opaque texts, made and checked. */
+/** Creates and verifies scan cursors, which are opaque signed strings. */
 import { decodeCursor, encodeCursor, openCursor, rangeFingerprint, type Cursor } from '../../core/scan/cursor.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
 import type { Level } from '../../core/level.js';
@@ -11,8 +11,8 @@ export class Cursors {
   readonly #acceptedSecrets: readonly string[];
 
   /**
-   * @param secret - what the caller keeps to itself; undefined: the cluster's name stands in for it, which tells a
-   * cursor that was damaged or belongs elsewhere, but keeps nobody from making one up who knows that name
+   * @param secret - the `cursorSecret` option. If it is undefined, the cluster's name is used, which detects corrupt
+   * and foreign cursors but not forged ones.
    */
   constructor(
     private readonly seal: CursorSeal,
@@ -32,18 +32,18 @@ export class Cursors {
     return this.seal.toText(joinMac(encoded, this.seal.mac(this.#secret, encoded)));
   }
 
-  /** Throws INVALID_ARGUMENT for a cursor that is none, or was made for another range or another level. */
+  /** Decodes a cursor. Throws INVALID_ARGUMENT if it is invalid or was created for another range or level. */
   read(text: unknown, range: KeyRange, level: Level | undefined): Cursor {
     const cursor = this.#open(text);
     if (cursor.reverse !== range.reverse || cursor.fingerprint !== rangeFingerprint(range)) {
       refuse(
-        'the cursor was made with other options: pass the same prefix, from, to and reverse with it as to the page ' +
-          'it came from, or begin without a cursor',
+        'the cursor was made with other options: pass the same prefix, from, to and reverse as for the previous page, ' +
+          'or begin without a cursor',
       );
     }
     if (level !== undefined && level !== cursor.level) {
       refuse(
-        `the cursor was made at level ${cursor.level}, and this call asks for ${level}: leave the level out to go on ` +
+        `the cursor was made at level ${cursor.level}, and this call asks for ${level}: omit the level to continue ` +
           `at ${cursor.level}, or begin without a cursor`,
       );
     }
@@ -51,7 +51,7 @@ export class Cursors {
   }
 
   #open(text: unknown): Cursor {
-    if (typeof text !== 'string') refuse(`a cursor must be a text, not ${typeof text}`);
+    if (typeof text !== 'string') refuse(`a cursor must be a string, not ${typeof text}`);
     const parts = openCursor(this.seal.fromText(text));
     if (typeof parts === 'string') refuse(`the cursor ${parts}`);
     const cursor = this.#acceptedSecrets.some((secret) => sameMac(parts.mac, this.seal.mac(secret, parts.encoded)))
@@ -60,8 +60,8 @@ export class Cursors {
     return (
       cursor ??
       refuse(
-        'the cursor was changed on its way, or belongs to another cluster or another cursorSecret: pass nextCursor ' +
-          'of the page before as it is, or begin without a cursor',
+        'the cursor was changed on its way, or belongs to another cluster or another cursorSecret: pass the unmodified ' +
+          'nextCursor of the previous page, or begin without a cursor',
       )
     );
   }

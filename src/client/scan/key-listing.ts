@@ -1,4 +1,4 @@
-/** The keys of the cluster in order, each once: the lists of so many nodes that none can be missing, merged. */
+/** Lists the cluster's keys in order by merging the key lists of enough nodes to cover every replica set. */
 import { LIST_GRACE_MS, LISTED_AT_ONCE_MAX } from '../../core/defaults.js';
 import { FulcrumError, refusedForNow } from '../../core/errors.js';
 import { compareIn, restAfter, type KeyPage, type KeyRange } from '../../core/scan/key-range.js';
@@ -11,18 +11,18 @@ import type { NodePipe } from '../nodes/node-pipe.js';
 import { checkTimeout, refuse } from '../calls/settings.js';
 import { rangeOf, type RangeOptions } from './scan-options.js';
 
-/** For whoever also wants keys that no majority has. */
+/** Options for callers that also want keys stored on only a minority of their replicas. */
 interface StragglerOptions {
-  /** How long a node is waited for once the others suffice, in milliseconds; 100 by default. */
+  /** How long to wait for a slow node after enough others have replied, in milliseconds. Default: 100. */
   readonly graceMs?: number | undefined;
-  /** Is told of each node without which the listing goes on, maybe more than once. */
+  /** Called for each node that the listing skips, possibly more than once. */
   readonly onMissing?: ((node: string) => void) | undefined;
 }
 
 export interface ListKeysOptions extends RangeOptions, StragglerOptions {
-  /** Time for each page of each node, retries included, in milliseconds. */
+  /** The timeout for fetching one page from a node, including retries, in milliseconds. */
   readonly timeoutMs?: number | undefined;
-  /** Records that one node is asked to look at in one request; 1000 by default. */
+  /** The number of records that a node examines per request. Default: 1000. */
   readonly pageSize?: number | undefined;
 }
 
@@ -46,7 +46,7 @@ export async function* listKeys(
       await listing.feed(pageSize, parts.engine.exactNow() + timeoutMs);
     } catch (error) {
       if (listing.through === undefined) throw error;
-      // A node that hung may have used up the time in which those lost earlier could have been asked again.
+      // Retry with a new deadline: a hung node may have used up the time needed to retry nodes that failed earlier.
       range = restAfter(range, listing.through);
       listing = new KeyListing(parts, range, 'QUORUM', options);
       continue;
@@ -56,30 +56,30 @@ export async function* listKeys(
   }
 }
 
-/** What ends a request for a page. */
+/** The deadline and abort signal of a page request. */
 interface Bounds {
   readonly deadlineMs: number;
   readonly signal: AbortSignal | undefined;
 }
 
-/** How long nodes take to hear of other members. */
+/** How long to wait for a membership change to propagate before retrying. */
 const MEMBERS_HEARD_MS = 20;
 
-/** A walk through the keys of a range, as far as the caller goes. */
+/** An incremental listing of a key range: `feed` fetches pages from the nodes, and `take` returns the merged keys. */
 export class KeyListing {
   #range: KeyRange;
   #pipes!: ReadonlyMap<string, NodePipe | undefined>;
   #homeSets!: readonly (readonly string[])[];
   #merge!: ScanMerge;
-  /** Why a node gives no more. */
+  /** The nodes excluded from the listing, each with its error. */
   #problems!: Map<string, Error>;
-  /** The members under which everything since {@link #begin} was listed. */
+  /** The membership epoch at the last (re)start of the merge. */
   #epoch!: number;
-  /** A node goes by other members: what it says cannot be put together with the rest. */
+  /** True if a node reported another membership epoch, so its pages cannot be merged with the others. */
   #isOutdated = false;
-  /** The key up to which everything was taken before {@link #begin}. */
+  /** The last key consumed before the merge was restarted. */
   #before: string | undefined;
-  /** The error of a listing that its caller gave up. */
+  /** The ABORTED error, if the caller cancelled the listing. */
   #aborted: FulcrumError | undefined;
 
   constructor(
@@ -97,12 +97,12 @@ export class KeyListing {
     return this.#merge.isDone;
   }
 
-  /** The key up to which everything was taken or passed over; undefined: nothing was yet. */
+  /** The last key that was returned or skipped, or undefined at the start. */
   get through(): string | undefined {
     return this.#merge.through ?? this.#before;
   }
 
-  /** The next candidates in order; fewer than `count` where a node must be asked first, or the range ends. */
+  /** Returns up to `count` candidate keys in order; fewer if `feed` is needed or the range ends. */
   take(count: number): Candidate[] {
     const taken: Candidate[] = [];
     while (taken.length < count) {
@@ -113,12 +113,12 @@ export class KeyListing {
     return taken;
   }
 
-  /** Asks the nodes of which nothing is left. Throws where a key could be missing from what the others say. */
+  /** Fetches a page from each node whose buffer is empty. Throws UNAVAILABLE if a key could be missed. */
   async feed(limit: number, deadlineMs: number, signal?: AbortSignal): Promise<void> {
     const wereAllThere = this.#problems.size === 0;
     await this.#askHungry(limit, { deadlineMs, signal });
     const isShort = !this.#isOutdated && this.#uncovered([]) !== undefined;
-    // Nodes that were left out or lost earlier may answer now: only those that fail together are missing.
+    // Retry the nodes that were excluded earlier, so that only simultaneous failures fail the listing.
     if (isShort && !wereAllThere && this.parts.engine.now() < deadlineMs) {
       this.#begin(this.#merge.through);
       await this.#askHungry(limit, { deadlineMs, signal });
@@ -138,7 +138,7 @@ export class KeyListing {
     if (this.#aborted !== undefined) throw this.#aborted;
   }
 
-  /** Begins where everything before was taken, with the nodes that there are now. `through`: the last key that was. */
+  /** Starts or restarts the merge with the current membership, after the key `through`. */
   #begin(through?: string): void {
     if (through !== undefined) {
       this.#before = through;
@@ -152,10 +152,10 @@ export class KeyListing {
     this.#homeSets = ring.callersHomes;
     this.#merge = new ScanMerge([...this.#pipes.keys()], this.#range, (key) => ring.homeReplicas(key), this.options);
     const leaving = this.#homeSets.flat().filter((home) => !this.#pipes.has(home));
-    this.#problems = new Map(leaving.map((home) => [home, new Error('its keys are moving')]));
+    this.#problems = new Map(leaving.map((home) => [home, new Error('its keys are being rebalanced')]));
   }
 
-  /** Members have changed on the way: what was listed and not taken yet is listed again. */
+  /** Restarts after a membership change. Keys that were fetched but not consumed are fetched again. */
   async #goOnWithOthers(deadlineMs: number): Promise<void> {
     if (this.parts.engine.now() >= deadlineMs) throw stillChanging();
     await new Promise<void>((resolve) => this.parts.clock.setTimer(MEMBERS_HEARD_MS, resolve));
@@ -163,12 +163,12 @@ export class KeyListing {
     this.#leaveOutUnreachable();
   }
 
-  /** Home replicas of which too few are left, were these lost as well. */
+  /** Returns a replica set that would have too few readable nodes if the `lost` nodes also failed, or undefined. */
   #uncovered(lost: Iterable<string>): readonly string[] | undefined {
     return uncovered(this.#homeSets, new Set([...this.#problems.keys(), ...lost]), this.level);
   }
 
-  /** Nodes that are known to be gone are not waited for where the others suffice. */
+  /** Excludes disconnected nodes if the others cover every replica set. */
   #leaveOutUnreachable(): void {
     const gone = [...this.#pipes].filter(([, pipe]) => pipe?.open !== true);
     if (this.#uncovered(gone.map(([node]) => node)) !== undefined) return;
@@ -176,7 +176,7 @@ export class KeyListing {
       this.#lose(node, pipe?.problem ?? new Error('this client has no connection to it'));
   }
 
-  /** Waits for everybody; but once the others suffice, for a straggler no longer than a grace. */
+  /** Waits for all nodes, but no longer than `graceMs` after enough of them have replied. */
   #answered(nodes: readonly string[], answers: readonly Promise<void>[]): Promise<void> {
     const { graceMs = LIST_GRACE_MS } = this.options;
     const pending = new Set(nodes);
@@ -203,7 +203,9 @@ export class KeyListing {
     });
   }
 
-  /** Resolves also where it failed. A straggler may answer after the listing has begun anew: that is of another range. */
+  /**
+   * Fetches and merges a node's next page. Never rejects. Ignores a reply that arrives after the merge was restarted.
+   */
   async #ask(node: string, limit: number, bounds: Bounds): Promise<void> {
     const merge = this.#merge;
     const before = merge.throughOf(node);
@@ -231,10 +233,10 @@ export class KeyListing {
     });
   }
 
-  /** A page without keys is none the less a step; one that leads nowhere would be asked for again and again. */
+  /** Throws if a page did not advance the position, which would cause an endless loop. An empty page may advance it. */
   #checkProgress(before: string | undefined, { through }: KeyPage): void {
     if (through === null || before === undefined || compareIn(this.#range, through, before) > 0) return;
-    throw new Error('it answered without having looked any further');
+    throw new Error('it returned a page that did not advance the listing');
   }
 
   #lose(node: string, problem: Error): void {
@@ -253,9 +255,9 @@ function incomplete(level: Level, homes: readonly string[], problems: ReadonlyMa
   const lost = homes.filter((node) => problems.has(node));
   const cause = problems.get(lost[0]!)!;
   const message =
-    `keys cannot be listed at ${level}: ${[...problems.keys()].join(', ')} cannot be read, and keys whose home ` +
+    `keys cannot be listed at ${level}: ${[...problems.keys()].join(', ')} cannot be read, and keys whose ` +
     `replicas are ${homes.join(', ')} could be missing (${cause.message}). Nothing was changed; when these nodes are ` +
-    'back go on from the last cursor, or begin again';
+    'back, continue from the last cursor or start again';
   return new FulcrumError(
     {
       code: 'UNAVAILABLE',

@@ -1,4 +1,4 @@
-/** What a scan or a page can be told, and what it gives. */
+/** The options and results of `scan` and `page`. */
 import { PAGE_ITEMS, PAGE_ITEMS_MAX, PAGE_OFFSET_MAX } from '../../core/defaults.js';
 import { boundProblem, endOfPrefix, narrowed, type KeyRange } from '../../core/scan/key-range.js';
 import type { Level } from '../../core/level.js';
@@ -7,30 +7,30 @@ import type { Receipt } from '../../core/receipt.js';
 import { CALL, type CallOptions } from '../calls/options.js';
 import { refuse } from '../calls/settings.js';
 
-/** Which keys, and in which order: that of the bytes of their UTF-8. */
+/** Selects a range of keys. Keys are ordered by their UTF-8 bytes. */
 export interface RangeOptions {
-  /** Only keys that begin with this. */
+  /** Returns only keys with this prefix. */
   readonly prefix?: string | undefined;
-  /** The least key there may be, itself included, whatever the direction. */
+  /** The inclusive lower bound, regardless of `reverse`. */
   readonly from?: string | undefined;
-  /** Keys are less than this, whatever the direction. */
+  /** The exclusive upper bound, regardless of `reverse`. */
   readonly to?: string | undefined;
-  /** The greatest key first; false by default. */
+  /** Returns keys in descending order. Default: false. */
   readonly reverse?: boolean | undefined;
 }
 
-/** `timeoutMs` is for each page that is read. */
+/** The options of `scan`. `timeoutMs` applies to each page, not to the whole scan. */
 export interface ScanOptions extends RangeOptions, CallOptions {
-  /** Ends after this many items; by default none is left out. */
+  /** The maximum number of items. Default: unlimited. */
   readonly limit?: number | undefined;
 }
 
 export interface PageOptions extends RangeOptions, CallOptions {
-  /** Items of this page at most, 1 to 1000; 50 by default. */
+  /** The maximum number of items in the page, 1 to 1000. Default: 50. */
   readonly limit?: number | undefined;
-  /** `nextCursor` of the page before; the other options but `limit` and `timeoutMs` must be the same. */
+  /** The `nextCursor` of the previous page. The range and level must be the same as for that page. */
   readonly cursor?: string | undefined;
-  /** How many items to leave out, 0 to 100000. Costs as much as listing them, and excludes `cursor`. */
+  /** The number of items to skip, 0 to 100000. Skipped keys are still listed. Cannot be combined with `cursor`. */
   readonly offset?: number | undefined;
 }
 
@@ -41,20 +41,20 @@ export const PAGE: OptionNames<PageOptions> = { ...SCAN, cursor: true, offset: t
 export interface ScanItem<T = unknown> {
   readonly key: string;
   readonly value: T;
-  /** Opaque, as `get` gives it. */
+  /** The opaque version, as returned by `get`. */
   readonly version: string;
   /** Receipt of the read of this key. */
   readonly receipt: Receipt;
 }
 
 export interface Pagination {
-  /** The cursor of the next page; undefined: there is none. Nothing else is the end, not even a page without items. */
+  /** The cursor of the next page, or undefined at the end of the range. An empty page does not mean the end. */
   readonly nextCursor: string | undefined;
   /** Whether there is a `nextCursor`. */
   readonly hasMore: boolean;
-  /** The level that the page was read at, and that its cursor goes on at. */
+  /** The consistency level of this page and of the pages that follow its cursor. */
   readonly level: Level;
-  /** The offset of the next page; undefined where no offset was given, or nothing follows. */
+  /** The offset of the next page. Undefined on the last page, or if the call had no `offset`. */
   readonly nextOffset: number | undefined;
 }
 
@@ -63,7 +63,7 @@ export interface Page<T = unknown> {
   readonly pagination: Pagination;
 }
 
-/** Throws INVALID_ARGUMENT. */
+/** Returns the intersection of the prefix and the bounds. Throws INVALID_ARGUMENT. */
 export function rangeOf({ prefix = '', from = '', to = '', reverse = false }: RangeOptions): KeyRange {
   const problem = boundProblem('prefix', prefix) ?? boundProblem('from', from) ?? boundProblem('to', to);
   if (problem !== undefined) refuse(problem);
@@ -71,17 +71,17 @@ export function rangeOf({ prefix = '', from = '', to = '', reverse = false }: Ra
   return narrowed({ from, to, reverse }, { from: prefix, to: endOfPrefix(prefix) });
 }
 
-/** Throws INVALID_ARGUMENT. */
+/** Returns the validated `limit` of a page. Throws INVALID_ARGUMENT. */
 export function pageItems({ limit = PAGE_ITEMS }: PageOptions): number {
   return whole('limit', limit, 1, PAGE_ITEMS_MAX, 'ask for further pages, or use scan');
 }
 
-/** Throws INVALID_ARGUMENT. */
+/** Returns the validated `limit` of a scan. Throws INVALID_ARGUMENT. */
 export function scanItems({ limit = Infinity }: ScanOptions): number {
-  return limit === Infinity ? limit : whole('limit', limit, 1, Number.MAX_SAFE_INTEGER, 'leave it out for all');
+  return limit === Infinity ? limit : whole('limit', limit, 1, Number.MAX_SAFE_INTEGER, 'omit it to scan all keys');
 }
 
-/** undefined: none was given. Throws INVALID_ARGUMENT. */
+/** Returns the validated `offset`, or undefined if there is none. Throws INVALID_ARGUMENT. */
 export function offsetOf({ offset, cursor }: PageOptions): number | undefined {
   if (offset === undefined) return undefined;
   if (cursor !== undefined) refuse('a page begins at a cursor or at an offset: give one of them');

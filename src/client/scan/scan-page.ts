@@ -1,4 +1,4 @@
-/** Reads one page: lists keys, reads their values, and stops where one of the bounds is reached. */
+/** Reads one page of a scan: lists keys and reads their values until an item, size or time limit is reached. */
 import { LISTED_AT_ONCE_MAX, PAGE_BYTES_MAX, PAGE_EXAMINED_MAX } from '../../core/defaults.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
 import type { Level } from '../../core/level.js';
@@ -16,34 +16,34 @@ export interface PageParts extends ListingParts {
   readonly codec: ValueCodec;
 }
 
-/** What is asked of one page. */
+/** The range, level and limits of one page. */
 export interface PagePlan {
   readonly range: KeyRange;
   readonly level: Level;
   readonly items: number;
-  /** Items that are left out first. */
+  /** The number of items to skip before the page starts. */
   readonly skip: number;
-  /** When the page must be there, on the monotonic clock. */
+  /** The deadline of the page, on the monotonic clock. */
   readonly deadlineMs: number;
-  /** When the page ends where it is, if it has come any further. */
+  /** A soft deadline, after which a partial page is returned if the position has advanced. */
   readonly hurryMs: number;
   readonly signal: AbortSignal | undefined;
 }
 
 export interface ReadPage {
   readonly items: readonly ScanItem[];
-  /** The last key that was dealt with; undefined: the range was read to its end. */
+  /** The last key that was processed, or undefined at the end of the range. */
   readonly position: string | undefined;
 }
 
-/** Keys read together: enough to fill the pipes, and little beside what else a client does. */
+/** The number of values read concurrently: enough to keep the connections busy without starving other calls. */
 const READ_TOGETHER = 256;
 
 export function readPage(parts: PageParts, plan: PagePlan): Promise<ReadPage> {
   return new PageReader(parts, plan).read();
 }
 
-/** A value and what it weighs, the key included. */
+/** A read result and the size of its key and value. */
 interface Weighed {
   readonly result: GetResult;
   readonly bytes: number;
@@ -54,7 +54,7 @@ class PageReader {
   readonly #items: ScanItem[] = [];
   #bytes = 0;
   #examined = 0;
-  /** Records to ask each node for next. */
+  /** The number of records to request from each node next. */
   #ask: number;
   #position: string | undefined;
 
@@ -63,7 +63,7 @@ class PageReader {
     private readonly plan: PagePlan,
   ) {
     this.#listing = new KeyListing(parts, plan.range, plan.level);
-    // One more than is wanted tells whether anything follows.
+    // Request one extra record to find out whether there is a next page.
     this.#ask = Math.min(plan.items + plan.skip + 1, LISTED_AT_ONCE_MAX);
   }
 
@@ -81,7 +81,7 @@ class PageReader {
     }
   }
 
-  /** Counts a key without reading it where that is sure to find a value. */
+  /** Skips `plan.skip` items. Reads a key only if the listing leaves it unclear whether the key has a value. */
   async #skip(): Promise<void> {
     for (let left = this.plan.skip; left > 0;) {
       const candidates = this.#listing.take(Math.min(left, LISTED_AT_ONCE_MAX));
@@ -99,11 +99,11 @@ class PageReader {
     const { deadlineMs, signal } = this.plan;
     await this.#listing.feed(this.#ask, deadlineMs, signal);
     this.#examined += this.#ask;
-    // So many records gave too few items, so that most of what is there is deleted.
+    // If another fetch is needed, the range is probably full of deleted keys, so request more records.
     this.#ask = Math.min(this.#ask * 2, LISTED_AT_ONCE_MAX);
   }
 
-  /** False: an item has no room any more. */
+  /** Appends the found values to the page. Returns false if one would exceed the page's byte limit. */
   #add(candidates: readonly Candidate[], values: readonly Weighed[]): boolean {
     for (let i = 0; i < candidates.length; i += 1) {
       const { result, bytes } = values[i]!;
@@ -132,7 +132,7 @@ class PageReader {
     return { items: this.#items, position: isAtEnd ? undefined : this.#position };
   }
 
-  /** The values of keys, in order. Throws where one of them cannot be read: a page has no holes. */
+  /** Reads the keys' values in order. Throws if any read fails, so that a page never silently omits a key. */
   async #values(candidates: readonly Candidate[]): Promise<Weighed[]> {
     const { engine, codec } = this.parts;
     const { level, deadlineMs, signal } = this.plan;
@@ -149,7 +149,7 @@ class PageReader {
   }
 }
 
-/** Decodes, and remembers how much. */
+/** A codec wrapper that records the encoded size of the value it decodes. */
 class Scale implements ValueCodec {
   bytes = 0;
 

@@ -1,4 +1,4 @@
-/** Scans and pages: the keys of the whole cluster in order, with their values. */
+/** Implements `client.scan` and `client.page`. */
 import { PAGE_BYTES_MAX, PAGE_ITEMS_MAX } from '../../core/defaults.js';
 import { restAfter, type KeyRange } from '../../core/scan/key-range.js';
 import type { Level } from '../../core/level.js';
@@ -23,12 +23,12 @@ interface ScannerParts extends PageParts {
   readonly seal: CursorSeal;
 }
 
-/** Items that a scan reads at a time: with values of 4 KiB as many as its pages may weigh. */
+/** The page size of `scan`: the number of 4 KiB values that fit a page's byte limit. */
 const SCAN_ITEMS = Math.min(PAGE_BYTES_MAX / 4_096, PAGE_ITEMS_MAX);
-/** A page that has used this share of its time ends where it is, so that what it has is not lost. */
+/** After this fraction of its timeout, a page is returned partially filled rather than risk timing out. */
 const HURRY_SHARE = 0.5;
 
-/** What ends a page that is being read. */
+/** The timeout and abort signal of each page. */
 interface Bounds {
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
@@ -62,7 +62,7 @@ export class Scanner {
     };
   }
 
-  /** What is wrong with the options is thrown at once. */
+  /** Not a generator itself, so that invalid options throw synchronously. */
   scan(options: ScanOptions): AsyncGenerator<ScanItem, void, undefined> {
     const level = options.level === undefined ? this.#level() : checkLevel(options.level);
     return this.#scan(rangeOf(options), level, scanItems(options), this.#bounds(options));

@@ -1,6 +1,6 @@
 /**
- * A read that shows no less than its session has seen: asks as any read does, and where the answer is behind, every
- * home replica again and again until one has caught up or the time is up.
+ * A monotonic read within a session. It starts as an ordinary read. If the reply is older than the state that the
+ * session has seen, it polls all replicas until one catches up or the deadline passes.
  */
 import { isNone } from '../../core/register/ballot.js';
 import { FulcrumError } from '../../core/errors.js';
@@ -18,7 +18,7 @@ import type { Engine } from '../calls/engine.js';
 import type { GetResult } from '../results.js';
 import { showsNoLess } from './standings.js';
 
-/** Pause between two questions to one replica: full jitter under a bound that doubles. */
+/** The bounds of the exponential backoff, with full jitter, between polls of one replica. */
 const PAUSE_MIN_MS = 4;
 const PAUSE_MAX_MS = 128;
 
@@ -29,18 +29,18 @@ export interface SessionReadParts {
   readonly engine: Engine;
 }
 
-/** What is known of one home replica by now. */
+/** The result of the latest poll of one replica. */
 type Finding = 'behind' | 'empty' | FulcrumError;
 
 export class SessionRead {
   readonly #findings = new Map<string, Finding>();
   readonly #pauses = new Set<Timer>();
-  /** Ends the questions that are still out. */
+  /** Cancels the polls that are still in flight. */
   #end: AbortController | undefined;
   #isOver = false;
   readonly #options: GetOptions;
 
-  /** @param waiter - told of an answer that is not behind */
+  /** @param waiter - receives the first reply that is at least as new as the session's state */
   constructor(
     private readonly parts: SessionReadParts,
     private readonly key: string,
@@ -105,7 +105,9 @@ export class SessionRead {
     else this.#again(target, times, isNone(value.accepted) ? 'empty' : 'behind');
   }
 
-  /** What every home replica has no record of any more was deleted, and the deletion forgotten (PROTOCOL.md rule 17). */
+  /**
+   * Returns whether no replica has a record: the key was deleted and its tombstone purged (docs/protocol.md rule 17).
+   */
   #areAllEmpty(last: Carrier): boolean {
     const empty = [...this.#findings].filter(([name, finding]) => finding === 'empty' && name !== last.name);
     return empty.length + 1 >= this.parts.engine.nodes.ring.homeReplicas(this.key).length;
@@ -133,8 +135,8 @@ export class SessionRead {
     for (const pause of this.#pauses) pause.cancel();
     this.#pauses.clear();
     tell();
-    // Ends the other calls later: this is the middle of an answer, which belongs to one of them.
-    this.parts.clock.defer(() => this.#end?.abort(new Error('the read of the session is over')));
+    // Defer cancelling the polls, because this code runs inside the reply handler of one of them.
+    this.parts.clock.defer(() => this.#end?.abort(new Error('the session read has ended')));
   }
 }
 
@@ -142,9 +144,9 @@ function notCaughtUp(key: string, findings: ReadonlyMap<string, Finding>): Fulcr
   const [behind, missing]: [string[], string[]] = [[], []];
   for (const [name, finding] of findings) (finding instanceof FulcrumError ? missing : behind).push(name);
   const message =
-    `no home replica of ${JSON.stringify(key)} shows what this session has seen of it; behind: ${listed(behind)}; ` +
-    `without an answer: ${listed(missing)}. A copy is still on its way, or what was written at ONE was lost to another ` +
-    'write. Ask again later, or take what there is: session.forget(key), or a read outside of the session';
+    `no replica of ${JSON.stringify(key)} has caught up with this session; behind: ${listed(behind)}; ` +
+    `without an answer: ${listed(missing)}. Replication is delayed, or a write at ONE lost to another write. ` +
+    'Try again later, or accept an older value: call session.forget(key) or read outside the session';
   return new FulcrumError({
     code: 'UNAVAILABLE',
     message,

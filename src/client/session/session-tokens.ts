@@ -1,4 +1,4 @@
-/** Tokens of sessions as callers see them: opaque texts, made and checked. */
+/** Creates and verifies session tokens, which are opaque signed strings. */
 import { joinMac, macKey, sameMac, splitMac } from '../../core/scan/mac.js';
 import {
   decodeStandings,
@@ -10,13 +10,13 @@ import {
 import type { CursorSeal } from '../../ports/cursor-seal.js';
 import { refuse } from '../calls/settings.js';
 
-/** Characters of the longest token: what 10 000 keys need, and as much again. */
+/** The maximum token length in characters, well above what 10,000 keys need. */
 const LENGTH_MAX = 512 * 1_024;
 
 export class SessionTokens {
   readonly #secret: string;
 
-  /** @param secret - as of cursors */
+  /** @param secret - the `cursorSecret` option */
   constructor(
     private readonly seal: CursorSeal,
     cluster: string,
@@ -30,15 +30,15 @@ export class SessionTokens {
     return this.seal.toText(joinMac(encoded, this.seal.mac(this.#secret, encoded)));
   }
 
-  /** Throws INVALID_ARGUMENT for a token that is none, was changed, or is another cluster's. */
+  /** Decodes a token. Throws INVALID_ARGUMENT if it is malformed, was modified, or belongs to another cluster. */
   read(text: unknown): Map<KeyHash, KeyStanding> {
-    if (typeof text !== 'string') refuse(`the token of a session must be a text, not ${typeof text}`);
+    if (typeof text !== 'string') refuse(`a session token must be a string, not ${typeof text}`);
     const bytes = text.length > LENGTH_MAX ? undefined : this.seal.fromText(text);
     if (bytes === undefined || bytes.length === 0) refuse(NOT_OURS);
     if (bytes[0]! > SESSION_TOKEN_VERSION) {
       refuse(
-        `the token of the session was made by a later version of the SDK (its version is ${bytes[0]}, this one reads ` +
-          `up to ${SESSION_TOKEN_VERSION}): update this one, or begin a session without it`,
+        `the session token was made by a later version of the SDK (token version ${bytes[0]}, supported ` +
+          `up to ${SESSION_TOKEN_VERSION}): upgrade this SDK, or start a session without the token`,
       );
     }
     const parts = splitMac(bytes);
@@ -48,5 +48,5 @@ export class SessionTokens {
 }
 
 const NOT_OURS =
-  'the token is none of a session of this cluster, or was changed on its way: pass `session.token` as it is, ' +
-  'or begin a session without one';
+  'the session token is invalid, was modified, or belongs to another cluster: pass `session.token` unmodified, ' +
+  'or start a session without a token';

@@ -1,4 +1,4 @@
-/** Read-your-writes and monotonic reads for whoever goes through one session, at any level and through any node. */
+/** Sessions: read-your-writes and monotonic reads at any level and through any node. */
 import type { CursorSeal } from '../../ports/cursor-seal.js';
 import { COMPARE_AND_SET, DELETE, GET, PUT } from '../calls/options.js';
 import type {
@@ -27,23 +27,20 @@ interface SessionParts extends SessionReadParts {
   readonly cursorSecret: string | undefined;
 }
 
-/** Keys that a session keeps in mind. */
+/** The default number of keys that a session tracks. */
 const SESSION_KEYS = 1_000;
 const SESSION_KEYS_MAX = 10_000;
 
 /**
- * Whoever reads and writes through one session sees what it wrote, and never less than it saw: read-your-writes and
- * monotonic reads, key by key, at every level and whichever node answers. Made by `client.session()`.
+ * Provides read-your-writes and monotonic reads per key, at every level. Created by `client.session()`.
  *
- * A read whose answer would show less asks the other home replicas, and waits for one of them to catch up, until its
- * timeout; then it fails with UNAVAILABLE, which says who was behind. It never shows less. A write at ONE that a
- * majority never held can be lost to another one (a compare-and-set that did not see it, a partition); the session
- * then does not pretend that it was there, and reads of that key fail until somebody writes it again, or `forget`.
+ * A read never returns an older state than the session has seen. It waits for a replica to catch up, and fails with
+ * UNAVAILABLE at its timeout. A write at ONE that never reached a majority can lose to another write; reads of that key
+ * then fail until it is written again or passed to `forget`.
  *
- * Its writes come after what it saw: where the key's owner has not got that yet, they cost a round more. What was seen is
- * what was answered: a write that failed or whose outcome is unknown promises nothing, nor does one whose receipt says
- * `superseded`: a later one was there, or this session had seen one, from a clock further ahead than the others follow.
- * Operations that overlap promise each other nothing.
+ * Writes are ordered after the states that the session has seen, which can cost an extra round trip. The guarantees do
+ * not cover concurrent calls, failed writes, writes with an unknown outcome, or writes with `receipt.superseded`. See
+ * docs/sessions.md.
  */
 export class Session {
   readonly #parts: SessionParts;
@@ -51,32 +48,32 @@ export class Session {
   readonly #standings: Standings;
   readonly #keysMax: number;
 
-  /** Made by `client.session()`. Throws INVALID_ARGUMENT. */
+  /** Internal: use `client.session()`. Throws INVALID_ARGUMENT. */
   constructor(options: SessionOptions, parts: SessionParts) {
     const { engine, seal, cursorSecret } = parts;
     this.#parts = parts;
     this.#keysMax = checkKeysMax(options);
     this.#tokens = new SessionTokens(seal, engine.nodes.view.name, cursorSecret);
     this.#standings = new Standings(options.token === undefined ? new Map() : this.#tokens.read(options.token));
-    // The session's own writes come after what it has seen, whoever minted that.
+    // Order this client's writes after everything in the token, including other clients' writes.
     engine.follow(this.#standings.newest);
   }
 
   /**
-   * What this session has seen so far, for `client.session(token)` here or in another process of the same cluster: a
-   * text for headers and cookies, about 31 characters a key. It holds no keys and no values. Sealed like cursors: whoever
-   * knows `cursorSecret`, or the cluster's name where there is none, can make one.
+   * The session's current state, for `client.session(token)` in any process. The string is safe for headers and
+   * cookies, takes about 31 characters per key, and contains no keys or values. It is signed with `cursorSecret`;
+   * without that option, anyone who knows the cluster's name can forge it.
    */
   get token(): string {
     return this.#tokens.make(this.#standings.all);
   }
 
-  /** Keys that this session keeps in mind. */
+  /** The number of keys that this session tracks. */
   get keys(): number {
     return this.#standings.size;
   }
 
-  /** As `client.get`, and shows no less than this session has seen of the key. */
+  /** Like `client.get`, but never returns an older state than this session has seen. */
   get<T = unknown>(key: string, options: GetOptions = {}): Promise<GetResult<T>> {
     return new Promise((resolve, reject) => {
       checkOptions('get', options, GET);
@@ -93,26 +90,26 @@ export class Session {
     });
   }
 
-  /** As `client.put`; this session's later reads show it, or what came after it. */
+  /** Like `client.put`. Later reads in this session return this value or a newer one. */
   async put(key: string, value: unknown, options: PutOptions = {}): Promise<MutateResult> {
     checkOptions('put', options, PUT);
     return this.#put(key, value, ANYTHING, options);
   }
 
-  /** As `client.compareAndSet`. */
+  /** Like `client.compareAndSet`, with the session's guarantees. */
   async compareAndSet(key: string, value: unknown, options: CompareAndSetOptions): Promise<MutateResult> {
     const expect = expectationOf((options as CompareAndSetOptions | undefined)?.expect);
     checkOptions('compareAndSet', options, COMPARE_AND_SET);
     return this.#put(key, value, { expect, keepExpiry: options.keepExpiry }, options);
   }
 
-  /** As `client.create`. */
+  /** Like `client.create`, with the session's guarantees. */
   async create(key: string, value: unknown, options: CreateOptions = {}): Promise<MutateResult> {
     checkOptions('create', options, PUT);
     return this.#put(key, value, { expect: 'absent' }, options);
   }
 
-  /** As `client.delete`; this session's later reads do not show what it deleted. */
+  /** Like `client.delete`. Later reads in this session do not return the deleted value. */
   delete(key: string, options: DeleteOptions = {}): Promise<MutateResult> {
     return new Promise((resolve, reject) => {
       checkOptions('delete', options, DELETE);
@@ -125,7 +122,7 @@ export class Session {
     });
   }
 
-  /** Promises nothing of this key any more: the next read takes what it finds. */
+  /** Stops tracking the key, so its next read may return an older state. */
   forget(key: string): void {
     checkKey(key);
     this.#standings.forget(key);
@@ -141,7 +138,9 @@ export class Session {
     });
   }
 
-  /** A write that a majority decides is carried out above this, also by a node that does not know of it. */
+  /**
+   * Returns the highest ballot seen for the key. A consensus write must exceed it, even on a node that has not seen it.
+   */
   #seen(key: string): Ballot | undefined {
     return this.#standings.of(key)?.accepted;
   }
@@ -162,14 +161,14 @@ export class Session {
     };
   }
 
-  /** Rather than forget a key without a word, a full session refuses another one. */
+  /** Throws OVERLOADED for a new key if the session is full. Evicting a key would silently break the guarantees. */
   #checkRoom(key: string): void {
     checkKey(key);
     if (this.#standings.size < this.#keysMax || this.#standings.of(key) !== undefined) return;
     throw refusedForGood(
       'OVERLOADED',
-      `this session keeps ${this.#standings.size} keys in mind and takes no more, so that it need not forget one. ` +
-        'Nothing was sent. Begin another session, forget keys that are done with, or allow more with `keysMax`',
+      `this session already tracks ${this.#standings.size} keys and cannot track another. ` +
+        'Nothing was sent. Start another session, call session.forget(key) for unneeded keys, or raise `keysMax`',
     );
   }
 }

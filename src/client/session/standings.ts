@@ -1,4 +1,4 @@
-/** Where a session stands with each key that it has read or written. */
+/** The newest state that a session has seen of each key it has read or written. */
 import { compareBallots, isNone, type Micros } from '../../core/register/ballot.js';
 import { isCreatedAbove } from '../../core/session/seen-state.js';
 import type { MutateReply, ValueReply } from '../../core/request.js';
@@ -7,8 +7,8 @@ import { hashOfKey, type KeyHash, type KeyStanding } from '../../core/session/se
 import { NO_VERSION, sameVersion } from '../../core/register/version.js';
 
 /**
- * Whether this answer shows no less than the session has seen. A record that is gone shows no less than a deletion did,
- * and what has expired by one node's clock does not come back by another's.
+ * Returns whether the reply is at least as new as the session's state of the key. A missing record is as new as a
+ * deletion. A value that the session saw expire is rejected, even if a node with a slower clock still returns it.
  */
 export function showsNoLess(standing: KeyStanding | undefined, reply: ValueReply): boolean {
   if (standing?.absent !== true) return reply.behind === undefined;
@@ -31,7 +31,7 @@ export class Standings {
     return this.all.size;
   }
 
-  /** What later operations must come after; 0: nothing. */
+  /** The highest timestamp that the session has seen, or 0 if it tracks no keys. */
   get newest(): Micros {
     let newest = 0;
     for (const { accepted } of this.all.values()) newest = Math.max(newest, accepted.time);
@@ -46,15 +46,15 @@ export class Standings {
     this.all.delete(hashOfKey(key));
   }
 
-  /** A read was answered with this, and it reached what was known. */
+  /** Records the reply to a successful session read. */
   sawValue(key: string, reply: ValueReply): void {
     this.#raise(key, { accepted: reply.accepted, version: reply.version, absent: !isFound(reply) });
   }
 
   /**
-   * A write was acknowledged. One that was superseded is not what readers see, so that nothing is promised of it; and
-   * of one that every home replica holds nothing need be remembered. False: it is below what was seen of the key, so
-   * that it loses against that wherever the two meet, whatever those that took it know.
+   * Records an acknowledged write. A superseded write is ignored, because readers never see it. A write that reached
+   * every replica needs no tracking. Returns false if the write's ballot is below one that the session has seen, which
+   * means it will be overwritten although the replicas that accepted it do not know that yet.
    */
   wrote(key: string, isDelete: boolean, reply: MutateReply, replicas: number): boolean {
     const { accepted, version, receipt } = reply;
@@ -72,7 +72,7 @@ export class Standings {
     const known = this.all.get(hash);
     const order = known === undefined ? 1 : compareBallots(standing.accepted, known.accepted);
     if (order > 0) this.all.set(hash, standing);
-    // The value that was seen has expired; or what was seen is of an operation that was accepted together with this one.
+    // With equal ballots, either the value has expired or both operations were accepted in one batch.
     else if (order === 0) this.all.set(hash, standing.absent ? { ...known!, absent: true } : standing);
   }
 }

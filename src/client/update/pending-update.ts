@@ -46,7 +46,7 @@ export function expectedVersion({ found, version }: Snapshot): string {
 export class PendingUpdate {
   readonly result: Promise<UpdateResult>;
   readonly deadlineMs: number;
-  /** Belongs to `Aborts`. */
+  /** The caller's abort signal, set and cleared by `Aborts`. */
   signal: AbortSignal | null = null;
   attempts = 0;
   isSettled = false;

@@ -19,7 +19,7 @@ const WRITE_RESERVE_MS = 50;
 const WRITE_RESERVE_SHARE = 0.25;
 
 export class UpdateQueue {
-  /** In call order. */
+  /** The pending updates, in call order. */
   readonly #updates = new Set<PendingUpdate>();
   /** Updates whose function is so slow that later updates may overtake them until it returns. */
   readonly #stalled = new Set<PendingUpdate>();
@@ -187,7 +187,7 @@ export class UpdateQueue {
   }
 }
 
-/** A write has one level and at most one name. */
+/** Updates can share a write only if they have the same level and no idempotency key. */
 function canCombine({ plan: a }: PendingUpdate, { plan: b }: PendingUpdate): boolean {
   return a.level === b.level && a.idempotent === undefined && b.idempotent === undefined;
 }

@@ -1,4 +1,4 @@
-/** Drops from a near cache what somebody has changed, as soon as a node says so. */
+/** Evicts near cache entries when a node reports that their keys have changed. */
 import { parseVersion } from '../../core/register/version.js';
 import type { KeyChange } from '../../core/watch/change-history.js';
 import type { NearCache } from '../cache/near-cache.js';
@@ -14,7 +14,7 @@ export function dropsChanged(cache: Pick<NearCache, 'held' | 'invalidate'>): Key
   };
 }
 
-/** What is told is mostly this client's own write, which the cache has already. */
+/** Returns whether the cache already has the reported version, which is the case for this client's own writes. */
 function isHeld(cache: Pick<NearCache, 'held'>, { key, accepted }: KeyChange): boolean {
   const version = parseVersion(cache.held(key)?.version ?? '');
   if (version === undefined) return false;

@@ -1,4 +1,4 @@
-/** Follows the log of every node of the cluster, and asks again where one ends or its node is new. */
+/** Keeps a change stream open to every node, reconnecting after failures and following membership changes. */
 import type { KeyChange } from '../../core/watch/change-history.js';
 import { Coverage, isLogOf, meetsMajorities, type Places } from '../../core/watch/coverage.js';
 import type { ChangedRange, ChangeListener, ChangePage, ChangeTransport } from '../../ports/changes.js';
@@ -9,12 +9,12 @@ import { IsolationProbe } from './isolation-probe.js';
 import type { SharedReads } from './shared-reads.js';
 import { StreamRoutes } from './stream-routes.js';
 
-/** How often it is looked whether there are other nodes, and those asked again that could not be followed. */
+/** The interval for checking membership and reopening failed streams. */
 const LOOK_MS = 500;
 
 interface Stream {
   end: () => void;
-  /** The node has said from where on it tells. */
+  /** True once the node has reported the stream's starting position. */
   isOpen: boolean;
 }
 
@@ -26,11 +26,11 @@ interface FollowedNodesParts {
 }
 
 interface FollowedNodesEvents {
-  /** None: a node has told how far it is. */
+  /** Reports changed keys. The list is empty if a node only reported its position. */
   changed(changes: readonly KeyChange[]): void;
-  /** Enough nodes are followed: from now on nothing is missed. */
+  /** Called when enough streams are open that no later change can be missed. */
   begun(): void;
-  /** Something may have been missed for good. */
+  /** Called when changes may have been missed and cannot be replayed. */
   broken(): void;
   /** Access is denied, or too few nodes of a working cluster are reachable. Repeats until that ends, or `stop()`. */
   refused(reason: Error): void;
@@ -51,7 +51,7 @@ export class FollowedNodes {
   #isConnected = false;
   #heardAtMs: number | undefined;
 
-  /** @param known - the places of an earlier watch */
+  /** @param known - the change log positions to resume from */
   constructor(parts: FollowedNodesParts, range: ChangedRange, known: Places | undefined, events: FollowedNodesEvents) {
     this.#parts = parts;
     this.#range = range;
@@ -59,7 +59,7 @@ export class FollowedNodes {
     this.#coverage = new Coverage(known);
   }
 
-  /** Up to where everything that changed has been told. */
+  /** The position in each node's change log up to which all changes have been reported. */
   get places(): Places {
     return this.#coverage.places;
   }
@@ -69,12 +69,12 @@ export class FollowedNodes {
     return this.#heardAtMs;
   }
 
-  /** Whether everything has been told that had changed when the nodes were asked. */
+  /** Whether all changes made before the streams were opened have been reported. */
   get hasToldAll(): boolean {
     return this.#isBegun && this.#coverage.isRead(this.#parts.nodes.ring.callersHomes);
   }
 
-  /** Asks every node that is not followed, from where it was left. */
+  /** Opens the missing streams at their last positions, and schedules the next check. */
   start(): void {
     this.#timer?.cancel();
     this.#timer = this.#parts.clock.setTimer(LOOK_MS, () => this.start());
@@ -101,7 +101,7 @@ export class FollowedNodes {
     for (const node of [...this.#streams.keys()]) this.#leave(node);
   }
 
-  /** Forgets what was missed: what changes from now on is what counts. */
+  /** Discards the stored positions and restarts at the current end of each change log. */
   beginAnew(): void {
     this.stop();
     this.#coverage = new Coverage();
@@ -172,13 +172,13 @@ export class FollowedNodes {
   }
 
   #opened(node: string, { log, position, end }: ChangePage): void {
-    // After a break the others are asked how far they are, since what this node took in meanwhile is known from them.
+    // This node's log has a gap that the other logs must cover. Reopen their streams to learn their current ends.
     if (this.#coverage.opened(node, { log, position }, end)) {
       for (const other of [...this.#streams.keys()]) if (other !== node) this.#leave(other);
       this.start();
     } else this.#judge();
     this.#noteHeard();
-    // With nothing new in its log, this is all that the node says until its next beat.
+    // Notify the watcher, because an idle node sends nothing more until its next heartbeat.
     this.#events.changed([]);
   }
 

@@ -6,10 +6,10 @@ import { FulcrumError } from '../../core/errors.js';
 import type { SharedReads } from './shared-reads.js';
 
 const PROBE_INTERVAL_MS = 5_000;
-/** More than one, so that the client has time to reconnect to nodes that have just restarted. */
+/** The number of positive probes required. Several give the client time to reconnect to restarted nodes. */
 const CONFIRMATIONS = 3;
 
-/** Lives for one period with too few streams. */
+/** A new instance is created for each period in which too few streams are open. */
 export class IsolationProbe {
   #probes = 0;
   #confirmations = 0;

@@ -1,9 +1,9 @@
 import type { KeyChange } from '../../core/watch/change-history.js';
 
-/** Is told which keys change, once by each node that takes the change in. */
+/** Receives changed keys. Each change is reported once by every replica that applies it. */
 export interface KeyListener {
   changed(changes: readonly KeyChange[]): void;
-  /** Any key may have changed without a word: at the beginning, and after a gap. */
+  /** Called at the start and after a gap in the streams: any key may have changed without being reported. */
   missed(): void;
   /** Changes are not being reported. Called repeatedly for as long as that lasts. */
   failed?(reason: Error): void;

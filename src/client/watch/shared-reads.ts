@@ -1,4 +1,4 @@
-/** Reads a key once for all watches of a client that ask for it at the same time. */
+/** Coalesces concurrent reads of the same key by a client's watches. */
 import type { Ballot } from '../../core/register/ballot.js';
 import type { ValueReply } from '../../core/request.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
@@ -6,9 +6,9 @@ import type { Dispatch } from '../calls/dispatch.js';
 import { toGetResult, type GetResult } from '../results.js';
 
 interface SharedRead {
-  /** The caller's own. */
+  /** The result, decoded separately for each caller. */
   readonly result: GetResult;
-  /** The ballot under which what was read had been accepted. It may have been read before the caller asked. */
+  /** The ballot of the state that was read. A shared read may have started before this caller's request. */
   readonly accepted: Ballot;
 }
 

@@ -1,11 +1,11 @@
-/** Reads what has changed, and tells what is news: each key's states in their order, and none twice in a row. */
+/** Reads changed keys and drops duplicate or outdated states, so that a watch delivers each key's versions in order. */
 import { compareBallots, isNone, NO_BALLOT, type Ballot } from '../../core/register/ballot.js';
 import type { KeyChange } from '../../core/watch/change-history.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { GetResult } from '../results.js';
 import type { SharedReads } from './shared-reads.js';
 
-/** Keys of which it is remembered what was told last, at least; of others a repeat may come. */
+/** The last delivered state is kept for at least this many keys. Other keys may be delivered twice. */
 const TOLD_KEYS = 20_000;
 
 interface Told {
@@ -31,7 +31,7 @@ export class ToldValues {
 
   constructor(private readonly reads: SharedReads) {}
 
-  /** Whether what was told of this key last shows this change. */
+  /** Returns whether the last delivered state of the key already includes this change. */
   shows({ key, accepted }: KeyChange): boolean {
     const told = this.#of(key);
     return told !== undefined && compareBallots(told.accepted, accepted) >= 0;
@@ -54,7 +54,7 @@ export class ToldValues {
       return this.#isNews(key, accepted, result.version) ? { kind: 'news', result } : KNOWN;
     } catch (error) {
       if (!(error instanceof FulcrumError)) throw error;
-      // The user's rights have changed since the node told of the key.
+      // The user lost read permission after the node reported the change.
       if (error.code === 'PERMISSION_DENIED') return KNOWN;
       if (error.retryable) return FAILED;
       throw error;

@@ -1,4 +1,4 @@
-/** Cursors of watches: how far the log of each node was followed, sealed as those of scans are. */
+/** Creates and verifies watch cursors: signed strings that hold a position in each node's change log. */
 import { rangeFingerprint } from '../../core/scan/cursor.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
 import { joinMac, macKey, sameMac, splitMac } from '../../core/scan/mac.js';
@@ -7,14 +7,14 @@ import type { CursorSeal } from '../../ports/cursor-seal.js';
 import { refuse } from '../calls/settings.js';
 
 /**
- * How long a cursor is good: shorter than G of rule 17 by more than clocks differ, since a deletion that is older may
- * be forgotten.
+ * How long a cursor is valid. It is shorter than the tombstone grace period (G in docs/protocol.md rule 17) by more
+ * than the clock skew, because older deletions may have been purged.
  */
 export const CURSOR_LIFETIME_MS = 3 * 3_600_000;
 
 interface WatchCursor {
   readonly places: Places;
-  /** The key up to which what there is was read already; '': nothing yet, undefined: it need not be. */
+  /** The last key delivered by a snapshot: '' at its start, or undefined if no snapshot is in progress. */
   readonly through: string | undefined;
 }
 
@@ -23,7 +23,7 @@ export interface DatedCursor extends WatchCursor {
   readonly atMs: number;
 }
 
-/** A cursor as it is written down. */
+/** The serialized form of a cursor. */
 type Written = readonly [
   fingerprint: number,
   atMs: number,
@@ -34,7 +34,7 @@ type Written = readonly [
 export class WatchCursors {
   readonly #secret: string;
 
-  /** @param secret - as of scans */
+  /** @param secret - the `cursorSecret` option */
   constructor(
     private readonly seal: CursorSeal,
     private readonly range: KeyRange,
@@ -51,9 +51,9 @@ export class WatchCursors {
     return this.seal.toText(joinMac(encoded, this.seal.mac(this.#secret, encoded)));
   }
 
-  /** Throws INVALID_ARGUMENT for a cursor that is none, is too old, or was made for another range. */
+  /** Decodes a cursor. Throws INVALID_ARGUMENT if it is invalid, has expired, or was created for another range. */
   read(text: unknown, nowMs: number): DatedCursor {
-    if (typeof text !== 'string') refuse(`a cursor must be a text, not ${typeof text}`);
+    if (typeof text !== 'string') refuse(`a cursor must be a string, not ${typeof text}`);
     const bytes = this.seal.fromText(text);
     const parts = bytes && splitMac(bytes);
     if (parts === undefined || !sameMac(parts.mac, this.seal.mac(this.#secret, parts.encoded))) refuse(NOT_OURS);
@@ -70,8 +70,8 @@ export class WatchCursors {
 }
 
 const NOT_OURS =
-  'the cursor is not one of a watch of this cluster, or was changed on its way: pass that of a change as it is, or begin ' +
-  'without one';
+  'the watch cursor is invalid, was modified, or belongs to another cluster: pass `change.cursor` unmodified, or start ' +
+  'without a cursor';
 const TOO_OLD =
-  'the cursor is more than three hours old, and deletions since then may be forgotten: drop what was made of the changes ' +
-  'so far, and begin with `snapshot: true` instead';
+  'the cursor is more than three hours old, and deletions since then may have been purged: discard the state built from ' +
+  'the watch, and start a new one with `snapshot: true`';

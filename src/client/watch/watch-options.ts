@@ -1,17 +1,17 @@
-/** What a watch can be told, and what it tells. */
+/** The options of `watch` and the changes that it delivers. */
 import type { OptionNames } from '../../core/option-names.js';
 import type { Receipt } from '../../core/receipt.js';
 import type { RangeOptions } from '../scan/scan-options.js';
 
 export interface WatchOptions extends Omit<RangeOptions, 'reverse'> {
   /**
-   * The `cursor` of a change that was dealt with: goes on after it, in any process. The range must be the same. Good for
-   * three hours: older ones are refused, since deletions are forgotten after four.
+   * Resumes after the change that had this cursor, in any process. The range must be the same. A cursor expires after
+   * three hours, because deletions are purged after four.
    */
   readonly cursor?: string | undefined;
-  /** Whether to begin with what there is, each value marked `snapshot`; false by default. Not beside a cursor. */
+  /** Delivers the current values first, marked `snapshot`. Cannot be combined with `cursor`. Default: false. */
   readonly snapshot?: boolean | undefined;
-  /** Ends the watch: whoever waits for the next change is told that there is none. */
+  /** Ends the watch. The iteration finishes without an error. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -26,20 +26,20 @@ export const WATCH: OptionNames<WatchOptions> = {
 
 export interface WatchedChange<T = unknown> {
   readonly key: string;
-  /** The caller's own copy; undefined where the key was deleted, or has expired. */
+  /** A private copy of the value, or undefined if the key was deleted or has expired. */
   readonly value: T | undefined;
-  /** Opaque, as `get` gives it; undefined where nothing is left of the key but that it is gone. */
+  /** The opaque version, as returned by `get`. Undefined if the key's tombstone has been purged. */
   readonly version: string | undefined;
   readonly deleted: boolean;
-  /** When the value will be gone, in milliseconds since 1970 by the cluster's clock; undefined: never, or there is none. */
+  /** The expiry time in Unix milliseconds on the cluster's clock. Undefined if there is no TTL or no value. */
   readonly expiresAtMs: number | undefined;
   /**
-   * The key was read because what has changed is not known one by one: the watch began with what there was, or its
-   * cursor was older than the nodes remember. What was deleted since the cursor is then among what comes, too.
+   * True if this item comes from a scan of the range: either `snapshot` was requested, or the nodes' change logs no
+   * longer reach back to the cursor. In the second case the scan includes deleted keys.
    */
   readonly snapshot: boolean;
-  /** Once this change is dealt with, another watch may go on from here. What came before it may then come again. */
+  /** Save this after processing the change to resume later. Earlier changes may then be delivered again. */
   readonly cursor: string;
-  /** Receipt of the read. */
+  /** The receipt of the QUORUM read that fetched the value. */
   readonly receipt: Receipt;
 }

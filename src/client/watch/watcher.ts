@@ -1,4 +1,4 @@
-/** One watch: what the nodes say has changed, read and told one after the other. */
+/** One watch: receives changed keys from the nodes, reads their values, and delivers them in order. */
 import { LISTED_AT_ONCE_MAX } from '../../core/defaults.js';
 import { FulcrumError, refusedForGood } from '../../core/errors.js';
 import { compareBallots, NO_BALLOT, type Ballot } from '../../core/register/ballot.js';
@@ -17,11 +17,11 @@ import { ToldValues, type Look } from './told-values.js';
 import { CURSOR_LIFETIME_MS, type DatedCursor, type WatchCursors } from './watch-cursors.js';
 import type { WatchedChange } from './watch-options.js';
 
-/** Changed keys that wait to be told; with more, the nodes are asked to go on only once these are. */
+/** Backpressure: the streams are paused while more than this many changed keys await delivery. */
 const WAITING_MAX = 10_000;
-/** Values that are read together. */
+/** The number of values read concurrently. */
 const READ_AT_ONCE = 100;
-/** Pause before a change is looked for again that a majority does not show yet: doubled each time. */
+/** The initial delay before re-reading a change that a majority does not have yet. It doubles with each retry. */
 const LOOK_AGAIN_MS = 10;
 const LOOK_AGAIN_MAX_MS = 1_000;
 /**
@@ -55,29 +55,28 @@ interface Waiting {
   readonly failures: number;
 }
 
-/** What there is, while it is read. */
+/** The progress of a scan over the watched range. */
 interface Snapshot {
   readonly tellsDeleted: boolean;
   listing: KeyListing | undefined;
-  /** The key up to which the snapshot was told. */
+  /** The last key that the snapshot delivered. */
   through: string;
 }
 
 /**
- * The changes of a range of keys, as they are told: `for await (const { key, value } of client.watch({ prefix }))`.
+ * An async iterator over the changes in a key range, created by `client.watch`.
  *
- * The last version of every key comes for certain, its deletion and expiry included, and the versions of one key in their
- * order; those in between may be left out, and one may come again. Every value is read at QUORUM, so that nothing is told
- * that another reader could miss. Goes on by itself while nodes come and go; ends by `break`, `return()`, the signal,
- * or `client.close()`.
+ * The latest state of every changed key is delivered, including deletions and expiry, and the versions of a key arrive
+ * in order. Intermediate versions may be skipped, and a version may be repeated. Values are read at QUORUM. The watch
+ * survives node restarts and membership changes. End it with `break`, `return()`, its signal or `client.close()`.
  */
 export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange<T>>, AsyncDisposable {
-  /** Resolves once nothing that changes is missed any more. Rejects where the watch ends before. */
+  /** Resolves when the watch is established, after which no change is missed. Rejects if the watch ends first. */
   readonly begun: Promise<void>;
   /**
-   * Resolves once everything has been told that there was when the watch began, or had changed since its cursor, and what
-   * changed meanwhile; whoever asks for the next change has dealt with the one before. From a cursor, that may take until a node
-   * is back whose log is needed to be sure. Rejects where the watch ends before.
+   * Resolves when the consumer has processed the snapshot or the backlog since the cursor, including changes made
+   * meanwhile. A change counts as processed when the next one is requested. With a cursor, this may wait for a node
+   * whose change log is needed. Rejects if the watch ends first.
    */
   readonly caughtUp: Promise<void>;
   readonly #parts: WatcherParts;
@@ -92,7 +91,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   /** Keys that must be read again, with their retry timers. They hold the cursor back. */
   readonly #early = new Map<string, { readonly change: Waiting; readonly timer: Timer }>();
   #snapshot: Snapshot | undefined;
-  /** Everything up to here has been told. */
+  /** The change log positions up to which all changes have been delivered. */
   #places: Places | undefined;
   #failure: Error | undefined;
   #isPaused = false;
@@ -100,7 +99,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   #settle!: PromiseEnds;
   #settleCaughtUp!: PromiseEnds;
 
-  /** Made by `client.watch`. */
+  /** Internal: use `client.watch`. */
   constructor(parts: WatcherParts, range: KeyRange, from: DatedCursor | 'now' | 'snapshot', onEnd: () => void) {
     this.#parts = parts;
     this.#range = range;
@@ -181,7 +180,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     this.#wake();
   }
 
-  /** What has changed since is not known one by one: what there is now tells it, deletions included. */
+  /** Recovers from a gap in the change logs by scanning the whole range, including deleted keys. */
   #broken(): void {
     if (this.#parts.clock.physicalMicros() / 1_000 - this.#connectedAtMs > CURSOR_LIFETIME_MS)
       return this.#fail(refusedForGood('UNAVAILABLE', DISCONNECTED_TOO_LONG));
@@ -216,7 +215,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
         yield* this.#news();
       }
     } catch (error) {
-      // What was being read when the watch ended.
+      // Ignore errors from requests that were in flight when the watch ended.
       if (this.#failure === undefined && this.#end.signal.aborted) return undefined;
       throw this.#failure ?? error;
     } finally {
@@ -229,7 +228,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     if (!isBehind && this.#places !== undefined && this.#nodes.hasToldAll) this.#settleCaughtUp.resolve();
   }
 
-  /** Resolves once there is something to do. */
+  /** Waits until there are changes or snapshot keys to deliver, or the watch ends. */
   async #work(): Promise<void> {
     const hasWork = (): boolean =>
       this.#waiting.size > 0 ||
@@ -269,7 +268,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     if (!this.#end.signal.aborted) this.#nodes.start();
   }
 
-  /** Nothing that is still looked for may be behind a cursor. */
+  /** Advances the cursor, unless a change is still waiting to be re-read. */
   #toldUntil(places: Places | undefined): void {
     if (places !== undefined && this.#places !== undefined && this.#early.size === 0) this.#places = places;
   }
@@ -293,14 +292,14 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     this.#early.set(key, { change, timer });
   }
 
-  /** The next keys of what there is. */
+  /** Delivers the next page of the snapshot. */
   async *#listed(snapshot: Snapshot): AsyncGenerator<WatchedChange<T>, void, undefined> {
     const keys = await this.#keysOf(snapshot);
     for (let at = 0; at < keys.length; at += READ_AT_ONCE) {
       const part = keys.slice(at, at + READ_AT_ONCE);
       const looks = await Promise.all(part.map((key) => this.#told.look(key, NO_BALLOT)));
       const unanswered = looks.findIndex(({ kind }) => kind === 'failed');
-      // What was read is told, whatever happened meanwhile: it is not told a second time.
+      // Deliver every successful read even if another failed, because the deduplicator would drop it on a retry.
       for (const [index, look] of looks.entries()) {
         if (unanswered < 0 || index < unanswered) snapshot.through = part[index]!;
         if (look.kind === 'news' && (look.result.found || snapshot.tellsDeleted))
@@ -326,7 +325,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     }
   }
 
-  /** Lists again after a while, from where it was left. */
+  /** Discards the listing and pauses. The next listing resumes after the last delivered key. */
   #listAgain(snapshot: Snapshot): Promise<void> {
     snapshot.listing = undefined;
     return pause(this.#parts.clock, LOOK_AGAIN_MAX_MS, this.#end.signal);

@@ -1,4 +1,4 @@
-/** The watches of one client: checks what is asked of each, and ends them with the client. */
+/** Manages one client's watches: validates their options and ends them when the client closes. */
 import { FulcrumError, refusedForGood } from '../../core/errors.js';
 import { checkOptions } from '../../core/option-names.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
@@ -51,8 +51,7 @@ export class Watches {
     const { cursor, snapshot = false } = options;
     const range = rangeOf({ prefix: options.prefix, from: options.from, to: options.to });
     const signal = signalOf(options);
-    if (cursor !== undefined && snapshot)
-      refuse('a watch goes on from a cursor or begins with a snapshot: give one of them');
+    if (cursor !== undefined && snapshot) refuse('a watch cannot have both a cursor and a snapshot: give one of them');
     const cursors = this.#cursors(range);
     const nowMs = this.#parts.clock.physicalMicros() / 1_000;
     const from = cursor === undefined ? (snapshot ? 'snapshot' : 'now') : cursors.read(cursor, nowMs);
@@ -67,7 +66,7 @@ export class Watches {
     return watcher;
   }
 
-  /** Tells which keys change, without their values, until what it returns is called or the client is closed. */
+  /** Reports changed keys without their values. Returns a function that unsubscribes. */
   follow(listener: KeyListener): () => void {
     if (this.#isClosed) throw refusedForGood('UNAVAILABLE', CLOSED);
     const parts = { ...this.#parts, nodes: this.#parts.engine.nodes, reads: this.#reads };

@@ -175,7 +175,7 @@ test('an answer of another kind than asked for is no answer', async (t) => {
   cluster.script = () => valueReply(null);
   const put = fails(t, client.put('k', 1), 'OUTCOME_UNKNOWN');
   await clock.pass(500);
-  t.regex((await put).message, /does not belong/);
+  t.regex((await put).message, /unexpected reply/);
 });
 
 test('an answer to a request that nobody sent is ignored', async (t) => {

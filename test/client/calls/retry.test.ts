@@ -236,7 +236,10 @@ test('every node killed with a write out: its outcome is unknown', async (t) => 
   for (const node of cluster.nodes) cluster.pipeTo(node).lose('killed');
   await clock.pass(5_000);
   t.false((await put).definite);
-  t.regex((await put).message, /unknown: an attempt was left unanswered, and the last one failed \(no node could/);
+  t.regex(
+    (await put).message,
+    /unknown: an attempt was left unanswered, and the last one failed \(no node is available/,
+  );
 });
 
 test('an unknown outcome that a node reports is passed on as it is', async (t) => {

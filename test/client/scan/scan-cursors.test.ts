@@ -98,5 +98,5 @@ test('a secret of its own keeps others from making cursors up', async (t) => {
   t.is(await firstOf(await scannable(KEYS, { cursorSecret: 'one' }), { cursor }), 'k10');
   for (const here of [plain, other]) await fails(t, here.client.page({ cursor }), 'INVALID_ARGUMENT');
   await fails(t, secret.client.page({ cursor: await cursorOf(plain) }), 'INVALID_ARGUMENT');
-  await t.throwsAsync(scannable([], { cursorSecret: '' }), { message: /cursorSecret must be a text/ });
+  await t.throwsAsync(scannable([], { cursorSecret: '' }), { message: /cursorSecret must be a string/ });
 });

@@ -114,7 +114,7 @@ test('at QUORUM one node of three may be gone, in the middle too; with two gone 
   t.deepEqual(error.missing, ['n2', 'n3']);
   t.is(error.required, 2);
   t.is(error.received, 1);
-  t.regex(error.message, /when these nodes are back go on from the last cursor/);
+  t.regex(error.message, /when these nodes are back, continue from the last cursor/);
   t.is((await done(client.page({ level: 'ONE' }))).items.length, 50, 'ONE goes on');
 });
 

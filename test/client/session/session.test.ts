@@ -179,7 +179,7 @@ test('the token of another cluster, of another secret, a changed one and no toke
   };
   t.regex(
     refused(() => stranger.session(token)),
-    /none of a session of this cluster/,
+    /session token is invalid/,
   );
   t.notThrows(() => secret.client.session(secret.client.session().token));
   refused(() => client.session(secret.client.session().token));

@@ -23,7 +23,7 @@ async function takeBack(
   const { nodes } = await admin.changeMembers(back, { timeoutMs: 60_000 });
   const { code, message } = await waiting;
   t.is(code, 'CONDITION_FAILED');
-  t.regex(message, /taken this change back/);
+  t.regex(message, /reverted this membership change/);
   return nodes.map(({ id }) => id);
 }
 

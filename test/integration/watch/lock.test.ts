@@ -42,7 +42,7 @@ test.serial('a lock that is held can be waited for, for so long; a key with some
   await t.throwsAsync(waiting, { code: 'ABORTED' });
   t.false(lease.signal.aborted);
   await db.put('lock/other', 'mine');
-  await t.throwsAsync(db.lock('lock/other'), { message: /holds a value that is no lock/ });
+  await t.throwsAsync(db.lock('lock/other'), { message: /holds a value that is not a lock:/ });
 });
 
 test.serial(

@@ -64,7 +64,7 @@ test.serial('a watch goes on from the cursor of a change, in another client', as
   ]);
   t.true(changes.every(({ snapshot }) => !snapshot));
   t.throws(() => other.watch({ prefix: 'cursor', cursor: first!.cursor }), { message: /made with another range/ });
-  t.throws(() => other.watch({ cursor: 'mine' }), { message: /not one of a watch of this cluster/ });
+  t.throws(() => other.watch({ cursor: 'mine' }), { message: /watch cursor is invalid/ });
 });
 
 test.serial('with a snapshot a watch begins with what there is, and what changes meanwhile follows', async (t) => {
