@@ -17,16 +17,16 @@ const unsure = new FulcrumError({ code: 'OUTCOME_UNKNOWN', message: 'unsure', de
 
 const FEWER = { kind: 'replicas', replicas: 2 } as const;
 
-/** One node's Admin service: answers unless it is down; its ledger comes two entries a page. */
+/** A fake Admin service of one node. Its conflict ledger has two entries per page. */
 class FakeNode implements AdminCalls {
   down = false;
-  /** How long it takes to tell its status. */
+  /** The delay of a status reply. */
   takesMs = 0;
   timesSeen = 0;
   nodes = NODES;
   ledger: readonly ReportedConflict[] = [];
   steps: readonly Partial<PolicyStep>[] = [];
-  /** What becomes of a change of the members that it is asked for, the first time being 1: an error, or it is made. */
+  /** Returns the error for the nth membership request (counted from 1), or undefined to apply the change. */
   refuses: (time: number) => FulcrumError | undefined = () => undefined;
   timesAsked = 0;
   members = { epoch: 1, nodes: NODES.map(({ id }) => id), replicas: 3, addresses: {}, goal: null, next: null };
@@ -101,7 +101,7 @@ function cluster(given = NODES.map(({ address }) => address)) {
   return { admin, clock, of: (id: string) => nodes.get(`${id}:1`)! };
 }
 
-test('from one address every node is found, and a node that is down is named with the reason', async (t) => {
+test('status discovers all nodes from one address and reports why a node is down', async (t) => {
   const { admin, of } = cluster(['n2:1']);
   of('n3').down = true;
   const nodes = await admin.status();
@@ -115,16 +115,16 @@ test('from one address every node is found, and a node that is down is named wit
   );
 });
 
-test('where no node answers, each is named', async (t) => {
+test('status names every node in its error if none responds', async (t) => {
   const { admin, of } = cluster(['n1:1', 'n2:1']);
   of('n1').down = true;
   of('n2').down = true;
   const error = await t.throwsAsync(admin.status(), { instanceOf: FulcrumError });
   t.regex(error.message, /n1:1 \(gone\); n2:1 \(gone\)/);
-  t.is(of('n1').timesSeen, 1, 'what refuses a connection is not waited for');
+  t.is(of('n1').timesSeen, 1, 'a refused connection is not retried');
 });
 
-test('where no node answers in time, they get more of it before the cluster is said not to run', async (t) => {
+test('status retries with a longer timeout if all nodes time out', async (t) => {
   const { admin, of } = cluster();
   of('n1').down = true;
   of('n2').takesMs = 5_000;
@@ -135,13 +135,13 @@ test('where no node answers in time, they get more of it before the cluster is s
   );
 });
 
-test('one slow node is not waited for where others answer', async (t) => {
+test('status does not retry a slow node if others respond', async (t) => {
   const { admin, of } = cluster();
   of('n2').takesMs = 5_000;
   t.is((await admin.status())[1]!.problem?.code, 'TIMEOUT');
 });
 
-test('a node that has not heard of its removal does not bring itself back into the list', async (t) => {
+test('status omits a removed node that still reports the old membership', async (t) => {
   const { admin, of } = cluster();
   for (const id of ['n2', 'n3']) {
     of(id).nodes = NODES.slice(1);
@@ -153,7 +153,7 @@ test('a node that has not heard of its removal does not bring itself back into t
   );
 });
 
-test('a change of the policy is asked of a node that answers, and told step by step', async (t) => {
+test('changePolicy uses a responding node and reports each step', async (t) => {
   const { admin, of } = cluster();
   of('n1').down = true;
   of('n2').steps = [{ phase: 'announcing' }, { phase: 'settling', settledShare: 0.5 }, { phase: 'done', keys: 7 }];
@@ -163,7 +163,7 @@ test('a change of the policy is asked of a node that answers, and told step by s
   t.is(last.keys, 7);
 });
 
-test('a change that is refused is UNAVAILABLE, definite, with the reason and whom it would need', async (t) => {
+test('a refused policy change fails with a definite UNAVAILABLE that names the reason and the missing nodes', async (t) => {
   const { admin, of } = cluster();
   of('n1').steps = [{ phase: 'refused', reason: 'n3 cannot be reached', waitingFor: ['n3'] }];
   const error = await t.throwsAsync(admin.changePolicy('PC/EC'), { instanceOf: FulcrumError });
@@ -171,14 +171,14 @@ test('a change that is refused is UNAVAILABLE, definite, with the reason and who
   t.regex(error.message, /stays PA\/EC: n3 cannot be reached/);
 });
 
-test('a change of the members that cannot be taken on just now is asked for again', async (t) => {
+test('a membership change is retried after a transient error', async (t) => {
   const { admin, clock, of } = cluster();
   of('n1').refuses = (time) => [gone, unsure][time - 1];
   const [members] = await Promise.all([admin.changeMembers(FEWER), clock.pass(5_000)]);
   t.deepEqual([members.replicas, of('n1').timesAsked], [2, 3]);
 });
 
-test('where the node that was asked for a change dies over it, another one is asked', async (t) => {
+test('a membership change is retried on another node if the first one dies', async (t) => {
   const { admin, clock, of } = cluster();
   of('n1').refuses = () => {
     of('n1').down = true;
@@ -188,7 +188,7 @@ test('where the node that was asked for a change dies over it, another one is as
   t.deepEqual([members.replicas, of('n1').timesAsked, of('n2').timesAsked], [2, 1, 1]);
 });
 
-test('a change that cannot be is asked for once', async (t) => {
+test('an invalid membership change is not retried', async (t) => {
   const { admin, of } = cluster();
   of('n1').refuses = () => invalidArgument('no');
   await t.throwsAsync(admin.changeMembers(FEWER), { message: 'no' });
@@ -199,7 +199,7 @@ for (const [timeoutMs, endMs] of [
   [undefined, 30_000],
   [4_000, 4_000],
 ] as const) {
-  test(`with a timeout of ${timeoutMs ?? 'an hour'}, a change that nobody takes on is given up after ${endMs} ms`, async (t) => {
+  test(`with a timeout of ${timeoutMs ?? 'an hour'}, a membership change that no node accepts fails after ${endMs} ms`, async (t) => {
     const { admin, clock, of } = cluster();
     of('n1').refuses = () => gone;
     let failure: unknown;
@@ -211,14 +211,14 @@ for (const [timeoutMs, endMs] of [
   });
 }
 
-test('a change that may have been taken on once is not said to have failed, whatever was answered later', async (t) => {
+test('a membership change that may have been accepted stays indefinite after later transient errors', async (t) => {
   const { admin, clock, of } = cluster();
   of('n1').refuses = (time) => (time === 2 ? unsure : gone);
   const [error] = await Promise.all([t.throwsAsync(admin.changeMembers(FEWER)), clock.pass(31_000)]);
   t.is(error, unsure);
 });
 
-test('a change that may have been taken on, and is refused then, is not said to have failed for certain', async (t) => {
+test('a membership change that may have been accepted stays indefinite after a final refusal', async (t) => {
   const { admin, clock, of } = cluster();
   of('n1').refuses = (time) => (time === 1 ? unsure : invalidArgument('no'));
   const [error] = await Promise.all([t.throwsAsync(admin.changeMembers(FEWER)), clock.pass(1_000)]);
@@ -227,7 +227,7 @@ test('a change that may have been taken on, and is refused then, is not said to 
   t.is(of('n1').timesAsked, 2);
 });
 
-test('who closes the admin waits for no change any more, so that the process can end', async (t) => {
+test('closing the admin client ends the wait for a membership change', async (t) => {
   const { admin, clock, of } = cluster();
   of('n1').refuses = () => gone;
   const waiting = t.throwsAsync(admin.changeMembers(FEWER));
@@ -238,7 +238,7 @@ test('who closes the admin waits for no change any more, so that the process can
   t.like(await waiting, { code: 'ABORTED', definite: false });
 });
 
-test('the ledgers of all nodes are one, in order, however many pages they take', async (t) => {
+test('conflicts merges the paged ledgers of all nodes in order', async (t) => {
   const { admin, of } = cluster();
   of('n1').ledger = ['a', 'b', 'd', 'e', 'g'].map((key) => conflict(key, 'n1'));
   of('n2').ledger = ['a', 'c', 'e', 'f'].map((key) => conflict(key, 'n2'));
@@ -253,7 +253,7 @@ test('the ledgers of all nodes are one, in order, however many pages they take',
   t.deepEqual([some.conflicts.length, some.more], [3, true]);
 });
 
-test('the ledger says which nodes are missing from it', async (t) => {
+test('conflicts lists the nodes whose ledgers are missing', async (t) => {
   const { admin, of } = cluster();
   of('n2').down = true;
   of('n1').ledger = [conflict('a', 'n1')];
@@ -261,7 +261,7 @@ test('the ledger says which nodes are missing from it', async (t) => {
   t.deepEqual([conflicts.length, missing], [1, ['n2']]);
 });
 
-test('of two sightings the first one and the surer judgement count', async (t) => {
+test('merging two reports of a conflict keeps the earlier time and the certain winner', async (t) => {
   const sightings = [
     conflict('a', 'n2', { seenAtMs: 9, certain: true }),
     conflict('a', 'n1', { seenAtMs: 4 }),

@@ -4,14 +4,14 @@ import { ClusterClock } from '../../src/client/cluster-clock.js';
 const CLIENT = { node: 'client', incarnation: '00000000000000cc' };
 const T0 = 1_700_000_000_000_000;
 
-test('time is a node’s clock plus what has passed since, wherever our own clock stands', (t) => {
+test('cluster time is a node’s time plus the elapsed time, independent of the local clock', (t) => {
   const clock = new ClusterClock(CLIENT, () => '00000000000000dd');
   clock.learn('n1', { sentMs: 100, receivedMs: 100, clock: T0 });
   const { time } = clock.mint(350);
   t.true(time >= T0 + 250_000 && time <= T0 + 250_010, `${time - T0}`);
 });
 
-test('an identity is a well-formed ballot of this client, and each is above the one before', (t) => {
+test('operation IDs are well-formed, increasing ballots of this client', (t) => {
   const clock = new ClusterClock(CLIENT, () => '00000000000000dd');
   clock.learn('n1', { sentMs: 0, receivedMs: 1, clock: T0 });
   const first = clock.mint(5);
@@ -22,16 +22,16 @@ test('an identity is a well-formed ballot of this client, and each is above the 
   t.true(second.time > first.time && third.time > second.time);
 });
 
-test('the sample with the smallest round trip counts', (t) => {
+test('the clock sample with the shortest round trip is used', (t) => {
   const clock = new ClusterClock(CLIENT, () => '00000000000000dd');
   clock.learn('n1', { sentMs: 0, receivedMs: 2, clock: T0 });
-  // Answered at once and 98 ms on the way back: this alone would put the node's clock 49 ms too low.
+  // The reply took 98 ms on the way back, so this sample alone would underestimate the node's clock by 49 ms.
   clock.learn('n1', { sentMs: 100, receivedMs: 200, clock: T0 + 101_000 });
   const { time } = clock.mint(300);
   t.true(Math.abs(time - (T0 + 299_000)) <= 10, `${time - T0}`);
 });
 
-test('a clock that was set is followed at once', (t) => {
+test('a step in a node’s clock is adopted immediately', (t) => {
   const clock = new ClusterClock(CLIENT, () => '00000000000000dd');
   clock.learn('n1', { sentMs: 0, receivedMs: 1, clock: T0 });
   clock.learn('n1', { sentMs: 10, receivedMs: 60, clock: T0 + 3_600_000_000 });
@@ -47,17 +47,17 @@ test('one fast node of three does not set the time', (t) => {
   t.true(time <= T0 + 10_010, `${time - T0}`);
 });
 
-test('times seen within the clock bound are followed, and none beyond it', (t) => {
+test('timestamps are adopted only within the allowed clock skew', (t) => {
   const clock = new ClusterClock(CLIENT, () => '00000000000000dd');
   clock.learn('n1', { sentMs: 0, receivedMs: 0, clock: T0 });
   t.true(clock.follow(T0 + 500_000, 0));
   t.is(clock.mint(0).time, T0 + 500_001);
   t.false(clock.follow(T0 + 500_002, 0));
   t.is(clock.mint(0).time, T0 + 500_002);
-  t.true(clock.follow(T0 + 1, 0), 'what is below is followed already');
+  t.true(clock.follow(T0 + 1, 0), 'an earlier timestamp is already covered');
 });
 
-test('what cannot be a clock or a version’s time changes nothing', (t) => {
+test('out-of-range clock readings and timestamps are ignored', (t) => {
   const clock = new ClusterClock(CLIENT, () => '00000000000000dd');
   clock.learn('n1', { sentMs: 0, receivedMs: 0, clock: T0 });
   for (const wrong of [NaN, Infinity, -1, 0, 1.5, 9e15]) clock.learn('n1', { sentMs: 1, receivedMs: 1, clock: wrong });
@@ -66,7 +66,7 @@ test('what cannot be a clock or a version’s time changes nothing', (t) => {
   t.is(clock.mint(0).time, T0 + 1);
 });
 
-test('once the cluster’s clocks are set back, operations follow them under another incarnation', (t) => {
+test('after the cluster’s clocks are set back, operation IDs use the new time and a new incarnation', (t) => {
   const clock = new ClusterClock(CLIENT, () => '00000000000000dd');
   clock.learn('n1', { sentMs: 0, receivedMs: 0, clock: T0 + 3_600_000_000 });
   t.is(clock.mint(0).incarnation, CLIENT.incarnation);

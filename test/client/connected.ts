@@ -14,10 +14,10 @@ import { FakeClock } from './fake-clock.js';
 import { RECEIPT } from '../core/receipts.js';
 import { FakeCluster, mutated, valueReply, type FakeClusterOptions } from './fake-cluster.js';
 
-/** Nobody tells of changes. */
+/** A change transport that never reports anything. */
 export const NO_CHANGES: ChangeTransport = { follow: () => () => undefined };
 
-/** Pauses are half of their bound. */
+/** Fixes jitter at half of its range. */
 export const HALF: Random = { unit: () => 0.5, hex64: () => '00000000000000cc' };
 
 export interface World {
@@ -34,7 +34,7 @@ export function world(options: FakeClusterOptions = {}): World {
   return { clock, cluster: new FakeCluster(clock, options) };
 }
 
-/** Time does not pass by itself: the caller lets it. */
+/** The caller must advance the fake clock. */
 export function opening(
   { clock, cluster }: World,
   given: readonly GivenNode[] = [{ address: cluster.addressOf('n1') }],
@@ -56,7 +56,7 @@ export async function connected(
   return { ...here, client: await client };
 }
 
-/** Each node answers so many milliseconds after it was asked; where nothing is said of a node, it does not. */
+/** Makes each listed node reply after its delay in milliseconds. Unlisted nodes never reply. */
 export function answersAfter({ cluster, clock }: World, delaysMs: Record<string, number>): void {
   cluster.script = (node, request) => {
     const delayMs = delaysMs[node];
@@ -68,20 +68,20 @@ export function answersAfter({ cluster, clock }: World, delaysMs: Record<string,
   };
 }
 
-/** What a node answers that has asked no other. */
+/** A reply whose receipt names only the responding node. */
 export function goodReply(node: string, request: Request): Reply {
   const receipt = { ...RECEIPT, replicas: [node], coordinator: node };
   return request.kind === 'mutate' ? { ...mutated(request), receipt } : valueReply(null, { receipt });
 }
 
-/** How often each node was asked. */
+/** Returns the number of requests that each node received. */
 export function askedOf({ cluster }: World): Record<string, number> {
   const counts: Record<string, number> = {};
   for (const { node } of cluster.received) counts[node] = (counts[node] ?? 0) + 1;
   return counts;
 }
 
-/** Lets time pass until the promise is settled. */
+/** Advances the fake clock until the promise settles. */
 export async function settled<T>({ clock }: World, call: Promise<T>, stepMs = 10): Promise<T> {
   const state = { isSettled: false };
   const end = (): void => void (state.isSettled = true);
@@ -90,7 +90,7 @@ export async function settled<T>({ clock }: World, call: Promise<T>, stepMs = 10
   return call;
 }
 
-/** A key whose home replicas, in ring order, are these. */
+/** Returns a key with exactly these replicas, in ring order. */
 export function keyOf(homes: readonly string[], nodes: readonly string[] = ['n1', 'n2', 'n3']): string {
   const ring = new Ring({ nodes, replicas: homes.length });
   for (let i = 0; i < 10_000; i += 1) {
@@ -106,7 +106,7 @@ export async function fails(t: ExecutionContext, call: Promise<unknown>, code: E
   return error;
 }
 
-/** The identity of the operation in each mutation that reached a node. */
+/** Returns the operation timestamp of each mutation that reached a node. */
 export function operationTimes(cluster: FakeCluster): number[] {
   return cluster.received.map(({ request }) => (request as MutateRequest).operation.id.time);
 }

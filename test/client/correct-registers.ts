@@ -1,4 +1,4 @@
-/** A cluster that answers as one correct register a key, and remembers what each one held. */
+/** Backs a fake cluster with one linearizable register per key, and records each register's history. */
 import type { Reply, Request } from '../../src/core/request.js';
 import { NO_VERSION, sameVersion, versionOf, type Version } from '../../src/core/register/version.js';
 import type { FakeClock } from './fake-clock.js';
@@ -20,7 +20,7 @@ export class CorrectRegisters {
     this.#clock = clock;
   }
 
-  /** What a key has held, the present value last. */
+  /** The values that a key has held, oldest first. */
   of(key: string): readonly Held[] {
     return this.#held.get(key) ?? [];
   }

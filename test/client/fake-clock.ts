@@ -5,7 +5,7 @@ interface Pending {
   readonly run: () => void;
 }
 
-/** Virtual time: nothing passes unless a test says so. */
+/** A virtual clock that advances only when a test tells it to. */
 export class FakeClock implements Clock {
   nowMs = 1_000;
   #timers: Pending[] = [];
@@ -34,7 +34,7 @@ export class FakeClock implements Clock {
     return this.#timers.length;
   }
 
-  /** Ends the turn of the event loop, and those that follow from it, until nothing is left to do now. */
+  /** Runs deferred callbacks, and those that they schedule, without advancing the time. */
   async turn(): Promise<void> {
     await settlePromises();
     while (this.#deferred.length > 0) {
@@ -47,7 +47,7 @@ export class FakeClock implements Clock {
     if (thrown !== undefined) throw thrown;
   }
 
-  /** What one throws keeps no other from running. */
+  /** A callback that throws does not prevent the others from running. */
   #attempt(run: () => void): void {
     try {
       run();
@@ -56,7 +56,7 @@ export class FakeClock implements Clock {
     }
   }
 
-  /** Lets time pass, a timer at a time. */
+  /** Advances the time, firing timers in order. */
   async pass(ms: number): Promise<void> {
     const untilMs = this.nowMs + ms;
     await this.turn();
@@ -75,7 +75,7 @@ export class FakeClock implements Clock {
   }
 }
 
-/** Promises that are settled get to run what waits for them, through as many steps as the code under test has. */
+/** Waits until pending promise callbacks have run, including chained ones. */
 async function settlePromises(): Promise<void> {
   for (let step = 0; step < 20; step += 1) await Promise.resolve();
 }

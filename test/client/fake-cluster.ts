@@ -1,4 +1,4 @@
-/** A cluster made of scripts: tests see every batch and say what is answered. */
+/** A scripted cluster: tests inspect every request and choose the replies. */
 import type { ProcessId } from '../../src/core/register/ballot.js';
 import type { ErrorDetails } from '../../src/core/errors.js';
 import type { Policy } from '../../src/core/policy.js';
@@ -26,12 +26,12 @@ export function errorReply(code: ErrorDetails['code'], fields: Partial<ErrorDeta
   return { kind: 'error', error: { code, message, definite: true, retryable: true, ...fields } };
 }
 
-/** One pipe that was opened to a node; answers nothing by itself. */
+/** A fake stream to one node. The test supplies the replies. */
 export class FakePipe implements Pipe {
   readonly batches: (readonly PipeRequest[])[] = [];
   queuedBytes = 0;
   isClosed = false;
-  /** How often it was asked whether it is there. */
+  /** The number of heartbeat pings received. */
   echoes = 0;
 
   constructor(
@@ -67,7 +67,7 @@ export class FakePipe implements Pipe {
     this.events.echoed(batch.map(({ id }) => id));
   }
 
-  /** As an adapter does it: what closes a pipe oneself is reported, too. */
+  /** Like the real adapter, reports `closed` even if the client closed the stream. */
   close(): void {
     this.lose('closed by the client');
   }
@@ -94,24 +94,24 @@ export interface FakeClusterOptions {
 
 export class FakeCluster implements PipeTransport {
   readonly pipes: FakePipe[] = [];
-  /** Requests that reached nodes, in that order. */
+  /** The requests that reached nodes, in arrival order. */
   readonly received: Received[] = [];
   readonly nodes: string[];
   name = 'test';
   policy: Policy;
   policyEpoch = 1;
   membersEpoch = 1;
-  /** What nodes answer at once; undefined: nothing. */
+  /** Returns a node's immediate reply to a request, or undefined for no reply. */
   script: ((node: string, request: Request) => Reply | undefined) | undefined;
-  /** A node's clock minus the virtual machine's, in microseconds. */
+  /** A node's clock offset from the fake clock, in microseconds. */
   readonly clockAhead = new Map<string, number>();
-  /** Of nodes that have started anew. */
+  /** The incarnations of nodes that have restarted. */
   readonly incarnations = new Map<string, string>();
   /** Nodes whose connections are refused. */
   readonly down = new Set<string>();
-  /** Nodes that accept a connection and then say nothing. */
+  /** Nodes that accept a connection but never send a hello message. */
   readonly silent = new Set<string>();
-  /** Nodes that have stopped: their connections stay, and new ones are accepted, but nothing is answered. */
+  /** Frozen nodes, which keep and accept connections but never reply. */
   readonly frozen = new Set<string>();
   readonly #clock: FakeClock;
   readonly #replicas: number;
@@ -133,7 +133,7 @@ export class FakeCluster implements PipeTransport {
     this.#addresses.set(node, address);
   }
 
-  /** `alias-n2:1` leads to n2 as well, as through a proxy. */
+  /** The address `alias-n2:1` also reaches n2, like a proxy. */
   nodeAt(address: string): string | undefined {
     const direct = this.nodes.find((node) => this.addressOf(node) === address);
     return direct ?? /^alias-(\w+):/.exec(address)?.[1];
@@ -150,7 +150,7 @@ export class FakeCluster implements PipeTransport {
     return pipe;
   }
 
-  /** The newest pipe to a node. */
+  /** Returns the newest stream to a node. */
   pipeTo(node: string): FakePipe {
     return this.pipes.filter(({ address }) => this.nodeAt(address) === node).at(-1)!;
   }
@@ -161,7 +161,7 @@ export class FakeCluster implements PipeTransport {
     this.move(node, `${node}:7401`);
   }
 
-  /** A node says on its open pipe what it would say at its opening. */
+  /** Makes a node send an updated hello message on its open stream. */
   announce(node: string): void {
     const pipe = this.pipeTo(node);
     pipe.events.changed(this.#hello(node, pipe.address));

@@ -1,4 +1,4 @@
-/** Replicas that hold real states, take writes one at a time and pass them on late: what sessions are for. */
+/** Fake replicas with real register states and delayed replication, for session tests. */
 import { compareBallots, type Ballot } from '../../src/core/register/ballot.js';
 import { applyOperations, latencyState } from '../../src/core/register/mutation.js';
 import { makeOperation, type Operation } from '../../src/core/register/operation.js';
@@ -17,11 +17,11 @@ export class LaggingReplicas {
   readonly #here: Connected;
   readonly #random: Seeded;
   readonly #records = new Map<string, Map<string, Record>>();
-  /** How long a copy takes, at most. */
+  /** The maximum replication delay. */
   lagMs = 200;
-  /** Nodes whose clocks are so far ahead that whatever may expire has expired there. */
+  /** Nodes whose clocks are so far ahead that every value with a TTL has expired on them. */
   readonly fast = new Set<string>();
-  /** Copies that never arrive. */
+  /** The probability that a replication message is dropped. */
   lossy = 0;
 
   constructor(here: Connected, random: Seeded) {
@@ -31,8 +31,10 @@ export class LaggingReplicas {
     here.cluster.script = (node, request) => this.#answer(node, request);
   }
 
-  /** Some node settles the key: the newest of what a majority holds is accepted again, above everything, and
-   * repair may bring it to the others too: what only they held is lost. */
+  /**
+   * Re-accepts the majority's newest state under a new highest ballot. Repair may copy it to the other replicas, which
+   * then lose any write that only they had.
+   */
   settle(key: string): void {
     const majority = this.#shuffled().slice(0, 2);
     const newest = this.#newest(majority, key);
@@ -42,13 +44,13 @@ export class LaggingReplicas {
     for (const node of everyone) this.#accept(node, key, ballot, newest.state);
   }
 
-  /** This state is accepted everywhere, above everything. */
+  /** Stores this state on every replica under a new highest ballot. */
   agree(key: string, state: State): void {
     const ballot = this.#ballot();
     for (const node of this.#here.cluster.nodes) this.#accept(node, key, ballot, state);
   }
 
-  /** A write at ONE at a node whose clock is ahead of the others': they refuse the copy for now. */
+  /** Writes at ONE on a node whose clock is so far ahead that the other replicas refuse the copy. */
   writeAhead(node: string, key: string, value: Uint8Array, aheadMs: number): void {
     const now = this.#here.clock.physicalMicros() + aheadMs * 1_000;
     const id = { ...NODE, node, time: now, sub: 0 };
@@ -56,14 +58,14 @@ export class LaggingReplicas {
     this.#accept(node, key, id, latencyState(makeOperation(id, 'latency', put)), now);
   }
 
-  /** A copy of what one replica holds, for all that lack it. */
+  /** Copies one replica's state to the replicas that lack it. */
   spread(key: string): void {
     const newest = this.#newest(this.#here.cluster.nodes, key);
     if (newest.state !== null)
       for (const node of this.#here.cluster.nodes) this.#accept(node, key, newest.accepted, newest.state);
   }
 
-  /** The deletion that all hold is forgotten. */
+  /** Purges a tombstone from all replicas. */
   collect(key: string): void {
     for (const records of this.#records.values()) records.delete(key);
   }
@@ -92,7 +94,7 @@ export class LaggingReplicas {
     return this.#mutated(operation, operation.id, state, !took);
   }
 
-  /** As consensus does it: on top of the newest that a majority holds, at that majority. */
+  /** Simulates a consensus write: applies it to a majority's newest state and stores it on that majority. */
   #decide({ key, operation }: MutateRequest): Reply {
     const majority = this.#shuffled().slice(0, 2);
     const base = this.#newest(majority, key).state ?? State.absent(0);

@@ -3,7 +3,7 @@ import { checkLossUnderstood, type Member, type Members } from '../../src/client
 
 const DOWN = 0;
 
-/** `common`: what the nodes know all of them to speak. `spoken`: by n1, n2 and so on. */
+/** `common` is the cluster's common wire version. `spoken` lists the wire versions of n1, n2 and so on. */
 function members(common: number, ...spoken: readonly number[]): Members {
   const nodes = spoken.map(
     (wireVersion, index) =>
@@ -12,16 +12,16 @@ function members(common: number, ...spoken: readonly number[]): Members {
   return { replicas: 3, nodes, wanted: null, left: 0, wireVersion: common };
 }
 
-test('lost nodes that nobody has heard do not keep their loss from being accepted', (t) => {
+test('accept-loss is allowed if only the lost nodes have an unknown version', (t) => {
   t.notThrows(() => checkLossUnderstood(members(8, 9, DOWN, DOWN), ['n2', 'n3']));
 });
 
-test('a node of the release before that runs does, lost or not', (t) => {
+test('accept-loss is refused while any node runs an older release', (t) => {
   t.throws(() => checkLossUnderstood(members(8, 8, DOWN, DOWN), ['n2', 'n3']), { message: /Upgrade n1 to this/ });
   t.throws(() => checkLossUnderstood(members(8, 9, 8, DOWN), ['n2', 'n3']), { message: /Upgrade n2 to this/ });
 });
 
-test('so does a silent node that is to stay, unless the others know its version', (t) => {
+test('accept-loss is refused if a remaining node is down and its version is unknown', (t) => {
   t.throws(() => checkLossUnderstood(members(8, 9, DOWN, DOWN), ['n2']), { message: /n3 does not answer/ });
   t.notThrows(() => checkLossUnderstood(members(9, 9, DOWN, DOWN), ['n2']));
 });

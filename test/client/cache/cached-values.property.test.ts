@@ -14,7 +14,7 @@ const valueOf = (bytes: number): CachedValue => ({
   expiresAtMs: undefined,
 });
 
-test('whatever is put in, neither entries nor bytes go beyond their bounds, and they are counted right', (t) => {
+test('the cache counts entries and bytes correctly and never exceeds its limits', (t) => {
   const step = fc.record({
     key: fc.integer({ min: 0, max: 40 }).map((n) => `key-${n}`),
     bytes: fc.integer({ min: 0, max: 3_000 }),
@@ -49,7 +49,7 @@ test('whatever is put in, neither entries nor bytes go beyond their bounds, and 
   t.pass();
 });
 
-test('what is used stays while what is not is dropped', (t) => {
+test('the cache keeps recently used entries and evicts unused ones', (t) => {
   const values = new CachedValues({ maxEntries: 10, maxBytes: 1_000_000 });
   values.set('used', valueOf(1));
   for (let i = 0; i < 1_000; i += 1) {
@@ -61,13 +61,13 @@ test('what is used stays while what is not is dropped', (t) => {
 
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
 
-/** Readers and writers on a few keys, whose answers take a while. */
+/** Concurrent readers and writers on a few keys, with delayed replies. */
 class Run {
   readonly #random: Seeded;
   readonly #here: Connected;
   readonly #registers: CorrectRegisters;
   readonly #maxAgeMs: number;
-  /** The place among a key's values of the last one that this client wrote. */
+  /** The index of this client's last write in each key's history. */
   readonly #told = new Map<string, number>();
   lookups = 0;
 
@@ -139,7 +139,7 @@ class Run {
   }
 }
 
-test('no value is older than it may be, or than what this client wrote, and every lookup is counted once', async (t) => {
+test('no cached value is older than maxAgeMs or the client’s own write, and each lookup is counted once', async (t) => {
   for (let seed = 1; seed <= 40; seed += 1) {
     const run = await Run.of(seed);
     await run.toItsEnd();

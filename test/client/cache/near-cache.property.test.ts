@@ -1,4 +1,4 @@
-/** Own writes through a near cache, whatever overlaps: what one call was told is never undone by what another is given. */
+/** Checks read-your-writes through the near cache under arbitrarily overlapping calls. */
 import fc from 'fast-check';
 import test from 'ava';
 import { connected, settled } from '../connected.js';
@@ -7,7 +7,7 @@ import { CorrectRegisters } from '../correct-registers.js';
 interface Step {
   readonly kind: 'put' | 'get' | 'revalidate';
   readonly atMs: number;
-  /** Until the cluster carries it out, and from then until its answer is there. */
+  /** The delays before the cluster executes a request and before its reply arrives. */
   readonly thereMs: number;
   readonly backMs: number;
 }
@@ -28,7 +28,7 @@ const steps = fc.array(
   { minLength: 2, maxLength: 14 },
 );
 
-/** Writes and reads of one key by one client, as they were told. */
+/** The recorded reads and writes of one key by one client. */
 async function carriedOut(plan: readonly Step[]): Promise<{ writes: Done[]; reads: Done[] }> {
   const here = await connected({ nearCache: { maxAgeMs: 40, staleWhileRevalidateMs: 0 }, hedge: false });
   const { clock, cluster, client } = here;
@@ -62,7 +62,7 @@ async function carriedOut(plan: readonly Step[]): Promise<{ writes: Done[]; read
   return { writes, reads };
 }
 
-test('a read never gives what was overwritten before it began, to the client that overwrote it', async (t) => {
+test('a cached read never returns a value that the same client had already overwritten', async (t) => {
   await fc.assert(
     fc.asyncProperty(steps, async (plan) => {
       const { writes, reads } = await carriedOut(plan);

@@ -7,7 +7,7 @@ import { errorReply, valueReply } from '../fake-cluster.js';
 
 interface Cached extends Connected {
   readonly cache: NearCache;
-  /** Somebody else writes. */
+  /** Simulates a write by another client. */
   readonly write: (key: string, value: string) => void;
   /** Requests for values that reached the cluster. */
   readonly gets: () => number;
@@ -31,7 +31,7 @@ async function cached(nearCache: NearCacheOptions = {}): Promise<Cached> {
 }
 const textOf = (value: unknown): string => Buffer.from(value as Uint8Array).toString();
 
-test('a value is given without asking while it is young enough, and vouches for nothing', async (t) => {
+test('a fresh value is served without a request, with the guarantee eventual', async (t) => {
   const { cache, write, gets, clock, done } = await cached({ maxAgeMs: 500 });
   write('k', 'v');
   const first = await done(cache.get('k'));
@@ -44,7 +44,7 @@ test('a value is given without asking while it is young enough, and vouches for 
   t.deepEqual(Object.keys(hit), Object.keys(first));
 });
 
-test('an older value is revalidated by its version, and has the receipt of the read that found it current', async (t) => {
+test('an old value is revalidated by version and gets the receipt of that read', async (t) => {
   const { cache, cluster, write, gets, clock, done } = await cached({ maxAgeMs: 500 });
   write('k', 'v');
   const first = await done(cache.get('k'));
@@ -62,13 +62,13 @@ test('an older value is revalidated by its version, and has the receipt of the r
   t.like(cache.stats, { hits: 0, misses: 1, revalidated: 1, stale: 1, hitRatio: 0 });
 });
 
-test('an absent key is kept, too', async (t) => {
+test('the absence of a key is cached', async (t) => {
   const { cache, gets, done } = await cached();
   for (let i = 0; i < 3; i += 1) t.false((await done(cache.get('none'))).found);
   t.is(gets(), 1);
 });
 
-test('calls for one key at once share one question, each with a value of its own', async (t) => {
+test('concurrent lookups of a key share one request and get separate copies of the value', async (t) => {
   const { cache, write, gets, done } = await cached();
   write('k', 'v');
   const all = Array.from({ length: 20 }, () => cache.get<Buffer>('k'));
@@ -82,14 +82,14 @@ test('calls for one key at once share one question, each with a value of its own
   t.is(textOf((await done(cache.get('k'))).value), 'v');
 });
 
-test('another level is another question', async (t) => {
+test('a lookup at another level sends its own request', async (t) => {
   const { cache, write, gets, done } = await cached();
   write('k', 'v');
   await done(Promise.all([cache.get('k', { level: 'ONE' }), cache.get('k', { level: 'ALL' })]));
   t.is(gets(), 2);
 });
 
-test('what this client writes is in the cache once it is acknowledged, by whatever call', async (t) => {
+test('every kind of write updates the cache when it is acknowledged', async (t) => {
   const { cache, client, write, gets, done } = await cached();
   write('k', 'old');
   await done(cache.get('k'));
@@ -107,7 +107,7 @@ test('what this client writes is in the cache once it is acknowledged, by whatev
   t.is(gets(), 1);
 });
 
-test('a value with a time to live leaves the cache with it', async (t) => {
+test('a cached value is dropped when its TTL ends', async (t) => {
   const { cache, client, clock, gets, done } = await cached({ maxAgeMs: 10_000 });
   await done(client.put('k', 'v', { ttlMs: 300 }));
   t.is((await done(cache.get('k'))).source, 'cache');
@@ -116,7 +116,7 @@ test('a value with a time to live leaves the cache with it', async (t) => {
   t.is(gets(), 1);
 });
 
-test('a read that was under way when this client wrote is not kept', async (t) => {
+test('a read that was in flight during the client’s own write is not cached', async (t) => {
   const { cache, client, cluster, write, done } = await cached();
   write('k', 'old');
   const { script } = cluster;
@@ -127,11 +127,11 @@ test('a read that was under way when this client wrote is not kept', async (t) =
   const put = client.put('k', Buffer.from('new'));
   await done(put);
   slow.pipe.answer(slow.sent, valueReply(Buffer.from('old')));
-  t.is(textOf((await done(reading)).value), 'old', 'its own answer is what it was asked for before');
+  t.is(textOf((await done(reading)).value), 'old', 'the read itself returns the earlier value');
   t.is(textOf((await done(cache.get('k'))).value), 'new');
 });
 
-test('a read that began while several writes were under way is not kept, whichever of them came last', async (t) => {
+test('a read that overlaps several writes is not cached, whichever write is applied last', async (t) => {
   const { cache, client, cluster, write, done } = await cached();
   write('k', 'old');
   const { script } = cluster;
@@ -162,7 +162,7 @@ test('a write whose outcome is unknown leaves nothing in the cache', async (t) =
   t.is(gets(), 2);
 });
 
-test('where the cluster cannot answer, an old value is given only as long as was allowed, and says so', async (t) => {
+test('during an outage, a stale value is served only within fallbackMs and is marked as a fallback', async (t) => {
   const { cache, cluster, write, clock, done } = await cached({ maxAgeMs: 100, fallbackMs: 5_000 });
   write('k', 'v');
   await done(cache.get('k'));
@@ -177,7 +177,7 @@ test('where the cluster cannot answer, an old value is given only as long as was
   t.like(cache.stats, { fallbacks: 1, failed: 2, misses: 1 });
 });
 
-test('a caller that gives up does so for itself alone', async (t) => {
+test('aborting one lookup does not affect others that share its request', async (t) => {
   const { cache, cluster, write, done, clock } = await cached();
   write('k', 'v');
   const { script } = cluster;
@@ -193,16 +193,16 @@ test('a caller that gives up does so for itself alone', async (t) => {
   t.is(textOf((await done(other)).value), 'v');
 });
 
-test('a read that was given up before it began rejects, and the question that it asked may fail unheard', async (t) => {
+test('a lookup with an aborted signal rejects, and its failed request causes no unhandled rejection', async (t) => {
   const { cache, cluster, clock, gets } = await cached();
   cluster.script = () => errorReply('UNAVAILABLE', { definite: true, retryable: false });
   await fails(t, cache.get('k', { signal: AbortSignal.abort(new Error('enough')) }), 'ABORTED');
-  // A rejection that nobody handles would end the process of whoever uses the cache, and this run.
+  // An unhandled rejection would crash the application, and fails this test run.
   await clock.turn();
   t.is(gets(), 1);
 });
 
-test('invalidate forgets one key or all, and what is on its way', async (t) => {
+test('invalidate removes one key or all keys, including reads in flight', async (t) => {
   const { cache, write, gets, done } = await cached();
   for (const key of ['a', 'b']) write(key, key);
   await done(Promise.all([cache.get('a'), cache.get('b')]));
@@ -217,7 +217,7 @@ test('invalidate forgets one key or all, and what is on its way', async (t) => {
   t.is(cache.stats.entries, 0);
 });
 
-test('the report says how many lookups were hits, and what became of the others', async (t) => {
+test('the report shows the hit ratio and the count of each lookup result', async (t) => {
   const { cache, write, done } = await cached();
   write('k', 'v');
   for (let i = 0; i < 4; i += 1) await done(cache.get('k'));
@@ -229,7 +229,7 @@ test('the report says how many lookups were hits, and what became of the others'
   }
 });
 
-test('a client without the option has no cache, and options that make no sense are refused before it connects', async (t) => {
+test('the near cache is off by default, and invalid cache options are refused before connecting', async (t) => {
   t.is((await connected()).client.nearCache, undefined);
   const refusedBy = async (nearCache: NearCacheOptions): Promise<void> => {
     await t.throwsAsync(connected({ nearCache }), { message: /maxEntries|maxBytes|age/ });
@@ -245,7 +245,7 @@ async function badAge(t: ExecutionContext): Promise<void> {
   await fails(t, cache.get(''), 'INVALID_ARGUMENT');
 }
 
-test('a value that is too old is given at once where that is allowed, and asked for again behind the answer', async (t) => {
+test('stale-while-revalidate serves an old value immediately and refreshes it in the background', async (t) => {
   const { cache, write, gets, clock, done } = await cached({ maxAgeMs: 500, staleWhileRevalidateMs: 1_000 });
   write('k', 'v');
   await done(cache.get('k'));
@@ -260,12 +260,12 @@ test('a value that is too old is given at once where that is allowed, and asked 
   t.is(gets(), 2);
   t.like(cache.stats, { misses: 1, refreshing: 1, hits: 1, hitRatio: 2 / 3 });
   await clock.pass(1_600);
-  t.is((await done(cache.get('k'))).source, 'revalidated', 'it is older than may be given');
+  t.is((await done(cache.get('k'))).source, 'revalidated', 'the value is past the stale-while-revalidate window');
   await clock.pass(600);
-  t.is((await done(cache.get('k', { maxAgeMs: 500 }))).source, 'revalidated', 'the call named its own age');
+  t.is((await done(cache.get('k', { maxAgeMs: 500 }))).source, 'revalidated', 'the call passed its own maxAgeMs');
 });
 
-test('of many that are given an old value at once, one asks for it again', async (t) => {
+test('concurrent stale lookups trigger one background refresh', async (t) => {
   const { cache, write, gets, clock, done } = await cached({ maxAgeMs: 500, staleWhileRevalidateMs: 1_000 });
   write('k', 'v');
   await done(cache.get('k'));
@@ -275,7 +275,7 @@ test('of many that are given an old value at once, one asks for it again', async
   t.is(gets(), 2);
 });
 
-test('what cannot be asked for again stays as old as it is', async (t) => {
+test('a failed background refresh does not reset the age of the entry', async (t) => {
   const { cache, cluster, write, clock, done } = await cached({ maxAgeMs: 500, staleWhileRevalidateMs: 10_000 });
   write('k', 'v');
   await done(cache.get('k'));
@@ -287,7 +287,7 @@ test('what cannot be asked for again stays as old as it is', async (t) => {
   t.deepEqual([later.source, later.ageMs], ['refreshing', 5_600]);
 });
 
-test('calls that take nothing older than now share no question', async (t) => {
+test('lookups with maxAgeMs 0 do not share a request', async (t) => {
   const { cache, write, gets, done } = await cached({ maxAgeMs: 500 });
   write('k', 'v');
   const both = await done(Promise.all([cache.get('k', { maxAgeMs: 0 }), cache.get('k', { maxAgeMs: 0 })]));
@@ -298,7 +298,7 @@ test('calls that take nothing older than now share no question', async (t) => {
   t.is(gets(), 2);
 });
 
-test('where every read is to be revalidated, one at the very same moment is, too', async (t) => {
+test('with maxAgeMs 0, even an entry of age 0 is revalidated', async (t) => {
   const { cache, write, gets, done } = await cached({ maxAgeMs: 0 });
   write('k', 'v');
   await done(cache.get('k'));
@@ -306,7 +306,7 @@ test('where every read is to be revalidated, one at the very same moment is, too
   t.is(gets(), 2);
 });
 
-test('what is held of a key can be looked at without asking or counting', async (t) => {
+test('held() inspects an entry without sending a request or counting a lookup', async (t) => {
   const { cache, write, gets, clock, done } = await cached({ maxAgeMs: 500 });
   write('k', 'v');
   t.is(cache.held('k'), undefined);
@@ -317,7 +317,7 @@ test('what is held of a key can be looked at without asking or counting', async 
   t.like(cache.stats, { misses: 1, hits: 0 });
 });
 
-test('a read that is refused at once fails with the reason, and the next one asks again', async (t) => {
+test('a synchronously refused lookup reports its error, and the next lookup sends a new request', async (t) => {
   const here = await connected({ nearCache: {}, hedge: false, nodes: ['n1'], replicas: 1 });
   const unanswered = Array.from({ length: 30 }, (_, index) => here.client.get(`k${index}`, { timeoutMs: 1_050 }));
   await here.clock.pass(1_100);

@@ -20,7 +20,7 @@ test('a call with an aborted signal is not sent', async (t) => {
   t.is(cluster.received.length, 0);
 });
 
-test('an abort ends its call at once and no other one; what was sent may have been applied', async (t) => {
+test('an abort ends only its own call, and a write that was sent is reported as indefinite', async (t) => {
   const here = await connected();
   const { client, cluster, clock } = here;
   const giveUp = new AbortController();
@@ -43,7 +43,7 @@ test('an abort ends its call at once and no other one; what was sent may have be
   t.is(cluster.received.length, 3, 'and it is not sent again');
 });
 
-test('a write is definitely not there where every attempt was refused before the abort', async (t) => {
+test('an aborted write is a definite failure if all its attempts were refused', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = () => errorReply('OVERLOADED', { retryAfterMs: 1_000 });
   const giveUp = new AbortController();
@@ -55,7 +55,7 @@ test('a write is definitely not there where every attempt was refused before the
   t.is(cluster.received.length, 1);
 });
 
-test('a call in line that is given up leaves its place to the next', async (t) => {
+test('aborting a queued call frees its slot for the next call', async (t) => {
   const here = await connected({ maxInFlight: 1 });
   const { client, cluster, clock } = here;
   const giveUp = new AbortController();
@@ -72,7 +72,7 @@ test('a call in line that is given up leaves its place to the next', async (t) =
   t.is(cluster.received.length, 2);
 });
 
-test('a signal is let go of when its call is over', async (t) => {
+test('the abort listener is removed when the call ends', async (t) => {
   const here = await connected();
   here.cluster.script = goodReply;
   const { signal } = new AbortController();
@@ -83,7 +83,7 @@ test('a signal is let go of when its call is over', async (t) => {
   t.is(listeners(signal), 0);
 });
 
-test('what is no signal is refused', async (t) => {
+test('a signal option that is not an AbortSignal is refused', async (t) => {
   const { client } = await connected();
   const signal = {} as AbortSignal;
   await fails(t, client.get(KEY, { signal }), 'INVALID_ARGUMENT');
@@ -114,7 +114,7 @@ test('an abort ends the entries of a batch that are not settled, each with its o
   );
 });
 
-test('an update is given up while it reads, while it waits its turn, and while its function works', async (t) => {
+test('an update can be aborted while it reads, is queued, or runs its function', async (t) => {
   const { client, cluster, clock } = await connected();
   const signals = [0, 1, 2].map(() => new AbortController());
   const [reading, waiting, working] = signals;
@@ -152,7 +152,7 @@ test('an update is given up while it reads, while it waits its turn, and while i
   );
 });
 
-test('an update is given up between two tries', async (t) => {
+test('an update can be aborted between attempts', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = (node, request) =>
     request.kind === 'get' ? goodReply(node, request) : errorReply('CONDITION_FAILED', { retryable: false });
@@ -171,7 +171,7 @@ test('an update is given up between two tries', async (t) => {
   t.is(cluster.received.length, sent);
 });
 
-test('a page and a scan are given up while they list and while they read', async (t) => {
+test('page and scan can be aborted while listing keys or reading values', async (t) => {
   const { client, cluster, clock } = await connected();
   for (const scan of [
     (signal: AbortSignal) => client.page({ signal }),

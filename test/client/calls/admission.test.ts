@@ -4,7 +4,7 @@ import { mutated, valueReply } from '../fake-cluster.js';
 
 const KEY = keyOf(['n1', 'n2', 'n3']);
 
-test('calls beyond the bound wait and are sent in order as others are settled', async (t) => {
+test('calls beyond maxInFlight are queued and sent in order', async (t) => {
   const { client, cluster, clock } = await connected({ maxInFlight: 2 });
   const settled: number[] = [];
   const calls = [0, 1, 2, 3].map((index) => client.get(KEY).then(() => settled.push(index)));
@@ -19,7 +19,7 @@ test('calls beyond the bound wait and are sent in order as others are settled', 
   t.deepEqual(settled, [0, 1, 2, 3]);
 });
 
-test('bytes under way are bounded as well, and one call of any size is let through', async (t) => {
+test('maxInFlightBytes limits calls in flight, but a single call of any size is admitted', async (t) => {
   const { client, cluster, clock } = await connected({ maxInFlightBytes: 10_000 });
   cluster.script = undefined;
   const calls = [client.put(KEY, new Uint8Array(20_000)), client.put(KEY, new Uint8Array(10))];
@@ -33,7 +33,7 @@ test('bytes under way are bounded as well, and one call of any size is let throu
   t.is(cluster.received.length, 2);
 });
 
-test('a call that waits until its time is up was certainly not sent', async (t) => {
+test('a call that times out in the queue fails definitely', async (t) => {
   const { client, cluster, clock } = await connected({ maxInFlight: 1 });
   const first = client.get(KEY);
   const second = fails(t, client.put(KEY, 1, { timeoutMs: 300 }), 'TIMEOUT');
@@ -45,7 +45,7 @@ test('a call that waits until its time is up was certainly not sent', async (t) 
   await first;
 });
 
-test('a full line turns calls away with OVERLOADED, definite, and has room again later', async (t) => {
+test('a full queue refuses calls with a definite OVERLOADED until it drains', async (t) => {
   const { client, cluster, clock } = await connected({ maxInFlight: 1, maxWaiting: 2 });
   const accepted = [client.get(KEY), client.get(KEY), client.get(KEY)];
   const error = await fails(t, client.get(KEY), 'OVERLOADED');
@@ -60,7 +60,7 @@ test('a full line turns calls away with OVERLOADED, definite, and has room again
   t.is(cluster.received.length, 4);
 });
 
-test('thousands that wait fail one after the other without overflowing the stack', async (t) => {
+test('thousands of queued calls can fail without a stack overflow', async (t) => {
   const { client, cluster, clock } = await connected({ maxInFlight: 1 });
   for (const node of cluster.nodes) cluster.down.add(node);
   for (const node of cluster.nodes) cluster.pipeTo(node).lose('killed');
@@ -69,7 +69,7 @@ test('thousands that wait fail one after the other without overflowing the stack
   t.true((await calls).every(({ status }) => status === 'rejected'));
 });
 
-test('close waits for the calls under way and in line, turns later ones away, and leaves nothing running', async (t) => {
+test('close waits for in-flight and queued calls, refuses new ones, and leaves nothing running', async (t) => {
   const { client, cluster, clock } = await connected({ maxInFlight: 1 });
   const calls = [client.get(KEY), client.get(KEY)];
   await clock.turn();
@@ -90,7 +90,7 @@ test('close waits for the calls under way and in line, turns later ones away, an
   await client.close();
 });
 
-test('close ends by the calls’ own timeouts where nobody answers', async (t) => {
+test('close resolves when unanswered calls time out', async (t) => {
   const { client, cluster, clock } = await connected();
   const got = fails(t, client.get(KEY, { timeoutMs: 200 }), 'TIMEOUT');
   await clock.turn();
@@ -101,7 +101,7 @@ test('close ends by the calls’ own timeouts where nobody answers', async (t) =
   t.is(cluster.pipes.filter(({ isClosed }) => !isClosed).length, 0);
 });
 
-test('a client nobody calls has no timer running but its heartbeat', async (t) => {
+test('an idle client runs only its heartbeat timer', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = () => valueReply(null);
   await Promise.all([client.get(KEY), clock.turn()]);

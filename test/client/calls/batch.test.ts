@@ -2,7 +2,7 @@ import test from 'ava';
 import { connected, fails } from '../connected.js';
 import { errorReply, mutated, valueReply } from '../fake-cluster.js';
 
-test('getMany answers each key in its place, and one failure does not hide the others', async (t) => {
+test('getMany returns entries in key argument order, and one failure does not affect the others', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = (_, request) => {
     if (request.kind === 'get' && request.key === 'b') return errorReply('UNAVAILABLE', { retryable: false });
@@ -25,12 +25,12 @@ test('getMany answers each key in its place, and one failure does not hide the o
   t.true(entries.every((entry) => Object.keys(entry).join() === 'key,ok,result,error'));
 });
 
-test('getMany of nothing is nothing', async (t) => {
+test('getMany of no keys returns an empty array', async (t) => {
   const { client } = await connected();
   t.deepEqual(await client.getMany([]), []);
 });
 
-test('putMany stores each entry; one that cannot be stored does not hide the others', async (t) => {
+test('putMany stores the valid entries even if one value is invalid', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = (_, request) => mutated(request);
   const many = client.putMany([
@@ -49,7 +49,7 @@ test('putMany stores each entry; one that cannot be stored does not hide the oth
   );
 });
 
-test('an entry of putMany that is no entry is its own error', async (t) => {
+test('a malformed putMany entry fails alone', async (t) => {
   const { client } = await connected();
   const wrong = [null, 'text', {}] as unknown as { key: string; value: unknown }[];
   const entries = await client.putMany(wrong);
@@ -66,7 +66,7 @@ test('options and arguments that are wrong for all entries fail the whole call',
   await fails(t, client.putMany([{ key: 'a', value: 1 }], { timeoutMs: -1 }), 'INVALID_ARGUMENT');
 });
 
-test('a batch larger than what may be under way is carried out whole', async (t) => {
+test('a batch larger than the in-flight limit completes', async (t) => {
   const { client, cluster, clock } = await connected({ maxInFlight: 10, maxWaiting: 2_000 });
   cluster.script = () => valueReply(null);
   const many = client.getMany(Array.from({ length: 5_000 }, (_, index) => `key-${index}`));
@@ -74,7 +74,7 @@ test('a batch larger than what may be under way is carried out whole', async (t)
   t.is((await many).filter(({ ok }) => ok).length, 5_000);
 });
 
-test('the timeout is for all entries together', async (t) => {
+test('timeoutMs covers the whole batch', async (t) => {
   const { client, cluster, clock } = await connected({ maxInFlight: 1 });
   const many = client.getMany(['a', 'b', 'c'], { timeoutMs: 300 });
   await clock.pass(340);

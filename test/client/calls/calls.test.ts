@@ -55,7 +55,7 @@ test('results of the same kind always have the same fields', async (t) => {
   ]);
 });
 
-test('existed is undefined where the latency path did not look', async (t) => {
+test('existed is undefined for a last-writer-wins write that did not check', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = (_, request) => ({ ...mutated(request), existed: null });
   const put = client.put('k', 1);
@@ -63,7 +63,7 @@ test('existed is undefined where the latency path did not look', async (t) => {
   t.is((await put).existed, undefined);
 });
 
-test('the level is the call’s, else the client’s, else the policy’s', async (t) => {
+test('the level defaults to the client’s level, then to the policy’s', async (t) => {
   const plain = await connected({ policy: 'PC/EL' });
   const strict = await connected({ policy: 'PC/EL', level: 'ALL' });
   for (const { client, cluster, clock } of [plain, strict]) {
@@ -98,7 +98,7 @@ for (const [policy, level, form] of [
   ['PC/EC', 'ONE', 'latency'],
   ['PC/EL', 'QUORUM', 'latency'],
 ] as const) {
-  test(`a write at ${level} under ${policy} is minted as a ${form} operation`, async (t) => {
+  test(`a write at ${level} under ${policy} is sent as a ${form} operation`, async (t) => {
     const { client, cluster, clock } = await connected({ policy });
     cluster.script = (_, request) => mutated(request);
     await Promise.all([client.put('k', BYTES, { level }), client.delete('k', { level }), clock.turn()]);
@@ -114,13 +114,13 @@ for (const [policy, level, form] of [
   });
 }
 
-test('all calls of a turn travel as one batch to each node, in order', async (t) => {
+test('the calls of one event loop iteration are sent in order, in one frame per node', async (t) => {
   const { client, cluster, clock } = await connected();
   const key = keyOf(['n2', 'n1', 'n3']);
   const other = keyOf(['n3', 'n1', 'n2']);
   cluster.script = (_, request) => (request.kind === 'get' ? valueReply(null) : mutated(request));
   const calls = [client.get(key), client.get(other), client.put(key, 1), client.get(key)];
-  t.is(cluster.received.length, 0, 'nothing is sent before the turn ends');
+  t.is(cluster.received.length, 0, 'nothing is sent before the event loop iteration ends');
   await Promise.all([...calls, clock.turn()]);
   t.deepEqual(
     cluster.pipeTo('n2').batches[0]!.map(({ request }) => request.kind),
@@ -129,7 +129,7 @@ test('all calls of a turn travel as one batch to each node, in order', async (t)
   t.is(cluster.pipeTo('n3').batches.length, 1);
 });
 
-test('request ids are unique on a pipe', async (t) => {
+test('request IDs are unique per connection', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = () => valueReply(null);
   const key = keyOf(['n1', 'n2', 'n3']);
@@ -143,9 +143,9 @@ for (const [title, call] of [
   ['an empty key', (client) => client.get('')],
   ['half of a surrogate pair in a key', (client) => client.put('\ud800', 1)],
   ['a key of more than 1024 bytes', (client) => client.delete('é'.repeat(513))],
-  ['a key that is no text', (client) => client.get(5 as unknown as string)],
+  ['a key that is not a string', (client) => client.get(5 as unknown as string)],
   ['a level that does not exist', (client) => client.get('k', { level: 'TWO' as 'ONE' })],
-  ['a timeout of nothing', (client) => client.put('k', 1, { timeoutMs: 0 })],
+  ['a timeout of 0', (client) => client.put('k', 1, { timeoutMs: 0 })],
   ['a timeout beyond the lifetime of an operation', (client) => client.put('k', 1, { timeoutMs: 30_001 })],
   ['a value above one mebibyte', (client) => client.put('k', new Uint8Array(1024 * 1024 + 1))],
   ['undefined as a value', (client) => client.put('k', undefined)],
@@ -160,7 +160,7 @@ for (const [title, call] of [
   });
 }
 
-test('a definite refusal that is not retryable is the answer, with all it says', async (t) => {
+test('a definite, non-retryable refusal reaches the caller with all its details', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = () => errorReply('LEVEL_NOT_MET', { definite: false, required: 3, received: 2, missing: ['n3'] });
   const put = fails(t, client.put('k', 1, { level: 'ALL' }), 'LEVEL_NOT_MET');
@@ -170,7 +170,7 @@ test('a definite refusal that is not retryable is the answer, with all it says',
   t.is(cluster.received.length, 1, 'it was applied: there is nothing to send again');
 });
 
-test('an answer of another kind than asked for is no answer', async (t) => {
+test('a reply of the wrong kind is treated as a failed attempt', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = () => valueReply(null);
   const put = fails(t, client.put('k', 1), 'OUTCOME_UNKNOWN');
@@ -178,7 +178,7 @@ test('an answer of another kind than asked for is no answer', async (t) => {
   t.regex((await put).message, /unexpected reply/);
 });
 
-test('an answer to a request that nobody sent is ignored', async (t) => {
+test('a reply with an unknown request ID is ignored', async (t) => {
   const { client, cluster, clock } = await connected();
   const key = keyOf(['n1', 'n2', 'n3']);
   const got = client.get(key);

@@ -9,13 +9,13 @@ const KEY = keyOf(['n1', 'n2', 'n3']);
 const VERSION = { time: 1_700_000_000_000_000, incarnation: '00000000000000aa', sub: 3, index: 2 };
 const TEXT = formatVersion(VERSION);
 
-/** What the one mutation that was sent asked for. */
+/** Returns the fields of the only mutation that was sent. */
 function sent(cluster: { received: readonly { request: unknown }[] }): MutateRequest {
   if (cluster.received.length !== 1) throw new Error(`${cluster.received.length} requests were sent`);
   return cluster.received[0]!.request as MutateRequest;
 }
 
-test('conditional and named writes are consensus at QUORUM in every policy, whatever the defaults say', async (t) => {
+test('writes with a condition or an opId use consensus at QUORUM under every policy', async (t) => {
   for (const policy of ['PC/EC', 'PC/EL', 'PA/EC', 'PA/EL'] as const) {
     for (const level of [undefined, 'ONE'] as const) {
       const { client, cluster, clock } = await connected({ policy, level });
@@ -54,7 +54,7 @@ test('a client whose level is ALL compares and sets at ALL', async (t) => {
   t.is(sent(cluster).level, 'ALL');
 });
 
-test('level ONE is refused for what a majority must decide, before anything is sent', async (t) => {
+test('level ONE is refused before sending for writes that need a majority', async (t) => {
   const { client, cluster } = await connected();
   const level = 'ONE';
   await fails(t, client.compareAndSet(KEY, 1, { expect: TEXT, level }), 'INVALID_ARGUMENT');
@@ -69,7 +69,7 @@ test('level ONE is refused for what a majority must decide, before anything is s
   t.deepEqual(cluster.received, []);
 });
 
-test('what is no version, no name or no time to live is refused before anything is sent', async (t) => {
+test('an invalid version, opId or TTL is refused before sending', async (t) => {
   const { client, cluster } = await connected();
   await fails(t, client.compareAndSet(KEY, 1, {} as never), 'INVALID_ARGUMENT');
   for (const expect of ['', 'v1', 'ABSENT', `${TEXT} `, TEXT.toUpperCase(), 7, null, {}] as string[]) {
@@ -92,7 +92,7 @@ test('what is no version, no name or no time to live is refused before anything 
   t.deepEqual(cluster.received, []);
 });
 
-test('a put with a time to live carries it, on the latency path too', async (t) => {
+test('a put sends its TTL, including on the last-writer-wins path', async (t) => {
   const { client, cluster, clock } = await connected({ policy: 'PA/EL' });
   cluster.script = (_, request) => mutated(request);
   const put = client.put(KEY, 1, { ttlMs: 30_000 });
@@ -103,7 +103,7 @@ test('a put with a time to live carries it, on the latency path too', async (t) 
   t.is(level, 'ONE');
 });
 
-test('a name of 255 characters is sent as it is, with every attempt', async (t) => {
+test('an opId of 255 characters is sent unchanged with every attempt', async (t) => {
   const { client, cluster, clock } = await connected();
   const opId = 'é'.repeat(255);
   const put = client.put(KEY, 1, { opId });
@@ -116,7 +116,7 @@ test('a name of 255 characters is sent as it is, with every attempt', async (t) 
   t.deepEqual(names, [opId, opId]);
 });
 
-test('a condition that failed tells the version that is there, and its receipt', async (t) => {
+test('CONDITION_FAILED includes the current version and a receipt', async (t) => {
   const { client, cluster, clock } = await connected();
   const refused = { ...errorReply('CONDITION_FAILED', { retryable: false }), version: VERSION };
   cluster.script = () => ({ ...refused, existed: true, receipt: RECEIPT, serverMicros: 500 });
@@ -129,7 +129,7 @@ test('a condition that failed tells the version that is there, and its receipt',
   t.is(cluster.received.length, 1);
 });
 
-test('a condition that failed on a key without a value says absent, which expect takes', async (t) => {
+test('CONDITION_FAILED on a key without a value reports "absent", which is valid as expect', async (t) => {
   const { client, cluster, clock } = await connected();
   const refused = errorReply('CONDITION_FAILED', { retryable: false });
   for (const version of [VERSION, { ...VERSION, time: 0 }]) {
@@ -140,7 +140,7 @@ test('a condition that failed on a key without a value says absent, which expect
   }
 });
 
-test('a failed condition after a lost attempt is the answer: it comes from the record of the same operation', async (t) => {
+test('CONDITION_FAILED is final even after a lost attempt', async (t) => {
   const { client, cluster, clock } = await connected();
   const call = fails(t, client.compareAndSet(KEY, 1, { expect: TEXT }), 'CONDITION_FAILED');
   await clock.turn();
@@ -153,7 +153,7 @@ test('a failed condition after a lost attempt is the answer: it comes from the r
   t.deepEqual(ids[0], ids[1]);
 });
 
-test('a coordinator that cannot tell is asked again with the same operation, until one can', async (t) => {
+test('OUTCOME_UNKNOWN from a coordinator is retried with the same operation ID', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = (node, request) =>
     node === 'n1' ? errorReply('OUTCOME_UNKNOWN', { definite: false }) : mutated(request);
@@ -164,7 +164,7 @@ test('a coordinator that cannot tell is asked again with the same operation, unt
   t.deepEqual(ids[0], ids[1]);
 });
 
-test('messages name a conditional write for what it is', async (t) => {
+test('error messages name the kind of conditional write', async (t) => {
   const { client, cluster, clock } = await connected();
   for (const node of cluster.nodes) cluster.pipeTo(node).lose('killed');
   for (const node of cluster.nodes) cluster.down.add(node);

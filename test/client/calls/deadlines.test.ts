@@ -16,7 +16,7 @@ function wheel(): { clock: FakeClock; deadlines: Deadlines<Entry>; expired: [str
   return { clock, deadlines, expired };
 }
 
-test('an entry expires once its time has come, at most a tick or two late', async (t) => {
+test('a timer wheel entry expires at most two ticks after its time', async (t) => {
   const { clock, deadlines, expired } = wheel();
   const due = [1, 9, 10, 11, 250, 1_234, 10_239, 10_240, 10_241, 31_000];
   for (const ms of due) deadlines.hang(new Entry(`${ms}`), clock.nowMs + ms);
@@ -28,7 +28,7 @@ test('an entry expires once its time has come, at most a tick or two late', asyn
   for (const [name, ms] of expired) t.true(ms >= Number(name) && ms <= Number(name) + 2 * TICK_MS, `${name}: ${ms}`);
 });
 
-test('an entry that was taken off does not expire, and its neighbours do', async (t) => {
+test('a cancelled entry does not expire, but its neighbours do', async (t) => {
   const { clock, deadlines, expired } = wheel();
   const entries = ['a', 'b', 'c'].map((name) => new Entry(name));
   for (const entry of entries) deadlines.hang(entry, clock.nowMs + 100);
@@ -41,7 +41,7 @@ test('an entry that was taken off does not expire, and its neighbours do', async
   );
 });
 
-test('an entry that is hung up again expires at its new time only', async (t) => {
+test('a rescheduled entry expires only at its new time', async (t) => {
   const { clock, deadlines, expired } = wheel();
   const entry = new Entry('a');
   deadlines.hang(entry, clock.nowMs + 100);
@@ -52,7 +52,7 @@ test('an entry that is hung up again expires at its new time only', async (t) =>
   t.is(expired.length, 1);
 });
 
-test('expired entries are reported, too, after the process slept for longer than a round of the wheel', async (t) => {
+test('entries expire after the process sleeps for more than one revolution of the wheel', async (t) => {
   const { clock, deadlines, expired } = wheel();
   for (const ms of [50, 5_000, 15_000]) deadlines.hang(new Entry(`${ms}`), clock.nowMs + ms);
   clock.nowMs += 60_000;
@@ -63,7 +63,7 @@ test('expired entries are reported, too, after the process slept for longer than
   );
 });
 
-test('no timer is left once nothing waits, and stop ends the one there is', async (t) => {
+test('the wheel has no timer when it is empty or stopped', async (t) => {
   const { clock, deadlines } = wheel();
   deadlines.hang(new Entry('a'), clock.nowMs + 20);
   t.is(clock.timers, 1);

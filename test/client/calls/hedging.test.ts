@@ -14,27 +14,27 @@ import {
 
 const KEY = keyOf(['n1', 'n2', 'n3']);
 
-/** A client that has seen a hundred reads and a hundred writes, each answered after so long. */
+/** Returns a client that has measured 100 reads and 100 writes at the given latency. */
 async function experienced(usualMs: number, options: ClientOptions = {}): Promise<Connected> {
   const here = await connected(options);
   answersAfter(here, { n1: usualMs, n2: usualMs, n3: usualMs });
   const reads = Array.from({ length: 100 }, () => here.client.get(KEY));
   const writes = Array.from({ length: 100 }, () => here.client.put(KEY, 1));
   await settled(here, Promise.all([...reads, ...writes]));
-  // The delay is worked out anew from time to time.
+  // The hedge delay is recomputed only periodically.
   await here.clock.pass(150);
   here.cluster.received.length = 0;
   return here;
 }
 
-test('nobody is asked twice while too little is known of how long calls take', async (t) => {
+test('no call is hedged until there are enough latency samples', async (t) => {
   const here = await connected();
   answersAfter(here, { n1: 400, n2: 0, n3: 0 });
   await settled(here, here.client.get(KEY));
   t.deepEqual(askedOf(here), { n1: 1 });
 });
 
-test('a read that takes longer than nearly all do asks a second node, whose answer counts', async (t) => {
+test('a slow read is hedged, and the second node’s reply is used', async (t) => {
   const here = await experienced(1);
   const told: ClientEvent[] = [];
   here.client.onEvent((event) => told.push(event));
@@ -52,7 +52,7 @@ test('a read that takes longer than nearly all do asks a second node, whose answ
   t.true(hedge?.kind === 'hedge' && hedge.node === second && hedge.afterMs >= 10);
 });
 
-test('the second node is asked at the p99 of such calls, and no third one', async (t) => {
+test('a call is hedged once, at the p99 latency of its class', async (t) => {
   const here = await experienced(60);
   answersAfter(here, {});
   const got = here.client.get(KEY);
@@ -66,7 +66,7 @@ test('the second node is asked at the p99 of such calls, and no third one', asyn
   await settled(here, got);
 });
 
-test('the first answer counts also where it is the first node’s, and the other one changes nothing', async (t) => {
+test('the original attempt can win against its hedge, whose reply is then ignored', async (t) => {
   const here = await experienced(1);
   answersAfter(here, { n1: 30, n2: 40, n3: 40 });
   t.is((await settled(here, here.client.get(KEY))).receipt.coordinator, 'n1');
@@ -78,7 +78,7 @@ test('the first answer counts also where it is the first node’s, and the other
   );
 });
 
-test('a node that never answers what another one answered instead counts as failing', async (t) => {
+test('an unanswered attempt counts against its node even if the hedge succeeds', async (t) => {
   const here = await experienced(1);
   answersAfter(here, { n2: 1, n3: 1 });
   await settled(here, here.client.get(KEY));
@@ -87,7 +87,7 @@ test('a node that never answers what another one answered instead counts as fail
   t.is(state.kind === 'closed' && state.failures, 1);
 });
 
-test('what a hedge saved does not make the delay shrink', async (t) => {
+test('successful hedges do not shorten the hedge delay', async (t) => {
   const here = await experienced(60);
   answersAfter(here, { n1: 200, n2: 0, n3: 0 });
   for (let i = 0; i < 200; i += 1) await settled(here, here.client.get(KEY));
@@ -101,7 +101,7 @@ test('what a hedge saved does not make the delay shrink', async (t) => {
   await got;
 });
 
-test('writes ask nobody else unless they are told to, and then it is the same operation', async (t) => {
+test('writes are hedged only if enabled, and then with the same operation ID', async (t) => {
   const cautious = await experienced(1);
   answersAfter(cautious, { n1: 300, n2: 0, n3: 0 });
   await settled(cautious, cautious.client.put(KEY, 2));
@@ -131,7 +131,7 @@ test('hedges cost tokens of the retry budget, and there are none once those are 
   t.is(n2 + n3, 4);
 });
 
-test('retries and hedges together are at most a fifth of the calls under way', async (t) => {
+test('retries and hedges together are at most a fifth of the calls in flight', async (t) => {
   const here = await experienced(1);
   answersAfter(here, { n1: 300 });
   const reads = Array.from({ length: 100 }, () => here.client.get(KEY));

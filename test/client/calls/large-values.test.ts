@@ -7,7 +7,7 @@ const KEY = keyOf(['n1', 'n2', 'n3']);
 const LARGE = new Uint8Array(VALUE_BYTES_MAX / 2);
 const AT_ONCE = LARGE_UNDER_WAY_BYTES / LARGE.length;
 
-/** Takes one large value after the other, each in so many milliseconds, and small ones at once. */
+/** Makes the cluster process large values serially with a fixed delay, and small values immediately. */
 function takesOneEvery({ cluster, clock }: Connected, ms: number): void {
   let freeMs = 0;
   cluster.script = (_, request) => {
@@ -20,7 +20,7 @@ function takesOneEvery({ cluster, clock }: Connected, ms: number): void {
   };
 }
 
-test('a few large values are under way at once, the others wait without holding up small ones', async (t) => {
+test('large writes have their own in-flight limit and do not delay small calls', async (t) => {
   const here = await connected();
   takesOneEvery(here, 10);
   const large = Array.from({ length: 2 * AT_ONCE }, () => here.client.put(KEY, LARGE));
@@ -33,7 +33,7 @@ test('a few large values are under way at once, the others wait without holding 
   t.is(here.cluster.received.length, 2 * AT_ONCE + 1, 'none was sent twice');
 });
 
-test('a slow cluster answers what it is sent: more is OVERLOADED, and no outcome is unknown', async (t) => {
+test('large writes beyond a slow cluster’s capacity fail with OVERLOADED, never with an unknown outcome', async (t) => {
   const here = await connected();
   takesOneEvery(here, 100);
   const counts = { done: 0, refused: 0 };
@@ -52,14 +52,14 @@ test('a slow cluster answers what it is sent: more is OVERLOADED, and no outcome
   };
   await settled(here, Promise.all(Array.from({ length: 100 }, caller)));
   t.true(counts.done > 45, `${counts.done} of 50 that it can take`);
-  t.true(counts.refused > 0, 'told at once');
+  t.true(counts.refused > 0, 'refused without waiting');
   t.deepEqual(
     here.client.breakers.map(({ state }) => state.kind),
     ['closed', 'closed', 'closed'],
   );
 });
 
-test('a node that falls silent keeps a large value no longer than a small one', async (t) => {
+test('an unresponsive node gets no extra time for a large value', async (t) => {
   const here = await connected();
   here.cluster.script = (_, request) => mutated(request);
   here.cluster.frozen.add('n1');

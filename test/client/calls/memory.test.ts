@@ -11,7 +11,7 @@ import { FakeClock } from '../fake-clock.js';
 import { mutated } from '../fake-cluster.js';
 
 const IN_FLIGHT = 10_000;
-/** At a time, where it is measured what they leave behind. */
+/** The number of concurrent calls in the leak tests. */
 const MEASURED = 4_000;
 const VALUE = new Uint8Array(100);
 
@@ -24,7 +24,7 @@ function heapBytes(): number {
   return process.memoryUsage().heapUsed;
 }
 
-/** Nodes that forget what they were asked, or answer it when told to. */
+/** Fake nodes that either discard requests or answer them on demand. */
 class Forgetful implements PipeTransport {
   asked: { readonly events: PipeEvents; readonly request: PipeRequest }[] = [];
   isKeeping = false;
@@ -75,13 +75,13 @@ async function forgetful(): Promise<{ client: Client; clock: FakeClock; nodes: F
   return { client: await opening, clock, nodes };
 }
 
-/** Starts so many puts; resolves once all are settled. */
+/** Starts one round of puts and resolves when all have settled. */
 function puts(client: Client, signal?: AbortSignal): Promise<unknown> {
   const calls = Array.from({ length: MEASURED }, (_, i) => client.put(`k${i}`, VALUE, { timeoutMs: 900, signal }));
   return Promise.allSettled(calls);
 }
 
-/** What rounds of it leave behind, once it is warm. */
+/** Returns the heap growth over several rounds, after a warm-up. */
 async function growth(round: () => Promise<void>): Promise<number> {
   for (let i = 0; i < 2; i += 1) await round();
   const before = heapBytes();
@@ -89,10 +89,10 @@ async function growth(round: () => Promise<void>): Promise<number> {
   return heapBytes() - before;
 }
 
-/** A quarter of what the calls of one round hold at least (512 bytes and a value each); four rounds are measured. */
+/** A quarter of the minimum memory of one round (512 bytes plus a value per call). Four rounds are measured. */
 const BOUND_BYTES = (MEASURED * (512 + VALUE.length)) / 4;
 
-test.serial('thousands of calls in flight at a time, answered again and again, leave nothing behind', async (t) => {
+test.serial('repeated bursts of successful calls do not leak memory', async (t) => {
   const { client, clock, nodes } = await forgetful();
   nodes.isKeeping = true;
   const grown = await growth(async () => {
@@ -105,7 +105,7 @@ test.serial('thousands of calls in flight at a time, answered again and again, l
   t.true(grown < BOUND_BYTES, `${grown} bytes`);
 });
 
-test.serial('neither do calls that nobody answers, nor calls that are given up', async (t) => {
+test.serial('calls that time out or are aborted do not leak memory', async (t) => {
   const { client, clock } = await forgetful();
   const timedOut = await growth(async () => {
     const done = puts(client);
@@ -124,7 +124,7 @@ test.serial('neither do calls that nobody answers, nor calls that are given up',
   t.true(aborted < BOUND_BYTES, `${aborted} bytes`);
 });
 
-test.serial('calls beyond those in flight wait within a bound, and further ones are refused', async (t) => {
+test.serial('the queue of waiting calls is bounded, and further calls are refused', async (t) => {
   const { client, clock, nodes } = await forgetful();
   nodes.isKeeping = true;
   let refused = 0;

@@ -5,7 +5,7 @@ import { errorReply } from '../fake-cluster.js';
 
 const KEY = keyOf(['n1', 'n2', 'n3']);
 
-test('calls are counted by kind and level, failures by code, and latencies kept; JSON as it is', async (t) => {
+test('metrics count calls by operation and level and failures by code, and are JSON-serializable', async (t) => {
   const here = await connected();
   const { client, cluster } = here;
   answersAfter(here, { n1: 20, n2: 20, n3: 20 });
@@ -39,7 +39,7 @@ test('calls are counted by kind and level, failures by code, and latencies kept;
   });
 });
 
-test('retries, hedges and waiting are counted, and what is under way is told', async (t) => {
+test('metrics report retries, hedges, queued calls and calls in flight', async (t) => {
   const here = await connected({ maxInFlight: 3, throttle: { ratePerSecond: 10_000, burst: 200 } });
   const { client, cluster, clock } = here;
   cluster.script = (node, request) => (node === 'n1' ? errorReply('OVERLOADED') : goodReply(node, request));
@@ -57,14 +57,14 @@ test('retries, hedges and waiting are counted, and what is under way is told', a
   t.like(client.metrics(), { inFlight: 0, waiting: 0 });
 });
 
-test('with metrics: false nothing is counted by call', async (t) => {
+test('metrics: false disables per-call counters', async (t) => {
   const here = await connected({ metrics: false });
   here.cluster.script = goodReply;
   await settled(here, here.client.get(KEY));
   t.deepEqual(here.client.metrics().calls, []);
 });
 
-test('a hook is called around every call, with what a span needs', async (t) => {
+test('the onCall hook receives a span name and attributes for every call', async (t) => {
   const seen: (CallStart | CallEnd)[] = [];
   const here = await connected({
     onCall: (start) => {
@@ -97,7 +97,7 @@ test('a hook is called around every call, with what a span needs', async (t) => 
   t.deepEqual(more, []);
 });
 
-test('a hook begins within its caller’s context and may watch only some calls', async (t) => {
+test('the onCall hook runs in the caller’s context and may skip calls', async (t) => {
   let isWithin = false;
   const ended: string[] = [];
   const here = await connected({
@@ -114,7 +114,7 @@ test('a hook begins within its caller’s context and may watch only some calls'
   t.deepEqual(ended, ['watched']);
 });
 
-test('what a hook throws is not the call’s', async (t) => {
+test('an exception in the onCall hook does not fail the call', async (t) => {
   const here = await connected({
     onCall: () => {
       throw new Error('the meter is broken');

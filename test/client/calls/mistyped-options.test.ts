@@ -13,7 +13,7 @@ import { connect, connectAdmin, systemClock, watchCluster } from '../../../src/i
 import * as resilience from '../../../src/client/resilience/index.js';
 import { connected } from '../connected.js';
 
-/** As a caller in JavaScript, whom no compiler helps. */
+/** Bypasses the type checker, like a JavaScript caller. */
 const MISTYPED = { ttl: 5_000 } as object;
 
 interface Call {
@@ -56,7 +56,7 @@ test('a mistyped option is refused by every call of a client, before anything is
   t.deepEqual(cluster.received, []);
 });
 
-test('a mistyped option is refused by whatever else takes options', async (t) => {
+test('a mistyped option is refused by all other functions that take options', async (t) => {
   const nodes = ['127.0.0.1:1'];
   const target = {} as Parameters<typeof latency>[0];
   const link = { ...MISTYPED, from: 'n1', to: 'n2' };

@@ -1,11 +1,11 @@
-/** What a call does with the time that it has. */
+/** Tests attempt timeouts and how a call uses the time until its deadline. */
 import test from 'ava';
 import { connected, fails, keyOf, settled } from '../connected.js';
 import { errorReply, mutated } from '../fake-cluster.js';
 
 const KEY = keyOf(['n1', 'n2', 'n3']);
 
-test('with the budget spent, a call whose node did not answer in time waits for a place in it', async (t) => {
+test('after an attempt timeout, a call waits for an exhausted retry budget', async (t) => {
   const { client, cluster, clock } = await connected();
   const late = [];
   for (let turn = 0; turn < 5; turn += 1) {
@@ -13,7 +13,7 @@ test('with the budget spent, a call whose node did not answer in time waits for 
     await clock.turn();
   }
   await clock.pass(1_500);
-  t.is(cluster.received.length, 500 + 50, 'the tokens for fifty');
+  t.is(cluster.received.length, 500 + 50, 'the budget covers fifty retries');
   cluster.script = (_, request) => mutated(request);
   for (let round = 0; round < 100; round += 1) {
     const others = Array.from({ length: 100 }, (_, index) => client.put(KEY, index));
@@ -34,7 +34,7 @@ test('the last attempt has all the time that is left', async (t) => {
   t.is((await put).key, KEY);
 });
 
-test('a call that finds no node waits for those that were just lost', async (t) => {
+test('a call waits for recently disconnected nodes if no other is available', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = (_, request) => mutated(request);
   for (const node of cluster.nodes) cluster.down.add(node);
@@ -48,7 +48,7 @@ test('a call that finds no node waits for those that were just lost', async (t) 
   t.is(client.metrics().retries, 0);
 });
 
-test('a call that may have acted waits until a breaker lets it ask again, a new one is told at once', async (t) => {
+test('a write that may have been applied waits for an open breaker, while a new call fails fast', async (t) => {
   const here = await connected({ nodes: ['n1'], replicas: 1 });
   const { client, cluster, clock } = here;
   const late = Array.from({ length: 30 }, (_, index) => client.put(KEY, index));
@@ -60,7 +60,7 @@ test('a call that may have acted waits until a breaker lets it ask again, a new 
   t.is((await settled(here, Promise.all(late))).length, 30);
 });
 
-test('with the budget spent and nobody else calling, calls that may have acted are tried a few at a time', async (t) => {
+test('writes that may have been applied are retried a few at a time even with an empty retry budget', async (t) => {
   const here = await connected({ retryBudget: { tokens: 0 } });
   const late = Array.from({ length: 100 }, (_, index) => here.client.put(KEY, index));
   await here.clock.pass(1_100);
@@ -69,7 +69,7 @@ test('with the budget spent and nobody else calling, calls that may have acted a
   t.is((await settled(here, Promise.all(late))).length, 100);
 });
 
-test('a write that was given up, and refused after all, certainly did not happen', async (t) => {
+test('a late refusal of a timed-out write makes its failure definite', async (t) => {
   const here = await connected({ retryBudget: { tokens: 0, least: 0 } });
   const put = fails(t, here.client.put(KEY, 1, { timeoutMs: 1_200 }), 'TIMEOUT');
   await here.clock.pass(1_010);
@@ -78,7 +78,7 @@ test('a write that was given up, and refused after all, certainly did not happen
   t.true((await settled(here, put)).definite);
 });
 
-test('a burst of calls has more time, and so has its node: nobody else is asked while that works on it', async (t) => {
+test('a burst extends the attempt timeout, so its calls are not retried prematurely', async (t) => {
   const here = await connected();
   const { client, cluster, clock } = here;
   const burst = Array.from({ length: 400 }, (_, index) => client.put(KEY, index));
@@ -89,7 +89,7 @@ test('a burst of calls has more time, and so has its node: nobody else is asked 
   t.is((await settled(here, Promise.all(burst))).length, 400);
 });
 
-test('a node that falls silent keeps a burst no longer than one call', async (t) => {
+test('an unresponsive node gets no extra time for a burst', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = (_, request) => mutated(request);
   cluster.frozen.add('n1');

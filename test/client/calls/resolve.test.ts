@@ -8,7 +8,7 @@ import { errorReply, mutated } from '../fake-cluster.js';
 const isLook = (request: Request): request is MutateRequest =>
   request.kind === 'mutate' && isLookUp(request.operation.mutation);
 
-/** A put whose answer never comes, and its error. */
+/** Sends a put that is never answered and returns its error. */
 async function lostPut(here: Connected, options: object = {}): Promise<{ operation: string; request: MutateRequest }> {
   here.cluster.script = () => undefined;
   let error: unknown;
@@ -25,7 +25,7 @@ function refusedAs(code: 'CONDITION_FAILED' | 'TOO_OLD' | 'OUTCOME_UNKNOWN', ack
   return { ...errorReply(code, { retryable: false }), version, existed: true, receipt, serverMicros: 1 };
 }
 
-test('an error that leaves a write open names its operation, which is looked up in its key under the same identity', async (t) => {
+test('an indefinite write error has an operation handle that resolve looks up under the same ID', async (t) => {
   const here = await connected();
   const { operation, request } = await lostPut(here);
   here.cluster.script = (_, asked) => mutated(asked);
@@ -42,7 +42,7 @@ test('an error that leaves a write open names its operation, which is looked up 
   t.like(looked, { key: 'k', level: 'QUORUM', name: null });
 });
 
-test('any client of the cluster takes the operation, for its own key alone', async (t) => {
+test('an operation handle works in any client, but only for its own key', async (t) => {
   const { operation } = await lostPut(await connected());
   const there = await connected();
   there.cluster.script = () => refusedAs('CONDITION_FAILED');
@@ -58,7 +58,7 @@ test('any client of the cluster takes the operation, for its own key alone', asy
   t.is(there.cluster.received.length, sent);
 });
 
-test('a write with an opId is looked up by that, and its error says so', async (t) => {
+test('a write with an opId reports it as error.operation and is resolved by it', async (t) => {
   const here = await connected();
   const { operation } = await lostPut(here, { opId: 'order-1' });
   t.is(operation, 'order-1');
@@ -69,7 +69,7 @@ test('a write with an opId is looked up by that, and its error says so', async (
   t.like(here.cluster.received.at(-1)?.request, { name: 'order-1' });
 });
 
-test('what the key has forgotten, or nobody can tell, is unknown and says why', async (t) => {
+test('resolve returns unknown with a reason if the cluster cannot determine the outcome', async (t) => {
   for (const code of ['TOO_OLD', 'OUTCOME_UNKNOWN'] as const) {
     const here = await connected();
     const { operation } = await lostPut(here);
@@ -82,7 +82,7 @@ test('what the key has forgotten, or nobody can tell, is unknown and says why', 
   }
 });
 
-test('where nobody answers, resolving fails with why, and not with an outcome', async (t) => {
+test('resolve rejects with the underlying error if no node responds', async (t) => {
   const here = await connected();
   const { operation } = await lostPut(here);
   const resolving = fails(t, here.client.resolve('k', operation, { timeoutMs: 500 }), 'TIMEOUT');
@@ -94,7 +94,7 @@ test('where nobody answers, resolving fails with why, and not with an outcome', 
   await refused;
 });
 
-test('a latency write is not applied only once every home replica has taken what is over it', async (t) => {
+test('a last-writer-wins write is notApplied only after every replica has a newer state', async (t) => {
   for (const [acks, expected] of [
     [3, 'notApplied'],
     [2, 'unknown'],

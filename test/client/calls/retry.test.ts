@@ -5,7 +5,7 @@ import { errorReply, mutated, valueReply } from '../fake-cluster.js';
 
 const KEY = keyOf(['n1', 'n2', 'n3']);
 
-test('what is queued for a pipe that closes goes to the next node at once, as a first attempt', async (t) => {
+test('a call queued on a connection that closes moves to the next node without using up an attempt', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = () => errorReply('CONDITION_FAILED', { retryable: false });
   const put = fails(t, client.put(KEY, 1), 'CONDITION_FAILED');
@@ -18,7 +18,7 @@ test('what is queued for a pipe that closes goes to the next node at once, as a 
   );
 });
 
-test('a mutation that was out when its pipe closed is sent to the next node as the same operation', async (t) => {
+test('a write in flight on a connection that closes is retried elsewhere with the same operation ID', async (t) => {
   const { client, cluster, clock } = await connected();
   const put = client.put(KEY, 1);
   await clock.turn();
@@ -34,7 +34,7 @@ test('a mutation that was out when its pipe closed is sent to the next node as t
   t.is(first, second);
 });
 
-test('when a node is lost, everything that it had under way goes on elsewhere, whatever the budget', async (t) => {
+test('all calls in flight on a lost node fail over, regardless of the retry budget', async (t) => {
   const { client, cluster, clock } = await connected({ retryBudget: { tokens: 10 } });
   const puts = Array.from({ length: 500 }, (_, index) => client.put(KEY, index));
   await clock.turn();
@@ -44,7 +44,7 @@ test('when a node is lost, everything that it had under way goes on elsewhere, w
   t.is((await Promise.all(puts)).length, 500);
 });
 
-test('when the next node is lost as well, the budget bounds what is sent again', async (t) => {
+test('the retry budget applies when a second node is lost', async (t) => {
   const { client, cluster, clock } = await connected({ retryBudget: { tokens: 10, cost: 5 } });
   const puts = Promise.allSettled(Array.from({ length: 500 }, (_, index) => client.put(KEY, index)));
   for (const node of ['n1', 'n2']) {
@@ -57,7 +57,7 @@ test('when the next node is lost as well, the budget bounds what is sent again',
   t.true(few >= 2 && few <= 3 * 5, `${few}: three at a time, for a second each`);
 });
 
-test('a node that does not answer within the attempt’s time is passed over for the next one', async (t) => {
+test('a call moves to the next node after the attempt timeout', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = (node) => (node === 'n1' ? undefined : valueReply(null));
   const got = client.get(KEY);
@@ -69,7 +69,7 @@ test('a node that does not answer within the attempt’s time is passed over for
   );
 });
 
-test('an answer that comes after its attempt was given up still counts', async (t) => {
+test('a reply that arrives after the attempt timeout still completes the call', async (t) => {
   const { client, cluster, clock } = await connected();
   const put = client.put(KEY, 1);
   await clock.pass(1_100);
@@ -82,7 +82,7 @@ test('an answer that comes after its attempt was given up still counts', async (
   t.is(cluster.received.length, 2);
 });
 
-test('a retryable refusal is retried elsewhere after a pause, with a doubled one the next time', async (t) => {
+test('a retryable refusal is retried on another node with exponential backoff', async (t) => {
   const { client, cluster, clock } = await connected();
   const sentAtMs: number[] = [];
   const startedMs = clock.nowMs;
@@ -103,7 +103,7 @@ test('a retryable refusal is retried elsewhere after a pause, with a doubled one
   t.true(third! - second! >= 50 && third! - second! <= 70, `half of 100 ms, and a tick or two: ${third! - second!}`);
 });
 
-test('a refusal that says when to come back is not sent again before that', async (t) => {
+test('a retry waits for the refusal’s retryAfterMs', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = () => errorReply('OVERLOADED', { retryAfterMs: 400 });
   const got = fails(t, client.get(KEY), 'OVERLOADED');
@@ -114,7 +114,7 @@ test('a refusal that says when to come back is not sent again before that', asyn
   await got;
 });
 
-test('a definite refusal stays one where another try would hardly have the time to be answered', async (t) => {
+test('a definite refusal is not retried shortly before the deadline', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = () => errorReply('OVERLOADED');
   const put = fails(t, client.put(KEY, 1, { timeoutMs: 50 }), 'OVERLOADED');
@@ -134,7 +134,7 @@ test('a refusal that is not retryable is not retried', async (t) => {
   t.is(cluster.received.length, 1);
 });
 
-test('a call is tried three times at most, also where one node is all there is', async (t) => {
+test('a call makes at most three attempts, even with a single node', async (t) => {
   const { client, cluster, clock } = await connected({ nodes: ['n1'], replicas: 1 });
   cluster.script = () => errorReply('UNAVAILABLE');
   const got = fails(t, client.get('k'), 'UNAVAILABLE');
@@ -143,7 +143,7 @@ test('a call is tried three times at most, also where one node is all there is',
   t.is(cluster.received.length, 3);
 });
 
-test('a write that every attempt refused definitely certainly did not happen', async (t) => {
+test('a write fails definitely if every attempt was definitely refused', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = () => errorReply('UNAVAILABLE', { missing: ['n2', 'n3'] });
   const put = fails(t, client.put(KEY, 1), 'UNAVAILABLE');
@@ -153,7 +153,7 @@ test('a write that every attempt refused definitely certainly did not happen', a
   t.is(cluster.received.length, 3);
 });
 
-test('a definite refusal does not settle what an earlier, lost attempt may have done (rule 21)', async (t) => {
+test('a definite refusal after a lost attempt leaves the outcome unknown (rule 21)', async (t) => {
   const { client, cluster, clock } = await connected();
   const put = fails(t, client.put(KEY, 1), 'OUTCOME_UNKNOWN');
   await clock.turn();
@@ -166,7 +166,7 @@ test('a definite refusal does not settle what an earlier, lost attempt may have 
   t.true(error.cause instanceof FulcrumError && error.cause.code === 'UNAVAILABLE');
 });
 
-test('a late definite refusal of the attempt that was given up makes the whole definite again', async (t) => {
+test('a late definite refusal of a timed-out attempt makes the call’s failure definite', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = (node) => (node === 'n1' ? undefined : errorReply('OVERLOADED', { retryAfterMs: 300 }));
   const put = fails(t, client.put(KEY, 1), 'OVERLOADED');
@@ -179,7 +179,7 @@ test('a late definite refusal of the attempt that was given up makes the whole d
   t.is(cluster.received.length, 3);
 });
 
-test('a condition that failed is final also after a lost attempt: it is an answer from the window', async (t) => {
+test('CONDITION_FAILED after a lost attempt is final, because it comes from the deduplication window', async (t) => {
   const { client, cluster, clock } = await connected();
   const put = fails(t, client.put(KEY, 1), 'CONDITION_FAILED');
   await clock.turn();
@@ -189,7 +189,7 @@ test('a condition that failed is final also after a lost attempt: it is an answe
   t.true((await put).definite);
 });
 
-test('a write that no node answers in time has an unknown outcome, a read has timed out', async (t) => {
+test('an unanswered write fails with OUTCOME_UNKNOWN, and an unanswered read with TIMEOUT', async (t) => {
   const { client, clock, cluster } = await connected();
   const put = fails(t, client.put(KEY, 1, { timeoutMs: 800 }), 'OUTCOME_UNKNOWN');
   const got = fails(t, client.get(KEY, { timeoutMs: 800 }), 'TIMEOUT');
@@ -201,7 +201,7 @@ test('a write that no node answers in time has an unknown outcome, a read has ti
   t.true((await put).cause instanceof FulcrumError);
 });
 
-test('the whole call keeps to its timeout, and each attempt is told what is left of it', async (t) => {
+test('a call keeps to its total timeout, and each attempt carries the remaining time', async (t) => {
   const { client, clock, cluster } = await connected();
   const startedMs = clock.nowMs;
   const got = fails(t, client.get(KEY, { timeoutMs: 1_500 }), 'TIMEOUT');
@@ -216,7 +216,7 @@ test('the whole call keeps to its timeout, and each attempt is told what is left
   t.deepEqual(more, []);
 });
 
-test('where all nodes are gone a write fails soon and definitely, and says what is wrong with each', async (t) => {
+test('if all nodes are down, a write fails definitely and reports the error of each node', async (t) => {
   const { client, cluster, clock } = await connected();
   for (const node of cluster.nodes) cluster.down.add(node);
   for (const node of cluster.nodes) cluster.pipeTo(node).lose('killed');
@@ -228,7 +228,7 @@ test('where all nodes are gone a write fails soon and definitely, and says what 
   t.truthy((await put).cause);
 });
 
-test('every node killed with a write out: its outcome is unknown', async (t) => {
+test('a write in flight when all nodes are killed has an unknown outcome', async (t) => {
   const { client, cluster, clock } = await connected();
   const put = fails(t, client.put(KEY, 1), 'OUTCOME_UNKNOWN');
   await clock.turn();
@@ -250,7 +250,7 @@ test('an unknown outcome that a node reports is passed on as it is', async (t) =
   t.is((await put).message, 'refused with OUTCOME_UNKNOWN');
 });
 
-test('a write too old for the window is minted again above the floor, where nothing else was sent', async (t) => {
+test('after TOO_OLD on its only attempt, a write is retried with a new ID above the floor', async (t) => {
   const { client, cluster, clock } = await connected();
   const floor = clock.physicalMicros() + 200_000;
   cluster.script = (_, request) =>
@@ -267,7 +267,7 @@ test('a write too old for the window is minted again above the floor, where noth
   );
 });
 
-test('a write too old for the window after a lost attempt has an unknown outcome, and is not minted again', async (t) => {
+test('after TOO_OLD and a lost attempt, a write has an unknown outcome and gets no new ID', async (t) => {
   const { client, cluster, clock } = await connected();
   const put = fails(t, client.put(KEY, 1), 'OUTCOME_UNKNOWN');
   await clock.turn();
@@ -279,7 +279,7 @@ test('a write too old for the window after a lost attempt has an unknown outcome
   t.is(new Set(operationTimes(cluster)).size, 1);
 });
 
-test('a floor further ahead than replicas follow is not chased: the write fails, definitely', async (t) => {
+test('a write fails definitely if the TOO_OLD floor is beyond the allowed clock skew', async (t) => {
   const { client, cluster, clock } = await connected();
   const floor = clock.physicalMicros() + 10_000_000;
   cluster.script = () => errorReply('TOO_OLD', { floor, retryable: false });
@@ -291,7 +291,7 @@ test('a floor further ahead than replicas follow is not chased: the write fails,
   t.true(operationTimes(cluster).at(-1)! < floor);
 });
 
-test('an operation’s identity is new for every call and grows', async (t) => {
+test('operation IDs are unique and increasing', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = (_, request) => mutated(request);
   await Promise.all([...Array.from({ length: 100 }, () => client.put(KEY, 1)), clock.turn()]);
@@ -300,7 +300,7 @@ test('an operation’s identity is new for every call and grows', async (t) => {
   t.true(times.every((time, index) => index === 0 || time > times[index - 1]!));
 });
 
-test('a write is minted above the version that an earlier call saw', async (t) => {
+test('a write’s timestamp exceeds the version that an earlier call returned', async (t) => {
   const { client, cluster, clock } = await connected();
   const time = clock.physicalMicros() + 400_000;
   const version = { time, incarnation: '00000000000000dd', sub: 0, index: 0 };
@@ -312,7 +312,7 @@ test('a write is minted above the version that an earlier call saw', async (t) =
   t.true(request.kind === 'mutate' && request.operation.id.time > time);
 });
 
-test('a pipe that throws is a pipe that is lost: the write goes on elsewhere as the same operation', async (t) => {
+test('a stream that throws on send is treated as lost, and the write is retried with the same ID', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = (_, request) => mutated(request);
   cluster.pipeTo('n1').send = () => {

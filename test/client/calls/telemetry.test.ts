@@ -1,4 +1,4 @@
-/** The hook as its documentation shows it, with OpenTelemetry's own tracer. */
+/** Runs the documented `onCall` example against the real OpenTelemetry tracer. */
 import { SpanKind, SpanStatusCode } from '@opentelemetry/api';
 import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base';
 import test from 'ava';

@@ -4,7 +4,7 @@ import { answersAfter, connected, fails, goodReply, keyOf, settled } from '../co
 
 const KEY = keyOf(['n1', 'n2', 'n3']);
 
-test('calls beyond the burst wait for the rate, in the order of their making', async (t) => {
+test('calls beyond the burst wait for tokens in call order', async (t) => {
   const here = await connected({ throttle: { ratePerSecond: 10, burst: 2 } });
   const { client, clock, cluster } = here;
   cluster.script = goodReply;
@@ -27,7 +27,7 @@ test('calls beyond the burst wait for the rate, in the order of their making', a
   ]);
 });
 
-test('the rate is kept within one in a hundred over ten seconds', async (t) => {
+test('the client keeps its rate limit to within 1% over ten seconds', async (t) => {
   const here = await connected({ throttle: { ratePerSecond: 200, burst: 20 }, timeoutMs: 30_000 });
   const { client, clock, cluster } = here;
   cluster.script = goodReply;
@@ -39,7 +39,7 @@ test('the rate is kept within one in a hundred over ten seconds', async (t) => {
   await calls;
 });
 
-test('a call that could not be in time fails at once with THROTTLED, and was not sent', async (t) => {
+test('a call that would miss its deadline fails immediately with THROTTLED and is not sent', async (t) => {
   const { client, clock, cluster } = await connected({ throttle: { ratePerSecond: 1, burst: 1 } });
   cluster.script = goodReply;
   await Promise.all([client.get(KEY), clock.turn()]);
@@ -51,7 +51,7 @@ test('a call that could not be in time fails at once with THROTTLED, and was not
   t.is(cluster.received.length, 1);
 });
 
-test('bytes cost as much as they are told to, and what can never be paid is refused', async (t) => {
+test('perByte charges for the payload, and a call that costs more than the burst is refused', async (t) => {
   const here = await connected({ throttle: { ratePerSecond: 100, burst: 50, perByte: 0.01 } });
   const { client, clock, cluster } = here;
   cluster.script = goodReply;
@@ -67,7 +67,7 @@ test('bytes cost as much as they are told to, and what can never be paid is refu
   t.regex(error.message, /burst/);
 });
 
-test('a waiting call that is given up makes room, and nobody else is touched', async (t) => {
+test('aborting a throttled call frees its slot and does not affect others', async (t) => {
   const here = await connected({ throttle: { ratePerSecond: 10, burst: 1 } });
   const { client, clock, cluster } = here;
   cluster.script = goodReply;
@@ -83,7 +83,7 @@ test('a waiting call that is given up makes room, and nobody else is touched', a
   await Promise.all([first, third]);
 });
 
-test('close turns away those who wait for the limit', async (t) => {
+test('close rejects calls that are waiting for the throttle', async (t) => {
   const { client, clock, cluster } = await connected({ throttle: { ratePerSecond: 1, burst: 1 } });
   cluster.script = goodReply;
   const first = client.get(KEY);
@@ -96,7 +96,7 @@ test('close turns away those who wait for the limit', async (t) => {
   t.is(clock.timers, 0);
 });
 
-test('a node’s own limit is honoured: nothing is sent again before it says so, and the caller is told when', async (t) => {
+test('the client honours a node’s retryAfterMs and passes it to the caller', async (t) => {
   const here = await connected();
   const { client, clock, cluster } = here;
   const error = { code: 'THROTTLED', message: 'too fast', definite: true, retryable: true, retryAfterMs: 300 } as const;
@@ -113,10 +113,10 @@ test('a node’s own limit is honoured: nothing is sent again before it says so,
   const refused = fails(t, client.put(KEY, 1, { timeoutMs: 200 }), 'THROTTLED');
   await clock.turn();
   t.is((await refused).retryAfterMs, 300);
-  t.is(clock.nowMs, nowMs, 'it is not kept waiting for what would come too late');
+  t.is(clock.nowMs, nowMs, 'the call does not wait for a retry past its deadline');
 });
 
-test('the retry budget bounds what is sent again when everything fails', async (t) => {
+test('the retry budget limits retries when all calls fail', async (t) => {
   const here = await connected({ retryBudget: { tokens: 50 } });
   const { client, cluster } = here;
   const error = { code: 'OVERLOADED', message: 'busy', definite: true, retryable: true } as const;

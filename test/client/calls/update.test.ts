@@ -8,13 +8,13 @@ import { errorReply, mutated, valueReply } from '../fake-cluster.js';
 
 const KEY = keyOf(['n1', 'n2', 'n3']);
 
-/** A register behind the scripts of the fake nodes. */
+/** Backs the fake nodes with one register. */
 class Register {
   value: Uint8Array | null = null;
   version: Version = NO_VERSION;
   encoding: 'bytes' | 'msgpack' = 'bytes';
   writes = 0;
-  /** Before each compare-and-set: what another client does meanwhile. */
+  /** Simulates another client's write before each compare-and-set. */
   meanwhile: () => void = () => undefined;
 
   readonly answer = (_: string, request: Request): Reply => {
@@ -73,7 +73,7 @@ test('an update of a key without a value creates it, and the next one compares a
   );
 });
 
-test('an update keeps the expiry unless it is told otherwise', async (t) => {
+test('an update keeps the expiry unless ttlMs is set', async (t) => {
   const { client, clock, register, cluster } = await withRegister();
   register.put(new Uint8Array([7]), versionOf({ time: 5, node: 'n1', incarnation: 'a'.repeat(16), sub: 0 }, 0));
   for (const [ttlMs, sent] of [
@@ -88,7 +88,7 @@ test('an update keeps the expiry unless it is told otherwise', async (t) => {
   }
 });
 
-test('a compare-and-set keeps the expiry where it is told to', async (t) => {
+test('a compare-and-set with keepExpiry keeps the expiry', async (t) => {
   const { client, clock, cluster } = await withRegister();
   let expect = 'absent';
   for (const sent of [0, KEEP_EXPIRY]) {
@@ -100,7 +100,7 @@ test('a compare-and-set keeps the expiry where it is told to', async (t) => {
   await fails(t, client.compareAndSet(KEY, 1, { expect, keepExpiry: true, ttlMs: 5 }), 'INVALID_ARGUMENT');
 });
 
-test('the function may be async, sees the whole read, and may leave the key as it is', async (t) => {
+test('an update function may be async, receives the read result, and may leave the key unchanged', async (t) => {
   const { client, clock, register } = await withRegister();
   register.put(new Uint8Array([7]), versionOf({ time: 5, node: 'n1', incarnation: 'a'.repeat(16), sub: 0 }, 0));
   const done = client.update<Uint8Array>(KEY, async (value, read) => {
@@ -114,7 +114,7 @@ test('the function may be async, sees the whole read, and may leave the key as i
   t.is(register.writes, 1);
 });
 
-test('an update that another writer comes in between applies the function to what is there then', async (t) => {
+test('after a conflict, an update applies its function to the new value', async (t) => {
   const { client, clock, register } = await withRegister();
   let others = 3;
   register.meanwhile = () => {
@@ -135,7 +135,7 @@ test('an update that another writer comes in between applies the function to wha
   t.deepEqual(seen, [undefined, 40, 40, 40]);
 });
 
-test('an operation that the key forgot before it came wrote nothing, and the update goes on', async (t) => {
+test('an update retries after TOO_OLD', async (t) => {
   const { client, clock, cluster, register } = await withRegister();
   let refused = 0;
   cluster.script = (node, request) => {
@@ -149,7 +149,7 @@ test('an operation that the key forgot before it came wrote nothing, and the upd
   t.is(register.writes, 1);
 });
 
-test('it gives up after its attempts: nothing was written, and the error tells what is there', async (t) => {
+test('an update that exhausts its attempts writes nothing and reports the current version', async (t) => {
   const { client, clock, register } = await withRegister();
   let count = 0;
   register.meanwhile = () => {
@@ -168,7 +168,7 @@ test('it gives up after its attempts: nothing was written, and the error tells w
   t.is(count, 3);
 });
 
-test('its timeout is for all attempts together', async (t) => {
+test('an update’s timeout covers all of its attempts', async (t) => {
   const { client, clock, register } = await withRegister();
   let count = 0;
   register.meanwhile = () => {
@@ -185,7 +185,7 @@ test('its timeout is for all attempts together', async (t) => {
   t.true(count > 1 && count < 10, `${count} attempts`);
 });
 
-test('an unknown outcome ends it: the function is not applied a second time', async (t) => {
+test('an unknown outcome ends an update without running its function again', async (t) => {
   const { client, clock, cluster } = await withRegister();
   cluster.script = (_, request) =>
     request.kind === 'get'
@@ -205,7 +205,7 @@ test('an unknown outcome ends it: the function is not applied a second time', as
   t.is(calls, 1);
 });
 
-test('what the function throws is passed on, and nothing is written', async (t) => {
+test('an update rejects with the error that its function throws and writes nothing', async (t) => {
   const { client, clock, register } = await withRegister();
   const failed = t.throwsAsync(
     client.update(KEY, () => {

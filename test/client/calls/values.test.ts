@@ -4,7 +4,7 @@ import { parseVersion } from '../../../src/core/register/version.js';
 import { connected, fails, type Connected } from '../connected.js';
 import { mutated, valueReply } from '../fake-cluster.js';
 
-/** Stores what is put, and gives it back. */
+/** Makes the fake cluster store values and return them. */
 async function withStorage(): Promise<Connected> {
   const here = await connected();
   const stored = new Map<string, ReturnType<typeof valueReply>>();
@@ -63,7 +63,7 @@ const VALUES: { [title: string]: unknown } = {
 };
 
 for (const [title, value] of Object.entries(VALUES)) {
-  test(`${title} comes back as it was`, async (t) => {
+  test(`${title} survives a round trip`, async (t) => {
     t.deepEqual(await roundTrip(await withStorage(), value), value);
   });
 }
@@ -78,7 +78,7 @@ test('bytes are stored as they are, a Buffer like a Uint8Array', async (t) => {
   t.like(puts[0]!.request, { operation: { mutation: { encoding: 'bytes' } } });
 });
 
-test('the bytes of a result are the caller’s own', async (t) => {
+test('a read returns a private copy of the bytes', async (t) => {
   const { client, cluster, clock } = await connected();
   const frame = new Uint8Array([9, 1, 2, 3, 9]);
   cluster.script = () => valueReply(frame.subarray(1, 4));
@@ -89,7 +89,7 @@ test('the bytes of a result are the caller’s own', async (t) => {
   t.deepEqual([...value!], [1, 2, 3]);
 });
 
-test('bytes inside a decoded value do not change with the frame they came in', async (t) => {
+test('decoded bytes do not share memory with the network frame', async (t) => {
   const here = await withStorage();
   const { cluster, client, clock } = here;
   await roundTrip(here, { bytes: new Uint8Array([1, 2, 3]) });
@@ -104,7 +104,7 @@ test('bytes inside a decoded value do not change with the frame they came in', a
   t.deepEqual([...value!.bytes], [1, 2, 3]);
 });
 
-test('a value is what it was when it was put, whatever the caller does to it afterwards', async (t) => {
+test('changing a value after put does not affect the stored value', async (t) => {
   const { client, cluster, clock } = await connected();
   const bytes = new Uint8Array([1, 2, 3]);
   const object = { n: 1 };
@@ -161,7 +161,7 @@ for (const [title, bytes] of [
   ['an array of four billion', [0xdd, 0xff, 0xff, 0xff, 0xff]],
   ['arrays nested a hundred thousand deep', new Array<number>(100_000).fill(0x91)],
 ] as const) {
-  test(`a stored value that is ${title} is an error for that key, and the client goes on`, async (t) => {
+  test(`a stored value that is ${title} fails only the read of that key`, async (t) => {
     const { client, cluster, clock } = await connected();
     cluster.script = (_, request) =>
       request.kind === 'get' && request.key === 'bad'
@@ -176,7 +176,7 @@ for (const [title, bytes] of [
   });
 }
 
-test('a read that names the version it has learns that nothing changed, and whether there is a value', async (t) => {
+test('a read with a matching knownVersion reports unchanged and whether the key has a value', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = () => valueReply(new Uint8Array([1]));
   const first = client.get('k');

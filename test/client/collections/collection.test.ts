@@ -2,7 +2,7 @@ import test from 'ava';
 import { type } from 'arktype';
 import { Collection, type CollectionStore } from '../../../src/client/collections/collection.js';
 
-/** Keeps what it is asked to put as a node would get it: at once. */
+/** A fake store that captures each value synchronously, like the real client. */
 function recorded(): { readonly store: CollectionStore; readonly sent: unknown[] } {
   const sent: unknown[] = [];
   const put = (key: string, value: unknown): Promise<unknown> => {
@@ -29,7 +29,7 @@ test('a value is sent as it was when the call was made', async (t) => {
   }
 });
 
-test('a prefix that no key can have is refused at once', (t) => {
+test('an invalid collection prefix is refused synchronously', (t) => {
   const { store } = recorded();
   for (const prefix of [undefined, 7, 'x'.repeat(2_000)]) {
     t.throws(() => new Collection(store, prefix as string, undefined), { message: /^the prefix of a collection / });

@@ -11,7 +11,7 @@ interface User {
   readonly age: number;
 }
 
-/** The compiler sees here that each library's schemas are taken, and what they give. */
+/** Also a compile-time check that each library's schemas are accepted and their output type is inferred. */
 const libraries: Readonly<Record<string, StandardSchema<User, User>>> = {
   zod: z.object({ name: z.string(), age: z.number() }),
   valibot: v.object({ name: v.string(), age: v.number() }),
@@ -19,7 +19,7 @@ const libraries: Readonly<Record<string, StandardSchema<User, User>>> = {
 };
 
 for (const [library, schema] of Object.entries(libraries)) {
-  test(`a schema of ${library} lets through what fits, and says where and why something does not`, async (t) => {
+  test(`a schema of ${library} accepts valid values and reports the path and reason for invalid ones`, async (t) => {
     const check = new SchemaCheck(schema);
     const ada = { name: 'Ada', age: 36 };
     t.deepEqual(await check.written('user/1', ada), { stored: ada, value: ada });
@@ -39,7 +39,7 @@ for (const [library, schema] of Object.entries(libraries)) {
   });
 }
 
-test('what a schema fills in and leaves out is decided once, when a value is written', async (t) => {
+test('schema defaults and stripped fields are applied at write time', async (t) => {
   let ids = 0;
   const schema = z.object({ id: z.number().default(() => (ids += 1)), mail: z.string().toLowerCase() });
   const check = new SchemaCheck(schema);
@@ -49,7 +49,7 @@ test('what a schema fills in and leaves out is decided once, when a value is wri
   t.deepEqual(await check.read('k', stored, 'v1'), stored);
 });
 
-test('what a schema turns into something else is stored as it was given', async (t) => {
+test('a value that the schema transforms is stored in its input form', async (t) => {
   const schemas = [
     { schema: z.string().transform((text) => new Date(text)), given: '2026-01-31', value: new Date('2026-01-31') },
     { schema: z.number().transform((cents) => cents / 100), given: 500, value: 5 },
@@ -61,7 +61,7 @@ test('what a schema turns into something else is stored as it was given', async 
   }
 });
 
-test('a schema may take its time, and one that fails itself is INVALID_ARGUMENT with its reason', async (t) => {
+test('a schema may be async, and one that throws causes INVALID_ARGUMENT with its reason', async (t) => {
   const known = z.string().refine(async (name) => Promise.resolve(name === 'ada'), 'nobody of that name');
   const check = new SchemaCheck(known);
   t.like(await check.written('k', 'ada'), { stored: 'ada' });
@@ -77,7 +77,7 @@ test('a schema may take its time, and one that fails itself is INVALID_ARGUMENT 
   }
 });
 
-test('what is no schema is refused at once', (t) => {
+test('a schema that is not a Standard Schema is refused synchronously', (t) => {
   for (const wrong of [null, {}, 'string', () => true]) {
     t.throws(() => new SchemaCheck(wrong as never), { message: /must be a Standard Schema/ });
   }

@@ -14,21 +14,21 @@ async function readsInTurn(here: Connected, count: number, level: 'ONE' | 'QUORU
   for (let i = 0; i < count; i += 1) await settled(here, here.client.get(KEY, { level }), 1);
 }
 
-test('reads at ONE ask the primary, too, unless they are told to spread', async (t) => {
+test('reads at ONE go to the primary by default', async (t) => {
   const here = await connected();
   answersAfter(here, { n1: 0, n2: 0, n3: 0 });
   await readsInTurn(here, 10);
   t.deepEqual(askedOf(here), { n1: 10 });
 });
 
-test('round-robin asks the home replicas of reads at ONE one after the other', async (t) => {
+test('roundRobin sends reads at ONE to each replica in turn', async (t) => {
   const here = await connected({ balance: 'roundRobin' });
   answersAfter(here, { n1: 0, n2: 0, n3: 0 });
   await readsInTurn(here, 12);
   t.deepEqual(askedOf(here), { n1: 4, n2: 4, n3: 4 });
 });
 
-test('whatever a majority decides, and every write, asks the primary however reads are spread', async (t) => {
+test('writes and quorum reads go to the primary regardless of the balance option', async (t) => {
   for (const balance of ['roundRobin', 'leastLoaded'] as const) {
     const here = await connected({ balance });
     answersAfter(here, { n1: 0, n2: 0, n3: 0 });
@@ -38,7 +38,7 @@ test('whatever a majority decides, and every write, asks the primary however rea
   }
 });
 
-test('by load, a slow replica gets few reads, and all of them without it', async (t) => {
+test('leastLoaded sends few reads to a slow primary, which gets all of them by default', async (t) => {
   const here = await connected({ balance: 'leastLoaded', random: drawnFrom(1) });
   answersAfter(here, { n1: 80, n2: 1, n3: 1 });
   await readsInTurn(here, 300);
@@ -47,7 +47,7 @@ test('by load, a slow replica gets few reads, and all of them without it', async
   t.true(n2 > 75 && n3 > 75, `${n2} and ${n3}`);
 });
 
-test('by load, the reads of many callers travel in full frames, and few of them to a slow replica', async (t) => {
+test('leastLoaded keeps frames full under load and sends few reads to a slow replica', async (t) => {
   const here = await connected({ balance: 'leastLoaded', random: drawnFrom(5) });
   answersAfter(here, { n1: 80, n2: 1, n3: 1 });
   const reads = Array.from({ length: 32 }, () => here.client.get(KEY, { level: 'ONE' }));
@@ -62,7 +62,7 @@ test('by load, the reads of many callers travel in full frames, and few of them 
   t.true(n1 < 320, `the slow one was asked ${n1} times of 6,400`);
 });
 
-test('by load, a replica with many calls in flight is left alone', async (t) => {
+test('leastLoaded avoids a replica with many calls in flight', async (t) => {
   const here = await connected({ balance: 'leastLoaded', random: drawnFrom(2) });
   answersAfter(here, { n1: 1, n2: 1, n3: 1 });
   await readsInTurn(here, 30);
@@ -76,7 +76,7 @@ test('by load, a replica with many calls in flight is left alone', async (t) => 
   await here.clock.pass(20_000);
 });
 
-test('where the primary cannot be asked, reads take the better of two others and writes the next in order', async (t) => {
+test('if the primary is unavailable, reads go to the less loaded replica and writes to the next in ring order', async (t) => {
   const here = await connected({ random: drawnFrom(3) });
   const { client, cluster } = here;
   cluster.down.add('n1');
@@ -91,7 +91,7 @@ test('where the primary cannot be asked, reads take the better of two others and
   t.deepEqual(askedOf(here), { n2: 5 });
 });
 
-test('preferred nodes are asked for reads at every level, and others while they cannot be asked', async (t) => {
+test('reads at every level use preferNodes while those nodes are available', async (t) => {
   const here = await connected({ preferNodes: ['n3', 'elsewhere'] });
   const { client, cluster } = here;
   answersAfter(here, { n1: 0, n2: 0, n3: 0 });
@@ -106,7 +106,7 @@ test('preferred nodes are asked for reads at every level, and others while they 
   t.deepEqual(askedOf(here), { n3: 6, n1: 4 });
 });
 
-test('that a primary is passed over is told once, with the reason, and again when it is used', async (t) => {
+test('failover is emitted once with its reason, and failback when the primary is used again', async (t) => {
   const here = await connected();
   const { client, cluster, clock } = here;
   const told: ClientEvent[] = [];
@@ -124,7 +124,7 @@ test('that a primary is passed over is told once, with the reason, and again whe
   t.deepEqual(told.slice(1), [{ kind: 'failback', node: 'n1' }]);
 });
 
-test('a node that is too busy, and says so at once, is left alone for as long as it asks for', async (t) => {
+test('reads avoid a busy node for its retryAfterMs', async (t) => {
   const here = await connected({ balance: 'leastLoaded', random: drawnFrom(4) });
   answersAfter(here, { n1: 5, n2: 5, n3: 5 });
   await readsInTurn(here, 30);

@@ -17,7 +17,7 @@ function strict(options: ClientOptions & FakeClusterOptions = {}): Promise<Conne
   return connected({ attemptTimeoutMs: 100, breaker: { callsMin: 4 }, hedge: false, ...options });
 }
 
-/** These nodes stop answering, and the client finds out. */
+/** Makes these nodes stop replying and waits until the client has detected it. */
 async function breakOpen(here: Connected, broken: readonly Name[]): Promise<void> {
   const fine = (['n1', 'n2', 'n3'] as const).filter((node) => !broken.includes(node));
   answersAfter(here, Object.fromEntries(fine.map((node) => [node, 0])));
@@ -26,7 +26,7 @@ async function breakOpen(here: Connected, broken: readonly Name[]): Promise<void
     await settled(here, Promise.allSettled(calls));
   }
   await here.clock.pass(110);
-  // Until nothing that was heard shortly before speaks for them any more.
+  // Wait until earlier receipts no longer count as evidence that the nodes are alive.
   await here.clock.pass(1_000);
 }
 
@@ -34,7 +34,7 @@ function stateOf({ client }: Connected, node: string): string {
   return client.breakers.find((one) => one.node === node)!.state.kind;
 }
 
-test('a node that fails most calls is not asked any more, and its breaker is told and readable', async (t) => {
+test('a failing node’s breaker opens, emits an event, and stops calls to the node', async (t) => {
   const here = await strict();
   const told: ClientEvent[] = [];
   here.client.onEvent((event) => {
@@ -44,7 +44,7 @@ test('a node that fails most calls is not asked any more, and its breaker is tol
   const before = askedOf(here)['n1'];
   const startedMs = here.clock.nowMs;
   await settled(here, here.client.put(KEY, 1), 1);
-  t.true(here.clock.nowMs - startedMs <= 1, 'nobody waits for it');
+  t.true(here.clock.nowMs - startedMs <= 1, 'no call waits for the node');
   t.is(askedOf(here)['n1'], before);
   t.is(stateOf(here, 'n1'), 'open');
   const { retryAfterMs } = here.client.breakers.find(({ node }) => node === 'n1')!;
@@ -53,7 +53,7 @@ test('a node that fails most calls is not asked any more, and its breaker is tol
   t.is(told.length, 1);
 });
 
-test('where breakers leave too few replicas for the level, a call fails at once and names them', async (t) => {
+test('if open breakers leave too few replicas, a call fails immediately and names the nodes', async (t) => {
   const here = await strict();
   await breakOpen(here, ['n2', 'n3']);
   const { client, cluster, clock } = here;
@@ -74,10 +74,10 @@ test('where breakers leave too few replicas for the level, a call fails at once 
   t.is(cluster.received.length, sent, 'nothing was sent');
   await settled(here, client.get(KEY, { level: 'ONE' }), 1);
   await settled(here, client.get(KEY, { level: 'QUORUM', allowStale: true }), 1);
-  t.is(cluster.received.length, sent + 2, 'what one replica can answer is asked');
+  t.is(cluster.received.length, sent + 2, 'a call that needs one replica is still sent');
 });
 
-test('a call that was under way when the breakers opened waits for them, and is served', async (t) => {
+test('a call in flight when the breakers open waits for them and succeeds', async (t) => {
   const here = await strict();
   const { client, clock, cluster } = here;
   const put = client.put(KEY, 1, { timeoutMs: 20_000 });
@@ -102,7 +102,7 @@ const BATCHES = {
 };
 
 for (const [name, batch] of Object.entries(BATCHES)) {
-  test(`a ${name} that was under way when the breakers opened waits for them with all of its entries`, async (t) => {
+  test(`all entries of a ${name} that is running when the breakers open wait for them`, async (t) => {
     const here = await strict();
     const { clock, cluster } = here;
     const entries: Promise<readonly Entry<unknown>[]> = batch(here);
@@ -123,14 +123,14 @@ for (const [name, batch] of Object.entries(BATCHES)) {
   });
 }
 
-test('under PA one replica is enough, but not for what a majority decides', async (t) => {
+test('under PA, one closed breaker is enough except for calls that need a majority', async (t) => {
   const here = await strict({ policy: 'PA/EC' });
   await breakOpen(here, ['n2', 'n3']);
   await settled(here, here.client.put(KEY, 1, { level: 'QUORUM' }), 1);
   t.is((await fails(t, here.client.create(KEY, 1), 'CIRCUIT_OPEN')).required, 2);
 });
 
-test('a replica that another node has an answer from is not missing, whatever its own breaker says', async (t) => {
+test('a replica named in a recent receipt counts as available although its breaker is open', async (t) => {
   const here = await strict();
   await breakOpen(here, ['n2', 'n3']);
   const { cluster, client } = here;
@@ -141,7 +141,7 @@ test('a replica that another node has an answer from is not missing, whatever it
   t.is(stateOf(here, 'n2'), 'open');
 });
 
-test('after its pause a breaker lets three probes through, and calls beyond them go elsewhere at once', async (t) => {
+test('a half-open breaker allows three probes, and further calls go to other nodes', async (t) => {
   const here = await strict();
   await breakOpen(here, ['n1']);
   await here.clock.pass(4_000);
@@ -159,7 +159,7 @@ test('after its pause a breaker lets three probes through, and calls beyond them
   t.is(stateOf(here, 'n1'), 'closed');
 });
 
-test('a probe that its caller gives up leaves its place to another call', async (t) => {
+test('an aborted probe frees its slot for another call', async (t) => {
   const here = await strict();
   await breakOpen(here, ['n1']);
   await here.clock.pass(4_000);
@@ -175,7 +175,7 @@ test('a probe that its caller gives up leaves its place to another call', async 
   t.is(stateOf(here, 'n1'), 'closed');
 });
 
-test('probes that are not answered open it again, for twice as long', async (t) => {
+test('unanswered probes reopen the breaker for twice as long', async (t) => {
   const here = await strict();
   await breakOpen(here, ['n1']);
   await here.clock.pass(4_000);
@@ -192,7 +192,7 @@ async function closedAfter(t: ExecutionContext, here: Connected, calls: () => Pr
   }
 }
 
-test('conditions that fail, refusals for the sake of the cluster, and throttling say nothing against a node', async (t) => {
+test('failed conditions, cluster-wide errors and throttling do not open a breaker', async (t) => {
   const here = await strict();
   for (const code of ['CONDITION_FAILED', 'UNAVAILABLE', 'TIMEOUT', 'TOO_OLD', 'THROTTLED'] as const) {
     here.cluster.script = () => errorReply(code, { retryable: false });
@@ -200,7 +200,7 @@ test('conditions that fail, refusals for the sake of the cluster, and throttling
   }
 });
 
-test('calls that their callers give up say nothing against a node', async (t) => {
+test('aborted calls do not open a breaker', async (t) => {
   const here = await strict();
   answersAfter(here, {});
   await closedAfter(t, here, async () => {
@@ -211,7 +211,7 @@ test('calls that their callers give up say nothing against a node', async (t) =>
   });
 });
 
-test('a call whose own time is up counts against its node only once that had its time', async (t) => {
+test('a call that reaches its deadline counts against its node only after the attempt timeout', async (t) => {
   const here = await strict();
   const late = new Promise<void>((resolve) => here.clock.setTimer(80, resolve));
   answersAfter(here, { n1: 60 });
@@ -221,7 +221,7 @@ test('a call whose own time is up counts against its node only once that had its
   t.deepEqual(here.client.breakers[0]!.state, { kind: 'closed', calls: 10, failures: 0 });
 });
 
-test('what a node with its hands full refuses opens no breaker', async (t) => {
+test('OVERLOADED replies do not open a breaker', async (t) => {
   const here = await strict({ retryBudget: false });
   here.cluster.script = (node) => (node === 'n1' ? errorReply('OVERLOADED') : valueReply(null));
   await settled(here, Promise.all(Array.from({ length: 8 }, () => here.client.get(KEY))));
@@ -247,7 +247,7 @@ test('without breakers every call is sent', async (t) => {
   t.is(here.cluster.received.length, sent + 1);
 });
 
-test('a request for one node alone is not sent past its open breaker', async (t) => {
+test('a request for a specific node is not sent while that node’s breaker is open', async (t) => {
   const here = await strict();
   await breakOpen(here, ['n2', 'n3']);
   const sent = here.cluster.received.length;
@@ -255,6 +255,6 @@ test('a request for one node alone is not sent past its open breaker', async (t)
   const page = fails(t, settled(here, here.client.page({ limit: 1 })), 'UNAVAILABLE');
   const { missing, retryAfterMs = 0 } = await page;
   t.deepEqual(missing?.toSorted(), ['n2', 'n3']);
-  t.true(retryAfterMs > 0, 'the caller is told when the breakers let it through');
+  t.true(retryAfterMs > 0, 'CIRCUIT_OPEN reports when the breakers will allow a call');
   t.deepEqual([...new Set(here.cluster.received.slice(sent).map(({ node }) => node))], ['n1']);
 });

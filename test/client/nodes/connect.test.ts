@@ -11,7 +11,7 @@ async function folder(t: ExecutionContext): Promise<string> {
   return path;
 }
 
-/** An address where nobody listens: one that was free a moment ago. */
+/** Returns an address with no listener, using a port that was just free. */
 async function deadAddress(): Promise<string> {
   const server = createServer();
   await new Promise<void>((resolve) => void server.listen(0, '127.0.0.1', resolve));
@@ -24,14 +24,14 @@ async function refused(t: ExecutionContext, connecting: Promise<unknown>): Promi
   return t.throwsAsync(connecting, { instanceOf: FulcrumError });
 }
 
-test('without a cluster file connect says what to do', async (t) => {
+test('connect explains how to start a cluster if there is no cluster file', async (t) => {
   const file = join(await folder(t), 'cluster.json');
   const error = await refused(t, connect({ cluster: file }));
   t.is(error.code, 'NOT_FOUND');
   t.true(error.message.includes(file) && error.message.includes('fulcrum up'));
 });
 
-test('a cluster file that is none is refused by its name', async (t) => {
+test('connect names the cluster file if it is invalid', async (t) => {
   const file = join(await folder(t), 'cluster.json');
   await writeFile(file, '{"nodes": 3}');
   const error = await refused(t, connect({ cluster: file }));
@@ -51,7 +51,7 @@ for (const wrong of ['', 'nonsense', '127.0.0.1:7401,']) {
   });
 }
 
-test('a cluster of which nothing runs is UNAVAILABLE, naming every address', async (t) => {
+test('connect fails with UNAVAILABLE and lists every address if no node is running', async (t) => {
   const addresses = await Promise.all([deadAddress(), deadAddress()]);
   const file = join(await folder(t), 'cluster.json');
   const nodes = addresses.map((address, index) => ({ id: `n${index}`, address, http: `127.0.0.1:${index + 1}` }));

@@ -1,4 +1,4 @@
-/** A node that is cut off from the others, though not from the client. */
+/** Tests routing around a node that the client can reach but that is partitioned from the other nodes. */
 import test from 'ava';
 import type { ClientEvent } from '../../../src/client/events.js';
 import { CUT_OFF_RETRY_MS } from '../../../src/core/defaults.js';
@@ -9,18 +9,18 @@ import { errorReply } from '../fake-cluster.js';
 const KEY = keyOf(['n1', 'n2', 'n3']);
 const CALLERS = 64;
 
-/** These nodes reach no other one. */
+/** Partitions these nodes from all other nodes. */
 function cutOff({ cluster }: Connected, ...nodes: readonly string[]): void {
   cluster.script = (node, request) =>
     nodes.includes(node) ? errorReply('UNAVAILABLE', { required: 2, received: 1 }) : goodReply(node, request);
 }
 
-/** One after the other, with no time passing. */
+/** Runs the calls sequentially without advancing the clock. */
 async function puts({ client, clock }: Connected, count: number): Promise<void> {
   for (let at = 0; at < count; at += 1) await Promise.all([client.put(KEY, at), clock.turn()]);
 }
 
-test('what a node refuses for want of a majority goes to another one at once, whatever the budget', async (t) => {
+test('a call refused for lack of a quorum fails over immediately, regardless of the retry budget', async (t) => {
   const here = await connected({ retryBudget: { tokens: 0 } });
   cutOff(here, 'n1');
   const startedMs = here.clock.nowMs;
@@ -30,7 +30,7 @@ test('what a node refuses for want of a majority goes to another one at once, wh
   t.is(here.clock.nowMs, startedMs);
 });
 
-test('what a node refuses without a word of others goes to another one at once, too', async (t) => {
+test('a call refused without a count of responding replicas also fails over immediately', async (t) => {
   const here = await connected({ retryBudget: { tokens: 0 } });
   here.cluster.script = (node, request) => (node === 'n1' ? errorReply('UNAVAILABLE') : goodReply(node, request));
   t.is((await settled(here, here.client.put(KEY, 1))).receipt.coordinator, 'n2');
@@ -38,7 +38,7 @@ test('what a node refuses without a word of others goes to another one at once, 
   t.deepEqual(askedOf(here), { n1: 1, n2: 11 });
 });
 
-test('a node without a majority is passed over, tried again now and then, and used once it has one', async (t) => {
+test('a node without a quorum is avoided, probed periodically, and used again when it recovers', async (t) => {
   const here = await connected();
   const told: ClientEvent[] = [];
   here.client.onEvent((event) => told.push(event));
@@ -62,7 +62,7 @@ test('a node without a majority is passed over, tried again now and then, and us
   );
 });
 
-test('an outcome that a cut off node could not learn is learnt from another one, as the same operation', async (t) => {
+test('an unknown outcome from a partitioned node is retried elsewhere with the same operation ID', async (t) => {
   const here = await connected({ retryBudget: { tokens: 0 } });
   here.cluster.script = (node, request) =>
     node === 'n1'
@@ -71,7 +71,7 @@ test('an outcome that a cut off node could not learn is learnt from another one,
   t.is((await settled(here, here.client.put(KEY, 1))).receipt.coordinator, 'n2');
 });
 
-test('where no node has a majority, a call fails soon, definitely, and is not sent without end', async (t) => {
+test('if no node has a quorum, a call fails definitely after a bounded number of attempts', async (t) => {
   const here = await connected();
   cutOff(here, 'n1', 'n2', 'n3');
   const startedMs = here.clock.nowMs;
@@ -81,7 +81,7 @@ test('where no node has a majority, a call fails soon, definitely, and is not se
   t.true(here.cluster.received.length <= 3 * CALLERS);
 });
 
-test('where every node that can be asked is stopping, a call waits in its time for one that is not', async (t) => {
+test('if all reachable nodes are stopping, a call waits until its deadline for a running one', async (t) => {
   const here = await connected({ retryBudget: { tokens: 0 } });
   const servedMs = here.clock.nowMs + 2_000;
   here.cluster.script = (node, request) => (here.clock.nowMs < servedMs ? stopping() : goodReply(node, request));

@@ -14,7 +14,7 @@ async function answering(): Promise<Connected> {
   return here;
 }
 
-test('nodes that say nothing are asked four times a second whether they are there, busy ones are not', async (t) => {
+test('idle nodes are pinged four times per second, and busy nodes are not pinged', async (t) => {
   const here = await answering();
   for (let ms = 0; ms < 4_000; ms += 100) {
     await settled(here, here.client.get(KEY), 1);
@@ -25,7 +25,7 @@ test('nodes that say nothing are asked four times a second whether they are ther
   t.true(idle! >= 7 && idle! <= 17, `the idle one was asked ${idle} times`);
 });
 
-test('a node that freezes is passed over after a second or so, before it has failed a single call', async (t) => {
+test('a frozen node is avoided after about a second, before any call has failed', async (t) => {
   const here = await answering();
   const told: ClientEvent[] = [];
   here.client.onEvent((event) => told.push(event));
@@ -36,7 +36,7 @@ test('a node that freezes is passed over after a second or so, before it has fai
   const startedMs = here.clock.nowMs;
   await settled(here, here.client.get(KEY), 1);
   await settled(here, here.client.put(KEY, 1), 1);
-  t.true(here.clock.nowMs - startedMs <= 2, 'nobody waits for it');
+  t.true(here.clock.nowMs - startedMs <= 2, 'no call waits for the node');
   t.is(askedOf(here)['n1'], undefined);
   t.deepEqual(
     told.map((event) => [event.kind, 'node' in event ? event.node : '']),
@@ -47,7 +47,7 @@ test('a node that freezes is passed over after a second or so, before it has fai
   );
 });
 
-test('one that thaws before its connection was given up is used again at once', async (t) => {
+test('a frozen node that resumes before its connection is replaced is used again immediately', async (t) => {
   const here = await answering();
   here.cluster.frozen.add('n1');
   await here.clock.pass(1_800);
@@ -97,7 +97,7 @@ test('a node that was down, and whose breaker had opened, is used again within t
   }
 });
 
-test('a node that is silent is asked all the same where nobody else can be', async (t) => {
+test('an unresponsive node is used if no other node is available', async (t) => {
   const here = await answering();
   for (const node of here.cluster.nodes) here.cluster.frozen.add(node);
   await here.clock.pass(1_500);
@@ -110,7 +110,7 @@ test('a node that is silent is asked all the same where nobody else can be', asy
   await settled(here, put);
 });
 
-test('calls that are out on a connection that is replaced go on elsewhere as the same operation', async (t) => {
+test('calls in flight on a replaced connection are retried elsewhere with the same operation ID', async (t) => {
   const here = await connected({ attemptTimeoutMs: 10_000, timeoutMs: 10_000 });
   here.cluster.script = goodReply;
   here.cluster.frozen.add('n1');
@@ -120,7 +120,7 @@ test('calls that are out on a connection that is replaced go on elsewhere as the
   t.is((await put).receipt.coordinator, 'n2');
 });
 
-test('a process that was itself stopped does not take its own pause for its nodes’ silence', async (t) => {
+test('a pause of the client process does not make nodes look unresponsive', async (t) => {
   const here = await answering();
   await here.clock.pass(1_000);
   here.clock.nowMs += 60_000;
@@ -132,7 +132,7 @@ test('a process that was itself stopped does not take its own pause for its node
   t.true(isConnected(here, 'n1'));
 });
 
-test('a node that takes what is sent to it, however slowly, is not given up', async (t) => {
+test('a connection stays open while its send queue drains, however slowly', async (t) => {
   const here = await answering();
   here.cluster.frozen.add('n1');
   const pipe = here.cluster.pipeTo('n1');
@@ -143,7 +143,7 @@ test('a node that takes what is sent to it, however slowly, is not given up', as
   t.false(pipe.isClosed);
 });
 
-test('a connection is told of when it changes, not every time that it cannot be made', async (t) => {
+test('connection events are emitted on state changes, not on every failed reconnect', async (t) => {
   const here = await answering();
   const told: ClientEvent[] = [];
   here.client.onEvent((event) => {
@@ -163,7 +163,7 @@ test('a connection is told of when it changes, not every time that it cannot be 
   );
 });
 
-test('a change of the policy is learnt from whichever node says so first', async (t) => {
+test('the client adopts a new policy from the first node that announces it', async (t) => {
   const here = await answering();
   const told: ClientEvent[] = [];
   here.client.onEvent((event) => told.push(event));
@@ -176,7 +176,7 @@ test('a change of the policy is learnt from whichever node says so first', async
   t.like(here.cluster.received[0]!.request, { level: 'ONE' });
 });
 
-test('nodes that join are found, and keys are asked of their new home replicas', async (t) => {
+test('the client discovers joining nodes and routes keys to their new replicas', async (t) => {
   const here = await connected();
   here.cluster.script = goodReply;
   here.cluster.join('n4');

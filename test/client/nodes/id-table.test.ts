@@ -2,7 +2,7 @@ import test from 'ava';
 import fc from 'fast-check';
 import { IdTable } from '../../../src/client/nodes/id-table.js';
 
-test('what is added is found until it is deleted', (t) => {
+test('an added entry is found until it is deleted', (t) => {
   const table = new IdTable<string>();
   table.add(7, 'seven');
   t.is(table.get(7), 'seven');
@@ -12,7 +12,7 @@ test('what is added is found until it is deleted', (t) => {
   t.is(table.size, 0);
 });
 
-test('a number that shares its slot with another is not taken for it', (t) => {
+test('IDs that map to the same slot are not confused', (t) => {
   const table = new IdTable<string>();
   table.add(1, 'one');
   t.is(table.get(257), undefined);
@@ -23,7 +23,7 @@ test('a number that shares its slot with another is not taken for it', (t) => {
   t.is(table.get(257), 'later');
 });
 
-test('everything is listed in the order of the numbers, and cleared at once', (t) => {
+test('entries() is sorted by ID, and clear() removes all entries', (t) => {
   const table = new IdTable<string>();
   for (const id of [300, 2, 44]) table.add(id, String(id));
   t.deepEqual(table.entries(), [
@@ -36,10 +36,10 @@ test('everything is listed in the order of the numbers, and cleared at once', (t
   t.deepEqual(table.entries(), []);
 });
 
-/** Numbers as they are given out: each one more than the last; each is forgotten after a while, in any order. */
+/** The lifetimes of sequential IDs, which are therefore deleted in arbitrary order. */
 const lives = fc.array(fc.nat({ max: 2_000 }), { minLength: 1, maxLength: 3_000 });
 
-test('it holds what a Map would hold, however long some of it lives', (t) => {
+test('IdTable behaves like a Map, including with long-lived entries', (t) => {
   fc.assert(
     fc.property(lives, (livesOf) => {
       const table = new IdTable<number>();

@@ -1,4 +1,4 @@
-/** Callers who go on when they have their answer keep their frames full, and nobody else waits for that. */
+/** Tests that closed-loop callers are batched into full frames without delaying other calls. */
 import test from 'ava';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
 import { LINGER_FROM_CALLS, LINGER_MS, READ_BACK_MS } from '../../../src/core/defaults.js';
@@ -27,12 +27,12 @@ async function callsAFrame(options: ClientOptions): Promise<number> {
 interface Waiting extends ClientOptions {
   /** Puts that n2 does not answer. */
   readonly others?: number;
-  /** What n1 takes for the put upon whose answer the call is made. */
+  /** The latency of the put on n1 that precedes the measured call. */
   readonly answerMs?: number;
   readonly call?: (here: Connected) => unknown;
 }
 
-/** Milliseconds from the answer to a put until the next call of its caller has left. */
+/** Returns the milliseconds between the reply to a put and the sending of its caller's next call. */
 async function waitedMs({ others = 30, answerMs = 8, call, ...options }: Waiting): Promise<number> {
   const here = await connected(options);
   answersAfter(here, { n1: answerMs });
@@ -43,28 +43,28 @@ async function waitedMs({ others = 30, answerMs = 8, call, ...options }: Waiting
   return here.clock.nowMs - nowMs - answerMs;
 }
 
-test('64 callers in a loop share frames of about a third of them; without waiting, of a few', async (t) => {
+test('64 closed-loop callers share frames of about a third of them, but only small frames without lingering', async (t) => {
   t.true((await callsAFrame({})) > 18);
   t.true((await callsAFrame({ lingerMs: 0 })) < 6);
 });
 
-test('a node that hangs holds a call up no longer than the last answer took, nor than lingerMs', async (t) => {
+test('a hung node delays a batch no longer than the last reply’s latency or lingerMs', async (t) => {
   t.is(await waitedMs({}), 8);
   t.is(await waitedMs({ answerMs: 200 }), LINGER_MS);
   t.is(await waitedMs({ lingerMs: 3 }), 3);
 });
 
-test('nobody waits where few calls are under way', async (t) => {
+test('calls do not wait for a batch if few are in flight', async (t) => {
   t.is(await waitedMs({ others: LINGER_FROM_CALLS - 2 }), 0);
 });
 
-test('a call waits for none of another level, nor with a large value or little time', async (t) => {
+test('a call does not wait for calls at another level, or if it has a large value or a short timeout', async (t) => {
   t.is(await waitedMs({ call: ({ client }) => client.put(AT_N1, 1, { level: 'ONE' }) }), 0);
   t.is(await waitedMs({ call: ({ client }) => client.put(AT_N1, new Uint8Array(100_000)) }), 0);
   t.is(await waitedMs({ call: ({ client }) => client.put(AT_N1, 1, { timeoutMs: 100 }) }), 0);
 });
 
-test('a call that is not made upon an answer leaves at once', async (t) => {
+test('a call that does not follow a reply is sent immediately', async (t) => {
   t.is(await waitedMs({ call: ({ client, clock }) => clock.setTimer(2, () => void client.put(AT_N1, 1)) }), 2);
 });
 
@@ -79,7 +79,7 @@ test('many reads at QUORUM join one frame; a burst at ONE stays with the primary
   t.deepEqual(await askedAt('QUORUM'), [28, 4]);
 });
 
-/** n1 answers its last frame as one, as real nodes do. */
+/** Makes n1 reply to its last frame with a single frame, as real nodes do. */
 async function answerFrameOfN1({ cluster, clock }: Connected): Promise<void> {
   await clock.pass(5);
   const { pipe } = cluster.received.findLast(({ node }) => node === 'n1')!;
@@ -87,7 +87,7 @@ async function answerFrameOfN1({ cluster, clock }: Connected): Promise<void> {
   pipe.events.replied(replies, cluster.clockOf(pipe.address));
 }
 
-/** The nodes that are asked when 32 callers read these keys in turn at ONE, upon their answers from n1. */
+/** Returns the nodes used when 32 callers read these keys at ONE directly after their replies from n1. */
 async function askedUponAnswers(here: Connected, keys: readonly string[]): Promise<Record<string, number>> {
   answersAfter(here, {});
   const read = (key: string): Promise<unknown> => here.client.get(key, { level: 'ONE' });
@@ -101,7 +101,7 @@ async function askedUponAnswers(here: Connected, keys: readonly string[]): Promi
   return { n1: asked['n1']! - 32 - (before['n1'] ?? 0), n2: (asked['n2'] ?? 0) - (before['n2'] ?? 0) };
 }
 
-test('reads at ONE upon answers join one frame, but for a key that this client has just written', async (t) => {
+test('closed-loop reads at ONE share a frame, except for a key that the client has just written', async (t) => {
   const here = await connected();
   t.deepEqual(await askedUponAnswers(here, [AT_N1, AT_N2]), { n1: 32, n2: 0 });
   await settled(here, here.client.put(AT_N2, 1, { level: 'ONE' }), 1);
@@ -110,7 +110,7 @@ test('reads at ONE upon answers join one frame, but for a key that this client h
   t.deepEqual(await askedUponAnswers(here, [AT_N1, AT_N2]), { n1: 32, n2: 0 });
 });
 
-test('a full frame leaves with the last caller who goes on, though as many calls wait for a node that hangs', async (t) => {
+test('a full frame is sent as soon as its last call is made, even while other calls wait for a hung node', async (t) => {
   const here = await connected();
   const sent = (): number => askedOf(here)['n1']!;
   for (let i = 0; i < 32; i += 1) void here.client.put(AT_N2, i);

@@ -36,7 +36,7 @@ test('a request goes to the primary of its key', async (t) => {
   );
 });
 
-test('the next home replica takes writes for a primary that is not connected, and any node for all of them', async (t) => {
+test('writes go to the next replica if the primary is disconnected, and to any node if all replicas are', async (t) => {
   const { client, cluster, clock } = await connected({ nodes: FIVE });
   cluster.script = (_, request) => mutated(request);
   const homes = new Ring({ nodes: FIVE, replicas: 3 }).homeReplicas('key');
@@ -75,7 +75,7 @@ test('two given addresses of one node make one connection', async (t) => {
   t.is(here.cluster.pipes.filter(({ isClosed }) => !isClosed).length, 1);
 });
 
-test('a node that belongs to another cluster by now is not used', async (t) => {
+test('a node that now belongs to another cluster is not used', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.name = 'other';
   cluster.pipeTo('n2').lose('restarted');
@@ -90,17 +90,17 @@ test('a node that belongs to another cluster by now is not used', async (t) => {
   t.true(client.cluster.nodes[1]!.connected);
 });
 
-test('connecting fails at once where every address is refused, and says why', async (t) => {
+test('connect fails immediately with the reason if every address refuses the connection', async (t) => {
   const here = world();
   for (const node of here.cluster.nodes) here.cluster.down.add(node);
   const error = fails(t, opening(here, [{ address: 'n1:7401' }, { address: 'n2:7401' }]), 'UNAVAILABLE');
   await here.clock.turn();
   t.regex((await error).message, /n1:7401.*connection refused.*n2:7401.*connection refused/);
   t.true((await error).definite);
-  t.is(here.clock.timers, 0, 'nothing goes on in the background');
+  t.is(here.clock.timers, 0, 'nothing keeps running in the background');
 });
 
-test('connecting fails after two seconds where nodes accept and say nothing', async (t) => {
+test('connect fails after two seconds if nodes accept the connection but never respond', async (t) => {
   const here = world();
   for (const node of here.cluster.nodes) here.cluster.silent.add(node);
   const error = fails(t, opening(here), 'UNAVAILABLE');
@@ -120,7 +120,7 @@ test('one silent node does not hold up connecting for long', async (t) => {
   );
 });
 
-test('a lost connection is opened again, sooner at first and every second and a half at most', async (t) => {
+test('a lost connection is reopened with a backoff of at most 1.5 s', async (t) => {
   const { cluster, clock, client } = await connected();
   cluster.down.add('n2');
   cluster.pipeTo('n2').lose('killed');
@@ -138,7 +138,7 @@ test('a lost connection is opened again, sooner at first and every second and a 
   t.true(client.cluster.nodes[1]!.connected);
 });
 
-test('a node that was found follows the address that the cluster announces, a given address stays', async (t) => {
+test('discovered nodes follow advertised address changes, but seed addresses stay fixed', async (t) => {
   const { client, cluster, clock } = await connected();
   for (const node of ['n1', 'n2']) cluster.move(node, `${node}:9000`);
   cluster.pipeTo('n3').lose('reset');
@@ -155,7 +155,7 @@ test('a node that was found follows the address that the cluster announces, a gi
   );
 });
 
-test('a pipe that does not take what it is given is passed over', async (t) => {
+test('a connection with a full send queue is avoided', async (t) => {
   const { client, cluster, clock } = await connected();
   const key = keyOf(['n1', 'n2', 'n3']);
   cluster.pipeTo('n1').queuedBytes = 100 * 1024 * 1024;

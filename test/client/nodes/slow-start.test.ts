@@ -1,4 +1,4 @@
-/** A node that has started anew gets the calls of a busy client little by little. */
+/** Tests that a busy client ramps up its traffic to a restarted node gradually. */
 import test from 'ava';
 import { SLOW_START_MS } from '../../../src/core/defaults.js';
 import type { Level } from '../../../src/core/level.js';
@@ -9,7 +9,7 @@ import { errorReply } from '../fake-cluster.js';
 const RING = new Ring({ nodes: ['n1', 'n2', 'n3'], replicas: 3 });
 const KEYS = Array.from({ length: 3_000 }, (_, at) => `key-${at}`).filter((key) => RING.primary(key) === 'n1');
 
-/** The connection to n1 is lost, and a second later there is another one. */
+/** Drops the connection to n1 and waits a second for the client to reconnect. */
 async function reconnected({ isRestarted }: { readonly isRestarted: boolean }): Promise<Connected> {
   const here = await connected();
   here.cluster.script = goodReply;
@@ -19,14 +19,14 @@ async function reconnected({ isRestarted }: { readonly isRestarted: boolean }): 
   return here;
 }
 
-/** Of the keys whose primary it is, written all at once: the share for which n1 is asked. */
+/** Concurrently writes keys whose primary is n1, and returns the fraction that was sent to n1. */
 async function shareOfFirst(here: Connected, level: Level = 'QUORUM'): Promise<number> {
   here.cluster.received.length = 0;
   await settled(here, Promise.all(KEYS.map((key) => here.client.put(key, 1, { level }))), 1);
   return (askedOf(here)['n1'] ?? 0) / KEYS.length;
 }
 
-test('a node that has started anew gets few of its keys at first, then more, and in the end all', async (t) => {
+test('a restarted node receives a growing share of its keys until it has all of them', async (t) => {
   const here = await reconnected({ isRestarted: true });
   const first = await shareOfFirst(here);
   t.true(first > 0 && first < 0.05, String(first));
@@ -37,7 +37,7 @@ test('a node that has started anew gets few of its keys at first, then more, and
   t.is(await shareOfFirst(here), 1);
 });
 
-test('its time counts from when it takes part', async (t) => {
+test('slow start begins when the node starts to accept requests', async (t) => {
   const here = await reconnected({ isRestarted: true });
   await here.clock.pass(SLOW_START_MS * 0.8);
   here.cluster.script = (node, request) => (node === 'n1' ? errorReply('UNAVAILABLE') : goodReply(node, request));
@@ -47,7 +47,7 @@ test('its time counts from when it takes part', async (t) => {
   t.true((await shareOfFirst(here)) < 0.15);
 });
 
-test('it is not spared by few callers, nor at ONE, nor where the others are gone', async (t) => {
+test('slow start does not apply under light load, at ONE, or if the other replicas are down', async (t) => {
   const here = await reconnected({ isRestarted: true });
   for (const key of KEYS.slice(0, 20)) t.is((await settled(here, here.client.put(key, 1))).receipt.coordinator, 'n1');
   t.is(await shareOfFirst(here, 'ONE'), 1);
@@ -58,6 +58,6 @@ test('it is not spared by few callers, nor at ONE, nor where the others are gone
   t.is(await shareOfFirst(here), 1);
 });
 
-test('a process that was only out of reach is not spared', async (t) => {
+test('slow start does not apply to a node that reconnects without restarting', async (t) => {
   t.is(await shareOfFirst(await reconnected({ isRestarted: false })), 1);
 });

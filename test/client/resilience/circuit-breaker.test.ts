@@ -37,7 +37,7 @@ function report(t: ExecutionContext, breaker: CircuitBreaker, outcomes: string, 
   }
 }
 
-/** Opened at `nowMs`, for 5 s. */
+/** Returns a breaker that opened at `nowMs` for 5 s. */
 function opened(t: ExecutionContext, nowMs: number, options: CircuitBreakerOptions = {}): Watched {
   const made = watched(options);
   report(t, made.breaker, 'x'.repeat(20), nowMs);
@@ -56,14 +56,14 @@ const outcomes: [string, 'closed' | 'open'][] = [
   ['x'.repeat(19) + '.x', 'open'],
 ];
 for (const [calls, kind] of outcomes) {
-  test(`after ${calls} it is ${kind}`, (t) => {
+  test(`after ${calls} the breaker is ${kind}`, (t) => {
     const { breaker } = watched();
     report(t, breaker, calls, 1_000);
     t.is(breaker.stateAt(1_000).kind, kind);
   });
 }
 
-test('failures that have left the window do not open it', (t) => {
+test('failures that have left the window do not open the breaker', (t) => {
   const { breaker } = watched();
   report(t, breaker, 'x'.repeat(19), 0);
   t.deepEqual(breaker.stateAt(9_999), { kind: 'closed', calls: 19, failures: 19 });
@@ -72,7 +72,7 @@ test('failures that have left the window do not open it', (t) => {
   t.is(breaker.stateAt(10_000).kind, 'closed');
 });
 
-test('the window forgets a bucket at a time', (t) => {
+test('the window expires one bucket at a time', (t) => {
   const { breaker } = watched();
   for (let second = 0; second < 10; second += 1) report(t, breaker, '..x', second * 1_000 + 500);
   for (let second = 10; second < 20; second += 1) {
@@ -81,29 +81,29 @@ test('the window forgets a bucket at a time', (t) => {
   }
 });
 
-test('while it is closed every call shares one lease', (t) => {
+test('a closed breaker gives every call the same lease', (t) => {
   const { breaker } = watched();
   const leave = breaker.tryAcquire(0);
   report(t, breaker, '.x'.repeat(5), 0);
   t.is(breaker.tryAcquire(5_000), leave);
 });
 
-test('a call that is released counts as neither', (t) => {
+test('a released call counts as neither a success nor a failure', (t) => {
   const { breaker } = watched();
   for (let call = 0; call < 100; call += 1) acquire(t, breaker, 0).release(0);
   t.deepEqual(breaker.stateAt(0), { kind: 'closed', calls: 0, failures: 0 });
 });
 
-test('while it is open it refuses every call and says for how long', (t) => {
+test('an open breaker refuses every call and reports retryAfterMs', (t) => {
   const { breaker } = opened(t, 1_000);
   t.is(refusedFor(breaker, 1_000), 5_000);
   t.is(refusedFor(breaker, 5_999), 1);
   t.false(breaker.isAvailable(5_999));
   t.true(breaker.isAvailable(6_000));
-  t.is(breaker.stateAt(6_000).kind, 'open', 'asking whether it is available changes nothing');
+  t.is(breaker.stateAt(6_000).kind, 'open', 'isAvailable has no side effects');
 });
 
-test('half-open it lets three calls through and refuses the rest at once', (t) => {
+test('a half-open breaker allows three probes and refuses other calls', (t) => {
   const { breaker } = opened(t, 0);
   for (let probe = 0; probe < 3; probe += 1) {
     t.true(breaker.isAvailable(5_000));
@@ -114,7 +114,7 @@ test('half-open it lets three calls through and refuses the rest at once', (t) =
   t.deepEqual(breaker.stateAt(5_200), { kind: 'halfOpen', out: 3, succeeded: 0 });
 });
 
-test('probes that have succeeded count towards the three', (t) => {
+test('successful probes count towards the probe limit', (t) => {
   const { breaker } = opened(t, 0);
   report(t, breaker, '.', 5_000);
   acquire(t, breaker, 5_000);
@@ -123,7 +123,7 @@ test('probes that have succeeded count towards the three', (t) => {
   t.is(refusedFor(breaker, 5_000), 2_000);
 });
 
-test('it closes once all probes have succeeded, and remembers nothing', (t) => {
+test('the breaker closes with an empty window after all probes succeed', (t) => {
   const { breaker, changes } = opened(t, 0);
   report(t, breaker, '..', 5_000);
   t.deepEqual(breaker.stateAt(5_000), { kind: 'halfOpen', out: 0, succeeded: 2 });
@@ -136,7 +136,7 @@ test('it closes once all probes have succeeded, and remembers nothing', (t) => {
   ]);
 });
 
-test('each time a probe fails it stays open for twice as long, up to the most', (t) => {
+test('each failed probe doubles the open time, up to openMaxMs', (t) => {
   const { breaker, changes } = opened(t, 0);
   let nowMs = 0;
   for (const openMs of [5_000, 10_000, 20_000, 30_000, 30_000]) {
@@ -150,7 +150,7 @@ test('each time a probe fails it stays open for twice as long, up to the most', 
   );
 });
 
-test('once it has closed, the next time begins with the shortest pause again', (t) => {
+test('closing the breaker resets the open time to openMinMs', (t) => {
   const { breaker } = opened(t, 0);
   report(t, breaker, 'x', 5_000);
   report(t, breaker, '...', 15_000);
@@ -158,7 +158,7 @@ test('once it has closed, the next time begins with the shortest pause again', (
   t.is(refusedFor(breaker, 15_000), 5_000);
 });
 
-test('a probe that nobody reports makes room for another when its lease ends', (t) => {
+test('an unreported probe frees its slot when its lease expires', (t) => {
   const { breaker } = opened(t, 0);
   for (let probe = 0; probe < 3; probe += 1) t.is(acquire(t, breaker, 5_000).deadlineMs, 7_000);
   t.is(refusedFor(breaker, 6_999), 1);
@@ -167,7 +167,7 @@ test('a probe that nobody reports makes room for another when its lease ends', (
   t.is(breaker.stateAt(7_000).kind, 'closed');
 });
 
-test('a probe that was aborted makes room at once', (t) => {
+test('an aborted probe frees its slot immediately', (t) => {
   const { breaker } = opened(t, 0);
   const probes = [1, 2, 3].map(() => acquire(t, breaker, 5_000));
   probes[1]!.release(5_010);
@@ -191,7 +191,7 @@ test('a probe that is reported after its lease has ended changes nothing', (t) =
   t.deepEqual(breaker.stateAt(7_000), { kind: 'halfOpen', out: 0, succeeded: 0 });
 });
 
-test('reports of calls that began in an earlier period are ignored', (t) => {
+test('reports of calls that started before a state change are ignored', (t) => {
   const { breaker } = watched();
   const early = acquire(t, breaker, 0);
   report(t, breaker, 'x'.repeat(20), 0);
@@ -221,7 +221,7 @@ const refused: [CircuitBreakerOptions, RegExp][] = [
   [{ probeLeaseMs: NaN }, /probeLeaseMs/],
 ];
 for (const [options, message] of refused) {
-  test(`it refuses ${message.source}`, (t) => {
+  test(`invalid breaker options are refused: ${message.source}`, (t) => {
     const error = t.throws(() => new CircuitBreaker(options), { instanceOf: FulcrumError, message });
     t.is(error.code, 'INVALID_ARGUMENT');
   });
@@ -238,7 +238,7 @@ const anyStep: fc.Arbitrary<Step | 'acquire'> = fc.oneof(
   { weight: 2, arbitrary: fc.record({ passMs: fc.constantFrom(0, 1, 400, 999, 1_000, 2_000, 5_000, 10_000) }) },
 );
 
-test('whatever happens, probes never exceed their number and no call waits for nothing', (t) => {
+test('for any sequence of events, probes stay within their limit and no call is refused needlessly', (t) => {
   fc.assert(
     fc.property(fc.array(anyStep, { maxLength: 120 }), (steps) => {
       const { breaker } = watched({ callsMin: 3 });
@@ -268,7 +268,7 @@ test('whatever happens, probes never exceed their number and no call waits for n
 
 const anyReport = fc.record({ failed: fc.boolean(), passMs: fc.constantFrom(0, 0, 10, 700, 1_000, 2_500, 9_000) });
 
-test('it opens exactly when a failure makes the calls of the last ten slices bad enough', (t) => {
+test('the breaker opens exactly when a failure takes the window to the threshold', (t) => {
   fc.assert(
     fc.property(fc.array(anyReport, { minLength: 1, maxLength: 80 }), (reports) => {
       const { breaker } = watched({ callsMin: 5 });

@@ -2,7 +2,7 @@ import test from 'ava';
 import * as resilience from '../../../src/client/resilience/index.js';
 import { FulcrumError } from '../../../src/core/errors.js';
 
-test('the entry names every pattern, and nothing else', (t) => {
+test('the resilience entry point exports exactly the public patterns', (t) => {
   t.deepEqual(Object.keys(resilience).sort(), [
     'CircuitBreaker',
     'HedgeDelay',
@@ -17,7 +17,7 @@ test('the entry names every pattern, and nothing else', (t) => {
   ]);
 });
 
-test('a pause is anywhere up to a bound that doubles from 50 ms to 1 s, from when the node asks for', (t) => {
+test('pauseBefore adds a jittered backoff, doubling from 50 ms to 1 s, to retryAfterMs', (t) => {
   const details = { code: 'OVERLOADED', message: 'busy', definite: true, retryable: true } as const;
   const busy = new FulcrumError(details);
   const bounds = [2, 3, 4, 5, 6, 7, 8].map((tries) => resilience.pauseBefore(tries, busy, 1));

@@ -1,19 +1,19 @@
 import test from 'ava';
 import { HedgeDelay, type HedgeDelayOptions } from '../../../src/client/resilience/hedge-delay.js';
 
-/** A hundred latencies, two of them `slowMs`: their p99. */
+/** Records 100 latencies. Two of them are `slowMs`, which makes that the p99. */
 function observed(fastMs: number, slowMs: number, options: HedgeDelayOptions = {}): HedgeDelay {
   const hedge = new HedgeDelay(options);
   for (let index = 0; index < 100; index += 1) hedge.observe(index < 98 ? fastMs : slowMs, 0);
   return hedge;
 }
 
-test('without enough latencies nobody hedges', (t) => {
+test('there is no hedge delay until there are enough samples', (t) => {
   const hedge = new HedgeDelay();
   for (let index = 0; index < 99; index += 1) hedge.observe(20, 0);
   t.is(hedge.delayMs(0, 0), undefined);
   hedge.observe(20, 0);
-  t.is(hedge.delayMs(0, 99), undefined, 'it is worked out ten times a second');
+  t.is(hedge.delayMs(0, 99), undefined, 'the delay is recomputed ten times per second');
   t.not(hedge.delayMs(0, 100), undefined);
 });
 
@@ -43,13 +43,13 @@ test('a call gets one hedge', (t) => {
   t.not(observed(1, 50, { hedgesMax: 2 }).delayMs(1, 0), undefined);
 });
 
-test('once the window is empty again nobody hedges', (t) => {
+test('hedging stops when all samples have left the window', (t) => {
   const hedge = observed(1, 50);
   t.not(hedge.delayMs(0, 29_999), undefined);
   t.is(hedge.delayMs(0, 30_100), undefined);
 });
 
-test('settings that make no sense are refused', (t) => {
+test('invalid HedgeDelay options are refused', (t) => {
   const refused: HedgeDelayOptions[] = [
     { quantile: 2 },
     { minMs: 50, maxMs: 20 },

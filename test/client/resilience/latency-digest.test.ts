@@ -8,7 +8,7 @@ function digestOf(latencies: readonly number[], nowMs = 0): LatencyDigest {
   return digest;
 }
 
-/** The smallest latency that the share `q` does not exceed. */
+/** Returns the exact quantile `q`. */
 function exact(latencies: readonly number[], q: number): number {
   const sorted = latencies.toSorted((a, b) => a - b);
   return sorted[Math.max(1, Math.ceil(q * sorted.length)) - 1]!;
@@ -35,12 +35,12 @@ test('quantiles are at most a sixteenth above the exact ones and never below', (
   );
 });
 
-test('what is out of range counts at its end', (t) => {
+test('out-of-range latencies are clamped', (t) => {
   t.is(digestOf([-5]).quantile(1, 0), 0.001);
   for (const latencyMs of [68_000, 1e12, Infinity]) t.is(digestOf([latencyMs]).quantile(1, 0), 2 ** 26 / 1_000);
 });
 
-test('it forgets what has left the window, a slice at a time', (t) => {
+test('samples expire one slice at a time', (t) => {
   const digest = new LatencyDigest({ windowMs: 6_000, slices: 6 });
   for (let second = 0; second < 6; second += 1) digest.record(second + 1, second * 1_000);
   for (let second = 5; second <= 11; second += 1) {
@@ -50,7 +50,7 @@ test('it forgets what has left the window, a slice at a time', (t) => {
   }
 });
 
-test('it agrees with the latencies of the last slices, whatever the pauses', (t) => {
+test('the digest matches the samples in its window for arbitrary gaps in time', (t) => {
   const anyRecord = fc.record({
     latencyMs: fc.nat(1_000),
     passMs: fc.constantFrom(0, 0, 1, 999, 1_000, 3_500, 20_000),
@@ -73,14 +73,14 @@ test('it agrees with the latencies of the last slices, whatever the pauses', (t)
   );
 });
 
-test('a clock that goes back forgets nothing', (t) => {
+test('no samples expire if the clock goes backwards', (t) => {
   const digest = digestOf([1, 2, 3], 100_000);
   digest.record(4, 5_000);
   t.is(digest.samples(5_000), 4);
   t.is(digest.samples(100_000), 4);
 });
 
-test('settings and quantiles that make no sense are refused', (t) => {
+test('invalid options and quantiles are refused', (t) => {
   t.throws(() => new LatencyDigest({ windowMs: 0 }), { code: 'INVALID_ARGUMENT' });
   t.throws(() => new LatencyDigest({ slices: 0 }), { code: 'INVALID_ARGUMENT' });
   t.throws(() => new LatencyDigest().quantile(1.1, 0), { message: /q must be a number at least 0 and at most 1/ });

@@ -9,7 +9,7 @@ function heard(latencyMs: number, nowMs: number): LoadScore {
   return load;
 }
 
-test('a node that was never asked comes first, and last once it was asked and has not answered', (t) => {
+test('an unused node ranks first, then last until its first reply', (t) => {
   const load = new LoadScore();
   t.is(load.score(0), 0);
   load.started();
@@ -20,7 +20,7 @@ test('a node that was never asked comes first, and last once it was asked and ha
   t.is(load.score(0), 0);
 });
 
-test('the score grows with what is in flight', (t) => {
+test('the score grows with the number of requests in flight', (t) => {
   const load = heard(10, 0);
   t.is(load.score(0), 10);
   load.started();
@@ -30,7 +30,7 @@ test('the score grows with what is in flight', (t) => {
   t.is(load.inFlight, 2);
 });
 
-test('a peak counts at once, and is forgotten to 37 % in ten seconds', (t) => {
+test('a latency peak applies immediately and decays to 37% in ten seconds', (t) => {
   const load = heard(1, 0);
   load.started();
   load.answered(100, 0);
@@ -40,14 +40,14 @@ test('a peak counts at once, and is forgotten to 37 % in ten seconds', (t) => {
   t.true(Math.abs(load.score(10_000) - 100 / Math.E) < 0.01, `${load.score(10_000)}`);
 });
 
-test('a quick answer right after a peak says little', (t) => {
+test('a fast reply just after a peak barely lowers the score', (t) => {
   const load = heard(100, 0);
   load.started();
   load.answered(1, 10);
   t.true(load.score(10) > 99);
 });
 
-test('a node left alone is forgiven until it is asked again', (t) => {
+test('an idle node’s score decays only while it has no request in flight', (t) => {
   const load = heard(1_000, 0);
   t.true(load.score(60_000) < 3);
   load.started();
@@ -56,7 +56,7 @@ test('a node left alone is forgiven until it is asked again', (t) => {
   t.true(load.score(60_002) < 5);
 });
 
-test('a clock that goes back forgets nothing', (t) => {
+test('the score does not decay if the clock goes backwards', (t) => {
   const load = heard(50, 10_000);
   t.is(load.score(0), 50);
   load.started();
@@ -64,13 +64,13 @@ test('a clock that goes back forgets nothing', (t) => {
   t.is(load.score(10_000), 50);
 });
 
-test('a latency of nothing does not make requests free', (t) => {
+test('a latency of 0 still gives a positive score', (t) => {
   const load = heard(0, 0);
   load.started();
   t.true(load.score(0) > 0);
 });
 
-test('an end without a start is an error', (t) => {
+test('ending a request that was not started throws', (t) => {
   t.throws(() => new LoadScore().abandoned(), { message: /never started/ });
   t.throws(() => heard(1, 0).answered(1, 0), { message: /never started/ });
 });

@@ -17,14 +17,14 @@ class Fixed implements Scored {
 
 const fixed = (...loads: number[]): Fixed[] => loads.map((load, index) => new Fixed(`${index}`, load));
 
-/** How often each was picked. */
+/** Counts how often each candidate is picked. */
 function tally(picker: Picker, candidates: readonly Fixed[], times: number): number[] {
   const counts = candidates.map(() => 0);
   for (let time = 0; time < times; time += 1) counts[candidates.indexOf(picker.pick(candidates, 0)!)]! += 1;
   return counts;
 }
 
-test('of none they pick none, and of one that one', (t) => {
+test('pickers return undefined for no candidates, and the only candidate if there is one', (t) => {
   const [only] = fixed(7);
   for (const picker of [new PowerOfTwo(seeded(1)), new RoundRobin()]) {
     t.is(picker.pick([], 0), undefined);
@@ -32,7 +32,7 @@ test('of none they pick none, and of one that one', (t) => {
   }
 });
 
-test('the busiest of several is never picked, whatever is drawn', (t) => {
+test('PowerOfTwo never picks the busiest candidate', (t) => {
   const draw = fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true });
   fc.assert(
     fc.property(fc.integer({ min: 2, max: 9 }), fc.nat(8), draw, draw, (count, at, first, second) => {
@@ -44,13 +44,13 @@ test('the busiest of several is never picked, whatever is drawn', (t) => {
   );
 });
 
-test('equals are picked equally often', (t) => {
+test('candidates with equal scores are picked equally often', (t) => {
   for (const count of tally(new PowerOfTwo(seeded(2)), fixed(1, 1, 1, 1), 40_000)) {
     t.true(Math.abs(count - 10_000) < 500, `${count}`);
   }
 });
 
-test('of four unequal ones the best wins half of the pairs, the next a third, then a sixth, then none', (t) => {
+test('four candidates are picked with probabilities 1/2, 1/3, 1/6 and 0 in order of score', (t) => {
   const [best, second, third, worst] = tally(new PowerOfTwo(seeded(3)), fixed(1, 2, 3, 4), 60_000);
   for (const [count, expected] of [
     [best!, 30_000],
@@ -62,7 +62,7 @@ test('of four unequal ones the best wins half of the pairs, the next a third, th
   }
 });
 
-test('load stays nearly even: nobody is far above the mean', (t) => {
+test('PowerOfTwo keeps every node’s load close to the mean', (t) => {
   const loads = Array.from({ length: 20 }, () => new LoadScore());
   for (const load of loads) {
     load.started();
@@ -97,7 +97,7 @@ test('a slow node gets few requests, and its share again some time after it has 
   t.true(share(60_000, 70_000, 2) > 0.25);
 });
 
-test('round robin goes through all in order', (t) => {
+test('RoundRobin cycles through the candidates in order', (t) => {
   const candidates = fixed(9, 1, 5);
   const picker = new RoundRobin();
   const names = Array.from({ length: 7 }, () => picker.pick(candidates)?.name).join('');

@@ -2,14 +2,14 @@ import test from 'ava';
 import fc from 'fast-check';
 import { RetryBudget, type RetryBudgetOptions } from '../../../src/client/resilience/retry-budget.js';
 
-/** How many extra attempts in a row it lets through, none of which ends. */
+/** Counts the concurrent extra attempts that the budget allows. */
 function extras(budget: RetryBudget, underWay: number): number {
   let count = 0;
   while (budget.tryRetry(underWay)) count += 1;
   return count;
 }
 
-/** Retries in a row, each of which ends before the next. */
+/** Counts the sequential retries that the budget allows. */
 function retries(budget: RetryBudget, cause: 'failure' | 'timeout'): number {
   let count = 0;
   for (; budget.tryRetry(1_000, cause); count += 1) budget.ended();
@@ -49,7 +49,7 @@ for (const [underWay, most] of [
   [24, 4],
   [400, 80],
 ] as const) {
-  test(`of ${underWay} calls under way, ${most} extra attempts at once`, (t) => {
+  test(`${underWay} calls in flight allow ${most} concurrent extra attempts`, (t) => {
     const budget = new RetryBudget();
     t.is(extras(budget, underWay), most);
     t.is(budget.extra, most);
@@ -65,14 +65,14 @@ test('a refusal takes no token', (t) => {
   t.is(budget.tokens, 485);
 });
 
-test('ending what never began is an error, not a place too many', (t) => {
+test('ending an attempt that was never started throws', (t) => {
   const budget = new RetryBudget();
   budget.tryRetry(10);
   t.throws(() => budget.ended(2), { message: /2 extra attempts ended, but only 1/ });
   t.is(budget.extra, 1);
 });
 
-test('settings that make no sense are refused', (t) => {
+test('invalid RetryBudget options are refused', (t) => {
   const refused: RetryBudgetOptions[] = [{ tokens: -1 }, { cost: NaN }, { share: 1.5 }, { least: 0.5 }];
   for (const options of refused) t.throws(() => new RetryBudget(options), { code: 'INVALID_ARGUMENT' });
 });
@@ -82,7 +82,7 @@ const anyStep = fc.oneof(
   fc.record({ kind: fc.constantFrom('success', 'ended') }),
 );
 
-test('it never spends more than it was given, nor exceeds the share of what is under way', (t) => {
+test('the budget never overspends its tokens or exceeds its concurrency limit', (t) => {
   fc.assert(
     fc.property(fc.array(anyStep, { maxLength: 200 }), (steps) => {
       const budget = new RetryBudget({ tokens: 60 });

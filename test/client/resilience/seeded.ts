@@ -1,4 +1,4 @@
-/** Numbers in [0, 1) from a seed (mulberry32), so that a test draws the same every time. */
+/** A seeded generator (mulberry32) of numbers in [0, 1), for reproducible tests. */
 export function seeded(seed: number): { unit: () => number } {
   let state = seed >>> 0;
   const unit = (): number => {

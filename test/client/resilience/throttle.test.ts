@@ -13,7 +13,7 @@ interface Ended {
 interface Tried {
   readonly clock: FakeClock;
   readonly throttle: Throttle;
-  /** In the order in which they ended; times from the start. */
+  /** The settled requests in completion order, with times relative to the start. */
   readonly ended: Ended[];
   readonly take: (name: string, options?: TakeOptions) => void;
 }
@@ -42,7 +42,7 @@ function isThrottled(t: ExecutionContext, end: Ended | undefined, retryAfterMs: 
 
 const names = (ended: readonly Ended[]): string => ended.map(({ name }) => name).join(' ');
 
-test('what the burst allows is given at once, the rest in order as time passes', async (t) => {
+test('requests within the burst are granted immediately, and the rest in order at the rate', async (t) => {
   const { clock, throttle, ended, take } = tried({ ratePerSecond: 10, burst: 2 });
   for (const name of ['a', 'b', 'c', 'd', 'e']) take(name);
   await clock.turn();
@@ -69,7 +69,7 @@ test('a large cost is not starved by small ones that come later', async (t) => {
   take('large', { cost: 5 });
   take('small');
   for (let ms = 0; ms < 2_000; ms += 50) {
-    t.false(throttle.tryTake(1) && throttle.waiting > 0, 'nobody goes ahead of those who wait');
+    t.false(throttle.tryTake(1) && throttle.waiting > 0, 'a new request does not overtake waiting ones');
     await clock.pass(50);
     if (ended.length === 3) break;
   }
@@ -80,7 +80,7 @@ test('a large cost is not starved by small ones that come later', async (t) => {
   );
 });
 
-test('who cannot be served in time is refused at once, and told when to come back', async (t) => {
+test('a request that would miss its deadline is refused immediately with retryAfterMs', async (t) => {
   const { clock, ended, take } = tried({ ratePerSecond: 10, burst: 1 });
   take('first');
   take('patient', { timeoutMs: 100 });
@@ -97,11 +97,11 @@ test('who cannot be served in time is refused at once, and told when to come bac
       [100, undefined],
       [200, undefined],
     ],
-    'tokens that come at the very deadline are in time',
+    'tokens that arrive exactly at the deadline are granted',
   );
 });
 
-test('those who have left the queue do not count for those who come', async (t) => {
+test('requests that left the queue do not count towards the expected wait', async (t) => {
   const { clock, ended, take } = tried({ ratePerSecond: 10, burst: 1 });
   for (const name of ['a', 'b', 'c', 'd']) take(name);
   await clock.pass(150);
@@ -114,7 +114,7 @@ test('those who have left the queue do not count for those who come', async (t) 
   );
 });
 
-test('a deadline of nothing waits for nothing', async (t) => {
+test('a timeout of 0 never waits', async (t) => {
   const { clock, ended, take } = tried({ ratePerSecond: 10, burst: 1 });
   take('lucky', { timeoutMs: 0 });
   take('late', { timeoutMs: 0 });
@@ -123,11 +123,11 @@ test('a deadline of nothing waits for nothing', async (t) => {
   isThrottled(t, ended[1], 100);
 });
 
-test('one who waits is refused at the deadline where the process was too busy to serve in time', async (t) => {
+test('a waiter is refused at its deadline if the process was too busy to serve it', async (t) => {
   const { clock, ended, take } = tried({ ratePerSecond: 10, burst: 1 });
   for (const name of ['a', 'b', 'c', 'd']) take(name, { timeoutMs: 300 });
   await clock.turn();
-  // Awake again at 250, with only the burst to give.
+  // The process resumes at 250 ms, when the bucket holds only one burst.
   clock.nowMs += 250;
   await clock.pass(0);
   t.is(names(ended), 'a b');
@@ -142,7 +142,7 @@ test('one who waits is refused at the deadline where the process was too busy to
   );
 });
 
-test('a wait that was slept through is refused, not served late', async (t) => {
+test('a waiter whose deadline passed during a process pause is refused', async (t) => {
   const { clock, throttle, ended, take } = tried({ ratePerSecond: 10, burst: 1 });
   for (const name of ['a', 'b']) take(name, { timeoutMs: 150 });
   await clock.turn();
@@ -153,7 +153,7 @@ test('a wait that was slept through is refused, not served late', async (t) => {
   t.true(throttle.tryTake(), 'nothing was taken for it');
 });
 
-test('who aborts leaves the queue, and those behind move up', async (t) => {
+test('an aborted waiter leaves the queue, and later waiters move up', async (t) => {
   const { clock, throttle, ended, take } = tried({ ratePerSecond: 10, burst: 4 });
   const reason = new Error('not wanted any more');
   const controller = new AbortController();
@@ -170,7 +170,7 @@ test('who aborts leaves the queue, and those behind move up', async (t) => {
   t.is(clock.timers, 0);
 });
 
-test('an abort after the tokens were given, or before they were asked for, is what it says', async (t) => {
+test('an abort after the grant has no effect, and an abort before the request rejects it', async (t) => {
   const { clock, throttle, ended, take } = tried({ ratePerSecond: 10, burst: 1 });
   const controller = new AbortController();
   take('first', { signal: controller.signal });
@@ -185,7 +185,7 @@ test('an abort after the tokens were given, or before they were asked for, is wh
   t.true(throttle.tryTake(), 'the third took nothing');
 });
 
-test('one too many is refused at once', async (t) => {
+test('a request beyond maxWaiting is refused immediately', async (t) => {
   const { clock, ended, take } = tried({ ratePerSecond: 10, burst: 1, maxWaiting: 1 });
   for (const name of ['a', 'b', 'c']) take(name);
   await clock.turn();
@@ -193,7 +193,7 @@ test('one too many is refused at once', async (t) => {
   isThrottled(t, ended[1], 200);
 });
 
-test('stop rejects everyone who waits and leaves no timer', async (t) => {
+test('stop rejects all waiters and leaves no timer', async (t) => {
   const { clock, throttle, ended, take } = tried({ ratePerSecond: 10, burst: 1 });
   for (const name of ['a', 'b', 'c']) take(name);
   await clock.turn();
@@ -207,7 +207,7 @@ test('stop rejects everyone who waits and leaves no timer', async (t) => {
   t.is(clock.timers, 0);
 });
 
-test('costs and timeouts that make no sense are refused, whoever waits', async (t) => {
+test('invalid costs and timeouts are refused even while requests are queued', async (t) => {
   const { clock, throttle, ended, take } = tried({ ratePerSecond: 10, burst: 2 });
   for (let time = 0; time < 3; time += 1) take('x', { cost: 2 });
   const refused: TakeOptions[] = [{ cost: 3 }, { cost: -1 }, { timeoutMs: -1 }, { timeoutMs: Infinity }];
@@ -238,7 +238,7 @@ const anyAsk = fc.record({
   abortAfterMs: fc.option(fc.constantFrom(0, 20, 200), { nil: undefined }),
 });
 
-test('everyone is served in order, in time and within the rate, or refused', async (t) => {
+test('every request is either refused or served in order, on time and within the rate', async (t) => {
   await fc.assert(
     fc.asyncProperty(fc.array(anyAsk, { minLength: 1, maxLength: 25 }), async (asks) => {
       const { clock, throttle, ended, take } = tried({ ratePerSecond: 10, burst: 5 });

@@ -61,7 +61,7 @@ test('the keys of a node that is gone come from the others', async (t) => {
   t.deepEqual(await listed(here), KEYS);
 });
 
-test('a key that only a slow node has is listed within its grace; after that the node is named as missing', async (t) => {
+test('a slow node’s keys are listed within graceMs, after which the node is reported as missing', async (t) => {
   for (const [graceMs, expected] of [
     [undefined, { keys: [], missing: ['n2'] }],
     [500, { keys: ['only'], missing: [] }],
@@ -92,7 +92,7 @@ test('a node that fails half-way does not lose a key', async (t) => {
   t.true(pages > 5);
 });
 
-test('nodes that were lost at different times do not end a listing while each of them is back', async (t) => {
+test('a listing survives nodes that fail and recover at different times', async (t) => {
   const here = await loaded();
   const { script } = here.cluster;
   const asked = new Map<string, number>();
@@ -105,7 +105,7 @@ test('nodes that were lost at different times do not end a listing while each of
   t.deepEqual(await listed(here), KEYS);
 });
 
-test('a node that was left out at the beginning is asked after all where another one dies', async (t) => {
+test('a node that was skipped at the start is used if another one dies', async (t) => {
   const here = await loaded();
   const { script } = here.cluster;
   here.cluster.pipeTo('n2').lose('silent for a moment');
@@ -118,7 +118,7 @@ for (const [cause, code] of [
   ['another node dies', 'UNAVAILABLE'],
   ['the members change', 'CONDITION_FAILED'],
 ] as const) {
-  test(`the late page of a node that was given up counts for nothing once ${cause}`, async (t) => {
+  test(`a late page from a skipped node is ignored after ${cause}`, async (t) => {
     const here = await loaded();
     const { script, received } = here.cluster;
     here.cluster.script = (node, request) => {
@@ -134,7 +134,7 @@ for (const [cause, code] of [
   });
 }
 
-test('listing fails, naming the nodes, once a majority of a key’s home replicas may be gone', async (t) => {
+test('a listing fails and names the nodes if a majority of any replica set is unreachable', async (t) => {
   const here = await loaded();
   for (const node of ['n2', 'n5']) {
     here.cluster.down.add(node);
@@ -147,7 +147,7 @@ test('listing fails, naming the nodes, once a majority of a key’s home replica
   t.notRegex(error.message, /n1:7401|n3:7401/, 'nodes that can be read are not blamed');
 });
 
-test('a page that looks no further but promises more is a failure of that node, not an end and not a loop', async (t) => {
+test('a page that does not advance the listing counts as a failure of its node', async (t) => {
   const here = await loaded();
   const { script } = here.cluster;
   here.cluster.script = (node, request) =>

@@ -1,4 +1,4 @@
-/** A fake cluster that holds keys and answers what scans ask. */
+/** A fake cluster that stores keys and serves the list and get requests of scans. */
 import type { Client } from '../../../src/client/client.js';
 import type { Ballot } from '../../../src/core/register/ballot.js';
 import { compareIn } from '../../../src/core/scan/key-range.js';
@@ -19,7 +19,7 @@ function ballotAt(time: number): Ballot {
 export class Contents {
   readonly #held: ReadonlyMap<string, Map<string, Held>>;
   readonly #ring: Ring;
-  /** Requests by kind. */
+  /** The requests received, by kind. */
   readonly lists: { readonly node: string; readonly request: ListRequest }[] = [];
   readonly gets: string[] = [];
 
@@ -54,7 +54,7 @@ export class Contents {
     };
   }
 
-  /** As a quorum read that finds what most home replicas hold. */
+  /** Simulates a quorum read, which returns the state held by most replicas. */
   #get({ key }: GetRequest): Reply {
     this.gets.push(key);
     const copies = this.#ring.homeReplicas(key).map((node) => this.#held.get(node)!.get(key));
@@ -65,7 +65,7 @@ export class Contents {
 
 export interface Scannable extends Connected {
   readonly contents: Contents;
-  /** Lets turns of the event loop pass until a promise is settled. */
+  /** Runs event loop iterations until the promise settles. */
   readonly done: <T>(promise: Promise<T>) => Promise<T>;
 }
 

@@ -14,13 +14,13 @@ async function firstOf({ client, done }: Scannable, options: PageOptions): Promi
   return (await done(client.page(options))).items[0]!.key;
 }
 
-test('a cursor is a text for URLs that holds no key in the clear', async (t) => {
+test('a cursor is a URL-safe string that does not contain the key as plain text', async (t) => {
   const cursor = await cursorOf(await scannable(KEYS));
   t.regex(cursor, /^[\w-]+$/);
   t.false(cursor.includes('k09'));
 });
 
-test('a cursor goes on at another client, at other nodes, and where its key is gone', async (t) => {
+test('a cursor works in another client, on other nodes, and after its key is deleted', async (t) => {
   const here = await scannable(KEYS);
   const cursor = await cursorOf(here);
   here.contents.delete('k09');
@@ -62,7 +62,7 @@ test('a cursor changed in any byte, shortened or lengthened is refused', async (
   t.is(await firstOf(here, { cursor }), 'k10');
 });
 
-test('a cursor of a later version says what to do', async (t) => {
+test('a cursor from a newer SDK is refused with a remedy', async (t) => {
   const here = await scannable(KEYS);
   const bytes = Buffer.from(await cursorOf(here), 'base64url');
   bytes[0] = 2;
@@ -70,17 +70,17 @@ test('a cursor of a later version says what to do', async (t) => {
   t.regex(message, /later version of the SDK.*update/);
 });
 
-test('a cursor belongs to its range and direction', async (t) => {
+test('a cursor is refused with another range or direction', async (t) => {
   const here = await scannable(KEYS);
   const cursor = await cursorOf(here, { prefix: 'k' });
   for (const options of [{}, { prefix: 'k1' }, { prefix: 'k', to: 'k3' }, { prefix: 'k', reverse: true }]) {
     const { message } = await fails(t, here.client.page({ ...options, cursor }), 'INVALID_ARGUMENT');
     t.regex(message, /the same prefix, from, to and reverse/);
   }
-  t.is(await firstOf(here, { prefix: 'k', cursor, limit: 3 }), 'k10', 'but the limit is free');
+  t.is(await firstOf(here, { prefix: 'k', cursor, limit: 3 }), 'k10', 'the limit may change');
 });
 
-test('a cursor goes on at the level it was made at, and names it', async (t) => {
+test('a cursor keeps the level of its first page', async (t) => {
   const here = await scannable(KEYS);
   const cursor = await cursorOf(here, { level: 'ONE' });
   const page = await here.done(here.client.page({ cursor }));
@@ -90,7 +90,7 @@ test('a cursor goes on at the level it was made at, and names it', async (t) => 
   t.regex(message, /was made at level ONE, and this call asks for QUORUM/);
 });
 
-test('a secret of its own keeps others from making cursors up', async (t) => {
+test('cursorSecret prevents forged cursors', async (t) => {
   const plain = await scannable(KEYS);
   const secret = await scannable(KEYS, { cursorSecret: 'one' });
   const other = await scannable(KEYS, { cursorSecret: 'two' });

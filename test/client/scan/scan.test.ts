@@ -14,7 +14,7 @@ function keysIn({ items }: Page): string[] {
   return items.map(({ key }) => key);
 }
 
-/** Every page until there is no cursor. */
+/** Fetches pages until there is no next cursor. */
 async function pages({ client, done }: Scannable, options: PageOptions): Promise<Page[]> {
   const all: Page[] = [];
   for (let cursor: string | undefined; ;) {
@@ -27,7 +27,7 @@ async function pages({ client, done }: Scannable, options: PageOptions): Promise
 }
 
 for (const nodes of [['n1', 'n2', 'n3'], FIVE]) {
-  test(`a scan gives every key once with its value, in byte order, of ${nodes.length} nodes`, async (t) => {
+  test(`a scan of ${nodes.length} nodes returns every key once with its value, in byte order`, async (t) => {
     const { client, done } = await scannable(KEYS, { nodes });
     t.deepEqual(await done(keysOf(client.scan())), KEYS);
     t.deepEqual(await done(keysOf(client.scan({ reverse: true }))), [...KEYS].reverse());
@@ -38,7 +38,7 @@ for (const nodes of [['n1', 'n2', 'n3'], FIVE]) {
   });
 }
 
-test('a range is its prefix, from and to together, either way; a limit ends it', async (t) => {
+test('prefix, from, to and limit combine in both directions', async (t) => {
   const { client, done } = await scannable(KEYS);
   const wanted = NUMBERS.filter((key) => key >= 'k105' && key < 'k115');
   const range = { prefix: 'k1', from: 'k105', to: 'k115' };
@@ -56,17 +56,17 @@ for (const limit of [1, 7, 50, 310, 1000]) {
       const all = await pages(await scannable(KEYS, { nodes: FIVE }), { limit, reverse });
       t.deepEqual(all.flatMap(keysIn), reverse ? [...KEYS].reverse() : KEYS);
       t.true(all.every(({ items }) => items.length <= limit));
-      t.is(all.length, Math.ceil(KEYS.length / limit), 'and none is empty where nothing is deleted');
+      t.is(all.length, Math.ceil(KEYS.length / limit), 'no page is empty if nothing was deleted');
     });
   }
 }
 
-test('a page holds 50 items where no limit is given', async (t) => {
+test('a page holds 50 items by default', async (t) => {
   const { client, done } = await scannable(KEYS);
   t.is((await done(client.page())).items.length, 50);
 });
 
-test('a page ends before it weighs more than 1 MiB, but holds one item at least', async (t) => {
+test('a page is limited to 1 MiB but holds at least one item', async (t) => {
   const here = await scannable();
   for (const key of ['a', 'b', 'c', 'd']) here.contents.put(key, new Uint8Array(400_000));
   here.contents.put('big', new Uint8Array(1024 * 1024));
@@ -74,18 +74,18 @@ test('a page ends before it weighs more than 1 MiB, but holds one item at least'
   t.deepEqual(all.map(keysIn), [['a', 'b'], ['big'], ['c', 'd']]);
 });
 
-test('where much is deleted, pages end empty after 10,000 records and go on by their cursors', async (t) => {
+test('a page of deleted keys ends empty after 10,000 records and has a cursor', async (t) => {
   const here = await scannable(['a', 'z']);
   for (let i = 0; i < 25_000; i += 1) here.contents.delete(`m${String(i).padStart(6, '0')}`);
   const all = await pages(here, {});
   t.true(all.length > 1);
   t.true(all.some(({ items, pagination }) => items.length === 0 && pagination.hasMore));
   t.deepEqual(all.flatMap(keysIn), ['a', 'z']);
-  t.deepEqual([...new Set(here.contents.gets)], ['a', 'z'], 'what a majority has deleted is not read');
+  t.deepEqual([...new Set(here.contents.gets)], ['a', 'z'], 'keys deleted on a majority are not read');
   t.deepEqual(await here.done(keysOf(here.client.scan())), ['a', 'z']);
 });
 
-test('a key whose delete reached one replica only is read, and appears if it is there', async (t) => {
+test('a key deleted on only one replica is read, and returned if it has a value', async (t) => {
   const here = await scannable(['k', 'l']);
   here.contents.delete('k', ['n1']);
   here.contents.put('l', 'l', ['n1']);
@@ -94,10 +94,10 @@ test('a key whose delete reached one replica only is read, and appears if it is 
   t.deepEqual(await here.done(keysOf(here.client.scan())), ['k']);
   here.cluster.down.add('n3');
   here.cluster.pipeTo('n3').lose('killed');
-  t.deepEqual(await here.done(keysOf(here.client.scan())), ['k'], 'also where a node is gone that holds it');
+  t.deepEqual(await here.done(keysOf(here.client.scan())), ['k'], 'even if a node that stores the key is down');
 });
 
-test('at QUORUM one node of three may be gone, in the middle too; with two gone it is an error that names them', async (t) => {
+test('a QUORUM scan tolerates one of three nodes failing, and names the nodes if two fail', async (t) => {
   const here = await scannable(KEYS);
   const { client, cluster, done } = here;
   const first = await done(client.page({ limit: 100 }));
@@ -115,10 +115,10 @@ test('at QUORUM one node of three may be gone, in the middle too; with two gone 
   t.is(error.required, 2);
   t.is(error.received, 1);
   t.regex(error.message, /when these nodes are back, continue from the last cursor/);
-  t.is((await done(client.page({ level: 'ONE' }))).items.length, 50, 'ONE goes on');
+  t.is((await done(client.page({ level: 'ONE' }))).items.length, 50, 'a scan at ONE continues');
 });
 
-test('at ALL no node may be gone', async (t) => {
+test('a scan at ALL fails if any node is down', async (t) => {
   const here = await scannable(KEYS);
   here.cluster.down.add('n2');
   here.cluster.pipeTo('n2').lose('killed');
@@ -128,7 +128,7 @@ test('at ALL no node may be gone', async (t) => {
   t.deepEqual((await fails(t, page, 'UNAVAILABLE')).missing, ['n2']);
 });
 
-test('a node that stays silent is waited for 100 ms once the others suffice, and no longer', async (t) => {
+test('a scan waits only 100 ms for an unresponsive node after enough others have replied', async (t) => {
   const here = await scannable(KEYS);
   here.cluster.script = (node, request) =>
     node === 'n3' && request.kind === 'list' ? undefined : here.contents.answer(node, request);
@@ -140,7 +140,7 @@ test('a node that stays silent is waited for 100 ms once the others suffice, and
   t.deepEqual(keysIn(page!), KEYS.slice(0, 50));
 });
 
-test('a value that cannot be read fails its page: no hole', async (t) => {
+test('a failed read of a value fails the whole page', async (t) => {
   const here = await scannable(KEYS);
   here.cluster.script = (node, request) =>
     request.kind === 'get' && request.key === KEYS[20]
@@ -150,7 +150,7 @@ test('a value that cannot be read fails its page: no hole', async (t) => {
   t.is((await here.done(here.client.page({ limit: 20 }))).items.length, 20);
 });
 
-test('a page that takes half of its time ends where it is, and goes on', async (t) => {
+test('a page that has used half its timeout returns early with a cursor', async (t) => {
   const here = await scannable(['z']);
   for (let i = 0; i < 5_000; i += 1) here.contents.delete(`m${String(i).padStart(6, '0')}`);
   here.cluster.script = (node, request) => {
@@ -162,7 +162,7 @@ test('a page that takes half of its time ends where it is, and goes on', async (
   t.deepEqual(all.flatMap(keysIn), ['z']);
 });
 
-test('lists ask for no more records than a page needs, and more of them where they give too little', async (t) => {
+test('a page requests only the records it needs, and more if too few have values', async (t) => {
   const here = await scannable(KEYS);
   await here.done(here.client.page({ limit: 10 }));
   t.deepEqual(
@@ -175,24 +175,24 @@ test('lists ask for no more records than a page needs, and more of them where th
   t.deepEqual([...new Set(here.contents.lists.map(({ request }) => request.limit))], [11, 22, 44, 88]);
 });
 
-test('an offset leaves out items that are there, not tombstones', async (t) => {
+test('an offset counts live items, not tombstones', async (t) => {
   const here = await scannable(KEYS);
   for (let i = 0; i < 30; i += 1) here.contents.delete(`k00${i}`);
   const there = await here.done(keysOf(here.client.scan()));
   here.contents.gets.length = 0;
   const page = await here.done(here.client.page({ offset: 120, limit: 5 }));
   t.deepEqual(keysIn(page), there.slice(120, 125));
-  t.is(here.contents.gets.length, 5, 'what is left out is not read');
+  t.is(here.contents.gets.length, 5, 'skipped items are not read');
   t.is(page.pagination.nextOffset, 125);
   const next = await here.done(here.client.page({ limit: 5, cursor: page.pagination.nextCursor }));
-  t.deepEqual(keysIn(next), there.slice(125, 130), 'a cursor goes on from an offset');
+  t.deepEqual(keysIn(next), there.slice(125, 130), 'a cursor continues after an offset page');
   const last = await here.done(here.client.page({ offset: there.length - 2, limit: 5 }));
   t.deepEqual(keysIn(last), there.slice(-2));
   t.like(last.pagination, { hasMore: false, nextCursor: undefined, nextOffset: undefined });
   t.deepEqual((await here.done(here.client.page({ offset: 100_000 }))).items, []);
 });
 
-test('a key in doubt is read before an offset counts it', async (t) => {
+test('a key on which replicas disagree is read before an offset counts it', async (t) => {
   const here = await scannable(['a', 'b', 'c', 'd']);
   here.contents.delete('a', ['n1'], 5);
   here.contents.put('b', 'b', ['n1']);

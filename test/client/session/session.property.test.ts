@@ -14,7 +14,7 @@ const SESSIONS = 4;
 const CALLS = 25;
 const KEYS = ['a', 'b'];
 
-/** Who a session's calls go through: itself, or the client with no session. */
+/** The object that makes the calls: a session, or the plain client for comparison. */
 type Caller = Pick<Client, 'get' | 'put' | 'delete'>;
 
 interface Outcome {
@@ -22,7 +22,7 @@ interface Outcome {
   readonly failures: readonly FulcrumError[];
 }
 
-/** Several sessions at ONE on replicas that lag, lose copies and settle keys on what a majority holds. */
+/** Runs several sessions at ONE against replicas that lag, drop messages and discard minority writes. */
 async function run(seed: number, inSession: boolean): Promise<Outcome> {
   const random = new Seeded(seed);
   const here = await connected({ policy: 'PC/EL', balance: 'roundRobin', hedge: false });
@@ -87,7 +87,7 @@ function answered(done: GetResult<string> | MutateResult): Partial<HistoryEvent>
   };
 }
 
-test('sessions at ONE see their writes and never less than they saw, or fail and say so', async (t) => {
+test('sessions at ONE provide read-your-writes and monotonic reads, or fail with an error', async (t) => {
   let calls = 0;
   let failed = 0;
   for (let seed = 1; seed <= SEEDS; seed += 1) {
@@ -106,7 +106,7 @@ test('sessions at ONE see their writes and never less than they saw, or fail and
   t.log(`${calls} calls, ${failed} refused because what they saw was lost or too late`);
 });
 
-test('the same calls without a session break both promises', async (t) => {
+test('the same workload without sessions violates read-your-writes and monotonic reads', async (t) => {
   const broken = { writes: 0, reads: 0 };
   for (let seed = 1; seed <= 10; seed += 1) {
     const operations = pairOperations((await run(seed, false)).events);

@@ -11,7 +11,7 @@ const ONE = { level: 'ONE' } as const;
 
 interface Lagging extends Connected {
   readonly replicas: LaggingReplicas;
-  /** Lets time pass until it is settled. */
+  /** Advances the fake clock until the promise settles. */
   readonly done: <T>(promise: Promise<T>) => Promise<T>;
 }
 
@@ -40,7 +40,7 @@ async function stranded(t: ExecutionContext): Promise<Lagging & { session: Sessi
   return { ...here, session };
 }
 
-test('a read that meets a replica which is behind asks the others at once', async (t) => {
+test('a session read that hits a lagging replica immediately tries the others', async (t) => {
   const { client, session, clock, done } = await stranded(t);
   for (let i = 0; i < 6; i += 1) {
     const startedMs = clock.nowMs;
@@ -52,7 +52,7 @@ test('a read that meets a replica which is behind asks the others at once', asyn
   t.deepEqual(values.sort(), ['mine', undefined, undefined], 'without the session, two replicas of three show nothing');
 });
 
-test('a read waits for a replica to catch up where those that have it do not answer', async (t) => {
+test('a session read waits for a replica to catch up if the up-to-date ones do not respond', async (t) => {
   const { client, cluster, clock, replicas, done } = await lagging(400);
   const session = client.session();
   await done(session.put('k', 'mine', ONE));
@@ -64,7 +64,7 @@ test('a read waits for a replica to catch up where those that have it do not ans
   t.true(clock.nowMs - startedMs < 1_500);
 });
 
-test('where nobody catches up in time the read says who was behind, and nothing stays under way', async (t) => {
+test('a session read that times out names the lagging replicas and leaves nothing in flight', async (t) => {
   const { session, replicas, cluster, clock, client, done } = await stranded(t);
   const holder = cluster.nodes.find((node) => replicas.recordOf(node, 'k').state !== null)!;
   const { script } = cluster;
@@ -79,7 +79,7 @@ test('where nobody catches up in time the read says who was behind, and nothing 
   t.is(clock.timers, 0);
 });
 
-test('what was lost to another write is an error and not an older value, until it is overwritten or forgotten', async (t) => {
+test('session reads of a lost write fail until the key is overwritten or forgotten', async (t) => {
   const { client, cluster, replicas, done } = await lagging(1);
   const session = client.session();
   await done(session.put('k', 'old', ONE));
@@ -87,7 +87,7 @@ test('what was lost to another write is an error and not an older value, until i
   const { state: old } = replicas.recordOf('n1', 'k');
   replicas.lossy = 1;
   await done(session.put('k', 'mine', ONE));
-  // A majority that never held it agrees on what it has, and repair brings that to the one that did.
+  // A majority without the write re-accepts its own state, and repair overwrites the replica that had the write.
   replicas.agree('k', old!);
   for (const node of cluster.nodes) t.is(replicas.recordOf(node, 'k').state, old);
   const token = session.token;
@@ -100,7 +100,7 @@ test('what was lost to another write is an error and not an older value, until i
   t.is((await done(again.get('k', ONE))).value, 'theirs');
 });
 
-test('a session goes on elsewhere with its token, and its writes come after what it saw', async (t) => {
+test('a session resumes from its token in another client and orders its writes after the token’s state', async (t) => {
   const { client, session, done } = await stranded(t);
   const { token } = session;
   t.regex(token, /^[\w-]+$/);
@@ -110,7 +110,7 @@ test('a session goes on elsewhere with its token, and its writes come after what
   t.false(receipt.superseded);
 });
 
-test('a write says what the session has seen of the key, so that it is carried out above it', async (t) => {
+test('a session write carries the highest ballot that the session has seen for the key', async (t) => {
   const { cluster, session, done } = await stranded(t);
   await done(session.put('k', 'later', { level: 'QUORUM' }));
   const [first, later] = cluster.received.flatMap(({ request }) => (request.kind === 'mutate' ? [request] : []));
@@ -118,10 +118,10 @@ test('a write says what the session has seen of the key, so that it is carried o
   t.truthy(later!.above);
   t.deepEqual(later!.above, first!.operation.id);
   await done(session.delete('other'));
-  t.is((cluster.received.at(-1)!.request as MutateRequest).above, undefined, 'nothing was seen of it');
+  t.is((cluster.received.at(-1)!.request as MutateRequest).above, undefined, 'the session has not seen the key');
 });
 
-test('a write below what the session has seen of the key is told as superseded, also by a node that does not know', async (t) => {
+test('a write below the session’s ballot is reported as superseded even if the node does not know that', async (t) => {
   const { client, replicas, done } = await lagging(1_000_000);
   replicas.lossy = 1;
   const theirs = Uint8Array.of(7);
@@ -140,7 +140,7 @@ test('a write below what the session has seen of the key is told as superseded, 
   );
 });
 
-test('what has expired by one clock does not come back to the session by another', async (t) => {
+test('a value that a session saw expire does not reappear from a node with a slower clock', async (t) => {
   const { client, replicas, done } = await lagging(1);
   await done(client.put('k', 'mine', { ...ONE, ttlMs: 60_000 }));
   replicas.spread('k');
@@ -161,7 +161,7 @@ test('what has expired by one clock does not come back to the session by another
   for (const session of [unaware, aware]) t.is((await done(session.get('k', ONE))).value, 'later');
 });
 
-test('the token of another cluster, of another secret, a changed one and no token at all are refused at once', async (t) => {
+test('session tokens that are malformed, modified, or from another cluster or secret are refused', async (t) => {
   const { session, client } = await stranded(t);
   const { token } = session;
   const elsewhere = world({ policy: 'PC/EL' });
@@ -197,7 +197,7 @@ test('the token of another cluster, of another secret, a changed one and no toke
   refused(() => client.session({ token: 7 as unknown as string }));
 });
 
-test('a full session refuses another key before anything is sent, and takes it when one is forgotten', async (t) => {
+test('a full session refuses a new key before sending, and accepts it after forget', async (t) => {
   const { client, cluster, done } = await lagging(5);
   const session = client.session({ keysMax: 2 });
   await done(session.put('a', 1, ONE));
@@ -213,7 +213,7 @@ test('a full session refuses another key before anything is sent, and takes it w
     t.throws(() => client.session({ keysMax }), { instanceOf: FulcrumError });
 });
 
-test('a deletion is seen by its session, also once all replicas have forgotten it', async (t) => {
+test('a session sees its deletion even after the tombstone is purged', async (t) => {
   const { client, replicas, done } = await lagging(200);
   const session = client.session();
   await done(session.put('k', 'old', ONE));
@@ -223,7 +223,7 @@ test('a deletion is seen by its session, also once all replicas have forgotten i
   for (let i = 0; i < 4; i += 1) t.false((await done(session.get('k', ONE))).found);
 });
 
-test('a value that others deleted and all replicas have forgotten is gone for the session, too', async (t) => {
+test('a session accepts another client’s deletion after the tombstone is purged', async (t) => {
   const { client, replicas, done } = await lagging(1);
   const session = client.session();
   await done(session.put('k', 'old', ONE));
@@ -231,7 +231,7 @@ test('a value that others deleted and all replicas have forgotten is gone for th
   t.false((await done(session.get('k', ONE))).found);
 });
 
-test('a read of a session is given up by its signal alone, while it asks and while it waits', async (t) => {
+test('a session read can be aborted during its first request and while polling', async (t) => {
   const { session, replicas, cluster, clock, done } = await stranded(t);
   const holder = cluster.nodes.find((node) => replicas.recordOf(node, 'k').state !== null)!;
   const { script } = cluster;
@@ -246,7 +246,7 @@ test('a read of a session is given up by its signal alone, while it asks and whi
   await fails(t, done(session.get('k', { ...ONE, signal: gone })), 'ABORTED');
 });
 
-test('conditions are judged as without a session, and what they wrote is seen', async (t) => {
+test('conditional writes work in a session, and later reads see them', async (t) => {
   const { client, done } = await lagging(300);
   const session = client.session();
   const { version } = await done(session.create('k', 'first'));

@@ -1,6 +1,6 @@
 /**
- * Three nodes' real logs, a network that delays and loses, and a watcher that is thrown away and replaced: whatever a
- * majority has acknowledged is told, or it is said that something may be missing.
+ * Tests change streams with three real change logs, a lossy network, and watchers that resume from cursors. Every
+ * acknowledged write must be reported, or else a gap.
  */
 import test from 'ava';
 import fc from 'fast-check';
@@ -16,14 +16,14 @@ import { FakeClock } from '../fake-clock.js';
 const NODES = ['n1', 'n2', 'n3'];
 
 type Step =
-  /** Acknowledged by these two, or by all; the third never hears of it. */
+  /** A write acknowledged by two nodes or by all three. An omitted node never receives it. */
   | { readonly kind: 'write'; readonly without: string | undefined }
-  /** Its process ends, and another one begins: it has forgotten what changed. */
+  /** Restarts a node, which loses its change log. */
   | { readonly kind: 'restart'; readonly node: string }
   | { readonly kind: 'cut' | 'join'; readonly node: string }
-  /** What has been sent on its stream arrives, so many messages of it. */
+  /** Delivers some of the pending messages of a node's stream. */
   | { readonly kind: 'deliver'; readonly node: string; readonly count: number }
-  /** Another watcher goes on from the cursor. */
+  /** Replaces the watcher with one that resumes from the cursor. */
   | { readonly kind: 'crash' }
   | { readonly kind: 'wait' };
 
@@ -60,7 +60,7 @@ class World implements ChangeTransport {
   readonly #cut = new Set<string>();
   #processes = 0;
   #writes = 0;
-  /** What a majority has acknowledged, and what the watchers were told, or could read when they began anew. */
+  /** The acknowledged writes, and the writes that watchers learned of from a stream or a snapshot. */
   readonly acknowledged = new Set<string>();
   readonly told = new Set<string>();
   breaks = 0;
@@ -103,7 +103,7 @@ class World implements ChangeTransport {
     } else await this.clock.pass(600);
   }
 
-  /** Nothing fails any more, and all arrives. */
+  /** Heals all faults and delivers all pending messages. */
   async settle(): Promise<void> {
     this.#cut.clear();
     for (let round = 0; round < 12; round += 1) {
@@ -123,7 +123,7 @@ class World implements ChangeTransport {
       changed: (changes) => {
         for (const { key } of changes) this.told.add(key);
       },
-      // Whoever begins reads what there is.
+      // A starting watcher reads a snapshot.
       begun: () => {
         if (places === undefined || this.#hasBroken) for (const key of this.acknowledged) this.told.add(key);
         this.#hasBroken = false;
@@ -173,7 +173,7 @@ class World implements ChangeTransport {
   }
 }
 
-test('whatever a majority has acknowledged is told, or it is said that something may be missing', async (t) => {
+test('change streams report every acknowledged write or signal a gap', async (t) => {
   let breaks = 0;
   let told = 0;
   await fc.assert(
@@ -184,7 +184,7 @@ test('whatever a majority has acknowledged is told, or it is said that something
       const missing = [...world.acknowledged].filter((key) => !world.told.has(key));
       breaks += world.breaks;
       told += world.told.size;
-      if (missing.length > 0) throw new Error(`never told: ${missing.join(', ')}`);
+      if (missing.length > 0) throw new Error(`never reported: ${missing.join(', ')}`);
     }),
     { numRuns: 400 },
   );

@@ -1,4 +1,4 @@
-/** A watch over a scripted cluster, whose answers fail when a test wants them to. */
+/** Tests watches against a scripted cluster with injected read failures. */
 import test from 'ava';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { keyAfter } from '../../../src/core/scan/key-range.js';
@@ -11,10 +11,10 @@ import { errorReply, valueReply } from '../fake-cluster.js';
 
 const KEYS = ['a', 'b', 'c', 'd'];
 
-/** Follows whatever is asked for; what changes a test tells by `listeners`. */
+/** Accepts every stream. Tests inject changes through `listeners`. */
 class Logs implements ChangeTransport {
   readonly listeners = new Map<string, ChangeListener>();
-  /** Nodes say nothing until a test opens their logs. */
+  /** Streams stay silent until the test opens them. */
   isSlow = false;
 
   follow(address: string, _range: unknown, _since: unknown, listener: ChangeListener): () => void {
@@ -49,7 +49,7 @@ async function keysOf(here: Connected, watch: Watcher, count: number): Promise<s
   return keys;
 }
 
-test('a value that cannot be read for a while holds back no other one, and comes later', async (t) => {
+test('a temporarily unreadable key does not block other changes and is delivered later', async (t) => {
   let failures = 12;
   const here = await watching((key) => {
     if (key !== 'b' || failures === 0) return valueReply(new TextEncoder().encode(key));
@@ -61,7 +61,7 @@ test('a value that cannot be read for a while holds back no other one, and comes
   await settled(here, watch.return());
 });
 
-test('a watch from a cursor since which nothing has changed is caught up as soon as the nodes say so', async (t) => {
+test('a watch resumed with no new changes is caught up as soon as its streams open', async (t) => {
   const here = await watching((key) => valueReply(new TextEncoder().encode(key)));
   const first = here.client.watch();
   const changes = [{ key: 'a', accepted: NO_BALLOT, deleted: false }];
