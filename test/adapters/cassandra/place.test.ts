@@ -27,6 +27,8 @@ test('an invalid Cassandra URL is rejected before connecting, without revealing 
 test('connect rejects watch, token and nodes options with a Cassandra URL', async (t) => {
   const url = 'cassandra://127.0.0.1/shop';
   await t.throwsAsync(connect({ url, nearCache: { watch: true } }), { message: /watch.*need Fulcrum nodes/ });
-  await t.throwsAsync(connect({ url, token: 'ada:secret' }), { message: /leave nodes, cluster, tls and token out/ });
-  await t.throwsAsync(connect({ url, nodes: ['127.0.0.1:7401'] }), { message: /not by two of them/ });
+  await t.throwsAsync(connect({ url, token: 'ada:secret' }), {
+    message: /with the options nodes, cluster, tls or token/,
+  });
+  await t.throwsAsync(connect({ url, nodes: ['127.0.0.1:7401'] }), { message: /only one of the options/ });
 });

@@ -136,7 +136,7 @@ test('a backup taken under load with a node down restores identical records into
 
     const nobody = connect({ nodes: restored.cluster.nodes.map(({ address }) => address) });
     t.like(await t.throwsAsync(nobody, { instanceOf: FulcrumError }), { code: 'UNAUTHENTICATED' });
-    t.throws(() => restored.session(session.token), { message: /none of a session of this cluster/ });
+    t.throws(() => restored.session(session.token), { message: /session token is invalid/ });
     await restored.compareAndSet('key/7', 'changed again', { expect: version! });
     await restored.create('new', 1);
   }

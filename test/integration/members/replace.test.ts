@@ -17,7 +17,7 @@ test.serial('replace is refused where keys would have no majority, and the node 
   const before = await readdir(join(folder, '.fulcrum'));
   const refused = await fulcrum('replace', 'n2');
   t.is(refused.code, 3);
-  t.regex(refused.err, /n2 keeps its disk: .*no majority.*n3/);
+  t.regex(refused.err, /wipe the disk of n2: .*no majority.*n3/);
   t.deepEqual(await readdir(join(folder, '.fulcrum')), before);
   t.is((await fulcrum('get', 'greeting')).out, 'hello');
   t.is((await fulcrum('replace', 'n3')).code, 0, 'the one that is down was meant');
