@@ -46,11 +46,7 @@ for (const [what, document, expected] of [
   ['no nodes', { ...valid, nodes: [] }, /1 to 30 nodes, not \[\]/],
   ['a nodes field that is not an array', { ...valid, nodes: {} }, /"nodes" must be a list/],
   ['more replicas than nodes', { ...valid, replicas: 2 }, /2 replicas need at least 2 nodes, and there are 1/],
-  [
-    'a fractional replica count',
-    { ...valid, replicas: 0.5 },
-    /"replicas" must be the number of nodes that keep each key.*not 0\.5/,
-  ],
+  ['a fractional replica count', { ...valid, replicas: 0.5 }, /"replicas" must be the replication factor.*not 0\.5/],
   ['an address without a port', { ...valid, nodes: [{ ...node, address: '127.0.0.1' }] }, /nodes\[0\]\.address/],
   ['a port above 65535', { ...valid, nodes: [{ ...node, http: '127.0.0.1:65536' }] }, /nodes\[0\]\.http/],
   ['an id with a space', { ...valid, nodes: [{ ...node, id: 'n 1' }] }, /nodes\[0\]\.id/],
@@ -101,7 +97,7 @@ test('a node can advertise a proxy address and dial its peers through proxies', 
   t.regex(problem({ ...valid, nodes: [{ ...node, dial: { n2: 'proxy' } }] }), /nodes\[0\]\.dial\.n2/);
   t.regex(
     problem({ ...valid, nodes: [{ ...node, dial: [] }] }),
-    /nodes\[0\]\.dial" must be what stands between this node and others/,
+    /nodes\[0\]\.dial" must be the proxies through which this node reaches its peers/,
   );
 });
 
@@ -112,7 +108,7 @@ test('a cluster file can set the fraction of sampled requests', (t) => {
   for (const wrong of [-0.1, 1.1, 'all', null])
     t.regex(
       problem({ ...valid, counterfactuals: wrong }),
-      /"counterfactuals" must be the share of the requests, from 0 to 1/,
+      /"counterfactuals" must be the fraction of requests, from 0 to 1/,
     );
 });
 
@@ -128,17 +124,13 @@ test('TLS settings in a cluster file are preserved when the cluster is planned a
 
 for (const [what, wrong, expected] of [
   ['a tls field that is a boolean', true, /"tls" must be an object \{ ca, cert, key, client.*not true/],
-  [
-    'TLS without a CA',
-    { ...tls, ca: undefined },
-    /"tls\.ca" is missing: the file with the certificate of the authority/,
-  ],
-  ['a certificate that is not a path', { ...tls, cert: 7 }, /"tls\.cert" must be the file.*not 7/],
-  ['an empty key path', { ...tls, key: '' }, /"tls\.key" must be the file/],
+  ['TLS without a CA', { ...tls, ca: undefined }, /"tls\.ca" is missing: the CA certificate file/],
+  ['a certificate that is not a path', { ...tls, cert: 7 }, /"tls\.cert" must be each node's certificate file.*not 7/],
+  ['an empty key path', { ...tls, key: '' }, /"tls\.key" must be each node's private key file/],
   [
     'TLS without a client certificate',
     { ...tls, client: undefined },
-    /"tls\.client" is missing: what clients show.*\{ cert, key \}/,
+    /"tls\.client" is missing: the credentials of clients.*\{ cert, key \}/,
   ],
   ['a client without a key', { ...tls, client: { cert: 'c.pem' } }, /"tls\.client\.key" is missing: the file/],
   ['an invalid TLS server name', { ...tls, name: 'a b' }, /"tls\.name" must be the name.*"a b"/],

@@ -25,7 +25,7 @@ test.serial('a node whose disk was lost is shown as learning, with the reason, u
   await Promise.all([cluster.kill('n2'), lost.inject()]);
   await lost.heal();
   await shows('n3', 'learning');
-  t.regex((await shown('n3'))!.reason!, /in doubt/);
+  t.regex((await shown('n3'))!.reason!, /may have lost data/);
   await cluster.heal();
   await shows('n3', 'up');
   t.is((await shown('n3'))!.reason, undefined);

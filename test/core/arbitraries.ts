@@ -8,7 +8,7 @@ export const anyIncarnation = fc.string({
   maxLength: 16,
 });
 
-/** Few different values a field, so that every pair of fields is equal often. */
+/** Each field has few possible values, so that ties are frequent. */
 export const crowdedBallot: fc.Arbitrary<Ballot> = fc.record({
   time: fc.integer({ min: 1, max: 3 }),
   node: fc.constantFrom('a', 'b', 'B', 'ab'),

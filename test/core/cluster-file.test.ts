@@ -8,7 +8,7 @@ import { FulcrumError } from '../../src/core/errors.js';
 
 const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
 const PAGE = read('docs/cluster-file.md');
-/** Of the page: the least that a file says, and the most. */
+/** The minimal and the complete example in docs/cluster-file.md. */
 const [LEAST, MOST] = [...PAGE.matchAll(/```json\n(.*?)```/gs)].map(([, text]) => text!) as [string, string];
 
 /** Returns the errors in a file, or else its warnings. */
@@ -26,14 +26,14 @@ function problems(text: string): string[] {
   return warnings;
 }
 
-test('the least that a file may say is enough: the rest has defaults', (t) => {
+test('a minimal cluster file gets defaults for all optional fields', (t) => {
   const { policy, replicas, nodes } = topologyIn(LEAST, 'cluster.json');
   t.deepEqual([policy, replicas, nodes[1]?.folder], ['PC/EC', 3, 'n2']);
   const two = { name: 'two', nodes: nodes.slice(0, 2) };
   t.is(parseTopology(two).replicas, 2);
 });
 
-test('every problem is told at once, with its line and what belongs there', (t) => {
+test('validation reports all problems, each with its line and the expected value', (t) => {
   const text = `{
   "name": "my shop",
   "policy": "strong",
@@ -58,18 +58,18 @@ test('every problem is told at once, with its line and what belongs there', (t) 
 for (const [what, text, expected] of [
   ['an empty file', '', /^line 1: the text ends too early/],
   ['a missing comma', '{\n  "name": "a"\n  "nodes": []\n}', /^line 2: expected a comma or } at the end of the line/],
-  ['a comma too many', '{\n  "name": "a",\n}', /^line 2: a trailing comma is not allowed before }/],
+  ['a trailing comma', '{\n  "name": "a",\n}', /^line 2: a trailing comma is not allowed before }/],
   ['a comment', '{\n  // ours\n  "name": "a" }', /^line 2: JSON has no comments/],
   ['single quotes', "{\n 'name': 1 }", /^line 2: strings need double quotes/],
   ['a name without quotes', '{\n\n name: 1 }', /^line 3: expected a field name in double quotes/],
-  ['a text without quotes', '{ "name": shop }', /^line 1: shop is not valid JSON: strings need double quotes/],
+  ['an unquoted string', '{ "name": shop }', /^line 1: shop is not valid JSON: strings need double quotes/],
   ['a missing colon', '{ "name" "a" }', /^line 1: a colon is missing after "name"/],
   ['a field given twice', '{ "name": "a",\n "name": "b" }', /^line 2: "name" is given twice/],
-  ['a file that was cut short', '{ "name": "a",\n "nodes": [\n', /^line 3: the text ends too early/],
+  ['a truncated file', '{ "name": "a",\n "nodes": [\n', /^line 3: the text ends too early/],
   ['text after the end', '{}\n}', /^line 2: nothing may follow/],
   ['a list', '[]', /^line 1: the file must be an object \{ name, nodes \}, not \[\]/],
 ] as const) {
-  test(`${what} is refused, with the line`, (t) => {
+  test(`${what} is rejected with a line number`, (t) => {
     const found = problems(text);
     t.is(found.length, 1);
     t.regex(found[0]!, expected);
@@ -82,11 +82,11 @@ test('well-formed JSON is read as JSON.parse reads it', (t) => {
   }
 });
 
-test('cluster.schema.json is the schema that the parser goes by: npm run schema writes it', (t) => {
+test('cluster.schema.json is up to date (npm run schema)', (t) => {
   t.deepEqual(JSON.parse(read('cluster.schema.json')), JSON.parse(JSON.stringify(CLUSTER_SCHEMA)));
 });
 
-/** The document with one thing after the other changed: every value replaced, left out, and joined by an unknown field. */
+/** Yields variants of a document, each with one value replaced, one field removed or one unknown field added. */
 function* changed(value: unknown): Generator {
   yield* [null, true, 0, -1, 1.5, 65, '', 'x', 'x y', 'PA/EL', 'db:1', 'db:70000', [], [value], {}, { x: 'db:1' }];
   if (typeof value !== 'object' || value === null) return;
@@ -107,7 +107,7 @@ test('an independent validator and the parser agree on every file', (t) => {
   const counts = { taken: 0, refused: 0 };
   for (const document of [JSON.parse(MOST) as unknown, ...changed(JSON.parse(MOST))]) {
     const text = JSON.stringify(document);
-    // What no schema can say: how fields belong together.
+    // Ignore cross-field constraints, which JSON Schema cannot express.
     const found = problems(text).filter((one) => !/each must be unique|need at least|names no node/.test(one));
     t.is(isValid(document), found.length === 0, `${text}\n${found.join('\n')}`);
     counts[found.length === 0 ? 'taken' : 'refused'] += 1;
@@ -115,7 +115,7 @@ test('an independent validator and the parser agree on every file', (t) => {
   t.true(counts.taken > 50 && counts.refused > 500, JSON.stringify(counts));
 });
 
-test('the page describes every field, and its example has every one', (t) => {
+test('docs/cluster-file.md has every field in its tables and its example', (t) => {
   const { properties, required } = CLUSTER_SCHEMA;
   const fields = [...Object.keys(properties!), ...Object.keys(properties!['nodes']!.items!.properties!)];
   const most = JSON.parse(MOST) as { readonly nodes: readonly object[] };

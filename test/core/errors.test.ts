@@ -22,11 +22,11 @@ test('an error keeps every detail, and its cause', (t) => {
   t.like(error, details);
 });
 
-test('an error as JSON is its details', (t) => {
+test('an error serializes to its details', (t) => {
   t.deepEqual(JSON.parse(JSON.stringify(new FulcrumError(details))), details);
 });
 
-test('a refused argument did nothing and is not worth retrying', (t) => {
+test('INVALID_ARGUMENT is definite and not retryable', (t) => {
   t.like(invalidArgument('a key must not be empty'), {
     code: 'INVALID_ARGUMENT',
     message: 'a key must not be empty',

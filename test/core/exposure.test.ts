@@ -1,7 +1,7 @@
 import test from 'ava';
 import { exposureWarning, isLoopback } from '../../src/core/exposure.js';
 
-test('what listens beyond this machine is warned of, and nothing else', (t) => {
+test('only non-loopback hosts get the plaintext warning', (t) => {
   for (const host of ['127.0.0.1', '127.1.2.3', 'localhost', '::1']) {
     t.true(isLoopback(host), host);
     t.is(exposureWarning('The gateway', host, 'read every key'), undefined);

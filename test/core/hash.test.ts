@@ -37,7 +37,7 @@ for (const [input, seed, expected] of vectors) {
   });
 }
 
-test('the hash of a text is that of its UTF-16 code units', (t) => {
+test('a string hashes like its UTF-16 bytes', (t) => {
   fc.assert(
     fc.property(fc.string({ unit: 'binary' }), fc.nat(), (text, seed) => {
       t.is(hashText(text, seed), hashBytes(Buffer.from(text, 'utf16le'), seed));

@@ -13,7 +13,7 @@ const table = [
 ];
 
 for (const { replicas, majority: expected } of table) {
-  test(`of ${replicas} home replicas ${expected} are a majority`, (t) => {
+  test(`the majority of ${replicas} replicas is ${expected}`, (t) => {
     t.is(majority(replicas), expected);
     t.is(requiredReplicas('ONE', replicas), 1);
     t.is(requiredReplicas('QUORUM', replicas), expected);
@@ -25,7 +25,7 @@ test('any two majorities share a replica', (t) => {
   for (let replicas = 1; replicas <= 9; replicas += 1) t.true(2 * majority(replicas) > replicas);
 });
 
-test('only the three levels are levels', (t) => {
+test('isLevel accepts only ONE, QUORUM and ALL', (t) => {
   for (const level of ['ONE', 'QUORUM', 'ALL']) t.true(isLevel(level));
   for (const other of ['one', 'TWO', '', null, undefined, 1, ['ONE']]) t.false(isLevel(other));
 });

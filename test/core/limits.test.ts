@@ -12,7 +12,7 @@ const taken: readonly (readonly [string, string])[] = [
   ['a zero byte', '\0'],
 ];
 for (const [what, key] of taken) {
-  test(`a key of ${what} is taken`, (t) => {
+  test(`a key of ${what} is accepted`, (t) => {
     t.is(keyProblem(key), undefined);
   });
 }
@@ -34,13 +34,13 @@ for (const [what, key, message] of refused) {
   });
 }
 
-test('a value of 1 MiB is taken, one byte more is refused', (t) => {
+test('a 1 MiB value is accepted and one byte more is rejected', (t) => {
   t.is(valueProblem(new Uint8Array(0), 'bytes'), undefined);
   t.is(valueProblem(new Uint8Array(VALUE_BYTES_MAX), 'bytes'), undefined);
   t.regex(valueProblem(new Uint8Array(VALUE_BYTES_MAX + 1), 'bytes') ?? '', /1048577/);
 });
 
-test('a text of 1 MiB is taken, one byte more is refused: what its encoding adds is not counted', (t) => {
+test('the 1 MiB limit on strings excludes the encoding header', (t) => {
   const codec = new MsgpackValueCodec();
   const problemOf = (text: string): string | undefined => {
     const { bytes, encoding } = codec.encode(text);
@@ -51,7 +51,7 @@ test('a text of 1 MiB is taken, one byte more is refused: what its encoding adds
   t.regex(problemOf('x'.repeat(1_048_577)) ?? '', /1048577/);
 });
 
-test('bytes of UTF-8 are counted as an encoder counts them', (t) => {
+test('utf8Length agrees with a UTF-8 encoder', (t) => {
   fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (text) => {
       t.is(utf8Length(text), Buffer.byteLength(text));

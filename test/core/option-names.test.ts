@@ -12,17 +12,17 @@ function refusal(options: unknown): string {
   }
 }
 
-test('an option that was meant otherwise is named', (t) => {
+test('a misspelt option gets a suggestion', (t) => {
   const meant = { ttl: 'ttlMs', TTLMS: 'ttlMs', timeout: 'timeoutMs', tiemoutMs: 'timeoutMs', retry: 'retryBudget' };
   for (const [name, known] of Object.entries(meant)) t.is(nearest(name, Object.keys(NAMES)), known, name);
   t.is(refusal({ ttl: 5 }), 'put has no option "ttl": did you mean ttlMs?');
 });
 
-test('what resembles nothing is told all there is', (t) => {
+test('an unknown option with no close match gets the list of valid ones', (t) => {
   t.is(refusal({ consistency: 'ALL' }), 'put has no option "consistency": it has level, timeoutMs, ttlMs, retryBudget');
 });
 
-test('known options pass, also without a value or from a prototype, and names that every object has do not', (t) => {
+test('known options may be undefined or inherited, and Object.prototype names are rejected', (t) => {
   t.is(refusal({ level: 'ONE', ttlMs: undefined }), 'none');
   t.is(refusal(Object.create({ level: 'ONE' })), 'none');
   for (const name of ['constructor', 'toString', '__proto__']) {
@@ -30,6 +30,6 @@ test('known options pass, also without a value or from a prototype, and names th
   }
 });
 
-test('options that are no object are refused', (t) => {
+test('options must be an object', (t) => {
   for (const options of ['QUORUM', 5, null, true]) t.regex(refusal(options), /must be an object/);
 });

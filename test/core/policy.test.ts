@@ -21,6 +21,6 @@ for (const { policy, level, serves, consensus } of table) {
   });
 }
 
-test('nothing else is a policy', (t) => {
+test('isPolicy rejects other values', (t) => {
   for (const other of ['PC', 'pc/ec', 'PA/EC ', '', null, undefined]) t.false(isPolicy(other));
 });

@@ -39,7 +39,7 @@ function expected(facts: ReceiptFacts): object {
   };
 }
 
-test('a shape says what the facts say, whatever shapes were made before', (t) => {
+test('a receipt shape matches its inputs regardless of the cache contents', (t) => {
   const shapes = new ReceiptShapes('PA/EC', 'n1');
   fc.assert(
     fc.property(anyFacts, (facts) => {
@@ -49,7 +49,7 @@ test('a shape says what the facts say, whatever shapes were made before', (t) =>
   );
 });
 
-test('facts that differ in one field never share a shape', (t) => {
+test('inputs that differ in one field never share a receipt shape', (t) => {
   const shapes = new ReceiptShapes('PA/EC', 'n1');
   fc.assert(
     fc.property(anyFacts, anyFacts, (facts, other) => {
@@ -63,7 +63,7 @@ test('facts that differ in one field never share a shape', (t) => {
   );
 });
 
-test('equal facts share one frozen shape', (t) => {
+test('equal inputs share one frozen receipt shape', (t) => {
   const shapes = new ReceiptShapes('PC/EC', 'n2');
   fc.assert(
     fc.property(anyFacts, (facts) => {
@@ -73,7 +73,7 @@ test('equal facts share one frozen shape', (t) => {
   );
 });
 
-test('equal facts about other home replicas name those', (t) => {
+test('receipt shapes are cached per replica list', (t) => {
   const shapes = new ReceiptShapes('PC/EC', 'n2');
   const facts = {
     operation: 'put',
@@ -89,7 +89,7 @@ test('equal facts about other home replicas name those', (t) => {
   t.like(shapes.of(['c', 'a', 'b'], facts), { replicas: ['c', 'a'], missing: ['b'], policy: 'PC/EC' });
 });
 
-test('what was begun with too few reachable is not degraded once as many answered as the level asks for', (t) => {
+test('a request is not degraded if enough replicas reply after all', (t) => {
   const shapes = new ReceiptShapes('PA/EC', 'n1');
   const facts: ReceiptFacts = {
     operation: 'put',
@@ -107,7 +107,7 @@ test('what was begun with too few reachable is not degraded once as many answere
   t.like(shapes.of(three, { ...facts, answered: 0b111 }), { degraded: false, acks: 3, missing: [] });
 });
 
-test('what is not said is not claimed: no hints, not degraded, not replayed, not superseded', (t) => {
+test('optional receipt fields default to 0 or false', (t) => {
   const shape = new ReceiptShapes('PC/EC', 'n1').of(['n1'], {
     operation: 'get',
     level: 'ONE',
@@ -121,7 +121,7 @@ test('what is not said is not claimed: no hints, not degraded, not replayed, not
   t.like(shape, { hinted: 0, degraded: false, replayed: false, superseded: false });
 });
 
-test('claims end with the policy that made them: where E is L only what a majority decides is linearizable', (t) => {
+test('after a switch to EL, only writes that require consensus are linearizable', (t) => {
   const shapes = new ReceiptShapes('PC/EC', 'n1');
   const facts: ReceiptFacts = {
     operation: 'put',

@@ -1,6 +1,6 @@
 import type { ReceiptShape } from '../../src/core/receipt.js';
 
-/** Of a get at QUORUM that went as it should. */
+/** The receipt of a successful get at QUORUM. */
 export const RECEIPT: ReceiptShape = {
   operation: 'get',
   level: 'QUORUM',

@@ -17,7 +17,7 @@ const NONE: Grants = { read: [], write: [], admin: [] };
 const prefix = fc.string({ unit: fc.constantFrom('a', 'b', '\u{10ffff}'), maxLength: 3 });
 const key = fc.string({ unit: fc.constantFrom('a', 'b', '\u{10ffff}'), minLength: 1, maxLength: 4 });
 
-test('a right holds for the keys that begin with its prefix, and admin is both others', (t) => {
+test('a permission covers the keys with its prefix, and admin implies read and write', (t) => {
   const ada = { ...NONE, read: ['shop/'], write: ['shop/carts/'], admin: ['lab/'] };
   t.true(may(ada, 'read', 'shop/carts/1') && may(ada, 'write', 'shop/carts/1'));
   t.false(may(ada, 'write', 'shop/prices') || may(ada, 'read', 'shop') || may(ada, 'admin', 'shop/'));
@@ -25,7 +25,7 @@ test('a right holds for the keys that begin with its prefix, and admin is both o
   t.false(may(ada, 'admin', ''));
 });
 
-test('a scan shows exactly what may be read, in order, whatever the rights and the range', (t) => {
+test('a scan returns exactly the readable keys, in order, for any permissions and range', (t) => {
   fc.assert(
     fc.property(
       fc.array(prefix, { maxLength: 4 }),
@@ -55,7 +55,7 @@ test('a scan shows exactly what may be read, in order, whatever the rights and t
   );
 });
 
-test('what is decided about users is read again as it was written, and nothing else is taken for it', (t) => {
+test('the user list round-trips, and malformed input is rejected', (t) => {
   const ada = { name: 'ada', ...NONE, read: ['shop/'], token: 'a'.repeat(64) };
   for (const stand of [FIRST_STAND, { epoch: 3, users: new Map([['ada', ada]]) }, { epoch: 4, users: new Map() }])
     t.deepEqual(parseStand(formatStand(stand)), stand);
@@ -65,7 +65,7 @@ test('what is decided about users is read again as it was written, and nothing e
     t.is(parseStand(text), undefined, text);
 });
 
-test('a user needs a name that can be typed, a right, and prefixes that are not of the cluster itself', (t) => {
+test('a user needs a valid name, at least one permission and no reserved prefix', (t) => {
   t.is(userProblem('ada@example', { ...NONE, read: [''] }), undefined);
   t.regex(userProblem('a b', { ...NONE, read: [''] })!, /letters/);
   t.regex(userProblem('root', { ...NONE, read: [''] })!, /built-in user/);
@@ -73,7 +73,7 @@ test('a user needs a name that can be typed, a right, and prefixes that are not 
   t.regex(userProblem('ada', { ...NONE, admin: ['\u0000users'] })!, /reserved character/);
 });
 
-test('a key that only looks as if it had the prefix is not covered', (t) => {
+test('a permission does not cover keys with a lookalike prefix', (t) => {
   const ada = { ...NONE, read: ['shop/'] };
   for (const key of [
     'shop',
@@ -89,7 +89,7 @@ test('a key that only looks as if it had the prefix is not covered', (t) => {
     t.false(may(ada, 'read', key), key);
 });
 
-test('hashes are the same only if they are, and are looked at to their ends wherever they differ', (t) => {
+test('token comparison is exact and reads both hashes in full', (t) => {
   t.true(sameToken('ab', 'ab'));
   for (const other of ['ac', 'a', 'abb', '']) t.false(sameToken(other, 'ab'));
   const expected = 'a'.repeat(64);

@@ -14,7 +14,7 @@ const shapes = [
   { nodes: 9, replicas: 5, expected: 5 },
 ];
 for (const { nodes, replicas, expected } of shapes) {
-  test(`of ${nodes} nodes a key with ${replicas} replicas has ${expected} different homes`, (t) => {
+  test(`with ${nodes} nodes and replication factor ${replicas}, a key has ${expected} distinct replicas`, (t) => {
     const ring = new Ring({ nodes: names(nodes), replicas });
     for (const key of keys) {
       const homes = ring.homeReplicas(key);
@@ -25,7 +25,7 @@ for (const { nodes, replicas, expected } of shapes) {
   });
 }
 
-test('with home replicas lost for good, a majority is what it was, or all who are left where they are fewer', (t) => {
+test('after an accepted data loss, the quorum is the old majority or, if fewer remain, all survivors', (t) => {
   for (let nodes = 2; nodes <= 9; nodes += 1) {
     for (let lost = 1; lost < nodes; lost += 1) {
       const ring = new Ring({ nodes: names(nodes), replicas: nodes, lost: names(lost) });
@@ -46,7 +46,7 @@ test('the order in which nodes are listed does not matter', (t) => {
   );
 });
 
-test('keys with the same homes share one list', (t) => {
+test('keys with the same replicas share one array', (t) => {
   const ring = new Ring({ nodes: names(5), replicas: 3 });
   const lists = new Set(keys.map((key) => ring.homeReplicas(key)));
   t.is(lists.size, new Set([...lists].map((homes) => homes.join(' '))).size);
@@ -72,7 +72,7 @@ test('more virtual nodes spread the keys more evenly', (t) => {
 });
 
 for (const count of [3, 4, 5, 8]) {
-  test(`a node added to ${count} takes places in home lists and moves nothing else`, (t) => {
+  test(`adding a node to ${count} moves keys only to the new node`, (t) => {
     const before = new Ring({ nodes: names(count), replicas: 3 });
     const after = new Ring({ nodes: names(count + 1), replicas: 3 });
     const added = `n${count + 1}`;
@@ -93,7 +93,7 @@ test('a node listed twice counts once', (t) => {
   t.deepEqual([...ring.homeReplicas('k')].sort(), ['n1', 'n2']);
 });
 
-test('while keys are copied the same nodes vote; while they change hands, those that give them up do not', (t) => {
+test('outgoing replicas vote during the copy phase but not during settling', (t) => {
   const nodes = ['n1', 'n2', 'n3', 'n4'];
   const from = { nodes, replicas: 3 };
   const to = { nodes: nodes.slice(1), replicas: 3 };
@@ -119,13 +119,13 @@ test('while keys are copied the same nodes vote; while they change hands, those 
   }
 });
 
-test('the shares of the nodes are as many as there are replicas, together', (t) => {
+test("the nodes' shares of the key space sum to the replication factor", (t) => {
   const ring = new Ring({ nodes: ['n1', 'n2', 'n3', 'n4', 'n5'], replicas: 3 });
   const sum = ring.nodes.reduce((shares, node) => shares + ring.shareOf(node), 0);
   t.true(Math.abs(sum - 3) < 1e-9, String(sum));
 });
 
-test('a key that has moved is told from others that have the same home replicas as it had', (t) => {
+test('a moved key is detected even if other keys keep its old replica set', (t) => {
   const ring = new Ring({ nodes: names(4), replicas: 3 });
   const before = new Map(keys.map((key) => [key, ring.homeReplicas(key)]));
   ring.become({ nodes: names(5), replicas: 3 });

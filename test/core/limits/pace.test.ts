@@ -1,7 +1,7 @@
 import test from 'ava';
 import { Pace } from '../../../src/core/limits/pace.js';
 
-/** Keeps so much under way, and gets so many bytes done in each of the next milliseconds. */
+/** Simulates a constant number of bytes in flight and a constant throughput. */
 function work(pace: Pace, bytesPerMs: number, fromMs: number, toMs: number): void {
   for (let nowMs = fromMs + 100; nowMs <= toMs; nowMs += 100) {
     pace.began(bytesPerMs * 100, nowMs - 100);
@@ -9,10 +9,10 @@ function work(pace: Pace, bytesPerMs: number, fromMs: number, toMs: number): voi
   }
 }
 
-test('nothing is said of how fast it goes while there is little to do, nor before enough was done', (t) => {
+test('there is no estimate under light load or with too few measurements', (t) => {
   const pace = new Pace(10_000);
   work(pace, 10, 0, 5_000);
-  t.is(pace.msFor(100), 0, 'more could have been done');
+  t.is(pace.msFor(100), 0, 'the load is below saturation');
   pace.began(10_000, 5_000);
   work(pace, 10, 5_000, 6_900);
   t.is(pace.msFor(100), 0);
@@ -20,7 +20,7 @@ test('nothing is said of how fast it goes while there is little to do, nor befor
   t.true(pace.msFor(100) > 0);
 });
 
-test('the time for more is twice what was taken of late for all that is under way, after those that wait', (t) => {
+test('the estimate is the queueing time plus twice the time for the bytes in flight', (t) => {
   const pace = new Pace(10_000);
   const isAbout = (actual: number, expected: number): boolean =>
     t.true(Math.abs(actual - expected) < expected / 10, `${actual}, not ${expected}`);
@@ -31,5 +31,5 @@ test('the time for more is twice what was taken of late for all that is under wa
   work(pace, 40, 10_000, 20_000);
   isAbout(pace.msFor(10_000), 1_000);
   pace.ended(10_000, 20_000);
-  t.is(pace.msFor(10_000), 0, 'forgotten once there is little to do');
+  t.is(pace.msFor(10_000), 0, 'the estimate resets when the load drops');
 });

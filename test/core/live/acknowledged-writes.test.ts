@@ -5,7 +5,7 @@ import { ballotAt } from '../register/operations.js';
 
 const version = (time: number) => versionOf(ballotAt(time), 0);
 
-test('the last writes of a key are known, and when they were acknowledged', (t) => {
+test('recent writes to a key are recorded with their acknowledgement times', (t) => {
   const writes = new AcknowledgedWrites();
   writes.add('k', version(1), 10);
   writes.add('other', version(5), 50);
@@ -17,7 +17,7 @@ test('the last writes of a key are known, and when they were acknowledged', (t) 
   t.deepEqual(writes.of('never'), []);
 });
 
-test('of many writes of one key the oldest are forgotten', (t) => {
+test('the oldest writes to a key are evicted first', (t) => {
   const writes = new AcknowledgedWrites();
   for (let time = 1; time <= ACKNOWLEDGED_KEPT + 3; time += 1) writes.add('k', version(time), time);
   const times = writes.of('k').map(({ at }) => at);
@@ -27,7 +27,7 @@ test('of many writes of one key the oldest are forgotten', (t) => {
   );
 });
 
-test('of many keys those written last are known, and none is taken for another', (t) => {
+test('recent keys are kept, and colliding keys are never confused', (t) => {
   const writes = new AcknowledgedWrites();
   for (let index = 0; index < 100_000; index += 1) writes.add(`key-${index}`, version(index + 1), index);
   let known = 0;

@@ -10,7 +10,7 @@ import { DelayBook, type NodeDelay } from '../../../src/core/live/delay-book.js'
 import { seeded } from '../../client/resilience/seeded.js';
 
 const DRAWS = 20_000;
-/** Five standard deviations of a share of so many draws. */
+/** Five standard deviations of a proportion estimated from this many draws. */
 const SLACK = 5 * Math.sqrt(0.25 / DRAWS);
 const LEVELS_HEARD = [
   ['ONE', 1],
@@ -18,18 +18,18 @@ const LEVELS_HEARD = [
   ['ALL', 3],
 ] as const;
 
-/** The way there of each replica; nothing takes time on the way back. */
+/** Builds the request delay of each replica. Replies take no time. */
 function there(...times: number[]): Delay[] {
   return times.map((time) => ({ there: time, back: 0 }));
 }
 
 const prompt = there(0, 0, 0);
 
-test('with exponential delays the chance falls as e to the power of -rate t', (t) => {
+test('with exponential delays, the probability of a stale read decays exponentially', (t) => {
   const { unit } = seeded(7);
   const rate = 1 / 10;
   const exponential = (): number => -Math.log(1 - unit()) / rate;
-  // This replica, the writer, and another one.
+  // The reading replica, the writer and a third replica.
   const model = new BoundedStaleness(
     Array.from({ length: DRAWS }, () => ({
       required: 1,
@@ -50,7 +50,7 @@ test('a write that was acknowledged by a majority is never missed by a majority'
   t.true(model.chance('ONE', 0) > 0);
 });
 
-test('the chance is the share of draws in which every replica that is heard was reached before the write', (t) => {
+test('the probability matches a direct simulation of each draw', (t) => {
   const { unit } = seeded(5);
   const delays = (): Delay[] => Array.from({ length: 3 }, () => ({ there: unit() * 20, back: unit() * 20 }));
   const draws = Array.from({ length: 500 }, () => ({ required: 1, writes: delays(), reads: delays() }));
@@ -68,7 +68,7 @@ test('the chance is the share of draws in which every replica that is heard was 
     }
 });
 
-test('draws from the delays that were measured come to what all combinations come to', (t) => {
+test('random sampling of delays agrees with enumerating all combinations', (t) => {
   const { unit } = seeded(11);
   const book = new DelayBook(unit);
   const homes = ['n1', 'n2'];
@@ -77,11 +77,11 @@ test('draws from the delays that were measured come to what all combinations com
     [1, 5, 9],
     [0, 4],
   ];
-  // The writer is n2, and holds its write at once.
+  // The writer, n2, has its own write immediately.
   for (const time of arrivals) book.addWrite('n2', { required: 1, delays: [delay('n1', time), delay('n2', 0)] });
   for (const time of asked) book.addRead([delay('n1', 0), delay('n2', time)]);
   const model = book.model('n2', homes, 0)!;
-  // ONE at n1 misses what has not arrived yet.
+  // A read at ONE on n1 misses a write that is still in flight.
   for (const [ms, share] of [
     [0, 1],
     [1, 2 / 3],
@@ -89,11 +89,11 @@ test('draws from the delays that were measured come to what all combinations com
     [9, 0],
   ] as const)
     t.true(Math.abs(model.chance('ONE', ms) - share) < 5 * Math.sqrt(0.25 / 400), `${ms}`);
-  // The writer is always heard.
+  // The read always includes the writer.
   t.is(model.chance('QUORUM', 0), 0);
 });
 
-test('a model stands for one writer and one set of home replicas, and only where their delays are known', (t) => {
+test('a model exists only for a writer and replica set with measured delays', (t) => {
   const book = new DelayBook(seeded(1).unit);
   const delays = ['n1', 'n2'].map((node) => ({ node, there: 1, back: 1 }));
   t.is(book.model('n1', ['n1', 'n2'], 0), undefined);
@@ -105,7 +105,7 @@ test('a model stands for one writer and one set of home replicas, and only where
   t.is(book.model('n1', ['n1', 'n3'], 0), undefined);
 });
 
-test('a model follows what is measured, though not with every read', (t) => {
+test('a cached model is rebuilt periodically from new measurements', (t) => {
   const book = new DelayBook(seeded(1).unit);
   const timed = (ms: number): void =>
     book.addWrite('n2', {
@@ -123,11 +123,11 @@ test('a model follows what is measured, though not with every read', (t) => {
   t.is(book.model('n2', ['n1', 'n2'], 10_000)?.chance('ONE', 10), 1);
 });
 
-test('a read reaches a replica later by as long as it takes there', (t) => {
+test("a read's own network delay shortens the stale period", (t) => {
   t.is(staleBelowMs({ required: 1, writes: there(10, 0, 10), reads: there(4, 0, 0) }, 1), 6);
 });
 
-test('a replica that never got a write stays stale, one that nobody heard of is no answer', (t) => {
+test('a replica that misses a write stays stale, and a failed read does not count as stale', (t) => {
   const lost = { required: 1, writes: there(Infinity, 0, Infinity) };
   t.is(new BoundedStaleness([{ ...lost, reads: prompt }]).chance('ONE', 1e9), 1);
   t.is(staleBelowMs({ ...lost, reads: there(0, Infinity, Infinity) }, 2), 0);
@@ -137,12 +137,12 @@ test('a write that was never acknowledged makes nothing stale', (t) => {
   t.is(staleBelowMs({ required: 2, writes: there(Infinity, 0, Infinity), reads: prompt }, 1), 0);
 });
 
-test('an exchange takes half of a bare round trip there, and the rest back', (t) => {
+test('delayOf assigns half a round trip to the request and the rest to the reply', (t) => {
   t.deepEqual(delayOf(10, 4), { there: 2, back: 8 });
   t.deepEqual(delayOf(1, 4), { there: 0.5, back: 0.5 });
 });
 
-test('a calibrated prediction has no error, whatever the ages', (t) => {
+test('an accurate prediction has zero calibration error', (t) => {
   const calibration = new StalenessCalibration();
   for (let index = 0; index < 4; index += 1) {
     calibration.add(0.5, 0.5, index % 2 === 0);
@@ -155,7 +155,7 @@ test('a calibrated prediction has no error, whatever the ages', (t) => {
   );
 });
 
-test('errors that cancel out over the ages still count', (t) => {
+test('opposite errors in different age buckets do not cancel out', (t) => {
   const calibration = new StalenessCalibration();
   calibration.add(0.5, 0, true);
   calibration.add(100, 1, false);

@@ -14,7 +14,7 @@ function latencies(...ms: readonly number[]) {
   return counts.latency();
 }
 
-/** A second in which these ONE reads were answered. */
+/** Builds a one-second sample with the given reads at level ONE. */
 function secondOf(
   node: string,
   ms: readonly number[],
@@ -27,7 +27,7 @@ function secondOf(
   return { ...sample, levels: [{ ...one!, reads }, ...rest] };
 }
 
-test('counts add up, and percentiles are those of all requests together', (t) => {
+test('counts and percentiles are merged across nodes', (t) => {
   const samples = [
     secondOf('n1', [1, 1, 1], { TIMEOUT: 1 }),
     secondOf('n2', [1, 1, 200], { TIMEOUT: 2, UNAVAILABLE: 1 }),
@@ -37,7 +37,7 @@ test('counts add up, and percentiles are those of all requests together', (t) =>
   t.deepEqual(reads.latency, latencies(1, 1, 1, 1, 1, 200));
 });
 
-test('a node that tells nothing is silent, and not in the picture', (t) => {
+test('a node without a sample is reported as silent and left out of the totals', (t) => {
   const live = clusterLive(watched(sampleOf(1), undefined));
   t.deepEqual(
     live.nodes.map(({ node, address, state, ready }) => ({ node, address, state, ready })),
@@ -49,7 +49,7 @@ test('a node that tells nothing is silent, and not in the picture', (t) => {
   t.deepEqual(live.levels, clusterLive(watched(sampleOf(1))).levels);
 });
 
-test('the policy is the one of the highest epoch, and settled only where all nodes have settled it', (t) => {
+test('the highest policy epoch wins, and is settled only if every node says so', (t) => {
   const at = (epoch: number, settled: boolean) =>
     sampleOf(1, {
       policy: { policy: epoch === 3 ? 'PC/EC' : 'PA/EL', epoch, settled, settlingProgress: 1, defaultLevel: 'QUORUM' },
@@ -58,7 +58,7 @@ test('the policy is the one of the highest epoch, and settled only where all nod
   t.like(clusterLive(watched(at(3, true), at(3, false))).policy, { epoch: 3, settled: false });
 });
 
-test('what every level would have given is that of all samples together', (t) => {
+test('counterfactual results are merged across nodes', (t) => {
   const { counterfactual, staleness } = clusterLive(watched(sampleOf(1), sampleOf(1, { node: 'n2' })));
   t.like(counterfactual, { share: 0.01, reads: 2, writes: 2 });
   t.like(counterfactual.levels[0]!.reads, {
@@ -76,7 +76,7 @@ test('what every level would have given is that of all samples together', (t) =>
   t.deepEqual(staleness[0], { level: 'ONE', reads: 0 });
 });
 
-test('estimates are averaged by their reads', (t) => {
+test('staleness estimates are weighted by read count', (t) => {
   const estimate = (reads: number, predicted: number) =>
     sampleOf(1, {
       staleness: [
@@ -90,7 +90,7 @@ test('estimates are averaged by their reads', (t) => {
   t.true(Math.abs(staleness[0]!.calibrationError! - 0.1) < 1e-12);
 });
 
-test('where nobody tells anything the picture is empty', (t) => {
+test('cluster statistics are empty if no node reports', (t) => {
   const live = clusterLive(watched(undefined));
   t.is(live.policy, undefined);
   t.is(live.levels.length, 3);

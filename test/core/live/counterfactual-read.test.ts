@@ -21,7 +21,7 @@ function begun(actual?: Ballot): CounterfactualRead {
   });
 }
 
-test('each level takes as long as the replicas that it hears', (t) => {
+test("a level's latency is that of the slowest replica it needs", (t) => {
   const read = begun();
   read.onHeld('n1', held(recent), 0.25);
   read.onHeld('n3', held(recent), 2);
@@ -41,7 +41,7 @@ test('each level takes as long as the replicas that it hears', (t) => {
   );
 });
 
-test('where this replica is stale, ONE is, and the levels that hear a fresh one take a round more', (t) => {
+test('a stale local replica makes ONE stale and adds a repair round to higher levels', (t) => {
   const read = begun(old);
   read.onHeld('n1', held(old), 0);
   read.onHeld('n2', held(recent), 3);
@@ -61,7 +61,7 @@ test('where this replica is stale, ONE is, and the levels that hear a fresh one 
   t.deepEqual(lastWrite, { msAgo: 40, writer: 'n2' });
 });
 
-test('a quorum that hears two stale replicas first is stale', (t) => {
+test('a quorum of two stale replicas is stale', (t) => {
   const read = begun();
   read.onHeld('n1', held(old), 0);
   read.onHeld('n3', held(old), 1);
@@ -72,7 +72,7 @@ test('a quorum that hears two stale replicas first is stale', (t) => {
   t.is(levels.ALL?.stale, undefined);
 });
 
-test('a level that too few replicas answer would have failed', (t) => {
+test('a level counts as failed if too few replicas reply', (t) => {
   const read = begun();
   read.onHeld('n1', held(old), 0);
   read.onHeld('n2', held(old), 1);
@@ -83,7 +83,7 @@ test('a level that too few replicas answer would have failed', (t) => {
   t.is(replicas[2]?.answer, undefined);
 });
 
-test('the last write is told by who acknowledged it last, before the read', (t) => {
+test('lastWrite is the latest write acknowledged before the read', (t) => {
   const read = begun();
   read.onHeld('n1', held(recent), 0);
   read.onAcknowledged('n1', [{ version: versionOf(old, 0), at: NOW - 9_000 }]);

@@ -53,7 +53,7 @@ test('requests are counted by operation, level and outcome', (t) => {
   );
 });
 
-test('a latency falls into the first bucket that holds it, the last one holds the rest', (t) => {
+test('a latency is counted in the first bucket that fits, or in the overflow bucket', (t) => {
   const log = new RequestLog();
   const [first, second] = LATENCY_BOUNDS_SECONDS;
   for (const seconds of [0, first, first + 1e-9, second, 1_000]) log.add('get', 'ONE', ok, seconds, true);
@@ -63,7 +63,7 @@ test('a latency falls into the first bucket that holds it, the last one holds th
   t.is(stats?.secondsSum, first + (first + 1e-9) + second + 1_000);
 });
 
-test('requests that were served although their level could not be met are counted apart', (t) => {
+test('degraded requests are counted separately', (t) => {
   const log = new RequestLog();
   log.add('get', 'QUORUM', served(true), 0.001, true);
   log.add('get', 'QUORUM', ok, 0.001, true);
@@ -77,7 +77,7 @@ test('requests that were served although their level could not be met are counte
   );
 });
 
-test('a second holds what clients asked in it, and the next one begins empty', (t) => {
+test('per-second counters cover client requests and reset each second', (t) => {
   const log = new RequestLog();
   log.add('get', 'ONE', ok, 0.001, true);
   log.add('get', 'ONE', ok, 0.001, false);

@@ -6,25 +6,25 @@ function taken(sampler: Sampler, requests: number): number {
   return Array.from({ length: requests }, () => sampler.takes()).filter(Boolean).length;
 }
 
-test('about the share that was asked for is taken', (t) => {
+test('about the configured fraction of requests is sampled', (t) => {
   const count = taken(new Sampler(0.01, () => Infinity, seeded(1).unit), 100_000);
   // Five standard deviations.
   t.true(Math.abs(count - 1_000) < 5 * Math.sqrt(1_000), `${count}`);
 });
 
-test('a share of nothing takes none, and one of everything takes all', (t) => {
+test('a fraction of 0 samples no request and 1 samples all', (t) => {
   t.is(taken(new Sampler(0, () => 100, seeded(1).unit), 1_000), 0);
   t.is(taken(new Sampler(1, () => 1_000, seeded(1).unit), 1_000), 1_000);
 });
 
-test('no more is taken in a second than allowed', (t) => {
+test('sampling stops at the per-second cap', (t) => {
   const sampler = new Sampler(1, () => 10, seeded(1).unit);
   t.is(taken(sampler, 1_000), 10);
   sampler.second();
   t.is(taken(sampler, 1_000), 10);
 });
 
-test('a cluster that grows shares its samples among more nodes, and none goes without', (t) => {
+test('the per-node sampling cap shrinks with cluster size but stays positive', (t) => {
   let nodes = 1;
   const sampler = new Sampler(1, () => samplesPerSecond(nodes), seeded(1).unit);
   const takenAmong = (count: number): number => {

@@ -22,7 +22,7 @@ function known(fields: Partial<Known>): Known {
 const old = ballotAt(1);
 const [first, second, third] = [ballotAt(1, 'n1', 1), ballotAt(1, 'n1', 2), ballotAt(5, 'n2')];
 
-test('an answer is stale by the acknowledged writes that it misses, since the first of them', (t) => {
+test('staleness is the number of missed writes and the age of the first', (t) => {
   const writes = [
     acknowledged(old, NOW - 900 * MS),
     acknowledged(first, NOW - 70 * MS),
@@ -35,20 +35,20 @@ test('an answer is stale by the acknowledged writes that it misses, since the fi
   t.is(stalenessOf(held(third), all), undefined);
 });
 
-test('a write that was acknowledged after the read began is not missed', (t) => {
+test('a write acknowledged after the read started does not make it stale', (t) => {
   const later = known({ acknowledged: [acknowledged(first, NOW + 1)], held: [held(old), held(first)] });
   t.is(stalenessOf(held(old), later), undefined);
 });
 
-test('a write under way that nobody has acknowledged is not missed', (t) => {
+test('an unacknowledged write in flight does not make a read stale', (t) => {
   t.is(stalenessOf(held(old), known({ held: [held(old), held(old), held(third)] })), undefined);
 });
 
-test('a write that a majority holds is missed, whoever acknowledged it', (t) => {
+test('a read is stale if it misses a write that a majority holds', (t) => {
   t.deepEqual(stalenessOf(held(old), known({ held: [held(old), held(third), held(third)] })), { versions: 1, ms: 0 });
 });
 
-test('a latency write that one replica has held for long is missed, since it was made', (t) => {
+test('a read is stale if it misses an old LWW write held by one replica', (t) => {
   const weak = held(ballotAt(NOW - 3_000 * MS), { weak: true });
   t.deepEqual(stalenessOf(held(old), known({ held: [held(old), weak] })), { versions: 1, ms: 3_000 });
   const young = held(ballotAt(NOW - 300 * MS), { weak: true });
@@ -60,7 +60,7 @@ test('the same version under a later ballot is the same value', (t) => {
   t.is(stalenessOf(held(old), known({ held: [held(old), again, again] })), undefined);
 });
 
-test('no value is as good as a tombstone', (t) => {
+test('a missing record is not stale compared with a tombstone', (t) => {
   const never: HeldVersion = { accepted: NO_VERSION, version: NO_VERSION, weak: false, isAbsent: true };
   const deleted = held(third, { isAbsent: true });
   const all = known({ acknowledged: [acknowledged(third, NOW - MS)], held: [never, deleted, deleted] });

@@ -15,7 +15,7 @@ function watching() {
   return { watchers, state, tell };
 }
 
-test('a watcher that has taken everything is sent more, one that has not is left out, and dropped in the end', (t) => {
+test('a slow subscriber skips samples and is eventually dropped', (t) => {
   const { watchers, state, tell } = watching();
   tell();
   t.is(state.told, 1);
@@ -27,7 +27,7 @@ test('a watcher that has taken everything is sent more, one that has not is left
   t.regex(state.notices.join(), /missed 5 samples/);
 });
 
-test('a watcher that catches up in time is a good one again', (t) => {
+test("catching up resets a subscriber's count of missed samples", (t) => {
   const { watchers, state, tell } = watching();
   state.isDrained = false;
   for (let miss = 1; miss < WATCH_MISSES_MAX; miss += 1) tell();

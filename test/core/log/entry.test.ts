@@ -16,16 +16,16 @@ function entryOf(position: number, payload: string, id = ID): Buffer {
 
 const said = (entries: readonly LogEntry[]): string[] => entries.map(({ payload }) => Buffer.from(payload).toString());
 
-test('entries are read back in order, with whatever zeros follow', (t) => {
+test('WAL entries are read in order, ignoring trailing zeros', (t) => {
   const segment = Buffer.concat([entryOf(1, 'one'), entryOf(2, ''), entryOf(3, 'three'), Buffer.alloc(500)]);
   t.deepEqual(said(unbroken(read(segment), 0)), ['one', '', 'three']);
   t.deepEqual(said(unbroken(read(segment), 2)), ['three']);
   t.deepEqual(unbroken(read(segment), 3), []);
 });
 
-test('a last entry that was torn at any byte is cut off, and no other', (t) => {
+test('a final entry torn at any byte is dropped, and earlier entries survive', (t) => {
   const [before, last] = [Buffer.concat([entryOf(1, 'one'), entryOf(2, 'two')]), entryOf(3, 'last')];
-  // Zeros, or what an earlier use of the segment has left there.
+  // The tail is either zeros or stale data from an earlier use of the segment.
   for (const old of [
     Buffer.alloc(200),
     Buffer.concat([Buffer.alloc(7, 0xa5), entryOf(1, 'older'), Buffer.alloc(90)]),
@@ -38,7 +38,7 @@ test('a last entry that was torn at any byte is cut off, and no other', (t) => {
   }
 });
 
-test('an entry that is wrong anywhere before a whole one is refused, unless the store behind has it', (t) => {
+test('corruption before an intact entry is an error unless a checkpoint covers it', (t) => {
   const entries = [entryOf(1, 'one'), entryOf(2, 'two'), entryOf(3, 'three')];
   const start = entries[0]!.length;
   for (let at = start; at < start + entries[1]!.length; at += 1) {
@@ -55,7 +55,7 @@ test('a log that ends before its checkpoint is refused', (t) => {
   t.throws(() => unbroken(read(entryOf(4, 'four')), 5), { message: /ends before its entry 5/ });
 });
 
-test('what another log has written, and any other bytes, are no entries', (t) => {
+test("garbage and another WAL's entries are ignored", (t) => {
   const other = entryOf(9, 'other', 'ffeeddccbbaa9988');
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), (noise) => {

@@ -8,7 +8,7 @@ function layoutOf(nodes: readonly string[], replicas = 3): Layout {
 
 const add = (node: string): LayoutChange => ({ kind: 'add', node, at: addressesOf([node])[node]! });
 
-/** Every layout on the way, as `nodes/replicas`, and whether keys are being copied (~) or change hands (!). */
+/** Lists each layout of a rebalance as `nodes/replicas`, with ~ for the copy phase and ! for the settling phase. */
 function wayOf(layout: Layout, ...changes: readonly LayoutChange[]): string[] {
   let at = layout;
   for (const change of changes) {
@@ -18,7 +18,7 @@ function wayOf(layout: Layout, ...changes: readonly LayoutChange[]): string[] {
   }
   const way = [];
   for (let steps = 0; at.goal !== null || at.move !== null; steps += 1) {
-    if (steps > 50) throw new Error('it never ends');
+    if (steps > 50) throw new Error('the rebalance does not terminate');
     at = advanced(at);
     const { nodes, replicas, move } = at;
     way.push(`${nodes.join(' ')}/${replicas}${move === null ? '' : move.isSettling ? '!' : '~'}`);
@@ -26,24 +26,24 @@ function wayOf(layout: Layout, ...changes: readonly LayoutChange[]): string[] {
   return way;
 }
 
-test('keys are copied before they change hands, and then the change holds', (t) => {
+test('a rebalance step copies, settles and then takes effect', (t) => {
   t.deepEqual(wayOf(layoutOf(['n1', 'n2', 'n3']), add('n4')), ['n1 n2 n3/3~', 'n1 n2 n3/3!', 'n1 n2 n3 n4/3']);
   const way = wayOf(layoutOf(['n1', 'n2', 'n3', 'n4']), { kind: 'remove', node: 'n1' });
   t.deepEqual(way, ['n1 n2 n3 n4/3~', 'n1 n2 n3 n4/3!', 'n2 n3 n4/3']);
 });
 
-test('several changes are one way, node by node, those that come first', (t) => {
+test('queued changes run one node at a time, joins first', (t) => {
   const held = wayOf(layoutOf(['n1', 'n2', 'n3']), add('n4'), { kind: 'remove', node: 'n1' }).filter(
     (step) => !/[~!]/.test(step),
   );
   t.deepEqual(held, ['n1 n2 n3 n4/3', 'n2 n3 n4/3']);
 });
 
-test('asked for again, a change is the same; taken back, nothing moves', (t) => {
+test('a membership change is idempotent, and reverting it moves no keys', (t) => {
   const before = layoutOf(['n1', 'n2', 'n3']);
   const going = withChange(before, add('n4')) as Layout;
   t.is(withChange(going, add('n4')), going);
-  t.deepEqual(withChange(going, { kind: 'remove', node: 'n4' }), before, 'its address is forgotten, too');
+  t.deepEqual(withChange(going, { kind: 'remove', node: 'n4' }), before, "the node's address is removed too");
 });
 
 const TAKEN_BACK: readonly (readonly [LayoutChange, LayoutChange])[] = [
@@ -56,26 +56,26 @@ const TAKEN_BACK: readonly (readonly [LayoutChange, LayoutChange])[] = [
 ];
 
 for (const [change, back] of TAKEN_BACK)
-  test(`${change.kind}, taken back while keys are copied or change hands, leaves all as it was`, (t) => {
+  test(`reverting ${change.kind} during a rebalance restores the original layout`, (t) => {
     const before = layoutOf(['n1', 'n2', 'n3', 'n4']);
     const copying = advanced(withChange(before, change) as Layout);
     for (const moving of [copying, advanced(copying)]) t.deepEqual(withChange(moving, back), before);
   });
 
-test('keys go on moving while another change is asked for, or taken back', (t) => {
+test('a running step continues when another change is requested or reverted', (t) => {
   const moving = advanced(withChange(layoutOf(['n1', 'n2', 'n3', 'n4']), { kind: 'remove', node: 'n1' }) as Layout);
   const more = withChange(moving, add('n5')) as Layout;
   t.is(more.move, moving.move);
   t.deepEqual(withChange(more, { kind: 'remove', node: 'n5' }), moving);
 });
 
-test('a node that is taken back does not hold up the one that waits behind it', (t) => {
+test('a cancelled join does not block the next one', (t) => {
   const moving = advanced(withChange(layoutOf(['n1', 'n2', 'n3']), add('n4')) as Layout);
   const way = wayOf(moving, add('n5'), { kind: 'remove', node: 'n4' });
   t.deepEqual(way, ['n1 n2 n3/3~', 'n1 n2 n3/3!', 'n1 n2 n3 n5/3']);
 });
 
-test('one that is called off keeps its goal, and begins anew', (t) => {
+test('a cancelled step keeps its target and restarts', (t) => {
   const going = advanced(advanced(withChange(layoutOf(['n1', 'n2', 'n3']), add('n4')) as Layout));
   t.true(going.move?.isSettling);
   const off = calledOff(going);
@@ -83,12 +83,12 @@ test('one that is called off keeps its goal, and begins anew', (t) => {
   t.deepEqual(wayOf(off), ['n1 n2 n3/3~', 'n1 n2 n3/3!', 'n1 n2 n3 n4/3']);
 });
 
-test('a cluster of one node grows with a copy for each of the first three', (t) => {
+test('the replication factor of a one-node cluster grows with each join, up to three', (t) => {
   const held = wayOf(layoutOf(['n1'], 1), add('n2')).filter((step) => !/[~!]/.test(step));
   t.deepEqual(held, ['n1 n2/2']);
 });
 
-test('what cannot be is told with its reason', (t) => {
+test('an impossible membership change returns the reason', (t) => {
   const three = layoutOf(['n1', 'n2', 'n3']);
   t.regex(withChange(three, { kind: 'replicas', replicas: 4 }) as string, /need as many nodes, and there are 3/);
   const thirty = layoutOf(Array.from({ length: 30 }, (_, index) => `n${index + 1}`));

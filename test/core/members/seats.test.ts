@@ -6,31 +6,31 @@ const N3 = { node: 'n3', log: 'a'.repeat(16) };
 const AT = { address: 'host:1', clients: 'host:1', http: 'host:2' };
 const N2 = { node: 'n2', log: 'b'.repeat(16) };
 
-test('a node learns and then votes, each in an epoch of its own; asked twice, nothing changes', (t) => {
+test('becoming a learner and becoming a voter each take one epoch and are idempotent', (t) => {
   const learning = withLearner(FIRST_SEATS, N3)!;
   t.deepEqual(learning, { ...FIRST_SEATS, epoch: 2, learner: N3 });
   t.is(withLearner(learning, N3), learning);
   const voting = withVoter(learning, N3)!;
   t.deepEqual(voting, { ...FIRST_SEATS, epoch: 3, logs: { n3: N3.log } });
   t.is(withVoter(voting, N3), voting);
-  t.is(withLearner(voting, N3), voting, 'a late request takes no vote away');
+  t.is(withLearner(voting, N3), voting, 'a delayed request does not demote the voter');
 });
 
-test('one learns at a time, and nobody votes who has not learnt', (t) => {
+test('there is at most one learner, and only the learner can be promoted', (t) => {
   const learning = withLearner(FIRST_SEATS, N3)!;
   t.is(withLearner(learning, N2), undefined);
   t.is(withVoter(learning, N2), undefined);
   t.is(withVoter(FIRST_SEATS, N3), undefined);
 });
 
-test('a node that has forgotten once more begins again, in a new epoch', (t) => {
+test('a node that loses data again restarts recovery in a new epoch', (t) => {
   const again = { ...N3, log: 'c'.repeat(16) };
   const learning = withLearner(withLearner(FIRST_SEATS, N3)!, again)!;
   t.deepEqual([learning.epoch, learning.learner], [3, again]);
-  t.is(withVoter(learning, N3), undefined, 'its earlier log proves nothing');
+  t.is(withVoter(learning, N3), undefined, 'the previous WAL cannot be promoted');
 });
 
-test('a node that votes calls off what an earlier process of it had asked for, and others may learn again', (t) => {
+test('a voter cancels a stale learner request from its earlier process', (t) => {
   const voting = withVoter(withLearner(FIRST_SEATS, N3)!, N3)!;
   const mistaken = withLearner(voting, { ...N3, log: 'c'.repeat(16) })!;
   t.is(withLearner(mistaken, N2), undefined);
@@ -39,22 +39,22 @@ test('a node that votes calls off what an earlier process of it had asked for, a
   t.deepEqual(withLearner(back, N2)?.learner, N2);
 });
 
-test('a node that has no keys any more, and is to leave, does not learn: others wait for nobody but those that stay', (t) => {
+test('a leaving node with no keys cannot become the learner', (t) => {
   const addresses = { n1: AT, n2: AT, n3: AT };
   const layout = { nodes: ['n1', 'n2'], replicas: 2, addresses, goal: null, move: null };
   t.is(withLearner({ ...FIRST_SEATS, layout }, N3), undefined);
   const goal = { nodes: ['n1', 'n2', 'n3'], replicas: 2 };
-  t.deepEqual(withLearner({ ...FIRST_SEATS, layout: { ...layout, goal } }, N3)?.learner, N3, 'one that comes does');
+  t.deepEqual(withLearner({ ...FIRST_SEATS, layout: { ...layout, goal } }, N3)?.learner, N3, 'a joining node can');
 });
 
-test('a node whose memory was given up is lost until it has learnt, also one that was just learning', (t) => {
+test('a node declared lost stays lost until it has recovered, even if it was the learner', (t) => {
   const given = withoutLost(withLearner(FIRST_SEATS, N2)!, ['n2', 'n3'], { node: 'n1', log: 'd'.repeat(16) }, 50);
   t.deepEqual([given.epoch, given.learner, lostIn(given)], [52, null, ['n2', 'n3']]);
   const back = withVoter(withLearner(given, N3)!, N3)!;
   t.deepEqual(lostIn(back), ['n2']);
 });
 
-test('a log that is another one, or shorter than what was heard of it, is doubted', (t) => {
+test('a different WAL id or a lower position indicates data loss', (t) => {
   const heard = { log: N3.log, position: 7 };
   t.is(doubtOf({ log: N3.log, position: 7 }, 'n1', heard), undefined);
   t.is(doubtOf({ log: N3.log, position: 9 }, 'n1', heard), undefined);

@@ -1,13 +1,13 @@
 import test from 'ava';
 import { AwakeClock } from '../../../src/core/peers/awake-clock.js';
 
-test('while it ticks in time, it runs like the clock', (t) => {
+test('with regular ticks, the awake clock follows real time', (t) => {
   const clock = new AwakeClock(400);
   for (let ms = 0; ms <= 2_000; ms += 100) clock.tick(5_000 + ms);
   t.is(clock.at(7_050), 2_050);
 });
 
-test('what a stopped process slept through does not count, before its first tick as after it', (t) => {
+test('a process pause is excluded, both before and after the next tick', (t) => {
   const clock = new AwakeClock(400);
   clock.tick(1_000);
   clock.tick(1_100);
@@ -16,7 +16,7 @@ test('what a stopped process slept through does not count, before its first tick
   t.is(clock.at(61_150), 550);
 });
 
-test('it never runs backwards, also where the clock does', (t) => {
+test('the awake clock never goes backwards', (t) => {
   const clock = new AwakeClock(400);
   clock.tick(1_000);
   clock.tick(1_200);

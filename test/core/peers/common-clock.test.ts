@@ -11,17 +11,17 @@ function heard(...others: number[]): CommonClock {
   return clock;
 }
 
-test('a clock that jumps ahead is not followed from that moment on, before any other is heard again', (t) => {
+test('a forward clock jump is ignored immediately, without new peer readings', (t) => {
   t.is(heard(NOW, NOW).at(NOW + HOUR + 2_000, 1_002), NOW + 2_000);
   t.is(heard(NOW).at(NOW + HOUR, 1_000), NOW);
 });
 
-test('a clock that was ahead from the start gives way to two others, and to one', (t) => {
+test('a clock that starts out fast is overridden by one or two peers', (t) => {
   t.is(heard(NOW - HOUR, NOW - HOUR).at(NOW, 1_000), NOW - HOUR);
   t.is(heard(NOW - HOUR).at(NOW, 1_000), NOW - HOUR);
 });
 
-test('within the bound, behind the others, alone, and against one that is off, a node goes by its own clock', (t) => {
+test('a node uses its own clock unless it is far ahead of the median', (t) => {
   t.is(heard(NOW, NOW).at(NOW + BOUND, 1_000), NOW + BOUND);
   t.is(heard(NOW, NOW).at(NOW - HOUR, 1_000), NOW - HOUR);
   t.is(heard().at(NOW, 1_000), NOW);

@@ -20,24 +20,24 @@ function beats(peer: PeerLiveness, fromMs: number, toMs: number): void {
   for (let ms = fromMs; ms <= toMs; ms += HEARTBEAT) peer.heartbeat(ms);
 }
 
-/** First time at or after `fromMs` at which this holds. */
+/** Returns the first time at or after `fromMs` at which the predicate is true. */
 function firstMs(fromMs: number, holds: (nowMs: number) => boolean): number {
   for (let ms = fromMs; ms < fromMs + 20_000; ms += 1) if (holds(ms)) return ms;
   return Infinity;
 }
 
-test('a peer whose link never came up is not reachable, and dead in the end', (t) => {
+test('a peer that never connects is unreachable and eventually dead', (t) => {
   const peer = new PeerLiveness(0);
   t.is(peer.verdict(0), 'suspected');
   t.is(peer.verdict(4_999), 'suspected');
   t.is(peer.verdict(5_000), 'dead');
 });
 
-test('a first link is trusted at once', (t) => {
+test('the first link to a peer has no probation', (t) => {
   t.is(up(50).verdict(50), 'alive');
 });
 
-test('after a silent cut the peer is suspected within a second, and not before five heartbeats are missing', (t) => {
+test('a silent peer is suspected after at least five missed heartbeats and within a second', (t) => {
   const peer = steady(5_000);
   const lostAfter = firstMs(5_000, (ms) => !peer.reachable(ms)) - 5_000;
   t.true(lostAfter >= 500 && lostAfter < 1_000, `${lostAfter}`);
@@ -52,7 +52,7 @@ test('a silence right after the link came up is suspected within a second too', 
   t.is(peer.verdict(1_000), 'suspected');
 });
 
-test('whatever the answers were like, a silence of a second is never reachable and a short one never suspected', (t) => {
+test('for any heartbeat history, a one-second silence is suspected and a short one is not', (t) => {
   fc.assert(
     fc.property(fc.array(fc.integer({ min: 1, max: 499 }), { maxLength: 60 }), (intervals) => {
       const peer = up(0);
@@ -80,13 +80,13 @@ test('an unsteady peer is given more time than a steady one', (t) => {
   t.true(lostAfter > firstMs(5_000, (ms) => !calm.reachable(ms)) - 5_000, `${lostAfter}`);
 });
 
-test('other answers end a silence as well as a heartbeat, but teach nothing about what is usual', (t) => {
+test('other replies end a silence but do not affect the heartbeat statistics', (t) => {
   const peer = steady(5_000);
   for (let ms = 5_000; ms < 6_000; ms += 1) peer.heard(ms);
   t.is(peer.verdict(6_400), 'alive');
 });
 
-test('a link that the transport reports as gone is unreachable at once, and dead after a while', (t) => {
+test('a closed link makes the peer unreachable immediately, and dead later', (t) => {
   const peer = steady(5_000);
   peer.linkDown();
   t.is(peer.verdict(5_000), 'suspected');
@@ -101,7 +101,7 @@ test('a peer that has been dead stays dead when its silent link is dropped', (t)
   t.is(peer.verdict(6_500), 'dead');
 });
 
-test('after one loss, a peer is used again within a few heartbeats', (t) => {
+test('after one failure, a peer is used again within a few heartbeats', (t) => {
   const peer = steady(5_000);
   beats(peer, 65_000, 65_400);
   const backAfter = firstMs(65_000, (ms) => peer.reachable(ms)) - 65_000;
@@ -117,7 +117,7 @@ test('after a link was lost and opened again, it is used within a few heartbeats
   t.true(backAfter > 0 && backAfter <= 300, `${backAfter}`);
 });
 
-test('a loss counts once, whether the peer first falls silent or its link goes first', (t) => {
+test('a silence and a closed link together count as one failure', (t) => {
   const silent = steady(5_000);
   silent.linkDown();
   silent.linkUp(9_000);
@@ -127,7 +127,7 @@ test('a loss counts once, whether the peer first falls silent or its link goes f
   t.is(silent.losses, 2);
 });
 
-test('a flapping link changes the verdict ever less often, and a healed one is used within two seconds', (t) => {
+test('a flapping link changes status less and less often, and recovers within two seconds', (t) => {
   const peer = up(0);
   let now = 0;
   let changes = 0;
@@ -137,7 +137,7 @@ test('a flapping link changes the verdict ever less often, and a healed one is u
     if (alive !== last) changes += 1;
     last = alive;
   };
-  // 500 ms good, 100 ms gone, for a minute.
+  // Up for 500 ms and down for 100 ms, repeated for a minute.
   for (let flap = 0; flap < 100; flap += 1) {
     for (let i = 0; i < 5; i += 1) {
       now += HEARTBEAT;
@@ -156,7 +156,7 @@ test('a flapping link changes the verdict ever less often, and a healed one is u
   t.true(backAfter <= 1_700, `${backAfter}`);
 });
 
-test('a gap on probation starts it again', (t) => {
+test('a silence during probation restarts the probation', (t) => {
   const peer = steady(5_000);
   for (const at of [7_000, 8_000]) {
     peer.linkDown();
@@ -178,7 +178,7 @@ const probation = [
   { losses: 50, expected: 1_500 },
 ];
 for (const { losses, expected } of probation) {
-  test(`after ${losses} losses a link must be good for ${expected} ms`, (t) => {
+  test(`probation lasts ${expected} ms after ${losses} failures`, (t) => {
     t.is(probationMs(losses), expected);
   });
 }
@@ -191,7 +191,7 @@ const forgiven = [
   { losses: 3, goodMs: 3_600_000, expected: 1 },
 ];
 for (const { losses, goodMs, expected } of forgiven) {
-  test(`one more loss after ${losses} and ${goodMs} good milliseconds makes ${expected}`, (t) => {
+  test(`a failure after ${goodMs} healthy ms takes the count from ${losses} to ${expected}`, (t) => {
     t.is(lossesAfter(losses, goodMs), expected);
   });
 }

@@ -13,7 +13,7 @@ const table = [
 for (const { deviations, expected } of table) {
   test(`a silence ${deviations} deviations above the mean has a phi near ${expected}`, (t) => {
     const value = phi(100 + deviations * 20, 100, 20);
-    // The approximation is absolute in the probability, so that it is rougher far out.
+    // The approximation has a fixed absolute error, so phi is less accurate in the far tail.
     t.true(Math.abs(value - expected) < 0.12 * Math.max(1, expected), `${value}`);
   });
 }
@@ -28,7 +28,7 @@ test('phi never falls while the silence lasts', (t) => {
   t.true(phi(1e9, 100, 50) > 8);
 });
 
-test('mean and deviation are those of the last arrivals, earlier ones are forgotten', (t) => {
+test('mean and deviation cover only the most recent intervals', (t) => {
   fc.assert(
     fc.property(fc.array(fc.integer({ min: 0, max: 2_000 }), { minLength: 1, maxLength: 40 }), (intervals) => {
       const arrivals = new ArrivalTimes(8);

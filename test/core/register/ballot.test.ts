@@ -58,7 +58,7 @@ test('nothing lies between a ballot and its successor', (t) => {
   );
 });
 
-test('the larger of two ballots is one of them and below neither', (t) => {
+test('maxBallot returns the higher of its arguments', (t) => {
   fc.assert(
     fc.property(crowdedBallot, crowdedBallot, (a, b) => {
       const larger = maxBallot(a, b);
@@ -68,7 +68,7 @@ test('the larger of two ballots is one of them and below neither', (t) => {
   );
 });
 
-test('no ballot is below every ballot that may come from outside', (t) => {
+test('NO_BALLOT is below every valid ballot', (t) => {
   fc.assert(fc.property(anyBallot, (ballot) => compareBallots(NO_BALLOT, ballot) < 0 && !isNone(ballot)));
   t.true(isNone(NO_BALLOT));
   t.is(formatBallot(NO_BALLOT), 'none');
@@ -86,12 +86,12 @@ const malformed: readonly (readonly [string, object])[] = [
   ['NaN', { time: Number.NaN }],
   ['a time above the hard cap', { time: BALLOT_TIME_MAX + 1 }],
   ['an infinite time', { time: Infinity }],
-  ['a time that is a text', { time: '5' }],
+  ['a string as its time', { time: '5' }],
   ['a negative sub', { sub: -1 }],
   ['a sub above 32 bits', { sub: BALLOT_SUB_MAX + 1 }],
   ['a fractional sub', { sub: 0.5 }],
   ['no node', { node: '' }],
-  ['a node that is not a text', { node: 7 }],
+  ['a non-string node', { node: 7 }],
   ['a node with a long name', { node: 'x'.repeat(NODE_NAME_LENGTH_MAX + 1) }],
   ['a short incarnation', { incarnation: 'abc' }],
   ['an upper-case incarnation', { incarnation: 'A'.repeat(16) }],

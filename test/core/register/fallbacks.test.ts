@@ -5,12 +5,12 @@ const names = (count: number): string[] => Array.from({ length: count }, (_, ind
 const keys = Array.from({ length: 500 }, (_, index) => `user:${index}`);
 const everyone = (): boolean => true;
 
-test('the nodes after the home replicas are those that would be homes if there were more of them', (t) => {
+test('fallback nodes are the next nodes on the ring after the replicas', (t) => {
   const [three, five] = [3, 5].map((replicas) => new Ring({ nodes: names(7), replicas })) as [Ring, Ring];
   for (const key of keys) t.deepEqual(three.fallbacks(key, everyone, 2), five.homeReplicas(key).slice(3), key);
 });
 
-test('a node that cannot be reached is passed over', (t) => {
+test('unreachable nodes are skipped as fallbacks', (t) => {
   const ring = new Ring({ nodes: names(6), replicas: 3 });
   for (const key of keys) {
     const [first, second] = ring.fallbacks(key, everyone, 2);
@@ -21,7 +21,7 @@ test('a node that cannot be reached is passed over', (t) => {
   }
 });
 
-test('there are no more fallbacks than nodes that can be reached, and none where every node is a home', (t) => {
+test('only reachable nodes that are not replicas become fallbacks', (t) => {
   const ring = new Ring({ nodes: names(5), replicas: 3 });
   for (const key of keys) {
     t.is(ring.fallbacks(key, everyone, 9).length, 2);

@@ -12,7 +12,7 @@ function newMint(): BallotMint {
   return new BallotMint(self, BOUND, () => (drawn += 1).toString(16).padStart(16, '0'));
 }
 
-test('the clock follows the physical one and never shows a time twice', (t) => {
+test('the hybrid clock follows the wall clock and never repeats a time', (t) => {
   const clock = new HybridClock(BOUND);
   t.is(clock.tick(1_000), 1_000);
   t.is(clock.tick(1_000), 1_001);
@@ -28,7 +28,7 @@ test('the clock refuses to run ahead of the physical one by more than the bound'
   t.is(clock.tick(502), 1_002);
 });
 
-test('a restarted clock begins at the physical one', (t) => {
+test('a restarted hybrid clock starts at the wall clock', (t) => {
   const clock = new HybridClock(BOUND);
   clock.tick(9_000);
   t.is(clock.restart(1_000), 1_000);
@@ -43,14 +43,14 @@ test('a prepared ballot is above the clock and above what the key has seen, with
   t.is(mint.mint('k', 8_000, 7_900).time, 8_000);
 });
 
-test('a fast ballot seen on one key does not drag the clock of other keys', (t) => {
+test('a future ballot on one key does not affect other keys', (t) => {
   const mint = newMint();
   mint.mint('fast', 1_000, 9_000_000);
   t.is(mint.mint('other', 1_001).time, 1_001);
   t.is(mint.mint('fast', 1_002).time, 1_002);
 });
 
-test('a ballot is above its operation but not above what a faster clock has left, until that is reached', (t) => {
+test("a ballot exceeds its operation's time but ignores far-future ballots until the clock reaches them", (t) => {
   const mint = newMint();
   mint.mint('k', 1_000, 9_000_000);
   mint.mint('k', 1_500, 1_700);
@@ -67,7 +67,7 @@ test('after the physical clock has fallen back beyond the bound, ballots carry a
   t.is(after.time, 10_000 - BOUND - 1);
 });
 
-test('within the bound a physical clock that falls back changes nothing but the pace', (t) => {
+test('a small backward clock jump keeps the incarnation', (t) => {
   const mint = newMint();
   mint.mint('k', 10_000);
   const after = mint.mint('k', 10_000 - BOUND + 1);
@@ -93,7 +93,7 @@ function mintAll(calls: readonly Call[]): { call: Call; ballot: Ballot }[] {
   });
 }
 
-test('no ballot of a key is ever minted twice, whatever the clock does and however high others went', (t) => {
+test('no ballot is generated twice for a key, under any clock behaviour', (t) => {
   fc.assert(
     fc.property(fc.array(anyCall, { maxLength: 60 }), (calls) => {
       const minted = mintAll(calls);
@@ -104,7 +104,7 @@ test('no ballot of a key is ever minted twice, whatever the clock does and howev
   );
 });
 
-test('a ballot is always above what it had to be above', (t) => {
+test('a ballot always exceeds the requested minimum', (t) => {
   fc.assert(
     fc.property(fc.array(anyCall, { maxLength: 40 }), (calls) => {
       for (const { call, ballot } of mintAll(calls)) t.true(ballot.time > call.above && ballot.time >= call.physical);
@@ -112,7 +112,7 @@ test('a ballot is always above what it had to be above', (t) => {
   );
 });
 
-test('where nothing forces a ballot up, it is never above the physical clock plus the bound', (t) => {
+test('without a requested minimum, a ballot stays within the skew bound', (t) => {
   const unforced = anyCall.map((call) => ({ ...call, above: 0 }));
   fc.assert(
     fc.property(fc.array(unforced, { maxLength: 60 }), (calls) => {
@@ -121,7 +121,7 @@ test('where nothing forces a ballot up, it is never above the physical clock plu
   );
 });
 
-test('keys written far ahead are forgotten once the clock has passed them, and still nothing is minted twice', (t) => {
+test('pruning expired future ranges does not cause duplicate ballots', (t) => {
   const mint = newMint();
   const seen = new Set<string>();
   for (let i = 0; i < 5_000; i += 1) {
@@ -133,13 +133,13 @@ test('keys written far ahead are forgotten once the clock has passed them, and s
   }
 });
 
-test('a ballot is hardly above what a key has seen, whatever was minted for it further ahead', (t) => {
+test('a ballot only slightly exceeds the requested minimum, despite earlier future ballots', (t) => {
   const mint = new BallotMint(self, 500_000, () => 'f'.repeat(16));
   const seen = [90_000_000, 89_997_000, 89_997_001, 89_997_001];
   const minted = seen.map((above) => mint.mint('k', 1_000, above));
   for (const [index, { time }] of minted.entries()) {
     t.true(time > seen[index]!);
-    t.true(time <= seen[index]! + STEP_ABOVE, 'replicas follow no larger step');
+    t.true(time <= seen[index]! + STEP_ABOVE, 'replicas would reject a larger step');
   }
-  t.is(new Set(minted.map((ballot) => JSON.stringify(ballot))).size, seen.length, 'none is minted twice');
+  t.is(new Set(minted.map((ballot) => JSON.stringify(ballot))).size, seen.length, 'all ballots are distinct');
 });

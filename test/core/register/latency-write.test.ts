@@ -10,9 +10,9 @@ const own = ballotAt(50);
 
 const answers = {
   accepted: { kind: 'accepted' },
-  /** Holds a newer write. */
+  /** A nack from a replica that holds a newer write. */
   superseded: { kind: 'nack', promised: ballotAt(60), accepted: ballotAt(60) },
-  /** Has promised a newer ballot, holds nothing newer. */
+  /** A nack from a replica that has only promised a higher ballot. */
   promised: { kind: 'nack', promised: ballotAt(60), accepted: NO_BALLOT },
   skew: { kind: 'skew', clock: 1 },
   overloaded: { kind: 'refused', code: 'OVERLOADED' },
@@ -21,7 +21,7 @@ const answers = {
 } as const satisfies Record<string, ReplyOrSilence>;
 type Answer = keyof typeof answers;
 
-/** What the write says after each of these answers, from a, b and c in turn. */
+/** Feeds in the replies of a, b and c, and returns the step after each. */
 function steps(required: number, given: readonly Answer[]): { write: LatencyWrite; said: (string | undefined)[] } {
   const write = new LatencyWrite(replicas, own, required);
   const said = given.map((answer, index) => write.onReply(replicas[index]!, answers[answer])?.do);
@@ -47,24 +47,24 @@ for (const { required, given, said } of table) {
   });
 }
 
-test('a superseded write says so, and counts no copy where the newer one is', (t) => {
+test('a superseded LWW write is flagged, and that replica does not count as a copy', (t) => {
   const { write } = steps(2, ['accepted', 'superseded']);
   t.true(write.superseded);
   t.is(write.acceptedMask, 0b001);
   t.is(write.acknowledgedMask, 0b011);
 });
 
-test('a promise above the write is no acknowledgement', (t) => {
+test('a nack caused by a higher promise is not an acknowledgement', (t) => {
   const { write } = steps(2, ['promised', 'promised']);
   t.is(write.acknowledgedMask, 0);
   t.false(write.superseded);
 });
 
-test('a refusal is no proof that a write was not applied: another copy of the message may have come before', (t) => {
+test('a rejected LWW write may still have been applied through a duplicate message', (t) => {
   t.true(steps(1, ['overloaded', 'skew', 'promised']).write.mayHaveApplied);
 });
 
-test('where there is one replica, what it answers is the outcome', (t) => {
+test('with a single replica, its reply determines the outcome', (t) => {
   const alone = (answer?: Answer): LatencyWrite => {
     const write = new LatencyWrite(['a'], own, 1);
     if (answer !== undefined) write.onReply('a', answers[answer]);
@@ -80,7 +80,7 @@ test('a replica that holds the write, and a promise above it, has accepted it', 
   t.is(write.acceptedMask, 0b010);
 });
 
-test('strangers and whatever comes after the end say nothing', (t) => {
+test('replies from non-replicas and replies after completion are ignored', (t) => {
   const write = new LatencyWrite(replicas, own, 1);
   t.is(write.onReply('x', answers.accepted), undefined);
   t.is(write.acknowledgedMask, 0);
@@ -88,7 +88,7 @@ test('strangers and whatever comes after the end say nothing', (t) => {
   t.is(write.onReply('b', answers.accepted), undefined);
 });
 
-test('it ends exactly when enough acknowledged, or too few are left that could', (t) => {
+test('an LWW write ends as soon as its level is met or becomes unreachable', (t) => {
   const names = Object.keys(answers) as Answer[];
   const anyGiven = fc.array(fc.constantFrom(...names), { minLength: 3, maxLength: 3 });
   fc.assert(

@@ -14,24 +14,24 @@ const recordAt = (accepted = b2, promised = accepted): Record => ({
 });
 const learntAt = (accepted = b2, maxOpTime = 20) => ({ accepted, state: stateOf(), maxOpTime });
 
-test('catching up takes what is newer, and never forgets a promise (rule 2d)', (t) => {
+test('catch-up adopts newer states and keeps local promises (rule 2d)', (t) => {
   t.deepEqual(caughtUp(recordAt(b1), learntAt(b2), NO_BALLOT).accepted, b2);
   t.deepEqual(caughtUp(recordAt(b2), learntAt(b1), NO_BALLOT).accepted, b2);
   t.deepEqual(caughtUp(recordAt(b1, b3), learntAt(b2), NO_BALLOT), { ...recordAt(b1, b3), maxOpTime: 20 });
   t.is(caughtUp(recordAt(b2), learntAt(b1, 99), NO_BALLOT).maxOpTime, 99, 'D28');
-  t.deepEqual(caughtUp(emptyRecord(b2), learntAt(b1), b2).accepted, NO_BALLOT, 'D5: it was forgotten everywhere');
+  t.deepEqual(caughtUp(emptyRecord(b2), learntAt(b1), b2).accepted, NO_BALLOT, 'D5: a collected state is not restored');
 });
 
-test('an exchange takes what the voters have settled, and forgets its own promises (rule 18d)', (t) => {
+test("a learner adopts the voters' state and drops its own promises (rule 18d)", (t) => {
   const { promised, accepted } = exchanged(recordAt(b1, b3), learntAt(b2), NO_BALLOT);
   t.deepEqual([promised, accepted], [b2, b2]);
-  t.deepEqual(exchanged(recordAt(b3), learntAt(b2), NO_BALLOT).accepted, b3, 'its own stays where it is above');
+  t.deepEqual(exchanged(recordAt(b3), learntAt(b2), NO_BALLOT).accepted, b3, 'a newer local state is kept');
   const none = { accepted: NO_BALLOT, state: null, maxOpTime: 0 };
-  t.deepEqual(exchanged(recordAt(b1), none, b2).accepted, NO_BALLOT, 'D23: an old copy revives nothing');
+  t.deepEqual(exchanged(recordAt(b1), none, b2).accepted, NO_BALLOT, 'D23: an old disk copy does not resurrect a key');
   t.deepEqual(exchanged(recordAt(b3), none, b2).accepted, b3);
 });
 
-test('a record is ahead of its state by a higher promise or a later operation', (t) => {
+test('a promise or maxOpTime beyond the accepted state is detected', (t) => {
   const state = stateOf();
   const { opTimeMax } = state;
   t.false(isAhead({ promised: b2, accepted: b2, state, maxOpTime: opTimeMax }));

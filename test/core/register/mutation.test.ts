@@ -34,7 +34,7 @@ test('a put writes value, version, owner and expiry', (t) => {
   t.like(outcomes[0], { kind: 'applied', existed: false, replayed: false, weak: false, version: state.version });
 });
 
-test('a latency write is superseded by a later write, but not by a failed one, nor by that of another fast clock', (t) => {
+test("an LWW write is superseded by a later write, unless that failed or came from another process's fast clock", (t) => {
   const late = putOperation(10, 'late', { form: 'latency' });
   const ofOther = (op: Operation): Operation => ({ ...op, id: { ...op.id, incarnation: '2'.repeat(16) } });
   const valueAfter = (op: Operation): string | null => text(apply(after(op), [late]).state.value);
@@ -46,7 +46,7 @@ test('a latency write is superseded by a later write, but not by a failed one, n
   t.like(apply(after(putOperation(11, 'later')), [late]).outcomes[0], { kind: 'applied', superseded: true });
 });
 
-test('a compare-and-set that keeps the expiry keeps it to the microsecond, any other one ends it', (t) => {
+test('a compare-and-set preserves the exact expiry with KEEP_EXPIRY and clears it otherwise', (t) => {
   const base = after(putOperation(10, 'v', { ttlMs: 90_000 }));
   const expiryAfter = (ttlMs: number): number =>
     apply(base, [putOperation(20, 'w', { expect: base.version, ttlMs })]).state.expiresAt;
@@ -55,7 +55,7 @@ test('a compare-and-set that keeps the expiry keeps it to the microsecond, any o
   t.is(expiryAfter(5), 5_020);
 });
 
-test('a delete leaves a tombstone that remembers the operations', (t) => {
+test('a delete leaves a tombstone that keeps the operation window', (t) => {
   const put = putOperation(10, 'v', { ttlMs: 90_000 });
   const { state, outcomes } = apply(after(put), [deleteOperation(20)]);
   t.like(state, { value: null, expiresAt: 0 });
@@ -90,7 +90,7 @@ test('a tombstone never matches a version, not even its own', (t) => {
   t.deepEqual(kinds(apply(gone, [putOperation(30, 'w', { expect: 'absent' })]).outcomes), ['applied']);
 });
 
-test('a failed condition is recorded: told mismatch once, told mismatch for ever (D9)', (t) => {
+test('a failed condition is recorded, so every retry fails too (D9)', (t) => {
   const base = after(putOperation(10, 'v'));
   const create = putOperation(20, 'w', { expect: 'absent' });
   const failed = apply(base, [create]);
@@ -118,7 +118,7 @@ test('the same operation with another payload is OP_MISMATCH', (t) => {
   t.is(state, base);
 });
 
-test('an operation at or below the floor is too old, and told the floor', (t) => {
+test('an operation at or below the window floor is rejected as too old', (t) => {
   const base = stateWith(after(putOperation(90, 'v')), { windowFloor: 50 });
   t.deepEqual(apply(base, [putOperation(50, 'w')]).outcomes, [{ kind: 'too-old', floor: 50 }]);
   t.is(apply(base, [putOperation(49, 'w')]).state, base);
@@ -161,7 +161,7 @@ test('a mutation that finds the value expired writes the tombstone, also when it
   t.is(text(created.state.value), 'w');
 });
 
-test('a value that has not expired by the coordinator’s clock is there', (t) => {
+test('a value exists until it expires on the coordinator’s clock', (t) => {
   const base = after(putOperation(10, 'v', { ttlMs: 1 }));
   const { outcomes } = apply(base, [putOperation(20, 'w', { expect: 'absent' })], { now: 1_009 });
   t.like(outcomes[0], { kind: 'mismatch', existed: true });
@@ -173,7 +173,7 @@ test('the window survives expiry', (t) => {
   t.like(apply(state, [put]).outcomes[0], { kind: 'applied', replayed: true });
 });
 
-test('a successful mutation on a weak state says so and clears weak', (t) => {
+test('a successful write over an LWW value reports the weak flag and clears it', (t) => {
   const weak = latencyState(putOperation(10, 'v', { form: 'latency' }));
   const { state, outcomes } = apply(weak, [putOperation(20, 'w')]);
   t.like(outcomes[0], { kind: 'applied', weak: true });
@@ -181,21 +181,21 @@ test('a successful mutation on a weak state says so and clears weak', (t) => {
   t.like(apply(state, [putOperation(30, 'x')]).outcomes[0], { weak: false });
 });
 
-test('a failed condition keeps weak', (t) => {
+test('a failed condition keeps the weak flag', (t) => {
   const weak = latencyState(putOperation(10, 'v', { form: 'latency' }));
   const { state, outcomes } = apply(weak, [putOperation(20, 'w', { expect: 'absent' })]);
   t.like(outcomes[0], { kind: 'mismatch', weak: true });
   t.true(state.weak);
 });
 
-test('no operations, or only replays, keep the very state and its owner', (t) => {
+test('an empty or fully replayed batch returns the same state object', (t) => {
   const put = putOperation(10, 'v');
   const base = after(put);
   t.is(apply(base, [], { owner: null }).state, base);
   t.is(apply(base, [put], { owner: null }).state, base);
 });
 
-test('a latency write is a pure function of its operation', (t) => {
+test('the state of an LWW write depends only on its operation', (t) => {
   const put = putOperation(10, 'v', { form: 'latency', ttlMs: 5 });
   const state = latencyState(put);
   t.true(sameState(state, latencyState(putOperation(10, 'v', { form: 'latency', ttlMs: 5 }))));
@@ -205,14 +205,14 @@ test('a latency write is a pure function of its operation', (t) => {
   t.is(latencyState(deleteOperation(10, { form: 'latency' })).value, null);
 });
 
-test('the replay of an operation served on a weak state says so again', (t) => {
+test('a replayed outcome keeps its weak flag', (t) => {
   const put = putOperation(20, 'w');
   const { state } = apply(latencyState(putOperation(10, 'v', { form: 'latency' })), [put]);
   t.false(state.weak);
   t.like(apply(state, [put]).outcomes[0], { replayed: true, weak: true });
 });
 
-test('a conditional delete is recognised when it comes again, whatever its condition', (t) => {
+test('a retried conditional delete is deduplicated for any condition', (t) => {
   for (let index = 0; index < 32; index += 1) {
     const remove = deleteOperation(10, { expect: versionOf(ballotAt(7), index) });
     const { state } = apply(State.absent(0), [remove]);
@@ -242,7 +242,7 @@ test('applying the same operations again to the result changes nothing', (t) => 
   );
 });
 
-test('a replay that the window remembers repeats kind, version and existed', (t) => {
+test('a replay returns the original kind, version and existed', (t) => {
   fc.assert(
     fc.property(fc.uniqueArray(anyOperation, { maxLength: 8, selector: ({ id }) => id.time }), (operations) => {
       const once = apply(State.absent(0), operations, { windowSize: 8 });

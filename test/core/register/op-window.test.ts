@@ -29,7 +29,7 @@ interface Model {
   readonly forgotten: number;
 }
 
-/** The rule in plain words: the expired leave, then the oldest, until there is room for the new one. */
+/** The reference model: evict expired entries, then the oldest, until the new entry fits. */
 function modelAppend(kept: readonly WindowEntry[], entry: WindowEntry, limit: number, expired: number): Model {
   const gone = kept.filter(({ opTime }) => opTime <= expired);
   const left = kept.filter(({ opTime }) => opTime > expired);
@@ -40,7 +40,7 @@ function modelAppend(kept: readonly WindowEntry[], entry: WindowEntry, limit: nu
   return { kept: [...left, entry], forgotten: Math.max(0, ...gone.map(({ opTime }) => opTime)) };
 }
 
-test('append keeps, evicts and reports what a plain list would', (t) => {
+test('append matches a simple list model', (t) => {
   const steps = fc.array(fc.record({ entry: few, expired: fc.integer({ min: -5, max: 20 }) }), { maxLength: 40 });
   fc.assert(
     fc.property(steps, fc.integer({ min: 1, max: 6 }), (appended, limit) => {
@@ -60,7 +60,7 @@ test('append keeps, evicts and reports what a plain list would', (t) => {
   );
 });
 
-test('an operation is found by its time and its incarnation, and nothing else is', (t) => {
+test('find matches on both time and incarnation', (t) => {
   fc.assert(
     fc.property(fc.array(few, { maxLength: 12 }), few, (entries, stranger) => {
       let window = OpWindow.EMPTY;
@@ -78,7 +78,7 @@ test('an operation is found by its time and its incarnation, and nothing else is
   );
 });
 
-test('whatever is forgotten is at or below what append reports', (t) => {
+test('append reports an upper bound on the evicted times', (t) => {
   fc.assert(
     fc.property(fc.array(few, { minLength: 1, maxLength: 30 }), fc.integer({ min: 1, max: 5 }), (entries, limit) => {
       let window = OpWindow.EMPTY;
@@ -93,7 +93,7 @@ test('whatever is forgotten is at or below what append reports', (t) => {
   );
 });
 
-test('appending leaves the window it began with as it was', (t) => {
+test('append does not modify the original window', (t) => {
   fc.assert(
     fc.property(few, few, (first, second) => {
       const { window } = OpWindow.EMPTY.append(first, 1, 0);
@@ -104,13 +104,13 @@ test('appending leaves the window it began with as it was', (t) => {
   );
 });
 
-test('a window survives being packed, with times and versions of any size', (t) => {
+test('a window round-trips with times and versions of any size', (t) => {
   const large = anyEntry(fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }));
   fc.assert(
     fc.property(fc.array(large, { maxLength: 8 }), (entries) => {
       let window = OpWindow.EMPTY;
       for (const entry of entries) ({ window } = window.append(entry, 100, 0));
-      // Bytes from a frame begin anywhere in its buffer.
+      // Bytes from a frame can start at any offset of their buffer.
       const frame = new Uint8Array(window.bytes.length + 3);
       frame.set(window.bytes, 3);
       t.deepEqual(OpWindow.fromBytes(frame.subarray(3))?.entries(), entries);
@@ -118,7 +118,7 @@ test('a window survives being packed, with times and versions of any size', (t) 
   );
 });
 
-test('bytes that are cut short, or point outside, are not a window', (t) => {
+test('truncated bytes and out-of-range indexes are rejected', (t) => {
   const { bytes } = OpWindow.EMPTY.append(fc.sample(few, 1)[0]!, 1, 0).window;
   t.is(OpWindow.fromBytes(bytes.subarray(1)), undefined);
   t.is(OpWindow.fromBytes(bytes.subarray(0, -1)), undefined);
@@ -127,7 +127,7 @@ test('bytes that are cut short, or point outside, are not a window', (t) => {
   t.is(OpWindow.fromBytes(new Uint8Array(0))?.size, 0);
 });
 
-test('whatever bytes are taken for a window can be read, added to and read again', (t) => {
+test('any bytes that pass validation can be read and appended to', (t) => {
   const windows = fc.array(few, { minLength: 1, maxLength: 5 }).map(windowOf);
   const damage = fc.array(fc.tuple(fc.nat(), fc.nat({ max: 255 })), { maxLength: 3 });
   fc.assert(
@@ -146,7 +146,7 @@ test('whatever bytes are taken for a window can be read, added to and read again
   );
 });
 
-test('a window names the versions of its entries and no others', (t) => {
+test('a window contains exactly the versions of its entries', (t) => {
   fc.assert(
     fc.property(fc.array(few, { maxLength: 8 }), anyVersion, (entries, stranger) => {
       const window = windowOf(entries);
@@ -159,7 +159,7 @@ test('a window names the versions of its entries and no others', (t) => {
   );
 });
 
-test('operations of one client under one owner take 21 bytes each, and what has left takes none', (t) => {
+test('entries that share a client and owner take 21 bytes each, and eviction frees their space', (t) => {
   const [client, owner] = ['c'.repeat(16), '0'.repeat(16)];
   const by = (opTime: number, opIncarnation: string): WindowEntry => ({
     opTime,

@@ -32,13 +32,13 @@ test('the same payload has the same fingerprint, whatever its form or identity',
   }
 });
 
-test('expiry is counted from the time of the operation, so that whoever resends it writes the same', (t) => {
+test("expiry is counted from the operation's timestamp", (t) => {
   t.is(expiryOf(putOperation(7_000, 'v', { ttlMs: 3 })), 10_000);
   t.is(expiryOf(putOperation(7_000, 'v')), 0);
   t.is(expiryOf(deleteOperation(7_000)), 0);
 });
 
-test('an operation keeps what it was made of', (t) => {
+test('makeOperation preserves its arguments', (t) => {
   const operation: Operation = makeOperation(id, 'blind', put);
   t.like(operation, { id, form: 'blind', mutation: put });
 });

@@ -34,7 +34,7 @@ export function deleteOperation(opTime: number, options: Omit<PutOptions, 'ttlMs
   return makeOperation({ ...CLIENT, time: opTime, sub: 0 }, form, { kind: 'delete', expect });
 }
 
-/** This state with other values for some of its fields. */
+/** Returns a copy of the state with some fields replaced. */
 export function stateWith(state: State, changes: Partial<StateFields>): State {
   const { version, value, encoding, expiresAt, owner, blind, weak, window, windowFloor } = state;
   return new State({ version, value, encoding, expiresAt, owner, blind, weak, window, windowFloor, ...changes });

@@ -14,41 +14,49 @@ const context: FollowContext = { now: 900, windowSize: 4, lifetime: 1_000 };
 const put = putOperation(300, 'w');
 const own = { self: SELF, operation: put };
 
-test('the owner goes on under the ballot that follows the accepted one', (t) => {
+test('the owner writes under the successor of the accepted ballot', (t) => {
   t.deepEqual(ownerBallot(HELD, own), successor(P));
   t.is(ownerBallot(HELD, { ...own, self: OTHER }), undefined, 'another process owns the key');
   t.is(
     ownerBallot(HELD, { ...own, self: { ...SELF, incarnation: 'f'.repeat(16) } }),
     undefined,
-    'a restart owns nothing',
+    'a restarted node loses ownership',
   );
-  t.is(ownerBallot({ ...HELD, promised: ballotAt(101) }, own), undefined, 'somebody has prepared');
+  t.is(ownerBallot({ ...HELD, promised: ballotAt(101) }, own), undefined, 'a higher ballot was promised');
   t.deepEqual(ownerBallot({ ...HELD, promised: successor(P) }, own), successor(P), 'the successor itself was promised');
-  t.is(ownerBallot(emptyRecord(NO_BALLOT), own), undefined, 'nothing is there');
-  t.is(ownerBallot({ ...HELD, state: stateWith(HELD.state!, { owner: null }) }, own), undefined, 'nobody owns the key');
-  t.is(ownerBallot({ ...HELD, state: stateWith(HELD.state!, { blind: true }) }, own), undefined, 'nobody prepared it');
-  t.is(ownerBallot(HELD, { ...own, above: ballotAt(101) }), undefined, 'a session has seen more');
-  t.is(ownerBallot({ ...HELD, accepted: { ...P, sub: BALLOT_SUB_MAX } }, own), undefined, 'no ballot follows');
+  t.is(ownerBallot(emptyRecord(NO_BALLOT), own), undefined, 'the key has no state');
+  t.is(
+    ownerBallot({ ...HELD, state: stateWith(HELD.state!, { owner: null }) }, own),
+    undefined,
+    'the key has no owner',
+  );
+  t.is(
+    ownerBallot({ ...HELD, state: stateWith(HELD.state!, { blind: true }) }, own),
+    undefined,
+    'the state was written without a prepare',
+  );
+  t.is(ownerBallot(HELD, { ...own, above: ballotAt(101) }), undefined, 'the session has seen a higher ballot');
+  t.is(ownerBallot({ ...HELD, accepted: { ...P, sub: BALLOT_SUB_MAX } }, own), undefined, 'sub is at its maximum');
 });
 
-test('what may be written under its own ballot is not written below it', (t) => {
+test('an operation that may degrade to LWW is never committed below its own id', (t) => {
   const blind = putOperation(300, 'w', { form: 'blind' });
   t.is(ownerBallot(HELD, { self: SELF, operation: blind }), undefined);
   const below = putOperation(60, 'w', { form: 'latency' });
   t.deepEqual(ownerBallot(HELD, { self: SELF, operation: below }), successor(P));
 });
 
-test('an operation that changes nothing is no write to follow', (t) => {
+test('the owner path declines duplicate, too old and blocked operations', (t) => {
   const once = follow(HELD, put, context)!;
   t.like(once.outcome, { kind: 'applied', existed: true, replayed: false });
   t.is(text(once.record.state.value), 'w');
   t.like(once.record.state, { owner: SELF, version: versionOf(successor(P), 0) });
-  t.is(follow(once.record, put, context), undefined, 'it was applied before');
-  t.is(follow(HELD, putOperation(0, 'old'), context), undefined, 'the key may have forgotten it');
-  t.is(follow({ ...HELD, promised: ballotAt(101) }, put, context), undefined, 'a promise is in the way');
+  t.is(follow(once.record, put, context), undefined, 'duplicate operation');
+  t.is(follow(HELD, putOperation(0, 'old'), context), undefined, 'older than the window');
+  t.is(follow({ ...HELD, promised: ballotAt(101) }, put, context), undefined, 'blocked by a promise');
 });
 
-test('a condition that does not hold is followed like a write: a retry of it must fail, too', (t) => {
+test('the owner path records a failed condition, so that a retry fails too', (t) => {
   const failed = follow(HELD, putOperation(300, 'w', { expect: 'absent' }), context)!;
   t.is(failed.outcome.kind, 'mismatch');
   t.is(text(failed.record.state.value), 'v');
@@ -61,7 +69,7 @@ const operations = fc.record({
   what: fc.constantFrom('put', 'short-lived', 'create', 'delete'),
 });
 
-test('whoever follows from the same parent holds the same record, and the state itself brings others to it', (t) => {
+test('applying the operation and accepting the full state produce the same record', (t) => {
   fc.assert(
     fc.property(fc.array(operations, { maxLength: 20 }), (steps) => {
       let [owner, peer, sent]: Record[] = [HELD, HELD, HELD] as const;

@@ -16,7 +16,7 @@ import {
 
 const P = ballotAt(100);
 
-/** ALL, chosen by n1 and n2. */
+/** Returns a proposer at level ALL whose state n1 and n2 have accepted. */
 function chosen(): Proposer {
   const proposer = accepting([putOperation(300, 'w')], { waitForAll: true });
   proposer.onReply(proposer.attempt, 'n1', ACCEPTED, 900);
@@ -31,14 +31,14 @@ test('ALL is chosen by a majority first, and then waits for the rest', (t) => {
   t.is(proposer.acknowledgedMask, 0b111);
 });
 
-test('a replica that holds a later write acknowledges ALL, without being a copy', (t) => {
+test('a replica with a later write counts towards ALL but not as a copy', (t) => {
   const proposer = chosen();
   t.is(proposer.onReply(proposer.attempt, 'n3', superseded(ballotAt(700)), 900)?.do, 'finish');
   t.is(proposer.acknowledgedMask, 0b111);
   t.is(proposer.acceptedMask, 0b011);
 });
 
-test('a promise in the way of ALL ends the round as blocked: the change is never run again', (t) => {
+test('a higher promise ends a write at ALL as blocked, without reapplying it', (t) => {
   const proposer = chosen();
   t.false(proposer.isBlocked);
   t.is(proposer.onReply(proposer.attempt, 'n3', refused(ballotAt(700)), 900)?.do, 'finish');
@@ -47,7 +47,7 @@ test('a promise in the way of ALL ends the round as blocked: the change is never
   t.is(proposer.acknowledgedMask, 0b011);
 });
 
-test('ALL ends with those that acknowledged when the rest cannot be reached', (t) => {
+test('a write at ALL does not wait for unreachable replicas', (t) => {
   const proposer = chosen();
   t.is(proposer.onReply(proposer.attempt, 'n3', UNREACHABLE, 900)?.do, 'finish');
   t.is(proposer.failure, undefined);
@@ -79,7 +79,7 @@ for (const [what, end] of [
   ['attempt', (proposer: Proposer) => proposer.onAttemptTimeout()],
   ['deadline', (proposer: Proposer) => proposer.onDeadline()],
 ] as const) {
-  test(`ALL that is chosen ends as applied when the ${what} is over`, (t) => {
+  test(`a chosen write at ALL counts as applied when the ${what} expires`, (t) => {
     const proposer = chosen();
     t.is(end(proposer)?.do, 'finish');
     t.is(proposer.failure, undefined);
@@ -87,14 +87,14 @@ for (const [what, end] of [
   });
 }
 
-test('"superseded" does not choose: ALL needs its majority of real accepts too', (t) => {
+test('superseded replies do not count towards the majority at ALL', (t) => {
   const proposer = accepting([putOperation(300, 'w')], { waitForAll: true });
   proposer.onReply(proposer.attempt, 'n1', ACCEPTED, 900);
   proposer.onReply(proposer.attempt, 'n2', superseded(ballotAt(700)), 900);
   t.is(proposer.onReply(proposer.attempt, 'n3', superseded(ballotAt(700)), 900)?.do, 'retry');
 });
 
-test('a replay at ALL is sent to every replica, also where a majority agrees', (t) => {
+test('a replay at ALL is sent to every replica even if a majority agrees', (t) => {
   const proposer = newProposer([putOperation(50, 'v')], { waitForAll: true });
   const state = afterPut(P, 'v');
   proposer.prepare(ballotAt(500));
@@ -102,7 +102,7 @@ test('a replay at ALL is sent to every replica, also where a majority agrees', (
   t.is(proposer.onReply(proposer.attempt, 'n2', promise(P, state), 900)?.do, 'accept');
 });
 
-test('the operations of a batch share one state and are told apart by index', (t) => {
+test('batched operations share one state and get distinct version indexes', (t) => {
   const { outcomes, chosen: proposed } = accepting([putOperation(300, 'a'), putOperation(301, 'b')]);
   const [first, second] = outcomes;
   t.like(first, { kind: 'applied', version: { ...proposed.state.version, index: 0 } });

@@ -6,7 +6,7 @@ import { newProposer, nextStep, promise, refused, SKEW, UNREACHABLE } from './pr
 
 const B = ballotAt(500);
 
-test('refusals by fast ballots that leave no majority are told from others', (t) => {
+test('losing the majority to clock skew is distinguished from other failures', (t) => {
   const proposer = newProposer([putOperation(300, 'w')]);
   proposer.prepare(B);
   proposer.onReply(proposer.attempt, 'n2', SKEW, 900);
@@ -16,7 +16,7 @@ test('refusals by fast ballots that leave no majority are told from others', (t)
   t.is(proposer.failure, 'skew');
 });
 
-test('one refusal by a clock is the reason where the other replica is gone or silent', (t) => {
+test('one clock skew rejection is reported as the cause if the other replica is down', (t) => {
   const gone = newProposer([putOperation(300, 'w')]);
   gone.prepare(B);
   gone.onReply(gone.attempt, 'n2', UNREACHABLE, 900);
@@ -29,10 +29,10 @@ test('one refusal by a clock is the reason where the other replica is gone or si
   t.is(silent.failure, 'skew');
 });
 
-/** Beyond the clock of every test here and its bound. */
+/** Further ahead of the test clock than the maximum skew. */
 const FAR = ballotAt(9_000_000);
 
-test('a record beyond the clock is left alone while the others make a majority (rule 1)', (t) => {
+test('a far-future ballot is ignored while the other replicas form a majority (rule 1)', (t) => {
   const proposer = newProposer([putOperation(300, 'w')]);
   proposer.prepare(B);
   proposer.onReply(proposer.attempt, 'n3', refused(FAR), 900);
@@ -45,7 +45,7 @@ for (const [how, lose] of [
   ['gone', (proposer: Proposer) => proposer.onReply(proposer.attempt, 'n2', UNREACHABLE, 900)],
   ['silent', (proposer: Proposer) => proposer.onAttemptTimeout()],
 ] as const) {
-  test(`with another replica ${how}, the next ballot goes above a record beyond the clock, and names it (D26)`, (t) => {
+  test(`with another replica ${how}, the proposer outbids a far-future ballot and cites it (D26)`, (t) => {
     const proposer = newProposer([putOperation(300, 'w')]);
     proposer.prepare(B);
     proposer.onReply(proposer.attempt, 'n1', promise(NO_BALLOT, null), 900);

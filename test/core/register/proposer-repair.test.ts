@@ -6,7 +6,7 @@ import { afterPut, newProposer, nextStep, promise, refused, UNREACHABLE } from '
 const P = ballotAt(100);
 const B = ballotAt(500);
 
-test('an identity round adopts a seed that lies above everything the majority holds', (t) => {
+test("an identity round adopts a repair seed that is newer than the majority's states", (t) => {
   const seed = { ballot: ballotAt(200), state: afterPut(ballotAt(200), 'seed') };
   const proposer = newProposer([], { seed });
   proposer.prepare(B);
@@ -15,7 +15,7 @@ test('an identity round adopts a seed that lies above everything the majority ho
   t.is(text(step.state.value), 'seed');
 });
 
-test('a seed below what one of the majority holds is left out', (t) => {
+test("a repair seed older than a replica's state is ignored", (t) => {
   const seed = { ballot: ballotAt(50), state: afterPut(ballotAt(50), 'seed') };
   const proposer = newProposer([], { seed });
   proposer.prepare(B);
@@ -24,7 +24,7 @@ test('a seed below what one of the majority holds is left out', (t) => {
   t.is(text(step.state.value), 'v');
 });
 
-test('a seed at or below the floor of one of the majority may be what was collected, and is left out', (t) => {
+test("a repair seed at or below a replica's ballot floor is ignored", (t) => {
   const seed = { ballot: ballotAt(200), state: afterPut(ballotAt(200), 'seed') };
   const proposer = newProposer([], { seed });
   proposer.prepare(B);
@@ -52,7 +52,7 @@ test('a repair whose replica refuses is tried again', (t) => {
   t.is(proposer.onReply(proposer.attempt, 'n3', refused(ballotAt(700)), 900)?.do, 'retry');
 });
 
-test('a barrier adopts from the promises of all replicas and nothing less', (t) => {
+test('a policy barrier waits for promises from all replicas', (t) => {
   const proposer = newProposer([], { promises: 3 });
   proposer.prepare(B);
   proposer.onReply(proposer.attempt, 'n1', promise(P, afterPut(P, 'v')), 900);

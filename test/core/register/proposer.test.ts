@@ -23,7 +23,7 @@ const P = ballotAt(100);
 const B = ballotAt(500);
 const LATER = ballotAt(600);
 
-test('a majority of real accepts is final', (t) => {
+test('a majority of accepts commits the write', (t) => {
   const proposer = accepting([putOperation(300, 'w')]);
   t.is(proposer.onReply(proposer.attempt, 'n1', ACCEPTED, 900), undefined);
   t.is(proposer.onReply(proposer.attempt, 'n1', ACCEPTED, 900), undefined);
@@ -33,7 +33,7 @@ test('a majority of real accepts is final', (t) => {
   t.is(proposer.rounds, 2);
 });
 
-test('"superseded" is no accept: the round is lost, and another one begins above it (D6)', (t) => {
+test('superseded replies fail the round, and the retry uses a higher ballot (D6)', (t) => {
   const proposer = accepting([putOperation(300, 'w')]);
   proposer.onReply(proposer.attempt, 'n1', ACCEPTED, 900);
   t.is(proposer.onReply(proposer.attempt, 'n2', superseded(LATER), 900), undefined);
@@ -42,8 +42,8 @@ test('"superseded" is no accept: the round is lost, and another one begins above
   t.deepEqual(proposer.above, LATER);
 });
 
-test('what supersedes a latency write is put above its ballot, or a copy of that write would win after all', (t) => {
-  // An owner's write: later than the latency write, under an earlier ballot.
+test("a state that supersedes an LWW write is recommitted above that write's ballot", (t) => {
+  // An owner-path write that is later than the LWW write but has a lower ballot.
   const context = { ballot: P, owner: OTHER, now: 900, windowSize: 8, lifetime: 1_000_000 };
   const { state } = applyOperations(State.absent(0), [putOperation(400, 'later')], context);
   const proposer = newProposer([putOperation(300, 'w', { form: 'latency' })]);
@@ -106,7 +106,7 @@ test('a put that a reader committed before is looked up, not applied again (D1)'
   t.is(text(proposer.chosen.state.value), 'w');
 });
 
-test('a replay is committed first where the majority disagrees', (t) => {
+test('a replay is committed first if the replicas disagree', (t) => {
   const put = putOperation(50, 'v');
   const proposer = newProposer([put]);
   const state = afterPut(P, 'v');
@@ -117,7 +117,7 @@ test('a replay is committed first where the majority disagrees', (t) => {
   t.like(proposer.outcomes[0], { replayed: true });
 });
 
-test('a blind state is adopted with the floor raised to every operation time the majority knows', (t) => {
+test("adopting an LWW state raises the window floor to the majority's maxOpTime", (t) => {
   const blind = latencyState(putOperation(90, 'v', { form: 'latency' }));
   const proposer = newProposer([putOperation(150, 'w')]);
   proposer.prepare(B);
@@ -129,7 +129,7 @@ test('a blind state is adopted with the floor raised to every operation time the
   t.is(proposer.chosen.state.windowFloor, 200);
 });
 
-test('a state that was not blind keeps its own floor', (t) => {
+test('adopting a consensus state keeps its window floor', (t) => {
   const proposer = newProposer([putOperation(150, 'w')]);
   proposer.prepare(B);
   proposer.onReply(proposer.attempt, 'n2', promise(P, afterPut(P, 'v'), { maxOpTime: 200 }), 900);
@@ -137,7 +137,7 @@ test('a state that was not blind keeps its own floor', (t) => {
   t.like(proposer.outcomes[0], { kind: 'applied' });
 });
 
-test('where nothing was accepted, the floor is the largest operation time reported', (t) => {
+test('with no accepted state, the window floor is the largest reported maxOpTime', (t) => {
   const proposer = newProposer([putOperation(150, 'w')]);
   proposer.prepare(B);
   proposer.onReply(proposer.attempt, 'n2', promise(NO_BALLOT, null, { maxOpTime: 150 }), 900);
@@ -153,7 +153,7 @@ test('the new owner is the primary with the incarnation it reported', (t) => {
   t.deepEqual(step.state.owner, { node: 'n1', incarnation: '7'.repeat(16) });
 });
 
-test('the new owner is this node where the primary did not reply', (t) => {
+test('the coordinator becomes the owner if the primary did not reply', (t) => {
   const proposer = newProposer([putOperation(300, 'w')], { self: THIRD });
   proposer.prepare(B);
   proposer.onReply(proposer.attempt, 'n2', promise(P, afterPut(P, 'v')), 900);
@@ -173,7 +173,7 @@ test('an identity round that the whole majority agrees on needs no accept', (t) 
   t.is(identityRound(promise(P, state), promise(P, state))?.do, 'finish');
 });
 
-test('replies that disagree are settled by an accept, also when nothing changes', (t) => {
+test('differing promises force an accept round even if nothing changes', (t) => {
   t.is(identityRound(promise(P, afterPut(P, 'v')), promise(ballotAt(90), afterPut(ballotAt(90), 'u')))?.do, 'accept');
 });
 
@@ -187,7 +187,7 @@ test('a failed compare-and-set is accepted by a majority before it is answered',
   t.false(proposer.mayHaveApplied(0));
 });
 
-test('whether an operation may have been applied is remembered for each of a batch, and never forgotten', (t) => {
+test('mayHaveApplied is tracked per operation and persists across retries', (t) => {
   const operations = [putOperation(300, 'a', { expect: 'absent' }), deleteOperation(301), putOperation(302, 'c')];
   const proposer = newProposer(operations, { mayHaveApplied: [false, false, true] });
   t.deepEqual(
@@ -218,7 +218,7 @@ test('a duplicate of this prepare, nacked by its own ballot, is ignored', (t) =>
   t.deepEqual(proposer.above, ballotAt(700));
 });
 
-test('a majority that cannot be reached fails before anything was sent, and says so', (t) => {
+test('an unreachable majority fails the write as definitely not applied', (t) => {
   const proposer = newProposer([putOperation(300, 'w')]);
   proposer.prepare(B);
   proposer.onReply(proposer.attempt, 'n2', UNREACHABLE, 900);
@@ -234,7 +234,7 @@ test('an alarm stops the round', (t) => {
   t.is(proposer.failure, 'alarm');
 });
 
-test('a deadline before the batch is chosen is a timeout, after it an end', (t) => {
+test('the deadline causes a timeout only if the batch is not yet chosen', (t) => {
   const waiting = newProposer([putOperation(300, 'w')]);
   waiting.prepare(B);
   t.is(waiting.onDeadline()?.do, 'finish');
@@ -242,7 +242,7 @@ test('a deadline before the batch is chosen is a timeout, after it an end', (t) 
   t.is(waiting.onDeadline(), undefined);
 });
 
-test('strangers and an attempt that never began say nothing', (t) => {
+test('replies from non-replicas or for an unknown attempt are ignored', (t) => {
   const proposer = newProposer([putOperation(300, 'w')]);
   t.is(proposer.onReply(0, 'n1', ACCEPTED, 900), undefined);
   t.is(proposer.onAttemptTimeout(), undefined);

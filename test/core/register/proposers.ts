@@ -17,7 +17,7 @@ export const ACCEPTED: ReplyOrSilence = { kind: 'accepted' };
 export const UNREACHABLE: ReplyOrSilence = { kind: 'unreachable' };
 export const SKEW: ReplyOrSilence = { kind: 'skew', clock: 1 };
 
-/** The home replicas are n1, n2 and n3; n1 is the primary, and coordinates unless said otherwise. */
+/** The replicas are n1, n2 and n3. n1 is the primary and the default coordinator. */
 export function newProposer(operations: readonly Operation[], options: Partial<ProposerOptions> = {}): Proposer {
   return new Proposer({
     self: SELF,
@@ -31,7 +31,7 @@ export function newProposer(operations: readonly Operation[], options: Partial<P
   });
 }
 
-/** One that n1 and n2 have promised 500 to, both with what a put at 100 has left there: it asks for the next state to be accepted. */
+/** Returns a proposer in its accept phase: n1 and n2 have promised ballot 500, both holding a put at ballot 100. */
 export function accepting(operations: readonly Operation[], options: Partial<ProposerOptions> = {}): Proposer {
   const proposer = newProposer(operations, options);
   const held = promise(ballotAt(100), afterPut(ballotAt(100), 'v'));
@@ -41,7 +41,7 @@ export function accepting(operations: readonly Operation[], options: Partial<Pro
   return proposer;
 }
 
-/** What a put leaves, minted at half the ballot's time, owned by n1. */
+/** Builds the state of a put owned by n1, whose operation time is half the ballot's time. */
 export function afterPut(ballot: Ballot, value: string, base = State.absent(0)): State {
   const operations = [putOperation(ballot.time / 2, value)];
   return applyOperations(base, operations, { ballot, owner: SELF, now: 900, windowSize: 8, lifetime: 1_000_000 }).state;
@@ -56,12 +56,12 @@ export function promise(accepted: Ballot, state: State | null, changes: Partial<
   return { kind: 'promised', accepted, state, maxOpTime, incarnation: SELF.incarnation, floor: NO_BALLOT, ...changes };
 }
 
-/** Nacked by a promise; nothing newer is held there. */
+/** A nack from a replica that has only promised a higher ballot. */
 export function refused(promised: Ballot): ReplyOrSilence {
   return { kind: 'nack', promised, accepted: NO_BALLOT };
 }
 
-/** Nacked by a newer accepted state. */
+/** A nack from a replica that has accepted a higher ballot. */
 export function superseded(accepted: Ballot): ReplyOrSilence {
   return { kind: 'nack', promised: accepted, accepted };
 }

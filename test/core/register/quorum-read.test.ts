@@ -11,7 +11,7 @@ const replicas = ['a', 'b', 'c', 'd', 'e'];
 const SAME: ReplyOrSilence = { kind: 'same' };
 const GONE: ReplyOrSilence = { kind: 'unreachable' };
 
-/** Replica `a` reads; what it holds is given as a time, 0 for nothing. */
+/** Starts a read at replica `a`, given the time of its accepted ballot (0 for none). */
 function recordAt(time: number): Record {
   if (time === 0) return emptyRecord(NO_BALLOT);
   return { promised: ballotAt(time), accepted: ballotAt(time), state: stateAt(time), maxOpTime: 0 };
@@ -52,7 +52,7 @@ test('the same ballot from a majority is returned after one round', (t) => {
   t.is(read.rounds, 1);
 });
 
-test('nothing and nothing are the same: an absent key is read in one round', (t) => {
+test('an absent key is read in one round', (t) => {
   const read = begin({ own: 0 });
   t.is(read.onReply('b', SAME)?.do, 'finish');
   t.like(read.result, { accepted: NO_BALLOT, state: null });
@@ -64,7 +64,7 @@ test('one answer is not a majority', (t) => {
   t.is(read.onReply('b', SAME), undefined);
 });
 
-test('answers that disagree bring the highest ballot and its state to all', (t) => {
+test('differing replies trigger read repair with the highest ballot', (t) => {
   const read = begin({ own: 20 });
   const step = read.onReply('b', found(10));
   t.like(step, { do: 'repair', ballot: ballotAt(20), state: stateAt(20) });
@@ -78,7 +78,7 @@ test('a newer ballot with an older version wins: reads order by ballot (D2)', (t
   t.like(read.onReply('b', { kind: 'found', accepted: ballotAt(20), state }), { do: 'repair', state });
 });
 
-test('one replica that holds something and one that holds nothing disagree', (t) => {
+test('a replica with a value and one with no record count as disagreeing', (t) => {
   t.like(begin({ own: 0 }).onReply('b', found(10)), { do: 'repair', ballot: ballotAt(10) });
   t.like(begin({ own: 10 }).onReply('b', found(0)), { do: 'repair', ballot: ballotAt(10) });
 });
@@ -86,11 +86,11 @@ test('one replica that holds something and one that holds nothing disagree', (t)
 function repairing(options: Begin = {}): QuorumRead {
   const read = begin({ size: 3, ...options });
   for (const name of replicas.slice(1, options.required ?? 2)) read.onReply(name, found(20));
-  if (!read.repairing) throw new Error('the read was to be repairing');
+  if (!read.repairing) throw new Error('expected the read to start a repair');
   return read;
 }
 
-test('a repair counts from nothing: only a majority of real accepts ends it', (t) => {
+test('read repair needs its own majority of accepts', (t) => {
   const read = repairing();
   t.is(read.onReply('b', { kind: 'accepted' }), undefined);
   t.is(read.onReply('c', { kind: 'accepted' })?.do, 'finish');
@@ -98,7 +98,7 @@ test('a repair counts from nothing: only a majority of real accepts ends it', (t
   t.is(read.rounds, 2);
 });
 
-test('a replica that holds a later write is no accept of the repair (D6)', (t) => {
+test('a superseded reply does not count towards the read repair majority (D6)', (t) => {
   const read = repairing();
   t.is(read.onReply('b', { kind: 'accepted' }), undefined);
   t.is(read.onReply('c', { kind: 'nack', promised: ballotAt(30), accepted: ballotAt(30) }), undefined);
@@ -126,7 +126,7 @@ test('ALL does not end on two of three that agree', (t) => {
   t.is(read.onReply('c', SAME)?.do, 'finish');
 });
 
-test('the newest of a majority is enough where consistency was not asked for', (t) => {
+test('a last-writer-wins read returns the newest reply of a majority', (t) => {
   const read = begin({ own: 10, consistent: false });
   t.is(read.onReply('b', found(20))?.do, 'finish');
   t.like(read.result, { accepted: ballotAt(20), state: stateAt(20), holding: 0b010, answered: 0b011 });
@@ -142,18 +142,18 @@ test('a silent replica makes the read ask the others', (t) => {
   t.is(read.onReply('c', SAME)?.do, 'finish');
 });
 
-test('it fails when too few are left to answer', (t) => {
+test('a read fails once too few replicas can reply', (t) => {
   const read = begin();
   t.is(read.onReply('b', GONE), undefined);
   t.is(read.onReply('c', { kind: 'refused', code: 'OVERLOADED' })?.do, 'fail');
 });
 
-test('strangers count for nothing', (t) => {
+test('replies from non-replicas are ignored', (t) => {
   const read = begin({ size: 3 });
   t.is(read.onReply('x', SAME), undefined);
 });
 
-/** The rule for the first round, said over the whole list of answers so far. */
+/** The reference model of the first round, computed from all replies so far. */
 function expectedStep(own: number, answers: readonly (number | null)[], required: number): ReadStep['do'] | undefined {
   const times = [own, ...answers.filter((answer) => answer !== null)];
   const highest = Math.max(...times);
@@ -161,7 +161,7 @@ function expectedStep(own: number, answers: readonly (number | null)[], required
   return times.length >= required ? 'repair' : undefined;
 }
 
-test('the first round ends as counting all answers by hand says', (t) => {
+test('the first round of a read matches the reference model', (t) => {
   const anyTime = fc.constantFrom(0, 10, 20, 30);
   const anyAnswers = fc.array(fc.option(anyTime), { minLength: 4, maxLength: 4 });
   fc.assert(
@@ -184,7 +184,7 @@ test('the first round ends as counting all answers by hand says', (t) => {
   );
 });
 
-test('what a finished repair returns is held by a majority that accepted it', (t) => {
+test('read repair returns only a state that a majority accepted', (t) => {
   const anyReply = fc.constantFrom('accepted', 'later', 'refused', 'gone');
   fc.assert(
     fc.property(fc.shuffledSubarray(replicas.slice(0, 5)), fc.array(anyReply, { minLength: 5 }), (order, kinds) => {

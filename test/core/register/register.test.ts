@@ -36,7 +36,7 @@ const promised = (ballot: Ballot, record = emptyRecord(NO_BALLOT)): Record =>
 const accepted = (ballot: Ballot, record = emptyRecord(NO_BALLOT)): Record =>
   changed(accept(record, ballot, written(ballot), context()));
 
-test('a promise raises promised and keeps what was accepted', (t) => {
+test('a prepare raises the promised ballot and keeps the accepted state', (t) => {
   const before = accepted(ballotAt(10));
   t.deepEqual(promised(ballotAt(20), before), { ...before, promised: ballotAt(20) });
 });
@@ -52,7 +52,7 @@ test('a duplicate of a prepare is nacked by its own ballot', (t) => {
   t.like(prepare(promised(own), own, context()), { kind: 'nack', promised: own });
 });
 
-test('an accept at the promise, or above it, is taken', (t) => {
+test('an accept at or above the promised ballot succeeds', (t) => {
   const record = promised(ballotAt(20));
   for (const time of [20, 21]) {
     const after = changed(accept(record, ballotAt(time), written(ballotAt(time)), context()));
@@ -76,7 +76,7 @@ test('an accept raises the promise too', (t) => {
   t.is(prepare(record, ballotAt(20), context()).kind, 'nack');
 });
 
-test('the same accept again is the same, also under a higher promise', (t) => {
+test('a duplicate accept succeeds even after a higher promise', (t) => {
   const record = accepted(ballotAt(20));
   const again = written(ballotAt(20));
   t.is(accept(record, ballotAt(20), again, context()).kind, 'unchanged');
@@ -88,7 +88,7 @@ test('one ballot with two states raises an alarm and changes nothing', (t) => {
   t.is(accept(accepted(ballotAt(20)), ballotAt(20), other, context()).kind, 'alarm');
 });
 
-test('the largest operation time ever accepted is kept, also under a state that is older', (t) => {
+test('maxOpTime does not fall when a state with older operations is accepted', (t) => {
   const first = changed(accept(emptyRecord(NO_BALLOT), ballotAt(20), written(ballotAt(20), 900), context()));
   t.is(first.maxOpTime, 900);
   const second = changed(accept(first, ballotAt(30), written(ballotAt(30), 100), context()));
@@ -97,7 +97,7 @@ test('the largest operation time ever accepted is kept, also under a state that 
   t.is(floor.maxOpTime, 950);
 });
 
-test('a ballot ahead of the clock by the bound is taken, one beyond it is refused with the clock', (t) => {
+test("a ballot beyond the skew bound is rejected with the replica's clock", (t) => {
   const edge = ballotAt(NOW + BOUND);
   t.is(prepare(emptyRecord(NO_BALLOT), edge, context()).kind, 'changed');
   const beyond = ballotAt(NOW + BOUND + 1);
@@ -113,7 +113,7 @@ test('a key once written by a fast clock stays writable: the bound is relative t
   t.is(prepare(record, ballotAt(9_001_001), context()).kind, 'skew');
 });
 
-test('where another replica has such a record, a coordinator whose clock is followed may name it (D26)', (t) => {
+test("a coordinator with a correct clock may outbid another replica's far-future ballot (D26)", (t) => {
   const empty = emptyRecord(NO_BALLOT);
   const above = ballotAt(9_000_000);
   const next = ballotAt(9_001_000);
@@ -124,14 +124,14 @@ test('where another replica has such a record, a coordinator whose clock is foll
   t.is(accept(empty, next, written(next), context(), { above, clock: NOW }).kind, 'changed');
 });
 
-test('a malformed ballot, or one above the hard cap, is an alarm, not a comparison', (t) => {
+test('a malformed or out-of-range ballot raises an alarm', (t) => {
   for (const ballot of [NO_BALLOT, { ...ballotAt(20), time: BALLOT_TIME_MAX + 1 }, { ...ballotAt(20), sub: -1 }]) {
     t.is(prepare(emptyRecord(NO_BALLOT), ballot, context()).kind, 'alarm');
     t.is(accept(emptyRecord(NO_BALLOT), ballot, written(ballotAt(20)), context()).kind, 'alarm');
   }
 });
 
-test('without anything accepted, no ballot at or below the floor is taken', (t) => {
+test('a key with no state rejects ballots at or below the floor', (t) => {
   const floor = ballotAt(100);
   const record = emptyRecord(floor);
   t.deepEqual(record, { promised: floor, accepted: NO_BALLOT, state: null, maxOpTime: 100 });
@@ -149,7 +149,7 @@ test('the floor holds for a record with only a promise below it (D12)', (t) => {
   t.like(prepare(record, ballotAt(100), context({ floor })), { kind: 'nack', promised: floor });
 });
 
-test('the floor does not bind a record that holds something', (t) => {
+test('the ballot floor does not apply to a record with a state', (t) => {
   const record = accepted(ballotAt(50));
   const floor = ballotAt(100);
   t.is(accept(record, ballotAt(60), written(ballotAt(60)), context({ floor })).kind, 'changed');

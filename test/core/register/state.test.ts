@@ -46,7 +46,7 @@ const differences: readonly Partial<StateFields>[] = [
   { windowFloor: 31 },
 ];
 for (const difference of differences) {
-  test(`states that differ in ${Object.keys(difference)[0]} (${JSON.stringify(difference).slice(0, 50)}) are told apart`, (t) => {
+  test(`states that differ in ${Object.keys(difference)[0]} (${JSON.stringify(difference).slice(0, 50)}) are not equal`, (t) => {
     t.false(sameState(new State(fields), new State({ ...fields, ...difference })));
     t.false(sameState(new State({ ...fields, ...difference }), new State(fields)));
   });
@@ -58,13 +58,13 @@ test('an empty value is not a tombstone', (t) => {
   t.true(sameBytes(null, null));
 });
 
-test('the largest operation time is that of the window or of what it has forgotten', (t) => {
+test('opTimeMax covers both the window and its floor', (t) => {
   t.is(new State(fields).opTimeMax, 40);
   t.is(new State({ ...fields, windowFloor: 50 }).opTimeMax, 50);
   t.is(State.absent(7).opTimeMax, 7);
 });
 
-test('a value expires at its time, a tombstone and a value without one never', (t) => {
+test('only a value with an expiry time expires', (t) => {
   t.false(new State(fields).isExpired(99));
   t.true(new State(fields).isExpired(100));
   t.false(new State({ ...fields, expiresAt: 0 }).isExpired(1_000));

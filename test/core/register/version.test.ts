@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { formatVersion, NO_VERSION, parseVersion, sameVersion, versionOf } from '../../../src/core/register/version.js';
 import { anyBallot, anyVersion } from '../arbitraries.js';
 
-test('a version survives being written and read', (t) => {
+test('a version round-trips through its string form', (t) => {
   fc.assert(
     fc.property(anyVersion, (version) => {
       t.deepEqual(parseVersion(formatVersion(version)), version);
@@ -11,7 +11,7 @@ test('a version survives being written and read', (t) => {
   );
 });
 
-test('two versions are the same only if they are written the same', (t) => {
+test('versions are equal only if their strings are equal', (t) => {
   fc.assert(
     fc.property(anyVersion, anyVersion, (a, b) => {
       t.is(sameVersion(a, b), formatVersion(a) === formatVersion(b));
@@ -20,7 +20,7 @@ test('two versions are the same only if they are written the same', (t) => {
   );
 });
 
-test('every part of a version tells it from others', (t) => {
+test('every field affects version equality', (t) => {
   const version = { time: 5, incarnation: 'a'.repeat(16), sub: 5, index: 5 };
   for (const other of [{ time: 6 }, { incarnation: 'b'.repeat(16) }, { sub: 6 }, { index: 6 }])
     t.false(sameVersion(version, { ...version, ...other }), JSON.stringify(other));
@@ -71,7 +71,7 @@ for (const [index, text] of hostile.entries()) {
   });
 }
 
-test('whatever is taken for a version is written the same again', (t) => {
+test('any string that parses as a version is in canonical form', (t) => {
   const piece = fc.string({ unit: fc.constantFrom(...Array.from('019afz.-AZ ')), maxLength: 12 });
   const near = fc
     .tuple(piece, piece, piece, fc.constantFrom('0123456789abcdef', '', 'f'))
@@ -85,6 +85,6 @@ test('whatever is taken for a version is written the same again', (t) => {
   );
 });
 
-test('the version of a key that was never written is its own', (t) => {
+test('a key that was never written has a distinct version', (t) => {
   t.deepEqual(parseVersion(formatVersion(NO_VERSION)), NO_VERSION);
 });

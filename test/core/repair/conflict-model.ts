@@ -1,4 +1,6 @@
-/** Replicas of one key under random schedules, which remembers what the states themselves cannot: who knew of what. */
+/**
+ * Simulates one key's replicas under random schedules, tracking true causality as the oracle for conflict detection.
+ */
 import { adopt } from '../../../src/core/register/adoption.js';
 import { compareBallots, isNone, NO_BALLOT, successor, type Ballot } from '../../../src/core/register/ballot.js';
 import { fateOfLoser, type LoserFate, type Held } from '../../../src/core/repair/conflicts.js';
@@ -22,9 +24,9 @@ export type ModelStep =
 
 export interface Judgement {
   readonly fate: LoserFate;
-  /** The winner was made knowing the value of the loser. */
+  /** Whether the winner's coordinator had seen the loser. */
   readonly known: boolean;
-  /** A latency write that was accepted somewhere, or one by consensus that a majority accepted under one ballot. */
+  /** True for an LWW write that any replica accepted, or a consensus write that a majority accepted. */
   readonly acknowledged: boolean;
   readonly what: string;
 }
@@ -40,7 +42,7 @@ const CONTEXT = { now: 1e9, clockBound: 1e9, floor: NO_BALLOT };
 export class PartitionModel {
   readonly #records: Record[];
   readonly #windowSize: number;
-  /** Versions that the author of each ballot's state knew of, its own included. */
+  /** For each ballot, the versions in its causal history, including its own. */
   readonly #lineage = new Map<string, ReadonlySet<string>>();
   readonly #accepts = new Map<string, Set<number>>();
   readonly #latencyVersions = new Set<string>();
@@ -117,12 +119,12 @@ export class PartitionModel {
     for (const replica of reaches) this.#deliver(replica, { ballot, state }, isNone(accepted) ? null : accepted);
   }
 
-  /** The rounds of one process at its successive ballots, each on what it holds itself. */
+  /** Simulates owner-path writes: successive ballots of one process, each built on its local state. */
   #owner(coordinator: number, reaches: readonly number[]): void {
     const { accepted, promised, state } = this.#records[coordinator]!;
     if (state === null || state.blind || accepted.node !== 'n1') return;
     const ballot = successor(accepted);
-    // Only one process owns a chain: the others must not have taken its next step already.
+    // A ballot has only one owner, so its successor must not have been used yet.
     if (compareBallots(promised, ballot) > 0 || this.#lineage.has(formatBallot(ballot))) return;
     const held = { ballot, state: this.#put(state, ballot) };
     this.#made(held, accepted);

@@ -14,7 +14,7 @@ function latency(time: number): Held {
   return { ballot: operation.id, state: latencyState(operation) };
 }
 
-/** A put by consensus on top of a state; a blind one is adopted with this largest operation time known. */
+/** Applies a consensus put to a state. An LWW base state is adopted with the given maxOpTime. */
 function consensus(ballot: Ballot, base: Held | null, opTime = ballot.time - 1, windowSize = 4): Held {
   const before = base?.state ?? State.absent(0);
   const adopted = before.blind ? before.with({ blind: false }) : before;
@@ -30,7 +30,7 @@ function identity(ballot: Ballot, { state }: Held): Held {
 
 const FAR = 1_000_000;
 const old = latency(10);
-/** By an owner that has written for longer than its window remembers. */
+/** A write by an owner whose earlier operations have left the window. */
 const owned = consensus(successor(ballotAt(20)), consensus(ballotAt(20), null), 90, 1);
 const takenOver = consensus(ballotAt(200), owned, 199, 1);
 const table: readonly {
@@ -41,80 +41,80 @@ const table: readonly {
   fate: LoserFate;
 }[] = [
   {
-    what: 'a key that nobody had written',
+    what: 'the key was never written',
     loser: { ballot: ballotAt(5), state: State.absent(0) },
     winner: latency(10),
     fate: 'superseded',
   },
-  { what: 'a write whose own state is moved to a higher ballot', loser: old, winner: identity(ballotAt(20), old), fate: 'superseded' }, // oxfmt-ignore
+  { what: 'an identity round raises the ballot of the same write', loser: old, winner: identity(ballotAt(20), old), fate: 'superseded' }, // oxfmt-ignore
   {
-    what: 'a write to which another was applied',
+    what: 'the winner was applied on top of the loser',
     loser: old,
     winner: consensus(ballotAt(20), old),
     fate: 'superseded',
   },
   {
-    what: 'a write that a consensus lineage never applied and could not have forgotten',
+    what: "the loser is above the winner's window floor but not in its window",
     loser: latency(30),
     winner: consensus(ballotAt(40), consensus(ballotAt(20), null)),
     fate: 'certain',
   },
   {
-    what: 'a write that a consensus lineage may have forgotten',
+    what: "the loser may have been evicted from the winner's window",
     loser: old,
     winner: consensus(ballotAt(40), consensus(ballotAt(30), consensus(ballotAt(20), null), 29, 1), 39, 1),
     fate: 'possible',
   },
-  { what: 'a write under a latency write whose coordinator held it', loser: old, winner: latency(FAR), evidence: { base: old.ballot }, fate: 'superseded' }, // oxfmt-ignore
-  { what: 'a write under a latency write whose coordinator held nothing', loser: old, winner: latency(FAR), evidence: { base: NO_BALLOT }, fate: 'certain' }, // oxfmt-ignore
-  { what: 'a write under a latency write whose coordinator held an older one', loser: latency(20), winner: latency(FAR), evidence: { base: old.ballot }, fate: 'certain' }, // oxfmt-ignore
-  { what: 'a write under a latency write whose coordinator held a later one', loser: old, winner: latency(FAR), evidence: { base: ballotAt(20) }, fate: 'possible' }, // oxfmt-ignore
-  { what: 'a write under a latency write that repair brought', loser: old, winner: latency(FAR), fate: 'possible' },
-  { what: 'a write under a live latency write minted hardly later', loser: old, winner: latency(100_010), evidence: { isLive: true, base: NO_BALLOT }, fate: 'superseded' }, // oxfmt-ignore
-  { what: 'a write under a live latency write minted later', loser: old, winner: latency(100_011), evidence: { isLive: true, base: NO_BALLOT }, fate: 'certain' }, // oxfmt-ignore
-  { what: 'a write that every other replica had held', loser: old, winner: latency(FAR), evidence: { settledUntil: 10 }, fate: 'superseded' }, // oxfmt-ignore
-  { what: 'a write just above what every other replica had held', loser: old, winner: latency(FAR), evidence: { settledUntil: 9 }, fate: 'possible' }, // oxfmt-ignore
+  { what: "the LWW winner's coordinator held the loser", loser: old, winner: latency(FAR), evidence: { base: old.ballot }, fate: 'superseded' }, // oxfmt-ignore
+  { what: "the LWW winner's coordinator held nothing", loser: old, winner: latency(FAR), evidence: { base: NO_BALLOT }, fate: 'certain' }, // oxfmt-ignore
+  { what: "the LWW winner's coordinator held an older write", loser: latency(20), winner: latency(FAR), evidence: { base: old.ballot }, fate: 'certain' }, // oxfmt-ignore
+  { what: "the LWW winner's coordinator held a later write", loser: old, winner: latency(FAR), evidence: { base: ballotAt(20) }, fate: 'possible' }, // oxfmt-ignore
+  { what: 'the LWW winner arrived through repair', loser: old, winner: latency(FAR), fate: 'possible' },
+  { what: 'the LWW winner is within clock skew of the loser', loser: old, winner: latency(100_010), evidence: { isLive: true, base: NO_BALLOT }, fate: 'superseded' }, // oxfmt-ignore
+  { what: 'the LWW winner is clearly later than the loser', loser: old, winner: latency(100_011), evidence: { isLive: true, base: NO_BALLOT }, fate: 'certain' }, // oxfmt-ignore
+  { what: 'the repair watermark covers the loser', loser: old, winner: latency(FAR), evidence: { settledUntil: 10 }, fate: 'superseded' }, // oxfmt-ignore
+  { what: 'the loser is just above the repair watermark', loser: old, winner: latency(FAR), evidence: { settledUntil: 9 }, fate: 'possible' }, // oxfmt-ignore
   {
-    what: 'a write moved by an identity round, under a latency write whose coordinator held it before',
+    what: "the LWW winner's coordinator held the loser before an identity round",
     loser: identity(ballotAt(20), old),
     winner: latency(FAR),
     evidence: { base: old.ballot },
     fate: 'possible',
   },
   {
-    what: 'a consensus write under one whose lineage met no blind state since',
+    what: 'two consensus writes with no LWW write between them',
     loser: consensus(ballotAt(20), null),
     winner: consensus(ballotAt(40), null),
     fate: 'superseded',
   },
   {
-    what: 'a consensus write under one that adopted a later latency write',
+    what: 'the consensus winner adopted an LWW write later than the loser',
     loser: consensus(ballotAt(20), null),
     winner: consensus(ballotAt(40), latency(30)),
     fate: 'possible',
   },
   {
-    what: 'a consensus write that alone knew of a latency write, under a lineage without that',
+    what: 'the consensus loser built on an LWW write that the winner lacks',
     loser: consensus(ballotAt(35), latency(30)),
     winner: consensus(ballotAt(40), null),
     fate: 'possible',
   },
   {
-    what: 'a latency write in its adopted form under a lineage without it',
+    what: 'the loser is an adopted LWW write that the winner lacks',
     loser: identity(ballotAt(35), latency(30)),
     winner: consensus(ballotAt(40), null),
     fate: 'certain',
   },
   {
-    what: 'a write that its own owner wrote over',
+    what: 'the owner overwrote its own write',
     loser: consensus(ballotAt(20), null),
     winner: consensus(successor(successor(ballotAt(20))), consensus(successor(ballotAt(20)), null, 90, 1), 95, 1),
     fate: 'superseded',
   },
-  { what: 'a write of an owner under one by consensus that may have forgotten it', loser: owned, winner: takenOver, fate: 'possible' }, // oxfmt-ignore
-  { what: 'a write of an owner under one that was made of it', loser: owned, winner: takenOver, evidence: { base: owned.ballot }, fate: 'superseded' }, // oxfmt-ignore
-  { what: 'a write of an owner under one that was made of its next', loser: owned, winner: takenOver, evidence: { base: successor(owned.ballot) }, fate: 'superseded' }, // oxfmt-ignore
-  { what: 'a write of an owner under one that was made of its write before', loser: owned, winner: takenOver, evidence: { base: ballotAt(20) }, fate: 'possible' }, // oxfmt-ignore
+  { what: "an owner's write may have been evicted from the winner's window", loser: owned, winner: takenOver, fate: 'possible' }, // oxfmt-ignore
+  { what: "the winner is based on the owner's write", loser: owned, winner: takenOver, evidence: { base: owned.ballot }, fate: 'superseded' }, // oxfmt-ignore
+  { what: "the winner is based on the owner's next write", loser: owned, winner: takenOver, evidence: { base: successor(owned.ballot) }, fate: 'superseded' }, // oxfmt-ignore
+  { what: "the winner is based on the owner's previous write", loser: owned, winner: takenOver, evidence: { base: ballotAt(20) }, fate: 'possible' }, // oxfmt-ignore
 ];
 
 for (const { what, loser, winner, evidence, fate } of table) {
@@ -123,13 +123,13 @@ for (const { what, loser, winner, evidence, fate } of table) {
   });
 }
 
-test('an operation that another attempt applied in the winning lineage is not lost', (t) => {
+test('there is no conflict if the winner includes another attempt of the same operation', (t) => {
   const loser = consensus(ballotAt(20), null, 15);
   const again = consensus(ballotAt(40), latency(12), 15);
   t.is(fateOfLoser(loser, again, UNKNOWN), 'superseded');
 });
 
-test('an attempt that alone knew of a latency write is listed, though another attempt of its operation lasts', (t) => {
+test('a losing attempt is a conflict if only that attempt built on an LWW write', (t) => {
   const loser = consensus(ballotAt(40), latency(30), 35);
   const again = consensus(ballotAt(50), consensus(ballotAt(20), null), 35);
   t.is(fateOfLoser(loser, again, UNKNOWN), 'possible');
@@ -146,7 +146,7 @@ const anyStep: fc.Arbitrary<ModelStep> = fc.oneof(
   fc.record({ kind: fc.constant('repair' as const), from: fc.nat(REPLICAS - 1), to: fc.nat(REPLICAS - 1) }),
 );
 
-/** A judgement that no schedule may bring about: an acknowledged write lost in silence, or a known one called unknown. */
+/** A wrong verdict is a lost acknowledged write that is not listed, or an ordinary overwrite listed as certain. */
 function isWrong({ fate, known, acknowledged }: Judgement): boolean {
   return fate === 'superseded' ? !known && acknowledged : fate === 'certain' && known;
 }
@@ -157,10 +157,10 @@ function judgementsOf(steps: readonly ModelStep[], windowSize: number): Judgemen
   return model.judgements();
 }
 
-/** Another one: FULCRUM_SEED=7 npm test -- test/core/repair/conflicts.test.ts */
+/** To use another seed: FULCRUM_SEED=7 npm test -- test/core/repair/conflicts.test.ts */
 const SEED = Number(process.env['FULCRUM_SEED'] ?? 1);
 
-test('in random schedules of real registers, no acknowledged write is taken for superseded by one that did not know it', (t) => {
+test('conflict detection misses no lost acknowledged write in random schedules', (t) => {
   t.log(`seed ${SEED}`);
   let judged = 0;
   fc.assert(
@@ -176,16 +176,16 @@ test('in random schedules of real registers, no acknowledged write is taken for 
 });
 
 const found: Readonly<Record<string, readonly ModelStep[]>> = {
-  'an identity round on a key without a value, then a latency write elsewhere': [
+  'an identity round on an absent key, then an LWW write elsewhere': [
     { kind: 'identity', prepares: [1, 2], reaches: [0, 2] },
     { kind: 'latency', coordinator: 1, reaches: [0] },
   ],
-  'a write moved up by an identity round, then a latency write by a replica that held it before': [
+  'an identity round, then an LWW write by a replica that held the original ballot': [
     { kind: 'consensus', prepares: [0, 2], reaches: [1, 2] },
     { kind: 'identity', prepares: [0, 2], reaches: [0] },
     { kind: 'latency', coordinator: 1, reaches: [0, 2] },
   ],
-  'a write moved up by an identity round, after a latency write above it that the next round adopts': [
+  'an identity round after a newer LWW write that the next round adopts': [
     { kind: 'identity', prepares: [1, 2], reaches: [2] },
     { kind: 'latency', coordinator: 0, reaches: [0] },
     { kind: 'repair', from: 2, to: 1 },
@@ -196,7 +196,7 @@ const found: Readonly<Record<string, readonly ModelStep[]>> = {
 };
 
 for (const [what, steps] of Object.entries(found)) {
-  test(`judged rightly: ${what}`, (t) => {
+  test(`conflict detection is correct for ${what}`, (t) => {
     const judgements = judgementsOf(steps, 1);
     t.true(judgements.length > 0);
     t.deepEqual(judgements.filter(isWrong), []);

@@ -14,12 +14,12 @@ import { ballotAt } from '../register/operations.js';
 const TARGET = 'n3';
 const COST = 1_000;
 
-/** One that costs exactly COST. */
+/** Builds a hint whose size, including overhead, is COST. */
 function hint(key: string, ballot: Ballot, storedAtMs = 0): Hint {
   return { key, ballot, bytes: COST - 2 * key.length - HINT_OVERHEAD_BYTES, storedAtMs };
 }
 
-/** Two of them are all that a target has room for. */
+/** Two hints of this size fill a target's quota. */
 function half(key: string, ballot: Ballot): Hint {
   return { ...hint(key, ballot), bytes: HINT_BYTES_MAX / 2 - 2 * key.length - HINT_OVERHEAD_BYTES };
 }
@@ -32,7 +32,7 @@ function bookOf(...hints: readonly Hint[]): HintBook {
 
 const keysOf = (hints: readonly Hint[]): string[] => hints.map(({ key }) => key);
 
-test('of the hints for one key the one with the highest ballot is kept, in whatever order they come', (t) => {
+test('only the hint with the highest ballot is kept per key, in any arrival order', (t) => {
   fc.assert(
     fc.property(fc.array(crowdedBallot, { minLength: 1, maxLength: 12 }), (ballots) => {
       const book = new HintBook();
@@ -48,31 +48,31 @@ test('of the hints for one key the one with the highest ballot is kept, in whate
   );
 });
 
-test('what does not fit is not kept', (t) => {
+test('a hint beyond the quota is dropped', (t) => {
   const book = bookOf(half('a', ballotAt(1)), half('b', ballotAt(2)));
   t.is(book.add(TARGET, hint('c', ballotAt(3))), 'overflow');
   t.deepEqual(keysOf(book.forget(TARGET)), ['a', 'b']);
 });
 
-test('a newer hint takes the place of the older one, also where the book is full', (t) => {
+test('a newer hint replaces an older one even if the quota is full', (t) => {
   const book = bookOf(half('a', ballotAt(1)), half('b', ballotAt(2)));
   t.is(book.add(TARGET, half('a', ballotAt(3))), 'store');
   t.is(book.stats(TARGET).bytes, HINT_BYTES_MAX);
 });
 
-test('a newer hint that does not fit takes the older one with it', (t) => {
+test('a newer hint that does not fit also removes the older one', (t) => {
   const book = bookOf(half('a', ballotAt(1)), half('b', ballotAt(2)));
   t.is(book.add(TARGET, { ...half('a', ballotAt(3)), bytes: HINT_BYTES_MAX }), 'overflow');
   t.deepEqual(keysOf(book.next(TARGET, 0).hints), ['b']);
 });
 
-test('a target has its own limit', (t) => {
+test('each target has its own hint quota', (t) => {
   const book = bookOf(half('a', ballotAt(1)), half('b', ballotAt(1)));
   t.is(book.add('n4', half('a', ballotAt(1))), 'store');
   t.deepEqual(book.targets(), [TARGET, 'n4']);
 });
 
-test('hints are sent oldest first, each once while no answer has come', (t) => {
+test('hints are sent oldest first and are not resent while in flight', (t) => {
   const book = bookOf(hint('b', ballotAt(2)), hint('a', ballotAt(1)));
   t.deepEqual(keysOf(book.next(TARGET, 0).hints), ['b', 'a']);
   t.deepEqual(book.next(TARGET, 0), { hints: [], waitMs: null });
@@ -80,7 +80,7 @@ test('hints are sent oldest first, each once while no answer has come', (t) => {
   t.deepEqual(keysOf(book.next(TARGET, 0).hints), ['b']);
 });
 
-test('a delivered hint is removed, and nothing is left of it', (t) => {
+test('a delivered hint is removed and frees its quota', (t) => {
   const book = bookOf(hint('a', ballotAt(1)));
   book.next(TARGET, 0);
   t.true(book.ended(TARGET, 'a', ballotAt(1), 'delivered'));
@@ -97,7 +97,7 @@ test('a hint that was replaced while it was sent stays until the newer one is de
   t.true(book.ended(TARGET, 'a', ballotAt(2), 'delivered'));
 });
 
-test('draining keeps its rate, whatever the sizes', (t) => {
+test('hint delivery keeps to its byte rate for any hint sizes', (t) => {
   fc.assert(
     fc.property(
       fc.array(fc.integer({ min: 0, max: 2 * HINT_BYTES_PER_SECOND }), { minLength: 50, maxLength: 50 }),
@@ -108,7 +108,7 @@ test('draining keeps its rate, whatever the sizes', (t) => {
         let now = 0;
         for (;;) {
           const { hints, waitMs } = book.next(TARGET, now);
-          // The burst, one hint that is larger than what was left, and rounding.
+          // Allow for the burst, one hint that overdraws the bucket, and rounding.
           const earlier = sent;
           for (const { bytes, key } of hints) sent += bytes + 2 * key.length + HINT_OVERHEAD_BYTES;
           if (hints.length > 0) t.true(earlier <= HINT_BYTES_PER_SECOND * (0.25 + now / 1_000) + 1);
@@ -128,7 +128,7 @@ test('draining keeps its rate, whatever the sizes', (t) => {
   );
 });
 
-test('a hint is forgotten after its lifetime', (t) => {
+test('a hint expires after its lifetime', (t) => {
   const book = bookOf(hint('a', ballotAt(1), 1_000), hint('b', ballotAt(2), 5_000));
   t.deepEqual(book.expired(HINT_LIFETIME_MS + 999), []);
   t.deepEqual(book.expired(HINT_LIFETIME_MS + 1_000), [{ target: TARGET, hint: hint('a', ballotAt(1), 1_000) }]);

@@ -30,7 +30,7 @@ class Side {
     this.records.set(key, accepted);
   }
 
-  /** As the index of the store lists them. */
+  /** Mimics the store's leaf index. */
   leaves(wanted: readonly number[]): KeyBallot[] {
     const leaves = new Set(wanted);
     return Array.from(this.records, ([key, accepted]) => ({ key, accepted })).filter(({ key }) =>
@@ -43,13 +43,13 @@ interface Found {
   readonly push: string[];
   readonly pull: string[];
   readonly comparison: MerkleComparison;
-  /** Words of digests and, roughly, listed ballots, both ways. */
+  /** The approximate size of the digests and ballots exchanged in both directions. */
   readonly bytes: number;
   readonly keysListed: number;
   readonly exchanges: number;
   readonly digestsCompared: number;
   readonly progress: number[];
-  /** Leaves of each list. */
+  /** The leaves per list request. */
   readonly lists: number[];
 }
 
@@ -124,7 +124,7 @@ test('random differences between random replicas are found exactly', (t) => {
       const [ours, theirs] = [new Side('n1'), new Side('n2')];
       for (const [key, time] of Object.entries(mine)) ours.write(key, ballotAt(time));
       for (const [key, time] of Object.entries(other)) theirs.write(key, ballotAt(time));
-      // Both know the tree, also where one of them holds nothing.
+      // Both replicas have the tree, even if one stores no keys.
       for (const side of [ours, theirs]) side.write('everywhere', ballotAt(1));
       const { push, pull, comparison } = compare(ours, theirs, 'n2', options);
       const keys = [...new Set([...Object.keys(mine), ...Object.keys(other)])];
@@ -136,7 +136,7 @@ test('random differences between random replicas are found exactly', (t) => {
   );
 });
 
-test('replicas that differ everywhere are compared in bounded questions, leaf by leaf, with progress that never falls', (t) => {
+test('completely different replicas are compared in bounded requests, with monotonic progress', (t) => {
   const [ours, theirs] = [new Side('n1'), new Side('n2')];
   for (let i = 0; i < 3_000; i += 1) ours.write(`k${i}`, ballotAt(i + 1));
   theirs.write('k0', ballotAt(1));
@@ -150,7 +150,7 @@ test('replicas that differ everywhere are compared in bounded questions, leaf by
   t.is(comparison.progress, 1);
 });
 
-test('lists grow while their leaves hold few keys, and shrink to the keys they aim at where they hold many', (t) => {
+test('the number of leaves per list request adapts to the key density', (t) => {
   const [ours, theirs] = [new Side('n1'), new Side('n2')];
   for (let i = 0; i < 2_000; i += 1) ours.write(`k${i}`, ballotAt(i + 1));
   theirs.write('k0', ballotAt(1));
@@ -159,7 +159,7 @@ test('lists grow while their leaves hold few keys, and shrink to the keys they a
     t.is(push.length, 1_999);
     return lists;
   };
-  // Of so few keys nearly every leaf that holds one holds no other.
+  // With so few keys, almost every non-empty leaf holds exactly one.
   const growing = listsOf(512);
   t.deepEqual([growing[0], growing.filter((leaves) => leaves > 128)], [16, []]);
   t.true(Math.max(...growing) > 32, growing.join());
@@ -181,7 +181,7 @@ test('each shared tree is compared, and one exchange tells which of them differ'
   t.is(digestsCompared, 2 + 4 * 16);
 });
 
-test('digests that were not asked for, or are too few, end the comparison', (t) => {
+test('an unexpected or short digest reply fails the comparison', (t) => {
   const [ours] = pairOf(10);
   const comparison = new MerkleComparison(ours.forest, sharedBy('n1', 'n2'));
   t.is(comparison.onDigests(new Uint32Array(2)).do, 'fail');
@@ -189,7 +189,7 @@ test('digests that were not asked for, or are too few, end the comparison', (t) 
   t.is(comparison.onDigests(new Uint32Array(4)).do, 'fail');
 });
 
-test('a node that shares nothing with a peer has nothing to ask', (t) => {
+test('a comparison finishes immediately if the nodes share no keys', (t) => {
   t.is(new MerkleComparison(new Side('n1').forest, sharedBy('n1', 'n4')).begin().do, 'finish');
 });
 
@@ -197,21 +197,21 @@ const at = (time: number): Ballot => (time === 0 ? NO_BALLOT : ballotAt(time));
 const young = [
   { what: 'both old, ours higher', ours: 5, theirs: 4, verdict: 'push' },
   { what: 'both old, theirs higher', ours: 4, theirs: 5, verdict: 'pull' },
-  { what: 'ours old, nothing there', ours: 4, theirs: 0, verdict: 'push' },
-  { what: 'nothing here, theirs old', ours: 0, theirs: 4, verdict: 'pull' },
-  { what: 'ours young, on its way there', ours: 10, theirs: 4, verdict: 'young' },
-  { what: 'nothing here, theirs on its way', ours: 0, theirs: 10, verdict: 'young' },
+  { what: 'ours old, theirs missing', ours: 4, theirs: 0, verdict: 'push' },
+  { what: 'ours missing, theirs old', ours: 0, theirs: 4, verdict: 'pull' },
+  { what: 'ours in flight', ours: 10, theirs: 4, verdict: 'young' },
+  { what: 'ours missing, theirs in flight', ours: 0, theirs: 10, verdict: 'young' },
   { what: 'both young', ours: 10, theirs: 11, verdict: 'young' },
   {
-    what: 'ours old and replaced by what is on its way: it has to be known here',
+    what: 'ours old, theirs in flight',
     ours: 4,
     theirs: 10,
     verdict: 'pull',
   },
-  { what: 'the same', ours: 10, theirs: 10, verdict: 'equal' },
+  { what: 'equal ballots', ours: 10, theirs: 10, verdict: 'equal' },
 ] as const;
 for (const { what, ours, theirs, verdict } of young) {
-  test(`a key of a leaf with ${what}: ${verdict}`, (t) => {
+  test(`comparing a key (${what}): ${verdict}`, (t) => {
     const list = (time: number): KeyBallot[] => (time === 0 ? [] : [{ key: 'k', accepted: at(time) }]);
     const result = compareLeaf(list(ours), list(theirs), 10);
     t.is(result.push.length, verdict === 'push' ? 1 : 0);

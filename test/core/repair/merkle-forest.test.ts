@@ -26,7 +26,7 @@ const anyStep = fc.oneof(
   { weight: 1, arbitrary: fc.constant('scan' as const) },
 );
 
-test('a scan among writes enters every key once, with its newest ballot', (t) => {
+test('a startup scan with concurrent writes adds every key once, with its newest ballot', (t) => {
   fc.assert(
     fc.property(fc.dictionary(fc.constantFrom(...KEYS), crowdedBallot), fc.array(anyStep), (stored, steps) => {
       const records = new Map<string, Ballot>(Object.entries(stored));
@@ -60,7 +60,7 @@ test('a scan among writes enters every key once, with its newest ballot', (t) =>
   );
 });
 
-test('nothing is said about trees that are still being built', (t) => {
+test('no digests are returned while the trees are being built', (t) => {
   const forest = new MerkleForest('n1');
   forest.wrote('a', HOMES, NO_BALLOT, ballotAt(1));
   t.is(forest.answer({ kind: 'roots', groups: [GROUP] }), undefined);
@@ -68,7 +68,7 @@ test('nothing is said about trees that are still being built', (t) => {
   t.deepEqual(forest.answer({ kind: 'roots', groups: [GROUP] }), forest.tree(GROUP)!.root());
 });
 
-test('keys of which this node is no home are in none of its trees', (t) => {
+test('keys that the node does not replicate are in none of its trees', (t) => {
   const forest = new MerkleForest('n1');
   forest.wrote('a', arcOf(['n2', 'n3', 'n4']), NO_BALLOT, ballotAt(1));
   t.is(forest.tree('n2 n3 n4'), undefined);
@@ -86,7 +86,7 @@ test('the order of the home replicas does not matter, and a peer shares only the
   t.deepEqual(forest.tree('n1 n2 n3')!.root(), both.root());
 });
 
-test('nothing is said about trees that this node does not have, nor about nodes out of range', (t) => {
+test('no digests are returned for unknown trees or out-of-range indexes', (t) => {
   const forest = complete([]);
   forest.plant([HOMES]);
   t.deepEqual(forest.answer({ kind: 'roots', groups: [GROUP] }), new Uint32Array(2));
@@ -96,7 +96,7 @@ test('nothing is said about trees that this node does not have, nor about nodes 
   t.is(forest.answer({ kind: 'children', group: 'x y', level: 0, nodes: [0] }), undefined);
 });
 
-test('once keys have moved their trees are what a scan would find, and elsewhere nothing is made of them', (t) => {
+test('trees merged after a rebalance equal rebuilt ones, and unexpected arcs are rejected', (t) => {
   const before = { nodes: ['n1', 'n2', 'n3'], replicas: 3 };
   const after = { nodes: ['n1', 'n2', 'n3', 'n4'], replicas: 3 };
   const keys = Array.from({ length: 200 }, (_, index) => `key-${index}`);
@@ -121,7 +121,7 @@ test('once keys have moved their trees are what a scan would find, and elsewhere
   }
 });
 
-test('whoever learns the keys of others has their tree, and keeps it once it votes for them', (t) => {
+test('a learner has a tree for its incoming keys and keeps it as a voter', (t) => {
   const forest = new MerkleForest('n4');
   const moving = { homes: ['n1', 'n2', 'n3 (leaving)'], learners: ['n4'], group: 'n1 n2 n3 > n1 n2 n4' };
   forest.plant([moving]);

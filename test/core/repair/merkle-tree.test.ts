@@ -25,7 +25,7 @@ const anyChange = fc.tuple(
   fc.oneof({ weight: 4, arbitrary: crowdedBallot }, { weight: 1, arbitrary: fc.constant(NO_BALLOT) }),
 );
 
-test('a tree that followed every change is the one that is built from what is left', (t) => {
+test('an incrementally updated tree equals one built from the final keys', (t) => {
   fc.assert(
     fc.property(fc.array(anyChange, { maxLength: 40 }), (changes) => {
       const tree = new MerkleTree();
@@ -45,7 +45,7 @@ test('a tree that followed every change is the one that is built from what is le
   );
 });
 
-test('every part of an accepted ballot shows in the root, down to one microsecond and one step of the owner', (t) => {
+test('the smallest change to a ballot changes the root digest', (t) => {
   const base = ballotAt(1_700_000_000_000_000, 'n1', 3);
   const others = [
     base,
@@ -67,7 +67,7 @@ test('every part of an accepted ballot shows in the root, down to one microsecon
   );
 });
 
-test('two keys that exchange their ballots are not equal to what they were', (t) => {
+test('swapping the ballots of two keys changes the digest', (t) => {
   const [one, two] = [ballotAt(1), ballotAt(2)];
   const before = treeOf([['a', one], ['b', two]]); // oxfmt-ignore
   const after = treeOf([['a', two], ['b', one]]); // oxfmt-ignore
@@ -82,7 +82,7 @@ test('a digest is the sum of its children in each lane', (t) => {
   t.deepEqual([...tree.root()], sum);
 });
 
-test('keys spread evenly over the leaves, also those that begin alike', (t) => {
+test('keys spread evenly over the leaves even with a common prefix', (t) => {
   const leaves = new Uint16Array(LEAVES);
   const keys = 200_000;
   for (let i = 0; i < keys; i += 1) leaves[leafAt(placeOf(`user:profile:${i}`))]! += 1;
@@ -92,7 +92,7 @@ test('keys spread evenly over the leaves, also those that begin alike', (t) => {
   t.true(empty > 0.03 && empty < 0.07, `${empty}`);
 });
 
-test('the names of the keys of a leaf begin alike and no others do', (t) => {
+test("a leaf's index prefix matches exactly that leaf's keys", (t) => {
   for (let i = 0; i < 2_000; i += 1) {
     const key = `k${i}`;
     const name = placeName(key);
@@ -104,7 +104,7 @@ test('the names of the keys of a leaf begin alike and no others do', (t) => {
   }
 });
 
-test('nodes out of range are told apart, whatever a peer sends', (t) => {
+test('out-of-range tree indexes from a peer are rejected', (t) => {
   t.true(areNodes(0, [0]));
   t.true(areNodes(3, [0, 4_095]));
   for (const [level, nodes] of [

@@ -15,7 +15,7 @@ function sealed(encoded: Uint8Array): Uint8Array {
   return Uint8Array.from([...encoded, ...new Uint8Array(MAC_BYTES).fill(7)]);
 }
 
-test('a cursor is read back as it was made', (t) => {
+test('a cursor round-trips', (t) => {
   fc.assert(
     fc.property(cursors, (cursor) => {
       const opened = openCursor(sealed(encodeCursor(cursor)));
@@ -26,29 +26,29 @@ test('a cursor is read back as it was made', (t) => {
   );
 });
 
-test('a cursor of a later version says so, whatever follows', (t) => {
+test('a cursor in a newer format is rejected with advice to update', (t) => {
   t.regex(openCursor(Uint8Array.from([2])) as string, /later version.*update/);
   t.regex(openCursor(new Uint8Array(100).fill(255)) as string, /later version/);
 });
 
-test('what is too short, empty, or of no version is none', (t) => {
+test('an empty, truncated or unversioned cursor is rejected', (t) => {
   for (const bytes of [undefined, new Uint8Array(0), new Uint8Array(100), new Uint8Array(22).fill(1)]) {
     t.regex(openCursor(bytes) as string, /was not issued by this SDK/);
   }
 });
 
-test('a cursor of a level that there is not is none', (t) => {
+test('a cursor with an unknown level is rejected', (t) => {
   const encoded = encodeCursor({ level: 'ONE', fingerprint: 1, reverse: false, position: 'k' });
   for (const byte of [3, 7, 8, 255]) t.is(decodeCursor(encoded.with(1, byte)), undefined, String(byte));
 });
 
-test('MACs differ where one bit does', (t) => {
+test('MAC comparison detects a single flipped bit', (t) => {
   const mac = new Uint8Array(MAC_BYTES).fill(5);
   t.true(sameMac(mac, Uint8Array.from([...mac, 9])));
   for (let i = 0; i < MAC_BYTES; i += 1) t.false(sameMac(mac, mac.with(i, 4)));
 });
 
-test('ranges are told apart, also where their texts run together', (t) => {
+test('ranges have different fingerprints even if their concatenated bounds are equal', (t) => {
   const ranges = [
     { from: 'ab', to: 'c', reverse: false },
     { from: 'a', to: 'bc', reverse: false },

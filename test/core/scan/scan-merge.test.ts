@@ -22,12 +22,12 @@ function ballotAt(time: number): Ballot {
   return { time, node: 'n1', incarnation: '00000000000000aa', sub: 0 };
 }
 
-/** What each node holds, and which keys a tombstone was ever chosen for. */
+/** Models each node's records, and tracks the keys for which a delete was ever chosen. */
 class Replicas {
   readonly deleted = new Set<string>();
   readonly #held = new Map(NODES.map((node) => [node, new Map<string, Held>()]));
 
-  /** A replica takes only what is above what it has (PROTOCOL.md rule 5). */
+  /** A replica accepts only higher ballots (docs/protocol.md rule 5). */
   accept(node: string, key: string, held: Held): void {
     const records = this.#held.get(node)!;
     if (held.ballot.time <= (records.get(key)?.ballot.time ?? 0)) return;
@@ -78,7 +78,7 @@ interface Walk {
   readonly replicas: Replicas;
 }
 
-/** A scan in pages, each list read at its own moment, with writes in between and one node lost. */
+/** Runs a paged scan with writes between the list requests and one node failure. */
 function walk(plan: readonly Step[], range: KeyRange, limits: readonly number[], lost: string | undefined): Walk {
   const replicas = new Replicas();
   const found: string[] = [];
@@ -87,7 +87,7 @@ function walk(plan: readonly Step[], range: KeyRange, limits: readonly number[],
     time += 1;
     for (const node of at) replicas.accept(node, key, { ballot: ballotAt(time), hasValue });
   };
-  // Every key begins with a value that two of its home replicas hold: that much a QUORUM write vouches for.
+  // Every key starts with a value on two replicas, as a QUORUM write guarantees.
   KEYS.forEach((key, index) =>
     write(
       key,
@@ -141,7 +141,7 @@ const anyRange = fc.oneof(
 );
 const anyLimits = fc.array(fc.integer({ min: 1, max: 4 }), { minLength: 1, maxLength: 5 });
 
-test('each key that is never deleted is found exactly once, in order, whatever is written and whoever is lost', (t) => {
+test('a scan finds every undeleted key once and in order, despite writes and a node failure', (t) => {
   t.notThrows(() => {
     fc.assert(
       fc.property(steps, anyRange, anyLimits, fc.constantFrom(undefined, ...NODES), (plan, range, limits, lost) => {
@@ -175,7 +175,7 @@ function page(
   return { keys, deleted: deleted.map(([key, time]) => ({ key, accepted: ballotAt(time) })), through };
 }
 
-test('a tombstone that a majority holds under one ballot needs no look; any other one does', (t) => {
+test('a key is skipped only if a majority holds the same tombstone', (t) => {
   const settled = merged({ n1: page([], [['k', 5]]), n2: page([], [['k', 5]]), n3: page([]) });
   t.is(settled.next(), undefined);
   t.true(settled.isDone);
@@ -190,13 +190,13 @@ test('a tombstone that a majority holds under one ballot needs no look; any othe
   t.deepEqual(merged({ n1: page([], [['k', 5]]), n2: page([]) }, ['n3']).next(), { key: 'k', sure: false });
 });
 
-test('a key is sure where a majority holds a value and nobody a tombstone', (t) => {
+test('a key is certain to exist if a majority has a value and no replica has a tombstone', (t) => {
   t.deepEqual(merged({ n1: page(['k']), n2: page(['k']), n3: page([]) }).next(), { key: 'k', sure: true });
   t.deepEqual(merged({ n1: page(['k']), n2: page([]), n3: page([]) }).next(), { key: 'k', sure: false });
   t.deepEqual(merged({ n1: page(['k']), n2: page(['k']), n3: page([], [['k', 1]]) }).next(), { key: 'k', sure: false });
 });
 
-test('nothing is given out beyond what the slowest list was read through', (t) => {
+test("the merge never advances beyond the slowest replica's listing", (t) => {
   const merge = merged({ n1: page(['a', 'c', 'e'], [], 'e'), n2: page(['a', 'c'], [], 'c'), n3: page(['a'], [], 'b') });
   t.is(merge.next()?.key, 'a');
   t.is(merge.next(), undefined);
@@ -214,19 +214,19 @@ test('nothing is given out beyond what the slowest list was read through', (t) =
   t.true(merge.isDone);
 });
 
-test('a page without keys moves on to where it was read through', (t) => {
+test('an empty page still advances the scan position', (t) => {
   const merge = merged({ n1: page([], [], 'm'), n2: page([], [], 'k'), n3: page([]) });
   t.is(merge.next(), undefined);
   t.is(merge.through, 'k');
   t.deepEqual(merge.hungry, ['n1', 'n2']);
 });
 
-test('what must have answered follows from the level and the home replicas, not from the number of nodes', (t) => {
+test('scan coverage depends on the level and each replica set, not on the node count', (t) => {
   const lost = (...nodes: string[]): ReadonlySet<string> => new Set(nodes);
   const sets = [HOMES, ['n2', 'n3', 'n4'], ['n4', 'n5', 'n6']];
   t.is(uncovered(sets, lost(), 'ALL'), undefined);
   t.is(uncovered(sets, lost('n1'), 'ALL'), sets[0]);
-  t.is(uncovered(sets, lost('n1', 'n5'), 'QUORUM'), undefined, 'two lost, but of no key two');
+  t.is(uncovered(sets, lost('n1', 'n5'), 'QUORUM'), undefined, 'two nodes failed, but they share no key');
   t.is(uncovered(sets, lost('n3', 'n4'), 'QUORUM'), sets[1]);
   t.is(uncovered(sets, lost('n1', 'n2', 'n4', 'n5'), 'ONE'), undefined);
   t.is(uncovered(sets, lost('n4', 'n5', 'n6'), 'ONE'), sets[2]);

@@ -18,15 +18,15 @@ const texts = fc
   .filter((text) => text.isWellFormed());
 const inBytes = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b));
 
-test('keys are compared as the bytes of their UTF-8 are', (t) => {
+test('keys are compared in UTF-8 byte order', (t) => {
   fc.assert(
     fc.property(texts, texts, (a, b) => Math.sign(compareKeys(a, b)) === inBytes(a, b)),
     { numRuns: 5_000 },
   );
-  t.true(compareKeys('\uffff', '\u{10000}') < 0, 'where UTF-16 has it the other way');
+  t.true(compareKeys('\uffff', '\u{10000}') < 0, 'UTF-16 order is the reverse');
 });
 
-test('a prefix ends after everything that begins with it, and before everything else that is greater', (t) => {
+test('endOfPrefix is the tightest upper bound of the keys with that prefix', (t) => {
   fc.assert(
     fc.property(texts, texts, (prefix, key) => {
       const range = { from: prefix, to: endOfPrefix(prefix), reverse: false };
@@ -40,7 +40,7 @@ test('a prefix ends after everything that begins with it, and before everything 
   t.is(endOfPrefix(''), '');
 });
 
-test('nothing lies between a key and what comes after it', (t) => {
+test('keyAfter returns the immediate successor', (t) => {
   t.notThrows(() =>
     fc.assert(
       fc.property(texts, texts, (key, other) => {
@@ -51,20 +51,20 @@ test('nothing lies between a key and what comes after it', (t) => {
   );
 });
 
-test('what is left after a key is all that follows it, either way', (t) => {
+test('restAfter keeps exactly the following keys, in both directions', (t) => {
   t.notThrows(() =>
     fc.assert(
       fc.property(texts, texts, fc.boolean(), (through, key, reverse) => {
         const follows = reverse ? inBytes(key, through) < 0 : inBytes(key, through) > 0;
         const rest = restAfter({ from: '', to: '', reverse }, through);
-        // '' is no key, and as an end it means that there is none.
+        // '' is not a valid key; as a bound it means unbounded.
         return through === '' || key === '' || isInRange(key, rest) === follows;
       }),
     ),
   );
 });
 
-test('two ranges narrow each other', (t) => {
+test('intersecting two ranges keeps the keys in both', (t) => {
   fc.assert(
     fc.property(texts, texts, texts, texts, texts, (from, to, otherFrom, otherTo, key) => {
       const one = { from, to, reverse: true };
@@ -79,13 +79,13 @@ test('two ranges narrow each other', (t) => {
   });
 });
 
-test('keys of the cluster itself are in no range', (t) => {
+test('client ranges exclude reserved keys', (t) => {
   t.deepEqual(publicRange({ from: '', to: '', reverse: false }), { from: '\u0001', to: '', reverse: false });
   t.deepEqual(publicRange({ from: 'a', to: 'b', reverse: true }), { from: 'a', to: 'b', reverse: true });
   t.is(publicRange({ from: '\0claim/', to: '\0claim0', reverse: false }), undefined);
 });
 
-test('a bound is a text, of whole characters, no longer than what follows the longest key', (t) => {
+test('a range bound must be valid Unicode and at most one byte longer than the longest key', (t) => {
   t.is(boundProblem('from', ''), undefined);
   t.is(boundProblem('from', keyAfter('k'.repeat(1024))), undefined);
   t.regex(boundProblem('from', 'k'.repeat(1026))!, /from is at most 1024 bytes/);

@@ -23,7 +23,7 @@ function after({ state }: Held, accepted: Ballot, ...operations: Operation[]): H
 const seen = ({ accepted, state }: Held): SeenState => ({ accepted, version: state.version });
 const put = (time: number, value: string): Operation => putOperation(time, value);
 
-test('what was seen is reached by itself, and nothing below it reaches it', (t) => {
+test('a session accepts the ballot that it saw and rejects lower ones', (t) => {
   const first = after(NOTHING, ballotAt(10), put(9, 'a'));
   const second = after(first, successor(first.accepted), put(11, 'b'));
   t.true(showsWhatWasSeen(second, seen(second)));
@@ -32,44 +32,44 @@ test('what was seen is reached by itself, and nothing below it reaches it', (t) 
   t.false(showsWhatWasSeen({ accepted: NO_BALLOT, state: null }, seen(first)));
 });
 
-test('the same version accepted again under a higher ballot is still what was seen', (t) => {
+test('a session accepts the same version under a higher ballot', (t) => {
   const first = after(NOTHING, ballotAt(10), put(9, 'a'));
   t.true(showsWhatWasSeen({ ...first, accepted: ballotAt(20) }, seen(first)));
   t.false(showsWhatWasSeen(first, { ...seen(first), accepted: ballotAt(20) }));
 });
 
-test('an older version that was accepted again above one that is gone does not reach that one', (t) => {
+test('a session rejects an older version that was recommitted under a higher ballot', (t) => {
   const old = after(NOTHING, ballotAt(10), put(9, 'a'));
   const lost = after(old, ballotAt(20, 'n2'), put(19, 'b'));
   const settled = { ...old, accepted: ballotAt(30, 'n3') };
   t.false(showsWhatWasSeen(settled, seen(lost)));
-  t.true(showsWhatWasSeen(after(settled, ballotAt(31, 'n3'), put(30, 'c')), seen(lost)), 'what is written on top does');
+  t.true(showsWhatWasSeen(after(settled, ballotAt(31, 'n3'), put(30, 'c')), seen(lost)), 'a later write is accepted');
 });
 
-test('a latency write that was prepared has an older version than what it came after, and its window shows that', (t) => {
+test('a session accepts an LWW write with an older version if its window has the seen version', (t) => {
   const minted = { ...putOperation(15, 'late'), form: 'latency' as const };
   const read = after(NOTHING, ballotAt(20), put(14, 'a'));
   const on = after(read, ballotAt(30), minted);
   t.true(on.state.version.time < read.accepted.time);
   t.true(showsWhatWasSeen(on, seen(read)));
   const beside = after(NOTHING, ballotAt(30), minted);
-  t.false(showsWhatWasSeen(beside, seen(read)), 'what never held the other one does not');
+  t.false(showsWhatWasSeen(beside, seen(read)), 'a state without the seen version in its window is rejected');
 });
 
-test('of two processes that minted in one microsecond, the version alone does not tell which came later', (t) => {
+test('versions alone cannot order writes by two processes in the same microsecond', (t) => {
   const one = after(NOTHING, ballotAt(10, 'n1'), put(9, 'a'));
   const other = after(NOTHING, ballotAt(10, 'n2'), put(9, 'b'));
   t.false(showsWhatWasSeen(other, seen(one)));
-  t.true(showsWhatWasSeen(after(one, ballotAt(10, 'n2'), put(9, 'c')), seen(one)), 'its window does');
+  t.true(showsWhatWasSeen(after(one, ballotAt(10, 'n2'), put(9, 'c')), seen(one)), 'the window orders them');
 });
 
-test('where the answer named no version, the ballot alone decides', (t) => {
+test('if the session saw no version, only ballots are compared', (t) => {
   const old = after(NOTHING, ballotAt(10), put(9, 'a'));
   t.true(showsWhatWasSeen({ ...old, accepted: ballotAt(30) }, { accepted: ballotAt(20), version: NO_VERSION }));
 });
 
-test('a reader that takes only what reaches what it saw never sees a version again that it had left', (t) => {
-  // Latency writes and consensus writes land anywhere; identity rounds raise any state that is held somewhere.
+test('session reads never return to an earlier version', (t) => {
+  // Writes reach random replicas, and identity rounds recommit any state that a replica holds.
   const step = fc.record({ kind: fc.constantFrom('latency', 'consensus', 'identity'), at: fc.nat(2), from: fc.nat(2) });
   const plan = fc.array(fc.tuple(step, fc.nat(2)), { maxLength: 40 });
   fc.assert(

@@ -23,7 +23,7 @@ const tokens = fc
   .array(fc.tuple(fc.string({ minLength: 1, maxLength: 20 }).map(hashOfKey), standings), { maxLength: 30 })
   .map((entries) => new Map(entries));
 
-test('what a token holds is read back as it was', (t) => {
+test('a session token round-trips', (t) => {
   fc.assert(
     fc.property(tokens, (held) => {
       t.deepEqual(decodeStandings(encodeStandings(held)), held);
@@ -31,7 +31,7 @@ test('what a token holds is read back as it was', (t) => {
   );
 });
 
-test('a token cut short at any byte, or with more behind it, is none', (t) => {
+test('a token that is truncated or has trailing bytes is rejected', (t) => {
   const held = new Map([
     [hashOfKey('a'), { accepted: ballotAt(5), version: NO_VERSION, absent: true }],
     [hashOfKey('b'), { accepted: ballotAt(6, 'n2', 7), version: versionOf(ballotAt(4), 2), absent: false }],
@@ -43,7 +43,7 @@ test('a token cut short at any byte, or with more behind it, is none', (t) => {
   t.is(decodeStandings(Uint8Array.from([...encoded, 0])), undefined);
 });
 
-test('any bytes are a token or none, and nothing else happens', (t) => {
+test('decoding arbitrary bytes never throws', (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       const held = decodeStandings(bytes);
@@ -54,7 +54,7 @@ test('any bytes are a token or none, and nothing else happens', (t) => {
   t.pass();
 });
 
-test('a key costs a token 23 bytes, however long it is and whoever wrote it last', (t) => {
+test('each key adds 23 bytes to a token, regardless of its length', (t) => {
   const of = (count: number): number => {
     const held = Array.from({ length: count }, (_, index): [number, KeyStanding] => {
       const accepted = ballotAt(1_000 + index, `n${index % 3}`);
@@ -65,7 +65,7 @@ test('a key costs a token 23 bytes, however long it is and whoever wrote it last
   t.is(of(1_003) - of(3), 23_000);
 });
 
-test('keys are told apart by whole numbers that a token can hold', (t) => {
+test('key hashes are distinct safe integers', (t) => {
   const hashes = new Set(Array.from({ length: 20_000 }, (_, index) => hashOfKey(`key-${index}`)));
   t.is(hashes.size, 20_000);
   for (const hash of hashes) if (!Number.isSafeInteger(hash)) t.fail(`${hash}`);

@@ -93,7 +93,7 @@ test('a subscriber above the limit receives 503 with a reason', async (t) => {
   live.room = 0;
   const response = await fetch(`http://127.0.0.1:${await serve(t, live)}/live`);
   t.is(response.status, 503);
-  t.regex(await response.text(), /As many watch this node already/);
+  t.regex(await response.text(), /reached its limit of live watchers/);
 });
 
 test('a subscriber that stops reading is disconnected with a notice', async (t) => {
@@ -118,5 +118,5 @@ test('a subscriber that stops reading is disconnected with a notice', async (t) 
   });
   socket.resume();
   await until(() => socket.readableEnded || socket.destroyed, 'the stream had ended');
-  t.regex(tail, /event: dropped\ndata: \{"message":"This watcher did not take 5 samples in a row/);
+  t.regex(tail, /event: dropped\ndata: \{"message":"This watcher missed 5 samples in a row/);
 });

@@ -77,7 +77,7 @@ test.serial('a node whose disk was wiped learns from the others before it votes,
   await rm(folder, { recursive: true });
   await cluster.restart('n3');
   await isWholeAgain(t, started);
-  t.regex(await saidBy(folder), /"doubt":"node n[12] knows another disk of it"/);
+  t.regex(await saidBy(folder), /"doubt":"node n[12] last saw it with a different disk"/);
 });
 
 test.serial('so does one whose disk was brought back from a copy that was made while it ran', async (t) => {

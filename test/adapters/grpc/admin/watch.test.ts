@@ -60,7 +60,7 @@ test('a watcher over the limit is rejected with OVERLOADED', async (t) => {
   const { ends } = await watching(t, live);
   await until(() => ends.length === 1, 'the stream had ended');
   t.is(ends[0]?.code, 'OVERLOADED');
-  t.regex(ends[0]!.message, /As many watch this node already/);
+  t.regex(ends[0]!.message, /reached its limit of live watchers/);
 });
 
 test('a watcher that never reads is dropped', async (t) => {
