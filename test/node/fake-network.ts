@@ -11,7 +11,7 @@ import type { Timeline } from './timeline.js';
 
 export type AnyFrame = RequestFrame | ReplyFrame | Heartbeat;
 
-/** Whether it brings a write to a replica, as a state or as what the owner does. */
+/** Whether the frame replicates a write, either as a full state or as an operation. */
 export function isAccept(frame: AnyFrame): frame is Extract<RequestFrame, { kind: 'accept' | 'follow' | 'write' }> {
   return frame.kind === 'accept' || frame.kind === 'follow' || frame.kind === 'write';
 }
@@ -22,13 +22,13 @@ export interface Sent {
   readonly frame: AnyFrame;
 }
 
-/** Frames between nodes arrive a turn later. Tests cut links, lose frames in silence, and read what was sent. */
+/** Delivers frames in the next event loop iteration. Tests can cut links, drop frames and inspect the traffic. */
 export class FakeNetwork {
   readonly log: Sent[] = [];
-  /** False: the frame is lost in silence. */
+  /** Return false to drop the frame silently. */
   passes: (sent: Sent) => boolean = () => true;
   readonly #members = new Map<string, { readonly process: ProcessId; receiver: LinkReceiver | undefined }>();
-  /** Links that are up, as `from to`, with the number of their opening. */
+  /** Open links, keyed by `from to`, with a sequence number that identifies each connection. */
   readonly #links = new Map<string, number>();
   #openings = 0;
 
@@ -45,7 +45,7 @@ export class FakeNetwork {
       if (other !== node && started !== undefined) this.connect(node, other);
   }
 
-  /** Both links between two nodes come up. */
+  /** Connects two nodes in both directions. */
   connect(a: string, b: string): void {
     for (const [from, to] of [
       [a, b],
@@ -63,7 +63,7 @@ export class FakeNetwork {
     return { process, log: receiver!.log };
   }
 
-  /** Both links between two nodes break, and both notice. */
+  /** Disconnects two nodes and notifies both. */
   disconnect(a: string, b: string): void {
     for (const [from, to] of [
       [a, b],
@@ -74,7 +74,7 @@ export class FakeNetwork {
     }
   }
 
-  /** A node is gone for all others. */
+  /** Disconnects a node from all others. */
   isolate(node: string): void {
     for (const other of this.#members.keys()) if (other !== node) this.disconnect(node, other);
   }
@@ -83,7 +83,7 @@ export class FakeNetwork {
     for (const other of this.#members.keys()) if (other !== node) this.connect(node, other);
   }
 
-  /** Frames that carry requests or answers; heartbeats left out. */
+  /** The request and reply frames sent so far, excluding heartbeats. */
   get traffic(): Sent[] {
     return this.log.filter(({ frame }) => frame.kind !== 'heartbeat');
   }
@@ -132,7 +132,7 @@ export class FakeTransport implements PeerTransport {
   }
 
   know(): void {
-    // Everybody is reached by name.
+    // The fake network routes by node ID and needs no addresses.
   }
 
   queuedBytes(): number {

@@ -14,7 +14,7 @@ import { listRecords } from '../sim/cluster/list-records.js';
 import { NoteShelf } from '../sim/cluster/note-shelf.js';
 import type { Timeline } from './timeline.js';
 
-/** What is "on disk" is in `records`. Reads and writes call back a turn later, or when a test lets them. */
+/** An in-memory store. Reads and writes complete in the next event loop iteration, unless the test holds them. */
 export class FakeStore implements LoggedStore {
   readonly records = new Map<string, Record>();
   /** The batches that were written and read, in order. */
@@ -22,15 +22,15 @@ export class FakeStore implements LoggedStore {
   readonly shelf = new NoteShelf();
   readonly reads: (readonly string[])[] = [];
   readonly expiries: Expiry[] = [];
-  /** Writes that were written. */
+  /** Number of completed writes. */
   position = 0;
   holdReads = false;
   holdWrites = false;
-  /** The next operation fails with this. */
+  /** If set, the next operation fails with this error. */
   failure: Error | null = null;
-  /** The expiries cannot be listed. */
+  /** If set, listing expiries fails. */
   expiryFailure: Error | null = null;
-  /** The notes cannot be read. */
+  /** If set, reading metadata entries fails. */
   noteFailure: Error | null = null;
   #held: (() => void)[] = [];
 
@@ -96,7 +96,7 @@ export class FakeStore implements LoggedStore {
     return Promise.resolve();
   }
 
-  /** What was held back so far goes on, a turn later. */
+  /** Completes the held operations in the next event loop iteration. */
   release(): void {
     const held = this.#held;
     this.#held = [];

@@ -9,7 +9,7 @@ import { TestCluster } from './test-cluster.js';
 
 const five = { nodes: ['n1', 'n2', 'n3', 'n4', 'n5'], replicas: 3 } as const;
 
-test('any node answers any request: one that owns nothing of the key passes it to the primary', (t) => {
+test('a node that does not replicate a key forwards the request to the primary', (t) => {
   const cluster = new TestCluster(five);
   const key = cluster.key('n1', 'n2', 'n3');
   const write = cluster.mutated(cluster.put('n4', key, 'v'));
@@ -21,21 +21,21 @@ test('any node answers any request: one that owns nothing of the key passes it t
   for (const id of ['n4', 'n5']) t.false(cluster.of(id).store.records.has(key));
 });
 
-test('a home replica that is not the primary carries out what it is asked itself', (t) => {
+test('a replica that is not the primary coordinates requests without forwarding them', (t) => {
   const cluster = new TestCluster(five);
   const key = cluster.key('n1', 'n2', 'n3');
   t.is(cluster.mutated(cluster.put('n3', key, 'v')).receipt.coordinator, 'n3');
   t.is(cluster.of('n3').node.stats().forwarded, 0);
 });
 
-test('where the primary is gone, the next home replica is asked', (t) => {
+test('a request is forwarded to the next replica if the primary is down', (t) => {
   const cluster = new TestCluster(five);
   const key = cluster.key('n1', 'n2', 'n3');
   cluster.network.isolate('n1');
   t.is(cluster.mutated(cluster.put('n4', key, 'v')).receipt.coordinator, 'n2');
 });
 
-test('where no home replica can be reached, the request is refused as UNAVAILABLE with their names', (t) => {
+test('a request fails with UNAVAILABLE and names the replicas if none is reachable', (t) => {
   const cluster = new TestCluster(five);
   const key = cluster.key('n1', 'n2', 'n3');
   for (const id of ['n1', 'n2', 'n3']) cluster.network.isolate(id);
@@ -43,7 +43,7 @@ test('where no home replica can be reached, the request is refused as UNAVAILABL
   t.like(error, { code: 'UNAVAILABLE', definite: true, missing: ['n1', 'n2', 'n3'] });
 });
 
-test('a write that was passed on and lost with its link is OUTCOME_UNKNOWN, a read is not', (t) => {
+test('losing the link after forwarding causes OUTCOME_UNKNOWN for a write but not for a read', (t) => {
   const cluster = new TestCluster(five);
   const key = cluster.key('n1', 'n2', 'n3');
   for (const id of ['n1', 'n2', 'n3']) cluster.of(id).store.holdWrites = true;
@@ -58,14 +58,14 @@ test('a write that was passed on and lost with its link is OUTCOME_UNKNOWN, a re
   t.is(cluster.error(answers[0]!).code, 'OUTCOME_UNKNOWN');
 });
 
-test('a write that was passed on and not answered in time is OUTCOME_UNKNOWN', (t) => {
+test('a forwarded write that times out fails with OUTCOME_UNKNOWN', (t) => {
   const cluster = new TestCluster(five);
   const key = cluster.key('n1', 'n2', 'n3');
   cluster.network.passes = ({ frame }) => frame.kind !== 'forwarded';
   t.is(cluster.error(cluster.put('n4', key, 'v', { timeoutMs: 300 })).code, 'OUTCOME_UNKNOWN');
 });
 
-test('the error of the node that was asked comes back as it is', (t) => {
+test('the error of a forwarded request is returned unchanged', (t) => {
   const cluster = new TestCluster(five);
   const key = cluster.key('n1', 'n2', 'n3');
   cluster.written('n1', key, 'v');
@@ -76,7 +76,7 @@ const id = { ...CLIENT, time: 1, sub: 0 };
 const malformed: readonly (readonly [string, object])[] = [
   ['no time', { ...id, time: 0 }],
   ['a time that is not a number', { ...id, time: Number.NaN }],
-  ['a sub', { ...id, sub: 1 }],
+  ['a non-zero sub field', { ...id, sub: 1 }],
   ['no node', { ...id, node: '' }],
   ['an incarnation that is not hexadecimal', { ...id, incarnation: 'z'.repeat(16) }],
   ['nothing', NO_BALLOT],
@@ -90,7 +90,7 @@ for (const [what, ballot] of malformed) {
   });
 }
 
-test('an operation minted ahead of this clock by more than the bound is refused before anything is sent', (t) => {
+test('an operation dated beyond the clock skew limit is rejected before replication', (t) => {
   const cluster = new TestCluster();
   cluster.network.log.length = 0;
   const now = cluster.of('n1').clock.physicalMicros();
@@ -101,7 +101,7 @@ test('an operation minted ahead of this clock by more than the bound is refused 
   t.is(cluster.reply(cluster.mutate('n1', key, putOperation(now + CLOCK_BOUND_MS * 1_000, 'v'))).kind, 'mutated');
 });
 
-test('a node with its hands full sheds with OVERLOADED, definite, and serves again later', (t) => {
+test('an overloaded node sheds load with a definite OVERLOADED error and recovers', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   const { node, store } = cluster.of('n1');
@@ -115,7 +115,7 @@ test('a node with its hands full sheds with OVERLOADED, definite, and serves aga
   t.is(cluster.reply(cluster.get('n1', key, { level: 'ONE' })).kind, 'value');
 });
 
-test('a node mints operations that are never the same', (t) => {
+test('a node generates unique operation IDs', (t) => {
   const cluster = new TestCluster();
   const { node } = cluster.of('n1');
   t.false(sameBallot(node.mint('k'), node.mint('k')));
@@ -171,7 +171,7 @@ test('requests are counted with their outcome', (t) => {
   );
 });
 
-test('a glance gives the answer that the whole way gives, and nothing where that takes more', (t) => {
+test('the local read fast path matches the normal path, and declines reads that it cannot serve', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   const { node, store } = cluster.of('n1');
@@ -191,12 +191,12 @@ test('a glance gives the answer that the whole way gives, and nothing where that
   store.release();
   cluster.timeline.settle();
   cluster.network.disconnect('n1', 'n2');
-  t.is(node.glance(read), undefined, 'a receipt has to say who is missing');
+  t.is(node.glance(read), undefined, 'the receipt must name the unreachable replica');
   const { requests } = node.stats();
   t.is(requests.find(({ operation }) => operation === 'get')?.count, 2);
 });
 
-test('a stopping node finishes what it has begun, refuses what is new, and waits for its disk', async (t) => {
+test('a stopping node finishes in-flight requests, rejects new ones and waits for disk writes', async (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   const { node, store, transport } = cluster.of('n1');

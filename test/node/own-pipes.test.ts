@@ -11,7 +11,7 @@ import { hash, keeper, known } from './users/kept-users.js';
 const ADA = { name: 'ada', read: [''], write: [''], admin: [], token: hash('ada:secret') };
 const GET = { kind: 'get', key: 'k', level: 'ONE', allowStale: false, timeoutMs: 100 } as const;
 
-/** What its client was told, in order. */
+/** The events that the client received, in order. */
 class Told implements PipeEvents {
   readonly all: unknown[][] = [];
   opened = (): unknown => this.all.push(['opened']);
@@ -28,7 +28,7 @@ function pipes(users: Access = keeper()) {
   return { clock, all, told: new Told() };
 }
 
-test('a client in the process of a node is greeted, and gets the answers of a turn together', async (t) => {
+test('an in-process client receives a Hello, then one batch of replies per event loop iteration', async (t) => {
   const { clock, all, told } = pipes();
   const pipe = all.open('door', undefined, told);
   await clock.turn();
@@ -48,7 +48,7 @@ test('a client in the process of a node is greeted, and gets the answers of a tu
   ]);
 });
 
-test('whoever is no user has no pipe, and loses it once he is none any more', async (t) => {
+test('an in-process stream requires a valid user and closes when that user is removed', async (t) => {
   const users = keeper({ known: known(ADA) });
   const who: { name: string; grants: Grants | undefined } = { name: 'ada', grants: ADA };
   const identify: Access['identify'] = (shown) => (shown.token === 'ada:secret' ? who : users.identify(shown));

@@ -6,7 +6,7 @@ export interface Heard {
   readonly reply: PeerAnswer;
 }
 
-/** Remembers what it is answered. */
+/** Records the replies that it receives. */
 export class RecordingSink implements ReplySink {
   readonly heard: Heard[] = [];
 

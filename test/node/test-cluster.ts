@@ -29,27 +29,27 @@ export interface ClusterOptions {
   readonly policy?: Policy;
   readonly cacheBytesMax?: number;
   readonly tombstoneGraceMs?: number;
-  /** Of the requests that are sampled; none unless told. */
+  /** Fraction of requests to sample. Default: 0. */
   readonly counterfactualShare?: number;
 }
 
-/** What became of one request. */
+/** The result of one request. */
 export interface Answer {
   readonly replies: Reply[];
 }
 
-/** Room for every key of a test, and quickly there. */
+/** A cache size that holds every key of a test but is quick to allocate. */
 const CACHE_BYTES = 2 ** 22;
 
 const silentLog = { debug: ignore, info: ignore, warn: ignore, error: ignore };
 
-/** Of nodes that are found by name. */
+/** Placeholder addresses, because the fake network routes by node ID. */
 export function addressesOf(nodes: readonly string[]): NodeOptions['cluster']['addresses'] {
   return Object.fromEntries(nodes.map((node) => [node, { address: node, clients: node, http: node }]));
 }
 
 function ignore(): void {
-  // Nobody reads the logs of these tests.
+  // These tests discard log output.
 }
 
 /** Real nodes on virtual time, a fake network and fake disks. */
@@ -78,7 +78,7 @@ export class TestCluster {
     return this.#ring.homeReplicas(key);
   }
 
-  /** A key that was not used yet, whose home replicas begin with these. */
+  /** Returns an unused key whose replica list starts with these nodes. */
   key(...homes: string[]): string {
     for (;;) {
       this.#keys += 1;
@@ -88,7 +88,7 @@ export class TestCluster {
     }
   }
 
-  /** The time of a new operation, by a clock that is right. */
+  /** Returns a timestamp for a new operation, from a clock without skew. */
   opTime(): number {
     this.#operations += 1;
     return this.timeline.clock().physicalMicros() + this.#operations;
@@ -116,7 +116,7 @@ export class TestCluster {
     return this.mutate(id, key, deleteOperation(this.opTime(), { form: this.#formOf(id, request) }), request);
   }
 
-  /** As a client mints it that knows the node's policy. */
+  /** Creates an operation as a client would for the node's policy. */
   #formOf(id: string, { level, expect }: Partial<MutateRequest> & PutOptions): Form {
     const { policy } = this.of(id).node.stand;
     return expect == null ? formOf(policy, level ?? defaultLevel(policy)) : 'consensus';
@@ -126,7 +126,7 @@ export class TestCluster {
     return this.ask(id, { kind: 'get', key, level: null, allowStale: false, timeoutMs: 5_000, ...request });
   }
 
-  /** Lets time pass until the request is answered; the only answer it may ever get. */
+  /** Advances time until the request is answered. Throws unless there is exactly one reply. */
   reply(answer: Answer, withinMs = 10_000): Reply {
     this.timeline.settle();
     for (let ms = 0; ms < withinMs && answer.replies.length === 0; ms += 5) this.timeline.advance(5);

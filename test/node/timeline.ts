@@ -8,14 +8,14 @@ interface Due {
   readonly run: () => void;
 }
 
-/** Virtual time shared by everything in one test: nothing passes and nothing deferred runs unless the test says so. */
+/** Virtual time for one test. Timers and deferred callbacks run only when the test advances it. */
 export class Timeline {
   nowMs = 1_000;
   #order = 0;
   #timers: Due[] = [];
   #deferred: (() => void)[] = [];
 
-  /** A clock on this time whose physical reading is off by so much. */
+  /** Returns a clock on this timeline with the given wall-clock offset. */
   clock(skewMs = 0): VirtualClock {
     return new VirtualClock(this, skewMs);
   }
@@ -39,19 +39,19 @@ export class Timeline {
     return this.#timers.length;
   }
 
-  /** Ends one turn: what was deferred in it runs, what that defers waits for the next. */
+  /** Runs one event loop iteration. Callbacks deferred during it wait for the next one. */
   turn(): void {
     const deferred = this.#deferred;
     this.#deferred = [];
     for (const run of deferred) run();
   }
 
-  /** Turns, until nothing is left to do at this moment. */
+  /** Runs event loop iterations until no deferred callbacks remain, without advancing time. */
   settle(): void {
     while (this.#deferred.length > 0) this.turn();
   }
 
-  /** Lets time pass, a timer at a time. */
+  /** Advances time, firing the due timers in order. */
   advance(ms: number): void {
     const untilMs = this.nowMs + ms;
     this.settle();

@@ -57,12 +57,12 @@ function findCheckpoint(
     if (error !== null) return done(error);
     if (note !== undefined) return done(checkpointFrom(note.bytes));
     if (disk.segments.length > 0)
-      return done(new Error('corruption: there is a log, and the store behind it has never had one'));
+      return done(new Error('corruption: a write-ahead log exists, but the store has no checkpoint for it'));
     store.scan('', 1, (failure, { entries }) => {
       if (failure !== null) return done(failure);
       const first = { id: random.hex64(), position: 0 };
       if (entries.length > 0)
-        log.info({ log: first.id }, 'The store of an earlier version is taken over: it has a log now');
+        log.info({ log: first.id }, 'Upgrading a store from an earlier version: adding a write-ahead log');
       store.write({ records: [], notes: [checkpointNote(first)] }, (refused) => done(refused ?? first));
     });
   });
@@ -78,7 +78,7 @@ function replay(
   const pending = new PendingChanges(codec, hashText(id));
   const framed = batches.flatMap((batch) => batch.frames);
   if (framed.length > 0 && frames === undefined)
-    return done(new Error('there are frames in the log, and nobody reads them'));
+    return done(new Error('the write-ahead log contains replication frames, but no frame decoder was configured'));
   const keys = [...new Set(framed.flatMap((bytes) => frames!.keysOf(bytes)))];
   store.read(keys, (error, records) => {
     if (error !== null) return done(error);

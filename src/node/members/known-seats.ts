@@ -104,8 +104,7 @@ export class KnownSeats {
     const isOther = isMoved || lost.join() !== lostBefore.join();
     const firstNew = this.#seats.epoch + 1;
     this.#seats = seats;
-    if (given.length > 0)
-      tools.log.warn({ lost: given }, 'An operator has accepted that what these nodes remembered is lost');
+    if (given.length > 0) tools.log.warn({ lost: given }, 'An operator has declared the data of these nodes lost');
     if (isOther) ring.become({ nodes: ring.nodes, replicas: ring.replicas, ...layout, lost });
     if (isMoved) tools.links.know(layout.addresses);
     tools.links.newEpoch();

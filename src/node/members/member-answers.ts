@@ -41,7 +41,8 @@ export class MemberAnswers {
   }
 
   answer(from: string, request: RepairRequest, done: Done): void {
-    if (this.#isPutOff(from, request)) done({ kind: 'declined', reason: 'a node is in its slow start' });
+    if (this.#isPutOff(from, request))
+      done({ kind: 'declined', reason: 'copying is postponed while a restarted node warms up' });
     else if (this.#canWait(from, request)) this.parts.givingWay.run(() => this.#answer(from, request, done));
     else this.#answer(from, request, done);
   }
@@ -97,7 +98,7 @@ export class MemberAnswers {
         return done(mover.answer(request.epoch));
       case 'ahead':
         if (request.epoch !== members.seats.epoch)
-          return done({ kind: 'declined', reason: `this node goes by the seats of epoch ${members.seats.epoch}` });
+          return done({ kind: 'declined', reason: `this node is at membership epoch ${members.seats.epoch}` });
         return done({ kind: 'ahead', ...trees.ahead(request.after), floor: tools.replica.floor });
       case 'record':
         if (!request.settled) return tools.replica.durable(request.key, toldTo(done));
@@ -117,7 +118,7 @@ export class MemberAnswers {
 
 function toldTo(done: Done): (record: Learnt | undefined) => void {
   return (record) => {
-    if (record === undefined) return done({ kind: 'declined', reason: 'its voters do not agree yet' });
+    if (record === undefined) return done({ kind: 'declined', reason: 'the voters do not agree on this key yet' });
     const { accepted, state, maxOpTime } = record;
     done({ kind: 'record', accepted, state, maxOpTime });
   };

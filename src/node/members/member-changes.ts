@@ -76,27 +76,30 @@ export class MemberChanges {
     const { self, links } = tools;
     const { nodes, replicas } = this.layout;
     const unknown = lost.filter((node) => !nodes.includes(node));
-    if (unknown.length > 0) return `${unknown.join(', ')} is no member`;
-    if (lost.includes(self.node)) return `${self.node} was asked, and is to be given up itself: ask one that is kept`;
+    if (unknown.length > 0) return `not a cluster member: ${unknown.join(', ')}`;
+    if (lost.includes(self.node))
+      return `${self.node} cannot declare its own data lost: send the request to a surviving node`;
     const others = nodes.filter((node) => node !== self.node && !lost.includes(node));
     const alive = lost.filter((node) => links.isUp(node) && links.isVoter(node));
-    if (alive.length > 0) return `${alive.join(', ')} takes part: nothing of it is lost`;
+    if (alive.length > 0) return `cannot declare a live voter lost: ${alive.join(', ')}`;
     const missing = others.filter((node) => !links.isUp(node) || !links.isVoter(node));
-    if (missing.length > 0) return `${missing.join(', ')} does not take part: wait for it, or accept its loss, too`;
+    if (missing.length > 0) return `no vote from ${missing.join(', ')}: wait for recovery, or accept that loss too`;
     if (!members.votes && members.standing.phase !== 'in doubt') return members.standing.reason;
-    if (!members.votes && others.length > 0) return `${self.node} is in doubt itself: ask one that takes part`;
+    if (!members.votes && others.length > 0)
+      return `${self.node} may have lost data itself: send the request to a voting node`;
     if (lossOf({ nodes, replicas }, lost).still === 0 && members.votes)
-      return 'every key has a majority without them: start them again, or remove them';
+      return 'every key still has a majority without these nodes: restart or remove them instead';
     return undefined;
   }
 }
 
 /** Explains a failed change. `error` comes from writing the configuration, and is undefined if the read failed. */
 function notTakenOn(error: ErrorDetails | undefined): RefusedChange {
-  if (error?.definite === false) return { code: 'OUTCOME_UNKNOWN', reason: 'no majority has confirmed it' };
+  if (error?.definite === false)
+    return { code: 'OUTCOME_UNKNOWN', reason: 'no majority confirmed the membership change' };
   const isOvertaken = error?.code === 'CONDITION_FAILED';
   return {
     code: 'UNAVAILABLE',
-    reason: isOvertaken ? 'another change came in between' : 'too few nodes have answered',
+    reason: isOvertaken ? 'a concurrent membership change was committed first' : 'too few nodes have answered',
   };
 }

@@ -142,7 +142,8 @@ export class Members {
     if (!this.votes) return done({ kind: 'declined', reason: `this node does not vote: ${this.standing.reason}` });
     const step = (seats: Seats): Seats | undefined => (hasLearnt ? withVoter(seats, seat) : withLearner(seats, seat));
     this.#parts.register.change(this.seats, step, (seats) => {
-      if (seats === undefined) return done({ kind: 'declined', reason: 'the seats cannot be changed now' });
+      if (seats === undefined)
+        return done({ kind: 'declined', reason: 'the membership configuration cannot be changed at the moment' });
       this.adopt(seats, () => done({ kind: 'seats', seats: this.seats, votes: this.votes, doubt: '' }));
     });
   }
@@ -216,17 +217,18 @@ export class Members {
     const { tools, memory, ring } = this.#parts;
     const { silent, voters, isWaiting, spoken } = this.#witnesses;
     const doubt = (this.#isSeated ? undefined : memory.doubt) ?? this.#witnesses.doubt;
-    if (isLearning(this.seats, this.seat)) return this.#enter('learning', memory.doubt ?? 'it had not learnt all yet');
+    if (isLearning(this.seats, this.seat))
+      return this.#enter('learning', memory.doubt ?? 'it restarted before recovery had finished');
     if (doubt !== undefined) return this.#takeNewLog(doubt);
     if ((this.seats.logs[tools.self.node] ?? this.#log) !== this.#log)
-      return this.#takeNewLog('another log has its seat');
+      return this.#takeNewLog('the cluster has a different write-ahead log registered for it');
     if (!this.#known.hasKeys && spoken.length > 0) return this.#enter('catching up');
     if (isWaiting) return;
     if (silent.length > 0) {
       if (ring.hasMajorities(this.seat.node, voters))
-        return this.#takeNewLog(`${silent.join(', ')} cannot say what is known of it`);
+        return this.#takeNewLog(`${silent.join(', ')} did not respond to verify its write-ahead log`);
       if (!this.#isTrusted) return;
-      tools.log.warn({ silent }, 'Not every node can say what it knows of this one: its disk is trusted');
+      tools.log.warn({ silent }, 'Some peers did not respond to verify the write-ahead log; trusting the local disk');
     }
     this.#enter('catching up');
   }
@@ -273,7 +275,7 @@ export class Members {
     const { tools } = this.#parts;
     this.#log = tools.random.hex64();
     this.#isBusy = true;
-    tools.log.warn({ doubt }, 'The memory of this node is in doubt: it learns from the others before it takes part');
+    tools.log.warn({ doubt }, 'This node may have lost data; it will recover from its peers before it votes');
     tools.replica.note(logNote(this.#log));
     tools.replica.note(doubtNote(doubt));
     tools.replica.whenWritten(() => {
@@ -321,7 +323,7 @@ export class Members {
         this.#witnesses.begin();
         this.#look();
         this.#parts.onSeats();
-        if (this.votes && this.#known.isLost) this.#parts.onDoubt('its memory was given up');
+        if (this.votes && this.#known.isLost) this.#parts.onDoubt('an operator declared its data lost');
       }
       done();
     });

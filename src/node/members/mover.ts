@@ -75,7 +75,7 @@ export class Mover {
   answer(epoch: number): RepairReply {
     if (epoch === this.#parts.members.seats.epoch && epoch === this.#epoch)
       return { kind: 'moved', permille: this.#permille };
-    return { kind: 'declined', reason: 'this node goes by other seats' };
+    return { kind: 'declined', reason: 'this node is at a different membership epoch' };
   }
 
   /** This node's progress in the current rebalance step, 0 to 1. */

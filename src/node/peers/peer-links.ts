@@ -87,7 +87,7 @@ export class PeerLinks implements LinkReceiver {
   know(members: Readonly<{ [node: string]: MemberAddress }>): void {
     const { transport } = this.#options;
     for (const id of [...this.#peers.keys()].filter((peer) => members[peer] === undefined)) {
-      this.down(id, 'it is no member any more');
+      this.down(id, 'the peer was removed from the cluster');
       this.#peers.delete(id);
     }
     for (const id of Object.keys(members)) this.#add(id);

@@ -230,7 +230,10 @@ export class Background implements RecordWatcher, Hinting {
   #digests(request: MerkleRequest, done: (reply: RepairReply) => void): void {
     const digests = this.trees.forest.answer(request);
     if (digests === undefined)
-      done({ kind: 'declined', reason: 'this node has no such trees, or has not built them yet' });
+      done({
+        kind: 'declined',
+        reason: 'this node does not have the requested Merkle trees, or is still building them',
+      });
     else done({ kind: 'digests', digests });
   }
 }

@@ -96,7 +96,7 @@ export class ExpirySweeper extends Upkeep<ExpirySweeperParts> {
     if (outdated.length === 0) return;
     store.forgetExpiries(outdated, (error) => {
       if (error !== null)
-        tools.log.warn({ error: error.message }, 'expiries that are out of date could not be dropped');
+        tools.log.warn({ error: error.message }, 'could not remove outdated entries from the expiry index');
     });
   }
 }

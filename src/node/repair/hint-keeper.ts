@@ -149,7 +149,7 @@ export class HintKeeper extends Upkeep<HintKeeperParts> {
       return this.parts.codec.unpackHint(bytes);
     } catch (error) {
       const reason = messageOf(error);
-      this.parts.tools.log.error({ reason }, 'a hint on this disk is damaged; anti-entropy has to do its work');
+      this.parts.tools.log.error({ reason }, 'a stored hint is damaged; anti-entropy will repair the key instead');
       return undefined;
     }
   }

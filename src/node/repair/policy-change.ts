@@ -86,7 +86,7 @@ export class PolicyChange {
   #isOvertaken(): boolean {
     const { stand } = this.#keeper;
     if (stand.epoch === this.#epoch) return false;
-    const reason = `another change to ${stand.policy} took its place`;
+    const reason = `a concurrent change to ${stand.policy} replaced this one`;
     this.#end({ ...this.#progress(), phase: 'refused', waitingFor: [], reason });
     return true;
   }

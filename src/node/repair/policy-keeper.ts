@@ -123,7 +123,7 @@ export class PolicyKeeper {
       return;
     }
     if (ring.isMoving) {
-      const reason = 'keys are just moving to other nodes. Ask again once that is done (npx fulcrum members)';
+      const reason = 'a rebalance is in progress. Retry when it has finished (see npx fulcrum members)';
       return report({ ...this.#ended('refused'), reason });
     }
     const hasBarrier = isResumed || needsBarrier(this.#stand, policy);
@@ -223,7 +223,7 @@ export class PolicyKeeper {
 
 function needsAll(policy: Policy, unreachable: readonly string[]): string {
   const who = unreachable.join(', ');
-  return `${policy} promises more than the present policy, so every node has to take part, and ${who} cannot be reached. Nothing was changed. Start it again, or wait until the network is whole`;
+  return `changing to the stronger policy ${policy} needs every node, and ${who} cannot be reached. Nothing was changed. Restart the missing nodes or wait for the network to recover`;
 }
 
 function ignore(): void {

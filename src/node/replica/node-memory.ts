@@ -118,5 +118,5 @@ function encoded(value: object | string): Uint8Array {
 }
 
 function damaged(name: string): Error {
-  return new Error(`The note "${name}" on this node's disk is damaged.`);
+  return new Error(`The metadata entry "${name}" on this node's disk is damaged.`);
 }

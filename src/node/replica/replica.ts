@@ -253,7 +253,7 @@ export class Replica {
     if (result.kind === 'alarm')
       this.#options.log.error(
         { key, ballot, reason: result.reason },
-        'an accept was refused that no correct node sends',
+        'rejected an accept that violates the replication protocol',
       );
     return result;
   }

@@ -58,17 +58,16 @@ export class Admission {
   }
 
   #problem(bytes: number, account: Account): string | undefined {
-    if (this.requests >= this.requestsMax) return `this node is working on ${this.requests} requests already`;
+    if (this.requests >= this.requestsMax) return `this node already has ${this.requests} requests in flight`;
     if (!mayTakeMore(account.requests, this.requests, this.requestsMax))
-      return `this node is working on ${account.requests} requests of this connection already`;
+      return `this connection already has ${account.requests} requests in flight`;
     return this.#bytesProblem(bytes, account);
   }
 
   #bytesProblem(bytes: number, account: Account): string | undefined {
-    if (this.bytes + bytes > this.bytesMax)
-      return `the requests this node is working on hold ${this.bytes} bytes already`;
+    if (this.bytes + bytes > this.bytesMax) return `this node already has ${this.bytes} bytes in flight`;
     if (!mayTakeMore(account.bytes, this.bytes, this.bytesMax))
-      return `the requests of this connection that this node is working on hold ${account.bytes} bytes already`;
+      return `this connection already has ${account.bytes} bytes in flight`;
     return undefined;
   }
 }

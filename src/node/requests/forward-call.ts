@@ -27,12 +27,12 @@ export class ForwardCall implements ReplySink, Ticking {
 
   onReply(_token: number, from: string, reply: PeerAnswer): void {
     if (reply.kind === 'forwarded') this.#end(corrected(reply.reply));
-    else this.#fail(`the link to ${from}, to which the request was passed on, was lost`);
+    else this.#fail(`the request was forwarded to ${from}, but the link to it was lost`);
   }
 
   tick(nowMs: number): void {
     if (nowMs < this.#pending.deadlineMs) return;
-    this.#fail('the node to which the request was passed on did not answer in time');
+    this.#fail('the request was forwarded to a replica that did not answer');
   }
 
   #fail(why: string): void {

@@ -40,7 +40,7 @@ export class LatencyCall implements ReplySink, Ticking {
   /** Deadline for hint acknowledgements, set once enough replicas have replied. */
   #finishByMs = Infinity;
   /** The reason to report if the write fails. */
-  #refusal = 'too few replicas took the write';
+  #refusal = 'too few replicas accepted the write';
   /** Whether the write has moved to the slow path. */
   #isPassedOn = false;
 
@@ -103,7 +103,7 @@ export class LatencyCall implements ReplySink, Ticking {
       case 'prepare':
         if (reachesMajority(this.#tools, this.#pending.homes)) {
           this.#prepareInstead();
-        } else this.#end(this.#short('a promise is in the way and no majority can be reached'));
+        } else this.#end(this.#short('an unfinished consensus round blocks the key and no majority can be reached'));
         return;
       case 'fail':
         this.#end(this.#short(this.#refusal));
@@ -145,8 +145,7 @@ export class LatencyCall implements ReplySink, Ticking {
 
   #answer(): Reply {
     const { shapes } = this.#tools;
-    if (this.#plan.degraded && !shapes.mayDegrade)
-      return this.#short('the policy of the cluster has changed meanwhile');
+    if (this.#plan.degraded && !shapes.mayDegrade) return this.#short('the cluster policy changed during the write');
     const { acceptedMask: accepted, acknowledgedMask: acknowledged, superseded } = this.#write;
     // Do not count hints for replicas that have since acknowledged the write themselves.
     const hinted = countBits(this.#hintedMask & ~acknowledged);

@@ -136,7 +136,7 @@ export class MutationCall implements QueuedCall, Ticking {
           : refusals.conditionFailed(this.#found(proposer, member, outcome, acknowledged));
       case 'too-old':
         return may
-          ? refusals.outcomeUnknown('the key no longer remembers the operation')
+          ? refusals.outcomeUnknown("the operation is older than the key's deduplication window")
           : refusals.tooOld(outcome.floor);
       case 'op-mismatch':
         return refusals.opMismatch();

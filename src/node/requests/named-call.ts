@@ -120,7 +120,9 @@ export class NamedCall {
 
   #onTooOld(claim: Claim, floor: number): void {
     if (!this.#creator || this.#claimVersion === undefined) {
-      this.#pending.answer(refusals.outcomeUnknown('the key no longer remembers the operation of this name'));
+      this.#pending.answer(
+        refusals.outcomeUnknown("the operation with this opId is older than the key's deduplication window"),
+      );
       return;
     }
     const { mint, clock } = this.#tools;

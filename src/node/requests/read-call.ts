@@ -150,7 +150,7 @@ export class ReadCall implements ReplySink, Ticking {
           ? refusals.unavailable(shortfall)
           : proposer.skew !== undefined
             ? refusals.clockSkew(this.#tools.self.node, proposer.skew)
-            : refusals.timeout('the read could not be settled', shortfall),
+            : refusals.timeout('the replicas did not agree on a value', shortfall),
       );
       return;
     }

@@ -46,5 +46,5 @@ function mutationProblem(mutation: Mutation, form: Form): string | undefined {
   if (mutation.ttlMs !== KEEP_EXPIRY)
     return isTtl(mutation.ttlMs) ? undefined : 'ttlMs must be a whole number of milliseconds, at most 100 years';
   const isKnown = mutation.expect !== null && mutation.expect !== 'absent';
-  return isKnown ? undefined : 'only a known version has an expiry to keep';
+  return isKnown ? undefined : 'keeping the expiry requires a write that is conditional on a version';
 }

@@ -1,5 +1,5 @@
 /**
- * Base class for batched requests. A round collects the requests of one kind from one event loop iteration, sends each
+ * Base class for batched requests. A batch collects the requests of one kind from one event loop iteration, sends each
  * peer one frame with the keys that it replicates, and counts one acknowledgement per frame. A request that cannot
  * reach its quorum this way falls back to the per-key path.
  */

@@ -8,7 +8,7 @@ import type { UserChange } from '../../ports/access.js';
 export function changedUsers(before: Users | undefined, change: UserChange, token: string): Users | undefined | string {
   const users = before ?? NO_USERS;
   if (change.action === 'open')
-    return users.size === 0 ? undefined : `there are users, ${users.size} of them: remove them first`;
+    return users.size === 0 ? undefined : `the cluster still has users (${users.size}): remove them first`;
   const { action, name } = change;
   const known = users.get(name);
   if (action !== 'add') {
@@ -19,8 +19,8 @@ export function changedUsers(before: Users | undefined, change: UserChange, toke
   const { read, write, admin } = change.grants;
   const problem = userProblem(name, change.grants);
   if (problem !== undefined) return problem;
-  if (known !== undefined) return `there is a user ${name} already: remove it first`;
-  if (users.size >= USERS_MAX) return `there are ${USERS_MAX} users, which is the most there may be`;
+  if (known !== undefined) return `user ${name} already exists: remove it first`;
+  if (users.size >= USERS_MAX) return `the cluster already has the maximum of ${USERS_MAX} users`;
   const user: User = { name, read, write, admin, token };
   return new Map([...users, [name, user]]);
 }

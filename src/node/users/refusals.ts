@@ -9,11 +9,11 @@ function definite(code: ErrorDetails['code'], message: string, retryable = false
 /** An unknown name and a wrong token produce the same error, so it does not reveal which users exist. */
 export function unknownUser(name: string, hasToken: boolean): ErrorDetails {
   const who =
-    name === '' ? 'this cluster has users, and the caller does not say who it is' : `no user ${name} is known`;
-  const what = hasToken ? `${who} by the token that was shown` : who;
+    name === '' ? 'this cluster requires authentication, and no user was identified' : `no user ${name} is known`;
+  const what = hasToken ? `${who} by the supplied token` : who;
   return definite(
     'UNAUTHENTICATED',
-    `${what}. Nothing was done. Give the token that \`fulcrum user add\` has printed, or a certificate with the user's name.`,
+    `${what}. Nothing was done. Use the token that \`fulcrum user add\` printed, or a certificate with the user's name.`,
   );
 }
 
@@ -31,10 +31,11 @@ export function missingRight(
   if (may(grants, right, key)) return undefined;
   const prefix = key.slice(0, key.lastIndexOf('/') + 1);
   const has = RIGHTS.flatMap((one) => grants[one].map((on) => `${one} on ${quoted(on)}`)).join(', ');
-  const isOld = since === undefined ? '' : ` This node reaches no majority and goes by what it has known ${since}.`;
+  const isOld =
+    since === undefined ? '' : ` This node cannot reach a majority, so its user list has been unconfirmed ${since}.`;
   return definite(
     'PERMISSION_DENIED',
-    `user ${name} has no right to ${right} on ${quoted(prefix)} (it has ${has || 'none'}). Nothing was done.${isOld}`,
+    `user ${name} has no ${right} permission on ${quoted(prefix)} (it has ${has || 'none'}). Nothing was done.${isOld}`,
   );
 }
 
@@ -53,5 +54,9 @@ export function noChange(why: string): ErrorDetails {
 }
 
 export function undecided(): ErrorDetails {
-  return definite('UNAVAILABLE', 'No majority can be reached that decides on users. Nothing was changed.', true);
+  return definite(
+    'UNAVAILABLE',
+    'The user list needs a majority of its replicas, which cannot be reached. Nothing was changed.',
+    true,
+  );
 }

@@ -28,7 +28,7 @@ interface Followed {
   isOver: boolean;
 }
 
-const FELL_BEHIND = 'more has changed than is remembered since this watcher read on: ask anew';
+const FELL_BEHIND = 'this watcher fell behind the retained change history: start a new watch';
 
 export class ChangeLog implements ChangeSource {
   readonly #log: string;

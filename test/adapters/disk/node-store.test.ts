@@ -97,7 +97,7 @@ test('a store from a release without a WAL is migrated and logged once', async (
     t.is(textOf((await read(store, ['k']))[0]), 'old');
     await store.close();
   }
-  t.deepEqual(said, ['The store of an earlier version is taken over: it has a log now']);
+  t.deepEqual(said, ['Upgrading a store from an earlier version: adding a write-ahead log']);
 });
 
 test('WAL segments are reused, so repeated overwrites need no extra files', async (t) => {

@@ -47,7 +47,7 @@ test('with two of three disks wiped, keys stand still until the loss is accepted
     keysWithoutCopy: 0,
   });
   t.is((await refusal(client.get('key/7', { timeoutMs: 1_000 }))).code, 'UNAVAILABLE', 'asking changes nothing');
-  t.regex((await members('--accept-loss', 'n2')).err, /n3 does not take part: wait for it, or accept its loss, too/);
+  t.regex((await members('--accept-loss', 'n2')).err, /no vote from n3: wait for recovery, or accept that loss too/);
 
   const accepted = await members('--accept-loss', LOST.join());
   t.is(accepted.code, 0, accepted.err);

@@ -70,7 +70,7 @@ test('from the first user on everybody has to say who he is, and may do what his
   await ada.put('shop/carts/1', 'changed');
   const denied = await refused(t, ada.put('shop/prices', 0));
   t.like(denied, { code: 'PERMISSION_DENIED', definite: true });
-  t.regex(denied.message, /user ada has no right to write on "shop\/"/);
+  t.regex(denied.message, /user ada has no write permission on "shop\/"/);
   t.is((await refused(t, ada.get('other/1'))).code, 'PERMISSION_DENIED');
   for (const told of [wrong, denied, ada])
     t.false(inspect(told, { depth: Infinity, showHidden: true }).includes(secret), 'no error has the token in it');
@@ -193,7 +193,7 @@ test('behind a partition rights hold as they are known there, and cannot be chan
   await ada.put('shop/1', 'here', { timeoutMs: 10_000 });
   await until(async () => {
     const { code, message } = await refused(t, ada.put('other/1', 1));
-    return code === 'PERMISSION_DENIED' && /goes by what it has known for \d+ s/.test(message);
+    return code === 'PERMISSION_DENIED' && /user list has been unconfirmed for \d+ s/.test(message);
   });
   const behind = new AdminClient(n1, new MsgpackValueCodec(), cluster.credentials);
   t.teardown(() => behind.close());

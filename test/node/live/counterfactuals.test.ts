@@ -4,7 +4,7 @@ import type { Level } from '../../../src/core/level.js';
 import { TestCluster } from '../test-cluster.js';
 import { isAccept } from '../fake-network.js';
 
-/** What this node tells at the end of the second. */
+/** Returns the node's next per-second sample. */
 function next(cluster: TestCluster, id: string): LiveSample {
   const samples: LiveSample[] = [];
   const onSample = (sample: LiveSample): unknown => samples.push(sample);
@@ -19,7 +19,7 @@ const at = <S extends { readonly level: Level }>(entries: readonly S[], level: L
 
 const traffic = ({ levels }: LiveSample, level: Level): LevelSample => at(levels, level);
 
-/** Writes that n1 acknowledges and nobody else gets, 100 ms apart. */
+/** Makes writes, 100 ms apart, that n1 acknowledges but no other replica receives. */
 function writesOnlyHere(cluster: TestCluster, key: string, count: number): void {
   cluster.written('n1', key, 'known everywhere', 'ALL');
   cluster.network.passes = ({ from, frame }) => from !== 'n1' || !isAccept(frame);
@@ -29,7 +29,7 @@ function writesOnlyHere(cluster: TestCluster, key: string, count: number): void 
   }
 }
 
-test('replicas that miss acknowledged writes are seen as stale by as many versions and as long', (t) => {
+test('sampling reports how many versions and how long a replica is behind', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EL', counterfactualShare: 1 });
   const key = cluster.key('n1');
   writesOnlyHere(cluster, key, 3);
@@ -51,7 +51,7 @@ test('replicas that miss acknowledged writes are seen as stale by as many versio
   t.is(at(counterfactual.levels, 'QUORUM').reads.repairs, 1);
 });
 
-test('a read that was answered from a stale replica is counted as such, with what the other levels would have given', (t) => {
+test('a stale read is counted along with the results that other levels would have returned', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EL', counterfactualShare: 1 });
   const key = cluster.key('n1');
   writesOnlyHere(cluster, key, 2);
@@ -62,7 +62,7 @@ test('a read that was answered from a stale replica is counted as such, with wha
   t.like(at(sample.counterfactual.levels, 'ALL').reads, { stale: 0, repairs: 1 });
 });
 
-test('replicas that hold the same are fresh, and a quorum read after a write never is stale', (t) => {
+test('identical replicas count as fresh, and a quorum read after a write is never stale', (t) => {
   const cluster = new TestCluster({ counterfactualShare: 1 });
   const key = cluster.key('n1');
   for (let index = 0; index < 5; index += 1) {
@@ -74,7 +74,7 @@ test('replicas that hold the same are fresh, and a quorum read after a write nev
   t.like(at(counterfactual.levels, 'QUORUM').reads, { asked: 5, answered: 5, stale: 0 });
 });
 
-test('a level that cannot be reached is told as such, for reads and for writes', (t) => {
+test('sampled reads and writes report the levels that cannot be met', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EL', counterfactualShare: 1 });
   const key = cluster.key('n1');
   writesOnlyHere(cluster, key, 1);
@@ -91,7 +91,7 @@ test('a level that cannot be reached is told as such, for reads and for writes',
   t.like(at(counterfactual.levels, 'ALL').writes, { asked: 2, answered: 1 });
 });
 
-test('an answer does not wait for the sampling of it', (t) => {
+test('sampling does not delay the reply', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EL', counterfactualShare: 1 });
   const key = cluster.key('n1');
   cluster.written('n1', key, 'v', 'ALL');
@@ -105,7 +105,7 @@ test('an answer does not wait for the sampling of it', (t) => {
   t.like(at(counterfactual.levels, 'QUORUM').reads, { asked: 1, answered: 0 });
 });
 
-test('nothing is asked of anybody where it is switched off', (t) => {
+test('no sampling requests are sent if sampling is disabled', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EL' });
   const key = cluster.key('n1');
   cluster.written('n1', key, 'v', 'ALL');
@@ -116,7 +116,7 @@ test('nothing is asked of anybody where it is switched off', (t) => {
   t.like(next(cluster, 'n2').counterfactual, { share: 0, reads: 0, writes: 0 });
 });
 
-test('the prediction comes with what was measured on the same reads', (t) => {
+test('predicted staleness is reported with the staleness measured on the same reads', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EL', counterfactualShare: 1 });
   const key = cluster.key('n1');
   cluster.written('n1', key, 'v', 'ALL');

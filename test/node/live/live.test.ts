@@ -14,7 +14,7 @@ function watched(cluster: TestCluster, id: string): { samples: LiveSample[]; end
   return { samples, end };
 }
 
-test('a watcher is told each second what clients asked of the node and were answered', (t) => {
+test('a subscriber receives request statistics every second', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   const { samples } = watched(cluster, 'n1');
@@ -34,7 +34,7 @@ test('a watcher is told each second what clients asked of the node and were answ
   const [one, quorum, all] = sample!.levels;
   t.deepEqual([one?.level, quorum?.level, all?.level], ['ONE', 'QUORUM', 'ALL']);
   t.like(quorum?.reads, { count: 2, perSecond: 2, errors: {}, degraded: 0 });
-  // A condition that failed is an answer.
+  // A failed condition does not count as an error.
   t.like(quorum?.writes, { count: 1, errors: {} });
   t.like(all?.writes, { count: 1 });
   t.is(one?.reads.count, 0);
@@ -43,7 +43,7 @@ test('a watcher is told each second what clients asked of the node and were answ
   t.true(samples[1]!.levels.every(({ reads, writes }) => reads.count + writes.count === 0));
 });
 
-test('a request that is sent on is counted once, where the client asked', (t) => {
+test('a forwarded request is counted once, on the node that received it from the client', (t) => {
   const cluster = new TestCluster({ nodes: ['n1', 'n2', 'n3', 'n4'], replicas: 3 });
   const key = cluster.key('n1', 'n2', 'n3');
   const [asked, carriedOut] = [watched(cluster, 'n4'), watched(cluster, 'n1')];
@@ -54,7 +54,7 @@ test('a request that is sent on is counted once, where the client asked', (t) =>
   t.deepEqual([writes(asked), writes(carriedOut)], [1, 0]);
 });
 
-test('errors are counted by code, and what was served below its level as degraded', (t) => {
+test('errors are counted by code, and requests served below their level as degraded', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EC' });
   const key = cluster.key('n1');
   cluster.written('n1', key, 'v', 'ALL');
@@ -69,7 +69,7 @@ test('errors are counted by code, and what was served below its level as degrade
   t.like(quorum.writes, { count: 0, errors: { UNAVAILABLE: 1 } });
 });
 
-test('links are told as they are', (t) => {
+test('a sample reports the state of each peer link', (t) => {
   const cluster = new TestCluster();
   cluster.timeline.advance(2_000);
   cluster.network.disconnect('n1', 'n3');
@@ -84,7 +84,7 @@ test('links are told as they are', (t) => {
   t.true(samples.at(-1)!.links[1]!.heardMsAgo! >= 6_000);
 });
 
-test('hints are told by the node they are kept for', (t) => {
+test('a sample reports stored hints by target node', (t) => {
   const cluster = new TestCluster({ nodes: ['n1', 'n2', 'n3', 'n4'], replicas: 3, policy: 'PA/EL' });
   const key = cluster.key('n1', 'n2', 'n3');
   cluster.network.isolate('n3');
@@ -95,7 +95,7 @@ test('hints are told by the node they are kept for', (t) => {
   t.like(samples[0]!.hints[0], { target: 'n3', kept: 1 });
 });
 
-test('whoever has ended watching is told nothing more, and there is room for another', (t) => {
+test('unsubscribing stops the samples and frees a subscriber slot', (t) => {
   const cluster = new TestCluster();
   const { live } = cluster.of('n1').node;
   const first = watched(cluster, 'n1');
@@ -108,7 +108,7 @@ test('whoever has ended watching is told nothing more, and there is room for ano
   t.is(first.samples.length, 0);
 });
 
-test('whoever watches a node that stops is told that it ends', async (t) => {
+test('subscribers are notified when the node stops', async (t) => {
   const cluster = new TestCluster();
   const { node } = cluster.of('n1');
   let ended = 0;

@@ -1,4 +1,4 @@
-/** A log that has lost something at its end says so: that is all a node has to go by while the others are silent. */
+/** Detection of a torn write-ahead log, which is a node's only evidence of data loss if its peers are unreachable. */
 import { crc32 } from 'node:zlib';
 import test from 'ava';
 import { ENTRY_HEAD_BYTES } from '../../../src/core/log/entry.js';
@@ -27,7 +27,7 @@ function open(files: Uint8Array[], position = 0): SegmentedLog {
   return SegmentedLog.open(disk, { id: ID, position }, SEGMENT_BYTES)[0];
 }
 
-/** `isReused`: the store behind keeps up, so that two segments take turns. */
+/** Writes a WAL. With `isReused`, checkpoints keep up, so two segments are used alternately. */
 function written(entries: number, isReused = false) {
   const files: Uint8Array[] = [];
   const log = open(files);
@@ -40,17 +40,17 @@ function written(entries: number, isReused = false) {
   return { files, last: isReused ? turn % 2 : turn, start, checkpoint: isReused ? entries - 1 : 0 };
 }
 
-/** In the middle, at the end and at the beginning of a segment, also over older entries. */
+/** WALs that end in the middle, at the end and at the start of a segment, including reused segments. */
 const LOGS = [[1], [2], [3], [4], [5], [7, true], [8, true]] as const;
 
-test('a log that has all its entries is whole', (t) => {
+test('a WAL with all its entries is intact', (t) => {
   for (const [entries, isReused] of LOGS) {
     const { files, checkpoint } = written(entries, isReused);
     t.like(open(files, checkpoint), { durable: entries, wasTorn: false });
   }
 });
 
-test('a log with any byte of its last entry flipped is not whole', (t) => {
+test('a WAL is reported as torn if any byte of its last entry is flipped', (t) => {
   for (const [entries, isReused] of LOGS)
     for (let at = 0; at < ENTRY_BYTES; at += 1) {
       const { files, last, start, checkpoint } = written(entries, isReused);
@@ -59,7 +59,7 @@ test('a log with any byte of its last entry flipped is not whole', (t) => {
     }
 });
 
-test('a log whose file is cut anywhere before the end of its last entry is not whole', (t) => {
+test('a WAL is reported as torn if it is truncated before the end of its last entry', (t) => {
   for (const entries of [1, 3, 4, 6]) {
     const { files, last, start } = written(entries);
     for (let length = 0; length < start + ENTRY_BYTES; length += 1)

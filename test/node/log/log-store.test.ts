@@ -1,7 +1,4 @@
-/**
- * The log and the store behind it on a simulated disk, which compares what comes back after each crash with what was
- * durable.
- */
+/** Tests the write-ahead log on a simulated disk, which checks the recovered data after each crash. */
 import test from 'ava';
 import { recordOf } from '../../conformance/records.js';
 import { Prng } from '../../sim/plan/prng.js';
@@ -28,7 +25,7 @@ class Machine {
   readonly #scheduler = new TimingScheduler();
   readonly #random: Prng;
   readonly disk: SimDisk;
-  /** By key, the time of the last write that was answered. */
+  /** The time of each key's last acknowledged write. */
   readonly #acknowledged = new Map<string, number>();
   #writes = 0;
 
@@ -37,7 +34,7 @@ class Machine {
     this.disk = new SimDisk('n1', this.#scheduler, new Prng(seed, 'disk'), SPEED, seed % 2 === 0 ? 1 : 1_000, OBSERVER);
   }
 
-  /** Writes all the time, and is killed after so many steps. */
+  /** Writes continuously and crashes after the given number of steps. */
   live(steps: number): void {
     const host = { dead: false, paused: false, keep: nothing };
     const clock = clockOf(new MachineClock(this.#scheduler, 0), host);
@@ -60,7 +57,7 @@ class Machine {
     if (this.#random.chance(0.1)) store.list({ from: '', to: '', reverse: false }, 10, nothing);
   }
 
-  /** Keys whose durable record is older than one that was answered. */
+  /** Returns the keys whose durable record is older than an acknowledged write. */
   lost(): string[] {
     return KEYS.filter((key) => {
       const expected = this.#acknowledged.get(key) ?? 0;
@@ -70,7 +67,7 @@ class Machine {
   }
 }
 
-test('after a crash at any step of writing, of a checkpoint and of using segments again, everything is there', (t) => {
+test('acknowledged writes survive a crash at any step of an append, checkpoint or segment reuse', (t) => {
   for (let seed = 1; seed <= 4; seed += 1) {
     for (let steps = 1; steps <= 80; steps += 1) {
       const machine = new Machine(seed);
@@ -80,10 +77,10 @@ test('after a crash at any step of writing, of a checkpoint and of using segment
   }
 });
 
-/** Longer than until the next checkpoint. */
+/** Long enough for the next checkpoint to run. */
 const READ_MS = 60_000;
 
-test('a scan tells the newest records, also of keys that go to the store behind while it is read', (t) => {
+test('a scan returns the latest records even if a checkpoint flushes them during the scan', (t) => {
   const scheduler = new TimingScheduler();
   const disk = new SimDisk('n1', scheduler, new Prng(1, 'disk'), { writeMs: 1, readMs: READ_MS }, 1e6, OBSERVER);
   const host = { dead: false, paused: false, keep: nothing };

@@ -1,4 +1,4 @@
-/** When the keys of a node that leaves are copied. The nodes of a new cluster are all in their slow start. */
+/** Tests how slow start postpones copying during a decommission. All nodes of a new cluster are in slow start. */
 import test from 'ava';
 import { GIVING_BUSY_CALLS_PER_SECOND, SLOW_START_MS } from '../../../src/core/defaults.js';
 import { Ring } from '../../../src/core/ring.js';
@@ -8,7 +8,7 @@ import { Timeline } from '../timeline.js';
 
 const TURN_MS = 20;
 
-/** How long n4 takes to leave while it coordinates so many writes for each of the others, which serve them only as replicas. */
+/** Measures how long decommissioning n4 takes while it coordinates writes that load the other replicas. */
 function leavingMs(callsPerSecond: number): number {
   const cluster = new TestCluster({ nodes: ['n1', 'n2', 'n3', 'n4'] });
   for (let count = 0; count < 100; count += 1) cluster.reply(cluster.put('n1', cluster.key(), 'kept'));
@@ -28,16 +28,16 @@ function leavingMs(callsPerSecond: number): number {
   return ms;
 }
 
-test('in an idle cluster keys are copied at once, however new its nodes are', (t) => {
+test('an idle cluster copies keys immediately, even during slow start', (t) => {
   t.true(leavingMs(0) < SLOW_START_MS / 10);
 });
 
-test('in a busy one copies wait for the end of the slow start, and no longer', (t) => {
+test('a busy cluster postpones copying only until slow start ends', (t) => {
   const ms = leavingMs(GIVING_BUSY_CALLS_PER_SECOND);
   t.true(ms > 0.8 * SLOW_START_MS && ms < 1.2 * SLOW_START_MS, `${ms} ms`);
 });
 
-/** For how long a busy node declines to give n1 the keys of n4, while this node is cold all the time. */
+/** Measures how long a busy node declines to copy n4's keys to n1 while the given node stays in slow start. */
 function declinedMs(cold: string, { votes = true, isSettling = false } = {}): number {
   const timeline = new Timeline();
   const move = { to: { nodes: ['n1', 'n2', 'n3'], replicas: 3 }, isSettling };
@@ -63,12 +63,12 @@ function declinedMs(cold: string, { votes = true, isSettling = false } = {}): nu
   return Infinity;
 }
 
-test('a node that dies again and again holds copies up for a while only, and not at all where it leaves', (t) => {
+test('a crash-looping node delays copying for a limited time, and not at all if it is leaving', (t) => {
   t.is(declinedMs('n3'), 2 * SLOW_START_MS);
   t.is(declinedMs('n4'), 0);
 });
 
-test('nothing waits where keys lack a voter', (t) => {
+test('transfers are not postponed while keys are missing a voter', (t) => {
   t.is(declinedMs('n3', { isSettling: true }), 0);
   t.is(declinedMs('n1', { votes: false }), 0);
 });

@@ -1,10 +1,10 @@
-/** What a node says of a change of the members that it could not take on. */
+/** Tests the errors for membership changes that cannot be committed. */
 import test from 'ava';
 import type { RefusedChange } from '../../../src/ports/admin.js';
 import { isAccept } from '../fake-network.js';
 import { addressesOf, TestCluster } from '../test-cluster.js';
 
-/** Asks each of these nodes at the same moment to add a node: n4, n5 and so on. */
+/** Sends a concurrent add-node request to each of these nodes, for n4, n5 and so on. */
 function answersOf(cluster: TestCluster, ...asked: string[]): (RefusedChange | undefined)[] {
   const answers: (RefusedChange | undefined)[] = [];
   for (const [index, id] of asked.entries()) {
@@ -16,13 +16,13 @@ function answersOf(cluster: TestCluster, ...asked: string[]): (RefusedChange | u
   return answers;
 }
 
-test('without a majority nothing is changed', (t) => {
+test('a membership change is rejected without a majority', (t) => {
   const cluster = new TestCluster();
   cluster.network.isolate('n1');
   t.deepEqual(answersOf(cluster, 'n1'), [{ code: 'UNAVAILABLE', reason: 'too few nodes have answered' }]);
 });
 
-test('a change that was sent and not confirmed is not said to have failed', (t) => {
+test('an unconfirmed membership change is reported as unknown, not as failed', (t) => {
   const cluster = new TestCluster();
   let isSent = false;
   cluster.network.passes = ({ to, frame }) => {
@@ -32,12 +32,12 @@ test('a change that was sent and not confirmed is not said to have failed', (t) 
   t.like(answersOf(cluster, 'n1'), [{ code: 'OUTCOME_UNKNOWN' }]);
 });
 
-test('of two changes at once at one node, the second is told of the first', (t) => {
+test('the second of two concurrent membership changes on one node reports the conflict', (t) => {
   const refused = answersOf(new TestCluster(), 'n1', 'n1').filter(Boolean);
-  t.deepEqual(refused, [{ code: 'UNAVAILABLE', reason: 'another change came in between' }]);
+  t.deepEqual(refused, [{ code: 'UNAVAILABLE', reason: 'a concurrent membership change was committed first' }]);
 });
 
-test('of two changes at once at two nodes, one may have to be asked for again, and then both hold', (t) => {
+test('concurrent membership changes on two nodes both take effect, after a retry if necessary', (t) => {
   const cluster = new TestCluster();
   t.true(answersOf(cluster, 'n1', 'n2').includes(undefined));
   t.deepEqual(answersOf(cluster, 'n1', 'n2'), [undefined, undefined]);

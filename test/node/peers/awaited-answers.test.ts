@@ -13,7 +13,7 @@ function sent(
   return { calls, sink };
 }
 
-test('one answer for all messages goes to each with its own token', (t) => {
+test('a uniform reply is delivered for each message with its own token', (t) => {
   const { calls, sink } = sent(2);
   calls.answerAll('n2', { kind: 'accepted' });
   t.deepEqual(sink.lines, ['10 n2 accepted', '11 n2 accepted']);
@@ -22,7 +22,7 @@ test('one answer for all messages goes to each with its own token', (t) => {
   t.true(calls.isDone);
 });
 
-test('answers one by one, in any order, complete a frame', (t) => {
+test('individual replies complete a frame in any order', (t) => {
   const { calls, sink } = sent(2, ['n2']);
   calls.answer('n2', 1, { kind: 'same' });
   t.false(calls.isDone);
@@ -31,7 +31,7 @@ test('answers one by one, in any order, complete a frame', (t) => {
   t.deepEqual(sink.lines, ['11 n2 same', '10 n2 accepted']);
 });
 
-test('a lost link makes unreachable what was not answered before', (t) => {
+test('losing a link fails its unanswered messages as unreachable', (t) => {
   const { calls, sink } = sent(3, ['n2']);
   calls.answer('n2', 1, { kind: 'same' });
   calls.answerAll('n2', UNREACHABLE);
@@ -39,7 +39,7 @@ test('a lost link makes unreachable what was not answered before', (t) => {
   t.true(calls.isDone);
 });
 
-test('a second answer to one message is ignored, and does not complete the frame', (t) => {
+test('a duplicate reply is ignored and does not complete the frame', (t) => {
   const { calls, sink } = sent(2, ['n2']);
   calls.answer('n2', 0, { kind: 'same' });
   calls.answer('n2', 0, { kind: 'accepted' });
@@ -47,7 +47,7 @@ test('a second answer to one message is ignored, and does not complete the frame
   t.false(calls.isDone);
 });
 
-test('answers after the last one are ignored', (t) => {
+test('replies to a completed frame are ignored', (t) => {
   const { calls, sink } = sent(1, ['n2']);
   calls.answerAll('n2', { kind: 'same' });
   calls.answerAll('n2', { kind: 'accepted' });
@@ -55,14 +55,14 @@ test('answers after the last one are ignored', (t) => {
   t.deepEqual(sink.lines, ['10 n2 same']);
 });
 
-test('answers to messages that the frame does not have are ignored', (t) => {
+test('replies with an invalid message index are ignored', (t) => {
   const { calls, sink } = sent(2, ['n2']);
   for (const index of [-1, 2, 4_096, Number.NaN, Infinity]) calls.answer('n2', index, { kind: 'accepted' });
   t.deepEqual(sink.lines, []);
   t.false(calls.isDone);
 });
 
-test('answers of peers that were not asked are ignored', (t) => {
+test('replies from peers that were not sent the frame are ignored', (t) => {
   const { calls, sink } = sent(1, ['n2']);
   calls.answerAll('n3', { kind: 'accepted' });
   calls.answer('n9', 0, { kind: 'accepted' });

@@ -9,18 +9,18 @@ const end = (incarnation: string, position: number, log = LOG) => ({
   log: { log, position },
 });
 
-test('what a process has said of its log is held against the next one', (t) => {
+test('a restarted peer is checked against the WAL position that it last reported', (t) => {
   const heard = new HeardLogs('n1', {});
   t.true(heard.met(end('1', 3)));
   heard.heard(process('1'), 9, 1);
-  t.is(heard.doubt(end('1', 3)), undefined, 'it goes on from where it was');
+  t.is(heard.doubt(end('1', 3)), undefined, 'the WAL continues from the reported position');
   t.true(heard.met(end('2', 8)));
   t.regex(heard.doubt(end('2', 8))!, /ended at entry 8 .* had heard of entry 9/);
   heard.replaced('n2', NEW_LOG, 2);
-  t.is(heard.doubt(end('2', 8, NEW_LOG)), undefined, 'the cluster has taken its new log');
+  t.is(heard.doubt(end('2', 8, NEW_LOG)), undefined, 'the cluster has registered the new WAL');
 });
 
-test('late frames from before a log was replaced say nothing of the new one', (t) => {
+test('delayed frames from before a WAL replacement do not advance the new WAL position', (t) => {
   const heard = new HeardLogs('n1', {});
   heard.met(end('1', 3));
   heard.replaced('n2', NEW_LOG, 2);
@@ -29,7 +29,7 @@ test('late frames from before a log was replaced say nothing of the new one', (t
   t.is(heard.doubt(end('2', 8, NEW_LOG)), undefined);
 });
 
-test('once a process has shown that it outlived the old log, all that it says is of the new one', (t) => {
+test('positions apply to the new WAL once the peer has sent a frame in the new epoch', (t) => {
   const heard = new HeardLogs('n1', {});
   heard.met(end('1', 3));
   heard.replaced('n2', NEW_LOG, 2);
@@ -39,16 +39,16 @@ test('once a process has shown that it outlived the old log, all that it says is
   t.regex(heard.doubt(end('2', 8, NEW_LOG))!, /had heard of entry 13/);
 });
 
-test('a process counts no more once a later one of its node was met', (t) => {
+test('a peer process is fenced off once a later process of the same node connects', (t) => {
   const heard = new HeardLogs('n1', {});
   heard.met(end('1', 3));
   heard.met(end('2', 3));
   t.false(heard.isPresent(process('1')));
   t.true(heard.isPresent(process('2')));
-  t.false(heard.met(end('1', 3)), 'D19: nor does it come back');
+  t.false(heard.met(end('1', 3)), 'the old process cannot reconnect (scenario D19)');
 });
 
-test('what was heard is written along with the next commit, once', (t) => {
+test('changed peer WAL positions are persisted once, with the next commit', (t) => {
   const heard = new HeardLogs('n1', {});
   t.is(heard.unwritten(), undefined);
   heard.met(end('1', 3));
@@ -57,7 +57,7 @@ test('what was heard is written along with the next commit, once', (t) => {
   t.regex(new HeardLogs('n1', logs).doubt(end('2', 2))!, /had heard of entry 3/);
 });
 
-test('a log that new seats name is written with them, before they count', (t) => {
+test('a new WAL ID is persisted with its membership configuration before that takes effect', (t) => {
   const heard = new HeardLogs('n1', {});
   heard.met(end('1', 9));
   heard.unwritten();
@@ -65,14 +65,14 @@ test('a log that new seats name is written with them, before they count', (t) =>
   t.regex(
     heard.doubt(end('2', 8, NEW_LOG))!,
     /last saw it with a different disk/,
-    'this process still goes by the older ones',
+    'this process still uses the old configuration',
   );
   const afterCrash = new HeardLogs('n1', heard.unwritten()!);
   t.is(afterCrash.doubt(end('2', 8, NEW_LOG)), undefined);
   t.regex(afterCrash.doubt(end('2', 9))!, /last saw it with a different disk/);
 });
 
-test('seats that name the log that is known take nothing from what was heard of it', (t) => {
+test('a configuration that names an already known WAL keeps its recorded position', (t) => {
   const heard = new HeardLogs('n1', {});
   heard.met(end('1', 9));
   heard.expect(new Map([['n2', LOG]]));

@@ -23,14 +23,14 @@ function frame(size: number): { inbound: InboundAnswers; sent: ReplyFrame[]; tim
 }
 
 for (const reply of [ACCEPTED, SAME] as const) {
-  test(`when every message is answered ${reply.kind}, one small frame says so at once`, (t) => {
+  test(`one uniform frame is sent immediately if every reply is ${reply.kind}`, (t) => {
     const { inbound, sent } = frame(3);
     for (let index = 0; index < 3; index += 1) inbound.onReply(index, 'n1', reply);
     t.deepEqual(sent, [{ kind: 'uniform', to: 7, bulk: false, indexes: null, reply: reply.kind }]);
   });
 }
 
-test('answers that differ are sent in as few frames as there are kinds', (t) => {
+test('mixed replies are sent in one frame per kind', (t) => {
   const { inbound, sent } = frame(4);
   inbound.onReply(0, 'n1', ACCEPTED);
   inbound.onReply(1, 'n1', NACK);
@@ -43,7 +43,7 @@ test('answers that differ are sent in as few frames as there are kinds', (t) => 
   ]);
 });
 
-test('what is there at the end of a turn is sent; the rest follows', (t) => {
+test('ready replies are sent at the end of the event loop iteration, and the rest later', (t) => {
   const { inbound, sent, timeline } = frame(2);
   inbound.onReply(1, 'n1', ACCEPTED);
   t.deepEqual(sent, []);
@@ -84,7 +84,7 @@ function value(bytes: number): Reply {
   return { kind: 'value', ...read, receipt, serverMicros: 1 };
 }
 
-test('forwarded answers of one turn share a frame; large values travel on the bulk stream', (t) => {
+test('replies to forwarded requests share a frame, but large values use the bulk stream', (t) => {
   const { inbound, sent, timeline } = frame(4);
   const answer = (index: number, bytes: number): void =>
     inbound.onReply(index, 'n1', { kind: 'forwarded', reply: value(bytes) });

@@ -32,7 +32,7 @@ test('messages of one kind to the same targets share a frame, in order', (t) => 
   t.deepEqual([...(frame?.calls.targets ?? [])], ['n2', 'n3']);
 });
 
-test('kinds, sets of targets and large values go in frames of their own', (t) => {
+test('different message kinds, different targets and large values use separate frames', (t) => {
   const outbox = filled([
     ['read', ['n2'], read()],
     ['read', ['n3'], read()],
@@ -52,7 +52,7 @@ test('kinds, sets of targets and large values go in frames of their own', (t) =>
   ]);
 });
 
-test('a frame holds no more operations than one turn may work on', (t) => {
+test('a frame is closed when it reaches the operation limit', (t) => {
   const outbox = new Outbox();
   for (let i = 0; i <= FRAME_OPERATIONS_MAX; i += 1) outbox.add('read', ['n2'], read(`k${i}`), sink, i);
   const frames = outbox.take();
@@ -62,7 +62,7 @@ test('a frame holds no more operations than one turn may work on', (t) => {
   );
 });
 
-test('a frame is closed once it holds its bytes', (t) => {
+test('a frame is closed when it reaches the byte limit', (t) => {
   const outbox = new Outbox();
   const each = FRAME_BYTES_MAX / 4;
   for (let i = 0; i < 6; i += 1) outbox.add('accept', ['n2'], accept(each), sink, i);
@@ -72,7 +72,7 @@ test('a frame is closed once it holds its bytes', (t) => {
   );
 });
 
-test('only the first message since the last take says that it is the first', (t) => {
+test('add() returns true only for the first message since the last take()', (t) => {
   const outbox = new Outbox();
   t.true(outbox.add('read', ['n2'], read(), sink, 0));
   t.false(outbox.add('accept', ['n3'], accept(1), sink, 0));
@@ -81,7 +81,7 @@ test('only the first message since the last take says that it is the first', (t)
   t.true(outbox.add('read', ['n2'], read(), sink, 0));
 });
 
-test('a closed frame is no reason to ask for another flush', (t) => {
+test('closing a full frame does not request another flush', (t) => {
   const outbox = new Outbox();
   for (let i = 0; i < FRAME_OPERATIONS_MAX; i += 1) outbox.add('read', ['n2'], read(`k${i}`), sink, i);
   t.false(outbox.add('read', ['n2'], read('last'), sink, 0));

@@ -22,13 +22,13 @@ interface Peer {
   readonly handled: PeerMessage[];
 }
 
-/** Nodes that answer every message with `same`, unless they are in the middle of something. */
+/** Stub nodes that reply `same` to every message by default. */
 class Bench {
   readonly timeline = new Timeline();
   readonly network = new FakeNetwork(this.timeline);
   readonly sink = new RecordingSink();
   answering = true;
-  /** Who has heard which epoch of the users. */
+  /** The user list epochs that each node has received. */
   readonly usersHeard: string[] = [];
   readonly #peers = new Map<string, Peer>();
 
@@ -47,7 +47,7 @@ class Bench {
     return this.of('n1').links;
   }
 
-  /** Frames from one node to another are lost in silence; the other direction works. */
+  /** Silently drops the frames from one node to another. The reverse direction keeps working. */
   cut(from: string, to: string): void {
     this.network.passes = (sent) => sent.from !== from || sent.to !== to;
   }
@@ -102,7 +102,7 @@ class Bench {
   }
 }
 
-test('messages of one turn travel in one frame to each peer, and are answered in one', (t) => {
+test('messages from one event loop iteration share one request frame and one reply frame per peer', (t) => {
   const bench = new Bench();
   bench.network.log.length = 0;
   bench.links.request(['n2', 'n3'], read, bench.sink, 1);
@@ -138,7 +138,7 @@ function beats(bench: Bench, link: 'busy' | 'idle'): number {
   return sent.filter(({ frame }) => frame.kind === 'heartbeat').length;
 }
 
-test('heartbeats are rare while nodes have nothing to say and all is well', (t) => {
+test('heartbeats slow down while all links are idle and healthy', (t) => {
   const bench = new Bench();
   t.true(beats(bench, 'idle') <= 11);
   t.true(beats(bench, 'busy') >= 28);
@@ -146,7 +146,7 @@ test('heartbeats are rare while nodes have nothing to say and all is well', (t) 
   t.true(beats(bench, 'idle') >= 28);
 });
 
-test('among nine nodes heartbeats are rare on busy links, too, and a silent peer is suspected within a second', (t) => {
+test('nine nodes use slow heartbeats even on busy links, and suspect a silent peer within a second', (t) => {
   const bench = new Bench({}, 9);
   t.true(beats(bench, 'busy') <= 11);
   t.true(bench.links.stats().every(({ reachable }) => reachable));
@@ -156,7 +156,7 @@ test('among nine nodes heartbeats are rare on busy links, too, and a silent peer
   t.true(beats(bench, 'busy') >= 28);
 });
 
-test('a peer that is silent for a second is suspected, until it has been heard again for a moment', (t) => {
+test('a peer is suspected after one second of silence and recovers shortly after it responds', (t) => {
   const bench = new Bench();
   bench.timeline.advance(150);
   bench.cut('n2', 'n1');
@@ -170,7 +170,7 @@ test('a peer that is silent for a second is suspected, until it has been heard a
   t.true(bench.links.reachable('n2'));
 });
 
-test('one-way silence counts: who hears us but is not heard is not reachable, and finds us so too', (t) => {
+test('a one-way partition makes both nodes consider each other unreachable', (t) => {
   const bench = new Bench();
   bench.cut('n2', 'n1');
   bench.timeline.advance(1_500);
@@ -191,7 +191,7 @@ test('a link that is open but silent is dialled again every five seconds, and th
   t.deepEqual(bench.of('n1').transport.resets, ['n2', 'n2']);
 });
 
-test('a link that breaks makes unreachable what was asked on it, at once', (t) => {
+test('a broken link immediately fails its in-flight messages as unreachable', (t) => {
   const bench = new Bench();
   bench.answering = false;
   bench.links.request(['n2', 'n3'], read, bench.sink, 1);
@@ -202,7 +202,7 @@ test('a link that breaks makes unreachable what was asked on it, at once', (t) =
   t.false(bench.links.canSend('n2'));
 });
 
-test('what was to be sent on a link that broke in the same turn is unreachable', (t) => {
+test('queued messages fail as unreachable if the link breaks before they are sent', (t) => {
   const bench = new Bench();
   bench.links.request(['n2'], read, bench.sink, 1);
   bench.network.disconnect('n1', 'n2');
@@ -210,7 +210,7 @@ test('what was to be sent on a link that broke in the same turn is unreachable',
   t.deepEqual(bench.sink.lines, ['1 n2 unreachable']);
 });
 
-test('an answer that was on its way when the link broke comes to nothing', (t) => {
+test('a reply that was in flight when the link broke is discarded', (t) => {
   const bench = new Bench();
   bench.links.request(['n2'], read, bench.sink, 1);
   bench.timeline.turn();
@@ -232,7 +232,7 @@ for (const [what, epochs] of [
   ['policy', { policy: 2, config: 1 }],
   ['configuration', { policy: 1, config: 2 }],
 ] as const) {
-  test(`a message made under another ${what} epoch is refused and not carried out`, (t) => {
+  test(`a message from a different ${what} epoch is rejected without being applied`, (t) => {
     const bench = new Bench({ n2: epochs });
     bench.links.request(['n2', 'n3'], read, bench.sink, 1);
     bench.timeline.settle();
@@ -243,7 +243,7 @@ for (const [what, epochs] of [
   });
 }
 
-test('a request is passed on and its answer comes back', (t) => {
+test('a forwarded request receives its reply', (t) => {
   const bench = new Bench();
   bench.links.forward(
     'n3',
@@ -275,7 +275,7 @@ test('answers to frames that were never sent are ignored', (t) => {
   t.deepEqual(bench.sink.lines, []);
 });
 
-test('nodes hear with every heartbeat how new what the others know of the users is', (t) => {
+test('heartbeats carry the epoch of the user list', (t) => {
   const bench = new Bench();
   bench.timeline.advance(300);
   t.true(bench.usersHeard.includes('n1 7') && bench.usersHeard.includes('n2 0'));
@@ -293,7 +293,7 @@ test('round trip and clock offset are measured by heartbeats', (t) => {
   t.deepEqual(bench.of('n1').warnings, []);
 });
 
-test('a clock that is off by more than 100 ms is warned of once', (t) => {
+test('a clock offset above 100 ms logs one warning', (t) => {
   const bench = new Bench();
   bench.of('n2').clock.skewMs = -150;
   bench.timeline.advance(2_000);
@@ -301,7 +301,7 @@ test('a clock that is off by more than 100 ms is warned of once', (t) => {
   t.regex(bench.of('n1').warnings[0]!, /clocks differ/);
 });
 
-test('nothing runs on after a stop', async (t) => {
+test('stopping the links leaves no timers running', async (t) => {
   const bench = new Bench();
   await Promise.all(['n1', 'n2', 'n3'].map((id) => bench.of(id).links.stop()));
   t.is(bench.timeline.timers, 0);

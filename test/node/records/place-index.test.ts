@@ -3,7 +3,7 @@ import { PlaceIndex } from '../../../src/node/records/place-index.js';
 
 const indexOf = (): PlaceIndex => new PlaceIndex((place, key) => String(place) === key);
 
-test('keys whose hashes meet at the end of the index are found, also when others between them have gone', (t) => {
+test('colliding keys that wrap around the table are still found after others are removed', (t) => {
   const index = indexOf();
   const places = Array.from({ length: 100 }, (_, place) => place);
   const hashOf = (place: number): number => 2 - (place % 5);
@@ -12,7 +12,7 @@ test('keys whose hashes meet at the end of the index are found, also when others
   for (const place of places) t.is(index.find(String(place), hashOf(place)), place % 3 === 0 ? -1 : place);
 });
 
-test('of keys that all have one hash only so many are taken', (t) => {
+test('the index limits the number of keys with the same hash', (t) => {
   const index = indexOf();
   t.is(Array.from({ length: 1_000 }, (_, place) => index.add(7, place)).filter(Boolean).length, 256);
 });

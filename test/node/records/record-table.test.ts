@@ -30,7 +30,7 @@ function isSame(found: Record | undefined, record: Record): boolean {
 }
 
 for (const [size, valueBytes] of Object.entries(SIZES)) {
-  test(`${size} records: the newest are kept, within the memory that was given`, (t) => {
+  test(`${size} records: the newest are kept within the memory budget`, (t) => {
     const table = tableOf();
     const keys = fill(table, 'k', 200, valueBytes);
     const kept = keys.filter((key) => table.get(key) !== undefined);
@@ -39,7 +39,7 @@ for (const [size, valueBytes] of Object.entries(SIZES)) {
     t.true(table.bytes <= TABLE_BYTES, `${table.bytes}`);
   });
 
-  test(`${size} records: what is not durable yet never leaves, and leaves once it is`, (t) => {
+  test(`${size} records: a record is evicted only after it is durable`, (t) => {
     const table = tableOf();
     const changed = fill(table, 'changed', 50, valueBytes, 1);
     fill(table, 'k', 100, valueBytes);
@@ -50,7 +50,7 @@ for (const [size, valueBytes] of Object.entries(SIZES)) {
     t.true(table.bytes <= TABLE_BYTES, `${table.bytes}`);
   });
 
-  test(`${size} records: one that was given out stays as it is when its key changes`, (t) => {
+  test(`${size} records: a returned record is unaffected by later writes to its key`, (t) => {
     const table = tableOf();
     table.set('k', recordOf(valueBytes, 1));
     const given = table.get('k')!.record;
@@ -59,7 +59,7 @@ for (const [size, valueBytes] of Object.entries(SIZES)) {
   });
 }
 
-test('a large record is shared by its readers, and stays while it is used', (t) => {
+test('a large record is shared between readers and stays cached while in use', (t) => {
   const table = tableOf();
   const hot = recordOf(SIZES.large);
   table.set('hot', hot);
@@ -69,7 +69,7 @@ test('a large record is shared by its readers, and stays while it is used', (t) 
   }
 });
 
-test('a key with a value of 100 bytes takes less than 500, however often it is written', (t) => {
+test('a key with a 100-byte value uses less than 500 bytes, however often it is written', (t) => {
   const table = tableOf(Infinity);
   const keys = fill(table, 'user/profile/', 20_000, 100);
   const { bytes } = table;
@@ -79,14 +79,14 @@ test('a key with a value of 100 bytes takes less than 500, however often it is w
   t.deepEqual([...table.keys()], keys);
 });
 
-test('the room that a record has outgrown is taken by the next one', (t) => {
+test('the space freed when a record grows is reused by the next record', (t) => {
   const [growing, grown] = [tableOf(Infinity), tableOf(Infinity)];
   for (const key of fill(grown, 'k', 5_000, 1_000))
     for (const valueBytes of [500, 1_000]) growing.set(key, recordOf(valueBytes));
   t.is(growing.bytes, grown.bytes);
 });
 
-test('whatever is found is the newest record of its key, and only what is durable is ever missing', (t) => {
+test('lookups return the latest record, and only durable records are evicted', (t) => {
   const key = fc.oneof(fc.nat(40).map(String), fc.string({ unit: 'grapheme', minLength: 1, maxLength: 6 }));
   const does = fc.constantFrom('set', 'set', 'set', 'delete', 'sync');
   const step = fc.record({ key, bytes: fc.oneof(fc.nat(300), fc.nat(4_000)), does });

@@ -13,13 +13,13 @@ function converged(cluster: TestCluster, keys: readonly string[]): boolean {
   });
 }
 
-/** Lets time pass until the home replicas of all keys hold the same. */
+/** Advances time until the replicas of all keys agree. */
 function awaitConvergence(cluster: TestCluster, keys: readonly string[], withinMs = 60_000): boolean {
   for (let ms = 0; ms < withinMs && !converged(cluster, keys); ms += 100) cluster.timeline.advance(100);
   return converged(cluster, keys);
 }
 
-test('a replica that was cut off is brought up to date by itself, without a read', (t) => {
+test('anti-entropy repairs a replica after a partition, without any read', (t) => {
   const cluster = new TestCluster();
   const keys = Array.from({ length: 30 }, () => cluster.key());
   for (const key of keys.slice(0, 20)) cluster.written('n1', key, 'before');
@@ -34,7 +34,7 @@ test('a replica that was cut off is brought up to date by itself, without a read
   t.true(pushed + pulled >= 30, `${pushed} pushed, ${pulled} pulled`);
 });
 
-test('equal replicas compare and mend nothing', (t) => {
+test('anti-entropy makes no repairs between identical replicas', (t) => {
   const cluster = new TestCluster();
   const keys = Array.from({ length: 20 }, () => cluster.key());
   for (const key of keys) cluster.written('n1', key, 'v', 'ALL');
@@ -58,12 +58,12 @@ test('writes on both sides of a partition under PA converge to the highest ballo
   t.is(Buffer.from(cluster.of('n3').store.records.get(key)!.state!.value!).toString(), 'majority');
 });
 
-test('a key that a promise keeps from being repaired is settled by an identity round', (t) => {
+test('an identity round repairs a key if a promise blocks the normal repair', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key();
   cluster.network.isolate('n3');
   cluster.written('n1', key, 'v');
-  // What a coordinator that died left behind: a promise and nothing else.
+  // Simulate a coordinator that crashed after its prepare, leaving only a promise.
   const { store } = cluster.of('n3');
   const accepted = acceptedAt(cluster, 'n1', key)!;
   const promised = { ...accepted, time: accepted.time + 1_000, sub: 0 };

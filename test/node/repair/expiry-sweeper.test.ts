@@ -4,7 +4,7 @@ import type { Policy } from '../../../src/core/policy.js';
 import { TestCluster } from '../test-cluster.js';
 
 const TTL_MS = 3_000;
-/** Long enough for a sweep of what has expired, and for the next one to drop the expiries. */
+/** Long enough for one sweep to write the tombstones and the next to clean up the expiry index. */
 const SWEPT_MS = TTL_MS + 4 * SWEEP_PERIOD_MS;
 
 function valueAt(cluster: TestCluster, id: string, key: string): Uint8Array | null | undefined {
@@ -16,7 +16,7 @@ function swept(cluster: TestCluster): number[] {
 }
 
 for (const policy of ['PC/EC', 'PC/EL', 'PA/EC', 'PA/EL'] as const satisfies readonly Policy[]) {
-  test(`${policy}: an expired value that nobody reads becomes a tombstone, by its primary alone`, (t) => {
+  test(`${policy}: only the primary replaces an unread expired value with a tombstone`, (t) => {
     const cluster = new TestCluster({ policy });
     const key = cluster.key('n2');
     cluster.mutated(cluster.put('n2', key, 'v', { level: 'ALL', ttlMs: TTL_MS }));
@@ -31,7 +31,7 @@ for (const policy of ['PC/EC', 'PC/EL', 'PA/EC', 'PA/EL'] as const satisfies rea
   });
 }
 
-test('a value that was written again, for ever or for longer, is left alone, and its old expiry dropped', (t) => {
+test('a value rewritten with a longer TTL or none is kept, and its old expiry entry is removed', (t) => {
   const cluster = new TestCluster();
   const [ever, longer] = [cluster.key('n1'), cluster.key('n1')];
   for (const key of [ever, longer]) cluster.mutated(cluster.put('n1', key, 'v', { level: 'ALL', ttlMs: TTL_MS }));
@@ -47,7 +47,7 @@ test('a value that was written again, for ever or for longer, is left alone, and
     );
 });
 
-test('while the primary cannot be reached, the next home replica sweeps', (t) => {
+test('the next replica sweeps expired values while the primary is unreachable', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1', 'n2', 'n3');
   cluster.mutated(cluster.put('n1', key, 'v', { level: 'ALL', ttlMs: TTL_MS }));
@@ -58,7 +58,7 @@ test('while the primary cannot be reached, the next home replica sweeps', (t) =>
   t.deepEqual(swept(cluster), [0, 1, 0]);
 });
 
-test('a side without a majority sweeps nothing, and the value goes once the network is whole', (t) => {
+test('a minority does not sweep an expired value until the partition heals', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.mutated(cluster.put('n1', key, 'v', { level: 'ALL', ttlMs: TTL_MS }));
@@ -71,7 +71,7 @@ test('a side without a majority sweeps nothing, and the value goes once the netw
   t.is(valueAt(cluster, 'n1', key), null);
 });
 
-test('more than a page of expired values is swept, among those that other nodes sweep', (t) => {
+test('the sweeper pages through expired values, past those that other nodes sweep', (t) => {
   const cluster = new TestCluster();
   const count = SWEEP_BATCH + 50;
   const keys = Array.from({ length: count }, () => cluster.key());
@@ -86,7 +86,7 @@ test('more than a page of expired values is swept, among those that other nodes 
   t.is(first! + second! + third!, count);
 });
 
-test('a node whose store cannot list expiries goes on, and sweeps when it can again', (t) => {
+test('the sweeper resumes after an error in listing the expiry index', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.mutated(cluster.put('n1', key, 'v', { level: 'ALL', ttlMs: TTL_MS }));
@@ -100,7 +100,7 @@ test('a node whose store cannot list expiries goes on, and sweeps when it can ag
   t.deepEqual(fatal, []);
 });
 
-test('a node that was stopped sweeps nothing more', async (t) => {
+test('a stopped node does not sweep expired values', async (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.mutated(cluster.put('n1', key, 'v', { level: 'ALL', ttlMs: TTL_MS }));
@@ -110,7 +110,7 @@ test('a node that was stopped sweeps nothing more', async (t) => {
   t.is(swept(cluster)[0], 0);
 });
 
-test('a value whose expiry the store does not know, written before it kept them, reads absent all the same', (t) => {
+test('an expired value that is missing from the expiry index still reads as absent', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.mutated(cluster.put('n1', key, 'v', { level: 'ALL', ttlMs: TTL_MS }));

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { fewAtOnce } from '../../../src/node/repair/few-at-once.js';
 
-test('no more than a few are under way, each is begun once and in order, and the end is told once', (t) => {
+test('items start once and in order within the concurrency limit, and completion is reported once', (t) => {
   const begun: number[] = [];
   const open: (() => void)[] = [];
   let ends = 0;
@@ -28,7 +28,7 @@ test('no more than a few are under way, each is begun once and in order, and the
   t.is(ends, 1);
 });
 
-test('work that is done at once neither nests nor ends twice, however long the list', (t) => {
+test('a long list of synchronous tasks completes once, without recursion', (t) => {
   let [begun, ends] = [0, 0];
   fewAtOnce(
     Array.from({ length: 100_000 }),
@@ -44,7 +44,7 @@ test('work that is done at once neither nests nor ends twice, however long the l
   t.deepEqual([begun, ends], [100_000, 1]);
 });
 
-test('nothing to do is done', (t) => {
+test('an empty list completes immediately', (t) => {
   let ends = 0;
   fewAtOnce([], 2, t.fail, () => {
     ends += 1;

@@ -20,7 +20,7 @@ function kept(cluster: TestCluster): number {
   return peers.reduce((sum, { hints }) => sum + hints, 0);
 }
 
-/** The second and third home replicas of a key cannot be reached; the other two nodes of five can. */
+/** A five-node cluster in which a key's second and third replicas are unreachable. */
 function partitioned(): { cluster: TestCluster; key: string; homes: readonly string[] } {
   const cluster = new TestCluster({ nodes: NODES, policy: 'PA/EC' });
   const key = cluster.key();
@@ -30,17 +30,17 @@ function partitioned(): { cluster: TestCluster; key: string; homes: readonly str
   return { cluster, key, homes };
 }
 
-test('a degraded write is kept by other nodes for each home replica that cannot be reached, and the receipt counts them', (t) => {
+test('a degraded write stores a hint for each unreachable replica, and the receipt counts them', (t) => {
   const { cluster, key, homes } = partitioned();
   const { receipt } = cluster.mutated(cluster.put(homes[0]!, key, 'v'));
   t.like(receipt, { degraded: true, hinted: 2, guarantee: 'eventual', acks: 1 });
   t.is(kept(cluster), 2);
 });
 
-test('what was kept is handed over when the replica can be reached, and is then kept no longer', (t) => {
+test('a hint is delivered and deleted once its replica is reachable', (t) => {
   const { cluster, key, homes } = partitioned();
   cluster.mutated(cluster.put(homes[0]!, key, 'v'));
-  // The node that coordinated is gone: only the hints know of the write.
+  // The coordinator is down, so only the hints hold the write.
   cluster.network.isolate(homes[0]!);
   for (const home of homes.slice(1)) cluster.network.reconnect(home);
   t.true(awaitThat(cluster, () => homes.slice(1).every((home) => held(cluster, home, key) === 'v')));
@@ -48,7 +48,7 @@ test('what was kept is handed over when the replica can be reached, and is then 
   t.is(cluster.of('n1').store.shelf.list('hint', '', '', 10).length, 0);
 });
 
-test('a hint that is not yet on the disk when its replica can be reached is handed over once it is', (t) => {
+test('a hint that is not yet durable when its replica returns is delivered after the sync', (t) => {
   const { cluster, key, homes } = partitioned();
   const keepers = NODES.filter((node) => !homes.includes(node)).map((node) => cluster.of(node).store);
   for (const store of keepers) store.holdWrites = true;
@@ -65,7 +65,7 @@ test('a hint that is not yet on the disk when its replica can be reached is hand
   t.true(awaitThat(cluster, () => kept(cluster) === 0));
 });
 
-test('a hint that cannot be read now is kept, and handed over when it can', (t) => {
+test('a hint is kept after a read error and delivered later', (t) => {
   const { cluster, key, homes } = partitioned();
   cluster.mutated(cluster.put(homes[0]!, key, 'v'));
   const keepers = NODES.filter((node) => !homes.includes(node)).map((node) => cluster.of(node).store);
@@ -78,7 +78,7 @@ test('a hint that cannot be read now is kept, and handed over when it can', (t) 
   t.true(awaitThat(cluster, () => homes.slice(1).every((home) => held(cluster, home, key) === 'v')));
 });
 
-test('a hint below what the replica holds by then changes nothing, and is dropped', (t) => {
+test('a hint older than the record on the replica is dropped without effect', (t) => {
   const { cluster, key, homes } = partitioned();
   cluster.mutated(cluster.put(homes[0]!, key, 'older'));
   cluster.network.isolate(homes[0]!);
@@ -93,7 +93,7 @@ test('a hint below what the replica holds by then changes nothing, and is droppe
   );
 });
 
-test('a hint that a promise keeps out is brought in by an identity round', (t) => {
+test('a hint that a promise blocks is applied by an identity round', (t) => {
   const { cluster, key, homes } = partitioned();
   cluster.mutated(cluster.put(homes[0]!, key, 'v'));
   const { accepted } = cluster.of(homes[0]!).store.records.get(key)!;
@@ -106,14 +106,14 @@ test('a hint that a promise keeps out is brought in by an identity round', (t) =
   t.true(awaitThat(cluster, () => homes.slice(1).every((home) => held(cluster, home, key) === 'v')));
 });
 
-test('a write that no home replica took is of unknown outcome while others keep it for them', (t) => {
+test('a write that exists only as hints has an unknown outcome', (t) => {
   const cluster = new TestCluster({ nodes: NODES, policy: 'PA/EC' });
   const key = cluster.key();
   const [coordinator, ...others] = cluster.homes(key) as [string, ...string[]];
   const { store, clock } = cluster.of(coordinator);
   const far = { time: clock.physicalMicros() + 60_000_000, node: coordinator, incarnation: 'f'.repeat(16), sub: 0 };
   store.records.set(key, { promised: far, accepted: NO_BALLOT, state: null, maxOpTime: 0 });
-  // They seem to be gone, but are asked, and their clocks are too far behind to take it.
+  // The replicas are suspected but still receive the write, and reject it because their clocks are behind.
   for (const home of others) cluster.of(home).clock.skewMs = -10_000;
   const toOthers = ({ from, to }: Sent): boolean => others.includes(from) || others.includes(to);
   cluster.network.passes = (sent) => !toOthers(sent) || sent.frame.kind !== 'heartbeat';
@@ -126,7 +126,7 @@ test('a write that no home replica took is of unknown outcome while others keep 
   t.true(awaitThat(cluster, () => others.every((home) => held(cluster, home, key) === 'v')));
 });
 
-test('where every node is a home replica nothing is kept for others', (t) => {
+test('no hints are stored if every node is a replica', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EC' });
   const key = cluster.key();
   cluster.network.isolate('n3');

@@ -7,7 +7,7 @@ import { Timeline } from '../timeline.js';
 
 const ALL_LEAVES = Array.from({ length: LEAVES }, (_, leaf) => leaf);
 
-/** What is noted reaches the store only when somebody waits for that, a turn later. */
+/** Metadata entries reach the store one event loop iteration after a call to `whenWritten`. */
 function indexOf(keys: readonly string[]) {
   const timeline = new Timeline();
   const store = new FakeStore(timeline);
@@ -24,7 +24,7 @@ function indexOf(keys: readonly string[]) {
   const onFatal = (error: Error): void => void seen.failures.push(error);
   const index = new LeafIndex({ tools: { clock: timeline.clock(), replica }, store: { notes }, onFatal });
   for (const key of keys) index.changed(key, true);
-  /** Undefined: it did not end. */
+  /** Returns the keys found, or undefined if the lookup did not complete. */
   const listed = (): string[] | undefined => {
     const found: string[] = [];
     let all: string[] | undefined;
@@ -39,7 +39,7 @@ function indexOf(keys: readonly string[]) {
   return { index, listed, seen, store, timeline };
 }
 
-test('the store is read once for comparisons that follow each other, and again after a pause', (t) => {
+test('consecutive comparisons use the cached leaf index, which expires when idle', (t) => {
   const { listed, seen, timeline } = indexOf(['a', 'b']);
   t.deepEqual(listed(), ['a', 'b']);
   const { reads } = seen;
@@ -50,7 +50,7 @@ test('the store is read once for comparisons that follow each other, and again a
   t.is(seen.reads, 2 * reads);
 });
 
-test('a key that comes after its row was read is found, once', (t) => {
+test('a key added after its index row was cached is found exactly once', (t) => {
   const { index, listed } = indexOf(['a']);
   listed();
   index.changed('b', true);
@@ -59,7 +59,7 @@ test('a key that comes after its row was read is found, once', (t) => {
   t.deepEqual(listed(), ['a', 'b']);
 });
 
-test('keys for which there is no room are read each time, and none is left out', (t) => {
+test('keys that do not fit in the cache are read from the store on every lookup', (t) => {
   const keys = Array.from({ length: 40 }, (_, at) => String(at).padEnd(KEPT_BYTES_MAX / 32, '.')).sort();
   const { listed, seen } = indexOf(keys);
   listed();
@@ -68,7 +68,7 @@ test('keys for which there is no room are read each time, and none is left out',
   t.true(seen.reads > reads && seen.reads < reads + keys.length / 2);
 });
 
-test('a list that cannot be read does not pass for an empty one', (t) => {
+test('a read error is not mistaken for an empty leaf index', (t) => {
   const { listed, seen, store } = indexOf(['a']);
   store.noteFailure = new Error('a bad sector');
   t.is(listed(), undefined);

@@ -16,7 +16,7 @@ function ledger(cluster: TestCluster): Conflict[] {
 const texts = (conflicts: readonly Conflict[]): (string | null)[] =>
   conflicts.map(({ discarded: { value } }) => (value === null ? null : Buffer.from(value).toString()));
 
-/** n3 alone, n1 and n2 together; each side has written; then the network heals and repair has done its work. */
+/** Isolates n3, writes on both sides, then heals the partition and waits for repair. */
 function bothSides(first: 'minority' | 'majority'): { cluster: TestCluster; key: string } {
   const cluster = new TestCluster({ policy: 'PA/EC' });
   const key = cluster.key();
@@ -31,7 +31,7 @@ function bothSides(first: 'minority' | 'majority'): { cluster: TestCluster; key:
   return { cluster, key };
 }
 
-test('an acknowledged write of the minority that the merge discarded is in the ledger, with both values', (t) => {
+test('the ledger lists a discarded write from the minority side, with both values', (t) => {
   const { cluster, key } = bothSides('minority');
   const [conflict, ...others] = ledger(cluster);
   t.deepEqual(others, []);
@@ -41,14 +41,14 @@ test('an acknowledged write of the minority that the merge discarded is in the l
   t.deepEqual(conflict!.heldBy, ['n3']);
 });
 
-test('an acknowledged write of the majority that the merge discarded is in the ledger too', (t) => {
+test('the ledger lists a discarded write from the majority side', (t) => {
   const { cluster } = bothSides('majority');
   const found = ledger(cluster);
   t.true(found.length > 0);
   t.deepEqual([...new Set(texts(found))], ['majority']);
 });
 
-test('of writes in order nothing is listed as certainly discarded: only what blind writes cannot prove', (t) => {
+test('sequential writes never cause a certain conflict, though blind writes can cause a possible one', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EC' });
   const key = cluster.key();
   for (const value of ['a', 'b', 'c']) {
@@ -68,11 +68,11 @@ test('of writes in order nothing is listed as certainly discarded: only what bli
     found.filter(({ certain }) => certain),
     [],
   );
-  // f was made of d and e, which n1 and n2 have never seen: it may have been made without c.
+  // f builds on d and e, which n1 and n2 never saw, so they cannot tell whether it also builds on c.
   t.deepEqual([...new Set(texts(found))], ['c']);
 });
 
-test('under EL writes that follow each other leave the ledger empty', (t) => {
+test('sequential writes under an EL policy leave the ledger empty', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EL' });
   const key = cluster.key();
   for (let count = 0; count < 20; count += 1) {

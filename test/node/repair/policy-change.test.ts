@@ -6,7 +6,7 @@ import { TestCluster } from '../test-cluster.js';
 
 const NODES = ['n1', 'n2', 'n3'];
 
-/** Asks n1 and lets time pass until the change has ended, or for a minute. */
+/** Requests a policy change and advances time until it ends, for at most a minute. */
 function change(cluster: TestCluster, policy: Policy, node = 'n1'): PolicyStep[] {
   const reports: PolicyStep[] = [];
   cluster.of(node).node.changePolicy(policy, (progress) => reports.push(progress));
@@ -27,14 +27,14 @@ function asksForBarrier(frame: AnyFrame): boolean {
   return frame.kind === 'repair' && frame.messages.some(({ kind }) => kind === 'barrier');
 }
 
-test('a weaker policy holds at every node at once', (t) => {
+test('a weaker policy takes effect on every node immediately', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EC' });
   t.is(change(cluster, 'PA/EL').at(-1)?.phase, 'done');
   t.deepEqual(stands(cluster), ['PA/EL 3', 'PA/EL 3', 'PA/EL 3']);
   t.is(cluster.mutated(cluster.put('n2', cluster.key(), 'v')).receipt.policy, 'PA/EL');
 });
 
-test('a node that was away learns the weaker policy when its link comes up', (t) => {
+test('a disconnected node adopts the weaker policy when it reconnects', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EC' });
   cluster.network.isolate('n3');
   cluster.timeline.advance(2_000);
@@ -45,7 +45,7 @@ test('a node that was away learns the weaker policy when its link comes up', (t)
   t.deepEqual(stands(cluster), ['PA/EC 3', 'PA/EC 3', 'PA/EC 3']);
 });
 
-test('a stronger policy is refused where a node cannot be reached, and nothing changes', (t) => {
+test('a stronger policy is rejected if a node is unreachable', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EL' });
   cluster.network.isolate('n3');
   cluster.timeline.advance(2_000);
@@ -55,13 +55,13 @@ test('a stronger policy is refused where a node cannot be reached, and nothing c
   t.is(cluster.of('n1').node.stand.epoch, 1);
 });
 
-test('a stronger policy claims nothing until every key whose copies differ is settled', (t) => {
+test('receipts claim a stronger guarantee only after all divergent keys are repaired', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EL' });
   const keys = Array.from({ length: 25 }, () => cluster.key());
   cluster.network.isolate('n3');
   cluster.timeline.advance(2_000);
   for (const key of keys) cluster.mutated(cluster.put('n1', key, 'v', { form: 'latency', level: 'ONE' }));
-  // Back, and before anti-entropy has looked: what n3 has missed lies within the time it takes for on its way.
+  // Reconnect n3 while its missed writes are still too recent for anti-entropy to repair.
   cluster.network.reconnect('n3');
   cluster.timeline.advance(400);
   const guarantees: string[] = [];
@@ -87,7 +87,7 @@ test('a stronger policy claims nothing until every key whose copies differ is se
   t.is(cluster.written('n1', key, 'v').receipt.guarantee, 'linearizable');
 });
 
-test('a change that was interrupted goes on when it is asked for again', (t) => {
+test('an interrupted policy change resumes when it is requested again', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EC' });
   const reports: PolicyStep[] = [];
   cluster.network.passes = ({ frame }) => !asksForBarrier(frame);
@@ -100,14 +100,14 @@ test('a change that was interrupted goes on when it is asked for again', (t) => 
   t.deepEqual(stands(cluster), ['PC/EC 3', 'PC/EC 3', 'PC/EC 3']);
 });
 
-test('the policy outlives the process', (t) => {
+test('the policy survives a restart', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EC' });
   change(cluster, 'PA/EL');
   const notes = cluster.of('n2').store.shelf.list('meta', 'policy', '', 1);
   t.like(JSON.parse(new TextDecoder().decode(notes[0]!.bytes)), { policy: 'PA/EL', epoch: 3, settled: true });
 });
 
-test('two nodes asked for two changes at once: one policy holds everywhere, and the other change says so', (t) => {
+test('one of two concurrent policy changes wins on every node, and the other reports that', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EL' });
   const told: Record<string, PolicyStep[]> = { n1: [], n2: [] };
   cluster.of('n1').node.changePolicy('PC/EL', (progress) => told['n1']!.push(progress));
@@ -117,10 +117,10 @@ test('two nodes asked for two changes at once: one policy holds everywhere, and 
   t.deepEqual(stands(cluster), ['PC/EC 4', 'PC/EC 4', 'PC/EC 4']);
   t.is(told['n2']!.at(-1)?.phase, 'done');
   t.like(told['n1']!.at(-1), { phase: 'refused' });
-  t.regex(told['n1']!.at(-1)!.reason, /another change to PC\/EC/);
+  t.regex(told['n1']!.at(-1)!.reason, /a concurrent change to PC\/EC/);
 });
 
-test('a change is followed by whoever asks for the same one again', (t) => {
+test('a second request for the same policy follows the running change', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EC' });
   const told: PolicyStep[][] = [[], []];
   cluster.of('n1').node.changePolicy('PC/EC', (progress) => told[0]!.push(progress));
@@ -131,7 +131,7 @@ test('a change is followed by whoever asks for the same one again', (t) => {
     t.deepEqual(progress.map(({ phase }) => phase).filter((phase) => phase === 'done').length, 1);
 });
 
-test('a change that waits for a node that was lost names it, and PA/EL is the way out', (t) => {
+test('a policy change names the dead node that blocks it, and changing to PA/EL cancels it', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EC' });
   const reports: PolicyStep[] = [];
   cluster.written('n1', cluster.key(), 'v', 'ALL');
@@ -150,7 +150,7 @@ test('a change that waits for a node that was lost names it, and PA/EL is the wa
   t.true(cluster.mutated(cluster.put('n1', cluster.key('n1'), 'v', { form: 'latency' })).receipt.policy === 'PA/EL');
 });
 
-test('a weaker policy is done once every node that can be reached works under it', (t) => {
+test('a change to a weaker policy completes once all reachable nodes have adopted it', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EC' });
   cluster.of('n2').store.holdWrites = true;
   const reports: PolicyStep[] = [];

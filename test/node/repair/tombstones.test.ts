@@ -1,4 +1,4 @@
-/** Deletes stay deleted: what comes late, from wherever, does not bring back what collection has forgotten (rule 17). */
+/** Checks that delayed writes cannot resurrect a key after its tombstone is purged (docs/protocol.md rule 17). */
 import test, { type ExecutionContext } from 'ava';
 import type { Ballot } from '../../../src/core/register/ballot.js';
 import type { AcceptMessage } from '../../../src/core/register/peer-message.js';
@@ -12,7 +12,7 @@ const GRACE_MS = 60_000;
 interface Forgotten {
   readonly cluster: TestCluster;
   readonly key: string;
-  /** The write that was deleted, as it was accepted. */
+  /** The original write, as the replicas accepted it before the delete. */
   readonly ballot: Ballot;
   readonly state: State;
 }
@@ -21,7 +21,7 @@ function recordAt(cluster: TestCluster, node: string, key: string) {
   return cluster.of(node).store.records.get(key);
 }
 
-/** Told once the request has ended. */
+/** Tries to purge the tombstone of a key and returns whether that succeeded. */
 function collected(cluster: TestCluster, key: string, node = 'n1'): boolean {
   let answer: boolean | undefined;
   cluster.of(node).node.collect(key, (done) => {
@@ -31,7 +31,7 @@ function collected(cluster: TestCluster, key: string, node = 'n1'): boolean {
   return answer === true;
 }
 
-/** A key that was written everywhere, deleted everywhere, and forgotten everywhere. */
+/** Writes and deletes a key, then purges its tombstone on all replicas. */
 function forgotten(t: ExecutionContext): Forgotten {
   const cluster = new TestCluster({ tombstoneGraceMs: GRACE_MS });
   const key = cluster.key('n1');
@@ -67,7 +67,7 @@ function sendRepair({ cluster }: Forgotten, from: string, to: string, message: R
   cluster.timeline.settle();
 }
 
-test('an accept that was on its way all the time is refused by the floor, at every replica', (t) => {
+test('the ballot floor makes every replica reject a delayed accept for a purged key', (t) => {
   const all = forgotten(t);
   const { key, ballot, state } = all;
   for (const [from, to] of [
@@ -80,7 +80,7 @@ test('an accept that was on its way all the time is refused by the floor, at eve
   staysDeleted(t, all);
 });
 
-test('a hint that was kept all the time, and an identity round seeded with it, bring nothing back', (t) => {
+test('neither an old hint nor an identity round seeded with it resurrects a purged key', (t) => {
   const all = forgotten(t);
   const { key, ballot, state } = all;
   sendRepair(all, 'n1', 'n2', { kind: 'hint', target: 'n3', key, ballot, state });
@@ -88,7 +88,7 @@ test('a hint that was kept all the time, and an identity round seeded with it, b
   staysDeleted(t, all);
 });
 
-test('a replica that was away past every window: nothing is forgotten without it, and then it brings nothing back', (t) => {
+test('a long-absent replica blocks the tombstone purge and does not resurrect the key on its return', (t) => {
   const cluster = new TestCluster({ tombstoneGraceMs: GRACE_MS });
   const key = cluster.key('n1');
   cluster.written('n1', key, 'deleted', 'ALL');
@@ -110,7 +110,7 @@ test('a replica that was away past every window: nothing is forgotten without it
   staysDeleted(t, all);
 });
 
-test('a key that was forgotten can be created again, once', (t) => {
+test('a purged key can be created again exactly once', (t) => {
   const { cluster, key } = forgotten(t);
   const created = cluster.mutated(cluster.put('n2', key, 'new', { expect: 'absent', level: 'ALL' }));
   t.is(created.existed, false);
@@ -118,7 +118,7 @@ test('a key that was forgotten can be created again, once', (t) => {
   t.is(Buffer.from(cluster.value(cluster.get('n3', key)).value!).toString(), 'new');
 });
 
-test('deletions that are old enough are forgotten by themselves, and counted', (t) => {
+test('old tombstones are purged automatically and counted', (t) => {
   const cluster = new TestCluster({ tombstoneGraceMs: GRACE_MS });
   const keys = Array.from({ length: 100 }, () => cluster.key());
   for (const key of keys) cluster.written('n1', key, 'v', 'ALL');

@@ -24,7 +24,7 @@ function recordsOf(cluster: TestCluster, id: string, keys: readonly string[]): F
 
 const valueOf = (record: Record | null | undefined): string | null => text(record?.state?.value ?? null);
 
-test('a record for a backup has version, expiry and window, and is settled', (t) => {
+test('a backup read returns a committed record with its version, expiry and operation window', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   const { version } = cluster.mutated(cluster.put('n1', key, 'v', { ttlMs: 60_000 }));
@@ -39,7 +39,7 @@ test('a record for a backup has version, expiry and window, and is settled', (t)
   t.is(record!.state!.window.size, 1);
 });
 
-test('a write at ONE that has reached one replica is in a backup, whichever node is asked', (t) => {
+test('a backup read through any node finds a write at ONE that reached a single replica', (t) => {
   for (const asked of ['n1', 'n2', 'n3']) {
     const cluster = new TestCluster({ policy: 'PC/EL' });
     const key = cluster.key('n1');
@@ -50,7 +50,7 @@ test('a write at ONE that has reached one replica is in a backup, whichever node
   }
 });
 
-test('with one of three nodes gone a majority is read; with two gone nothing is, under PA neither', (t) => {
+test('a backup read succeeds with one of three nodes down and fails with two down, even under PA', (t) => {
   for (const policy of ['PC/EC', 'PA/EL'] as const) {
     const cluster = new TestCluster({ policy });
     const key = cluster.key('n1');
@@ -63,7 +63,7 @@ test('with one of three nodes gone a majority is read; with two gone nothing is,
 });
 
 for (const policy of POLICIES) {
-  test(`under ${policy} a write that one replica alone has is read, or that replica is named as missing`, (t) => {
+  test(`${policy}: a backup read finds a write held by one replica, or reports that replica as missing`, (t) => {
     for (const isCutOff of [false, true]) {
       const cluster = new TestCluster({ policy });
       const key = cluster.key('n1');
@@ -77,7 +77,7 @@ for (const policy of POLICIES) {
   });
 }
 
-test('large values are answered as far as a message takes them, the first ones first', (t) => {
+test('a backup read returns as many leading records as fit in one message', (t) => {
   const cluster = new TestCluster();
   const keys = Array.from({ length: 5 }, () => cluster.key('n1'));
   for (const [index, key] of keys.entries()) cluster.written('n1', key, String(index).repeat(VALUE_BYTES_MAX));

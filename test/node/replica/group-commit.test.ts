@@ -27,7 +27,7 @@ class Bench {
     onFatal: (error) => this.fatal.push(error),
   });
 
-  /** This key changes; what has to wait for that is logged. */
+  /** Changes a key, and logs an event when the change is durable. */
   change(key: string, promised: Ballot, note: string): void {
     this.commit.add(promiseOf(key, promised));
     this.wait(key, note);
@@ -37,13 +37,13 @@ class Bench {
     this.commit.whenDurable(this.cache.get(key)!.commit, () => this.log.push(note));
   }
 
-  /** Each batch as its keys with the promised times. */
+  /** Describes each written batch by its keys and their promised times. */
   get batches(): string[][] {
     return this.store.writes.map(({ records }) => records.map(({ key, record }) => `${key}@${record?.promised.time}`));
   }
 }
 
-test('what changes in one turn is written in one batch, once', (t) => {
+test('changes from one event loop iteration are written once, in one batch', (t) => {
   const bench = new Bench();
   bench.change('a', ballotAt(1), 'a1');
   bench.change('b', ballotAt(1), 'b1');
@@ -56,7 +56,7 @@ test('what changes in one turn is written in one batch, once', (t) => {
   t.is(bench.commit.recordsCommitted, 2);
 });
 
-test('nothing is answered before the batch that holds it is on disk', (t) => {
+test('a change is acknowledged only after its batch is on disk', (t) => {
   const bench = new Bench();
   bench.store.holdWrites = true;
   bench.change('a', ballotAt(1), 'a1');
@@ -68,7 +68,7 @@ test('nothing is answered before the batch that holds it is on disk', (t) => {
   t.deepEqual(bench.log, ['a1']);
 });
 
-test('what changes while a batch is written forms one next batch, of the newest records', (t) => {
+test('changes made during a write form the next batch, with the latest record of each key', (t) => {
   const bench = new Bench();
   bench.store.holdWrites = true;
   bench.change('a', ballotAt(1), 'a1');
@@ -88,7 +88,7 @@ test('what changes while a batch is written forms one next batch, of the newest 
   t.deepEqual(bench.log, ['a1', 'a2', 'b2', 'a3', 'b3']);
 });
 
-test('who asks while the batch is being written waits for it, and not for the next', (t) => {
+test('a reader of the batch in flight does not wait for the next batch', (t) => {
   const bench = new Bench();
   bench.store.holdWrites = true;
   bench.change('a', ballotAt(1), 'written');
@@ -130,7 +130,7 @@ test('a record that changed while its earlier state was written is not durable w
   t.deepEqual(bench.log, ['first', 'second', 'a late reader']);
 });
 
-test('what is durable is answered at once', (t) => {
+test('waiting for a durable commit completes synchronously', (t) => {
   const bench = new Bench();
   bench.change('a', ballotAt(1), 'a1');
   bench.timeline.settle();
@@ -138,7 +138,7 @@ test('what is durable is answered at once', (t) => {
   t.deepEqual(bench.log, ['a1', 'now']);
 });
 
-test('a disk that fails ends the node, and answers nothing, then or later', (t) => {
+test('a disk write failure is fatal and stops all acknowledgements', (t) => {
   const bench = new Bench();
   bench.store.holdWrites = true;
   bench.change('a', ballotAt(1), 'a1');
@@ -160,7 +160,7 @@ test('a disk that fails ends the node, and answers nothing, then or later', (t) 
   t.is(bench.batches.length, 1);
 });
 
-test('idle is when nothing is left to write', (t) => {
+test('whenIdle() waits until nothing is left to write', (t) => {
   const bench = new Bench();
   const note = (what: string) => (): void => {
     bench.log.push(what);
@@ -179,7 +179,7 @@ test('idle is when nothing is left to write', (t) => {
   t.deepEqual(bench.log, ['idle from the start', 'a1', 'b1', 'idle']);
 });
 
-test('a key that changes by itself and then by a frame is written as it is in the end, and listed anew', (t) => {
+test('a key changed individually and then by a frame is written in its final state and marked as new', (t) => {
   const bench = new Bench();
   bench.commit.add(promiseOf('a', ballotAt(1)));
   bench.commit.addFramed(promiseOf('a', ballotAt(2), true));

@@ -65,7 +65,7 @@ class Bench {
     for (const message of messages) this.replica.handle(message, this.sink, this.sink.heard.length);
   }
 
-  /** The kinds of the answers so far, those of this call last. */
+  /** Returns the kinds of all replies so far, in order. */
   after(...messages: PeerMessage[]): string[] {
     this.handle(...messages);
     this.timeline.settle();
@@ -82,7 +82,7 @@ test('an accept is answered only when it is on disk', (t) => {
   t.deepEqual(bench.store.records.get('k')?.accepted, ballotAt(10));
 });
 
-test('a promise is answered only when it is on disk, with the record it was made on', (t) => {
+test('a prepare is answered with the previous record, once the promise is on disk', (t) => {
   const bench = new Bench();
   bench.after(accept('k', ballotAt(10)));
   bench.store.holdWrites = true;
@@ -96,7 +96,7 @@ test('a promise is answered only when it is on disk, with the record it was made
 for (const [what, message, kind] of [
   ['a read', read('k'), 'found'],
   ['a promise', prepare('k', ballotAt(30)), 'promised'],
-  ['the answer that a newer write is here', accept('k', ballotAt(5)), 'nack'],
+  ['the rejection of a superseded write', accept('k', ballotAt(5)), 'nack'],
   ['the same accept again', accept('k', ballotAt(10)), 'accepted'],
   ['the refusal of an older prepare', prepare('k', ballotAt(5)), 'nack'],
 ] as const) {
@@ -115,7 +115,7 @@ for (const [what, message, kind] of [
   });
 }
 
-test('a refusal by the floor that a collection has just raised waits until the floor is on disk', (t) => {
+test('a rejection caused by a newly raised ballot floor waits until the floor is on disk', (t) => {
   const bench = new Bench();
   bench.after(accept('k', ballotAt(10), 'gone'), read('other', ballotAt(1)));
   const tombstone = bench.store.records.get('k')!;
@@ -129,26 +129,26 @@ test('a refusal by the floor that a collection has just raised waits until the f
   t.like(bench.sink.heard.at(-1)?.reply, { promised: ballotAt(10), accepted: NO_BALLOT });
 });
 
-test('other keys do not wait', (t) => {
+test('an unsynced write does not delay replies for other keys', (t) => {
   const bench = new Bench();
   bench.store.holdWrites = true;
   t.deepEqual(bench.after(accept('k', ballotAt(10)), read('other', ballotAt(1))), ['found']);
 });
 
-test('a read of what the asker has already is answered without the value', (t) => {
+test('a read omits the value if the coordinator already has that ballot', (t) => {
   const bench = new Bench();
   bench.after(accept('k', ballotAt(10)));
   t.deepEqual(bench.after(read('k', ballotAt(10)), read('absent')), ['accepted', 'same', 'same']);
 });
 
-test('keys that are asked for in one turn are loaded together, each once', (t) => {
+test('cache misses from one event loop iteration are loaded in one batch, without duplicates', (t) => {
   const bench = new Bench();
   bench.after(read('a', ballotAt(1)), read('b', ballotAt(1)), read('a', ballotAt(1)), prepare('c', ballotAt(1)));
   t.deepEqual(bench.store.reads, [['a', 'b', 'c']]);
   t.is(bench.sink.heard.length, 4);
 });
 
-test('messages that came while a key was loading are carried out in their order', (t) => {
+test('messages that arrive while a key is loading are applied in order', (t) => {
   const bench = new Bench();
   bench.store.holdReads = true;
   t.deepEqual(bench.after(accept('k', ballotAt(10))), []);
@@ -158,7 +158,7 @@ test('messages that came while a key was loading are carried out in their order'
   t.is(bench.store.reads.length, 1);
 });
 
-test('what is on disk is found again by a replica that begins anew', (t) => {
+test('a restarted replica finds its records on disk', (t) => {
   const bench = new Bench();
   bench.after(accept('k', ballotAt(10)));
   const restarted = new Bench();
@@ -166,7 +166,7 @@ test('what is on disk is found again by a replica that begins anew', (t) => {
   t.deepEqual(restarted.after(read('k', ballotAt(10)), accept('k', ballotAt(9))), ['same', 'nack']);
 });
 
-test('however small the cache, what was accepted and is not on disk yet is not forgotten', (t) => {
+test('an unsynced record is never evicted, however small the cache', (t) => {
   const bench = new Bench(1);
   bench.store.holdWrites = true;
   bench.after(accept('k', ballotAt(10)));
@@ -179,7 +179,7 @@ test('however small the cache, what was accepted and is not on disk yet is not f
   t.deepEqual(answers, ['accepted', 'nack', 'same', 'same', 'same', 'same']);
 });
 
-test('a key that is dropped and asked for again while its first users are served is not loaded a second time', (t) => {
+test('a key that is evicted and requested again during its load callbacks is not loaded twice', (t) => {
   const bench = new Bench(1);
   bench.store.holdWrites = true;
   bench.after(accept('dirty', ballotAt(10)));
@@ -197,7 +197,7 @@ test('a key that is dropped and asked for again while its first users are served
   t.deepEqual(bench.store.records.get('k')?.accepted, ballotAt(20));
 });
 
-test('a record that changes stays in the cache, whatever those who hear of it ask for', (t) => {
+test('a changed record stays cached even if change observers load other keys', (t) => {
   const bench = new Bench(1);
   bench.store.holdWrites = true;
   bench.after(accept('dirty', ballotAt(10)));
@@ -214,7 +214,7 @@ test('a record that changes stays in the cache, whatever those who hear of it as
   t.true(bench.sink.heard.some(({ reply }) => reply.kind === 'nack' && reply.accepted.time === 20));
 });
 
-test('the newest record is seen at once, the durable one when it is durable', (t) => {
+test('newest() returns a change immediately, and durable() only after the sync', (t) => {
   const bench = new Bench();
   bench.after(read('k'));
   bench.store.holdWrites = true;
@@ -235,14 +235,14 @@ test('one ballot with two states is refused and logged', (t) => {
   t.like(bench.alarms[0], { key: 'k' });
 });
 
-test('a disk that cannot be read ends the node and answers nothing', (t) => {
+test('a disk read failure is fatal and produces no reply', (t) => {
   const bench = new Bench();
   bench.store.failure = new Error('input/output error');
   t.deepEqual(bench.after(read('k')), []);
   t.is(bench.fatal.length, 1);
 });
 
-test("what is made of an owner's frame is what the rule makes, though each record is written over its parent", (t) => {
+test('applying an owner frame in place produces the same records as the pure protocol function', (t) => {
   const context = { now: 100, windowSize: 4, lifetime: 1_000 };
   const write = fc.record({
     value: fc.option(fc.string({ maxLength: 40 })),
@@ -266,7 +266,7 @@ test("what is made of an owner's frame is what the rule makes, though each recor
   t.notThrows(() => fc.assert(holds));
 });
 
-test('a read at hand keeps its value when the key changes, and has the window only where it needs it', (t) => {
+test('a cached read is unaffected by later writes and decodes the operation window only if needed', (t) => {
   const bench = new Bench();
   const state = latencyState(putOperation(10, 'old'));
   bench.after({ kind: 'accept', key: 'k', ballot: ballotAt(10), state });

@@ -4,7 +4,7 @@ import { putOperation, text } from '../../core/register/operations.js';
 import { TestCluster, type ClusterOptions } from '../test-cluster.js';
 import { isAccept } from '../fake-network.js';
 
-/** A key with a value on all three nodes, after which these nodes are gone for n1. */
+/** Writes a key to all three nodes, then makes the given nodes unreachable from n1. */
 function without(gone: readonly string[], options: ClusterOptions = {}): { cluster: TestCluster; key: string } {
   const cluster = new TestCluster(options);
   const key = cluster.key('n1');
@@ -17,24 +17,24 @@ function without(gone: readonly string[], options: ClusterOptions = {}): { clust
 const COMMON = { definite: true, retryable: true } as const;
 
 for (const level of ['ONE', 'QUORUM', 'ALL'] as const) {
-  test(`PC: ${level} is refused at once where a majority is gone, naming who is missing`, (t) => {
+  test(`PC: ${level} is rejected immediately without a majority, naming the missing replicas`, (t) => {
     const { cluster, key } = without(['n2', 'n3']);
     const missing = cluster.homes(key).filter((id) => id !== 'n1');
     for (const answer of [cluster.get('n1', key, { level }), cluster.put('n1', key, 'w', { level })]) {
-      t.is(answer.replies.length, 1, 'answered in the same turn');
+      t.is(answer.replies.length, 1, 'answered in the same event loop iteration');
       t.like(cluster.error(answer), { ...COMMON, code: 'UNAVAILABLE', received: 1, missing });
     }
   });
 }
 
-test('PC: a stale read is served where a majority is gone, and says eventual', (t) => {
+test('PC: an allowStale read succeeds without a majority and guarantees eventual', (t) => {
   const { cluster, key } = without(['n2', 'n3']);
   const read = cluster.value(cluster.get('n1', key, { allowStale: true }));
   t.is(text(read.value), 'v');
   t.like(read.receipt, { guarantee: 'eventual', acks: 1, replicas: ['n1'], level: 'QUORUM', degraded: true });
 });
 
-test('with one of three gone, ONE and QUORUM go on and the receipt names who is missing', (t) => {
+test('with one of three nodes down, ONE and QUORUM succeed and the receipt names the missing replica', (t) => {
   const { cluster, key } = without(['n3']);
   for (const level of ['ONE', 'QUORUM'] as const) {
     t.deepEqual([...cluster.value(cluster.get('n1', key, { level })).receipt.missing], ['n3']);
@@ -44,7 +44,7 @@ test('with one of three gone, ONE and QUORUM go on and the receipt names who is 
   }
 });
 
-test('with one of three gone, ALL is refused at once, naming it, and nothing is done', (t) => {
+test('with one of three nodes down, ALL is rejected immediately, names that node and has no effect', (t) => {
   const { cluster, key } = without(['n3']);
   for (const answer of [cluster.get('n1', key, { level: 'ALL' }), cluster.put('n1', key, 'w', { level: 'ALL' })]) {
     t.is(answer.replies.length, 1);
@@ -53,7 +53,7 @@ test('with one of three gone, ALL is refused at once, naming it, and nothing is 
   t.is(text(cluster.value(cluster.get('n1', key)).value), 'v');
 });
 
-test('a replica that dies after the choice leaves ALL applied but LEVEL_NOT_MET, naming it', (t) => {
+test('a committed write at ALL fails with LEVEL_NOT_MET and names a replica that crashes', (t) => {
   const { cluster, key } = without([]);
   cluster.of('n3').store.holdWrites = true;
   const answer = cluster.put('n1', key, 'w', { level: 'ALL' });
@@ -71,13 +71,13 @@ test('a replica that dies after the choice leaves ALL applied but LEVEL_NOT_MET,
   t.is(text(cluster.value(cluster.get('n2', key)).value), 'w');
 });
 
-test('a replica that stays silent after the choice leaves ALL applied but LEVEL_NOT_MET', (t) => {
+test('a committed write at ALL fails with LEVEL_NOT_MET if a replica does not respond', (t) => {
   const { cluster, key } = without([]);
   cluster.network.passes = ({ to, frame }) => to !== 'n3' || !isAccept(frame);
   t.like(cluster.error(cluster.put('n1', key, 'w', { level: 'ALL' })), { code: 'LEVEL_NOT_MET', missing: ['n3'] });
 });
 
-test('a node that comes back is asked again', (t) => {
+test('a node receives requests again after it reconnects', (t) => {
   const { cluster, key } = without(['n3']);
   cluster.written('n1', key, 'w');
   cluster.network.reconnect('n3');
@@ -89,7 +89,7 @@ test('a node that comes back is asked again', (t) => {
 for (const policy of ['PA/EC', 'PA/EL'] as const) {
   const form = policy === 'PA/EC' ? 'blind' : 'latency';
   for (const level of ['QUORUM', 'ALL'] as const satisfies readonly Level[]) {
-    test(`${policy}: ${level} alone is served, degraded and eventual`, (t) => {
+    test(`${policy}: an isolated node serves ${level} as degraded and eventual`, (t) => {
       const { cluster, key } = without(['n2', 'n3'], { policy });
       const write = cluster.mutated(cluster.put('n1', key, 'w', { level, form }));
       const missing = cluster.homes(key).filter((id) => id !== 'n1');
@@ -101,14 +101,14 @@ for (const policy of ['PA/EC', 'PA/EL'] as const) {
     });
   }
 
-  test(`${policy}: a compare-and-set is refused where a majority is gone`, (t) => {
+  test(`${policy}: a compare-and-set is rejected without a majority`, (t) => {
     const { cluster, key } = without(['n2', 'n3'], { policy });
     const answer = cluster.put('n1', key, 'w', { level: 'QUORUM', expect: 'absent' });
     t.like(cluster.error(answer), { ...COMMON, code: 'UNAVAILABLE' });
   });
 }
 
-test('PA/EC: ALL with one gone is served by the majority, degraded', (t) => {
+test('PA/EC: with one node down, the majority serves ALL as degraded', (t) => {
   const { cluster, key } = without(['n3'], { policy: 'PA/EC' });
   const write = cluster.mutated(cluster.put('n1', key, 'w', { level: 'ALL' }));
   t.like(write.receipt, { degraded: true, acks: 2, required: 3, missing: ['n3'], guarantee: 'linearizable' });
@@ -117,13 +117,13 @@ test('PA/EC: ALL with one gone is served by the majority, degraded', (t) => {
   t.is(text(read.value), 'w');
 });
 
-test('PA/EC: with everybody there nothing is degraded', (t) => {
+test('PA/EC: no request is degraded while all nodes are reachable', (t) => {
   const { cluster, key } = without([], { policy: 'PA/EC' });
   t.like(cluster.written('n1', key, 'w').receipt, { degraded: false, guarantee: 'linearizable', missing: [] });
   t.like(cluster.value(cluster.get('n2', key)).receipt, { degraded: false, guarantee: 'linearizable' });
 });
 
-test('PA/EC: a late copy of a chosen write at a side without a majority does not take effect a second time', (t) => {
+test('PA/EC: a delayed duplicate of a committed write is not applied again in a minority partition', (t) => {
   const { cluster, key } = without([], { policy: 'PA/EC' });
   const operation = putOperation(cluster.opTime(), 'early', { form: 'blind' });
   t.is(cluster.mutated(cluster.mutate('n1', key, operation)).receipt.guarantee, 'linearizable');
@@ -136,7 +136,7 @@ test('PA/EC: a late copy of a chosen write at a side without a majority does not
   t.is(text(cluster.value(cluster.get('n3', key, { level: 'ALL' })).value), 'later');
 });
 
-test('PA: a plain write begun where a majority decides is refused without one, though others are served', (t) => {
+test('PA: a minority rejects an unconditional consensus write but serves other writes', (t) => {
   const { cluster, key } = without(['n2', 'n3'], { policy: 'PA/EC' });
   const answer = cluster.put('n1', key, 'w', { form: 'consensus' });
   t.like(cluster.error(answer), { ...COMMON, code: 'UNAVAILABLE', received: 1 });

@@ -4,7 +4,7 @@ import { TestCluster } from '../test-cluster.js';
 
 const PAGE = { kind: 'list', from: '', to: '', reverse: false, limit: 1_000, timeoutMs: 5_000 } as const;
 
-test('pages that are asked for together are read as far as there is room; the rest is refused at once', (t) => {
+test('concurrent key listings beyond the memory limit are rejected immediately', (t) => {
   const cluster = new TestCluster();
   cluster.written('n1', cluster.key('n1'), 'value');
   const { node } = cluster.of('n1');
@@ -17,14 +17,14 @@ test('pages that are asked for together are read as far as there is room; the re
   t.true(refused > 3_800, `${4_096 - refused} pages of up to 1 MiB at once`);
   t.true(replies.every((reply) => reply.kind === 'error' && reply.error.code === 'OVERLOADED' && reply.error.definite));
   ask('modest');
-  t.is(replies.length, refused, 'another one is let in');
+  t.is(replies.length, refused, 'another connection is admitted');
   cluster.timeline.advance(100);
   t.is(replies.length, 4_097);
   t.true(replies.slice(refused).every((reply) => reply.kind === 'keys' && reply.keys.length === 1));
   t.is(node.stats().inFlightBytes, 0);
 });
 
-test('large values are kept for reads only as far as there is room', (t) => {
+test('reads of large values count towards the memory limit', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.written('n1', key, 'x'.repeat(1024 * 1024 - 10));
@@ -42,7 +42,7 @@ test('large values are kept for reads only as far as there is room', (t) => {
   t.is(node.stats().inFlightBytes, 0);
 });
 
-test('pages of the conflict ledger are counted the same', (t) => {
+test('conflict ledger listings count towards the memory limit', (t) => {
   const cluster = new TestCluster();
   const { node } = cluster.of('n1');
   let [refused, listed] = [0, 0];

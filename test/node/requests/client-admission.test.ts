@@ -22,7 +22,7 @@ function put(bytes: number): Request {
   return { kind: 'mutate', key: 'k', level: 'ONE', name: null, timeoutMs: 1_000, operation };
 }
 
-test('each client has a limit of its own, and is told exactly when to come back', (t) => {
+test('each client has its own rate limit and receives an exact retry delay', (t) => {
   const admission = new ClientAdmission({ ratePerSecond: 10, burst: 2 });
   for (let i = 0; i < 2; i += 1) t.is(admission.refusal('a', GET, 1_000), undefined);
   const refused = admission.refusal('a', GET, 1_000)!;
@@ -32,16 +32,16 @@ test('each client has a limit of its own, and is told exactly when to come back'
   t.is(admission.refusal('a', GET, 1_100), undefined);
 });
 
-test('bytes cost what they are told to, and what can never be let in is refused for good', (t) => {
+test('perByte charges for request size, and a request above the burst size is not retryable', (t) => {
   const admission = new ClientAdmission({ ratePerSecond: 10, burst: 100, perByte: 0.01 });
   t.is(admission.refusal('a', put(5_000), 0), undefined);
   const { error } = admission.refusal('a', put(5_000), 0)!;
   t.is(error.code, 'THROTTLED');
-  t.is(error.retryAfterMs, 202, 'two cost 51.01 each, and a hundred were there');
+  t.is(error.retryAfterMs, 202, 'two requests cost 51.01 tokens each, and the bucket holds 100');
   t.like(admission.refusal('a', put(10_000), 1e9)!.error, { code: 'INVALID_ARGUMENT', retryable: false });
 });
 
-test('clients that have not asked for a while are forgotten when there are too many, busy ones are not', (t) => {
+test('a full client table evicts idle clients and keeps busy ones', (t) => {
   const admission = new ClientAdmission({ ratePerSecond: 10, burst: 10 }, 3);
   for (const client of ['a', 'b', 'c']) admission.refusal(client, GET, 0);
   for (let i = 0; i < 10; i += 1) admission.refusal('a', GET, 1_000);
@@ -50,7 +50,7 @@ test('clients that have not asked for a while are forgotten when there are too m
   t.is(admission.refusal('a', GET, 1_500), undefined);
 });
 
-/** Asks in any order, at any times, by more clients than are remembered. */
+/** Random request schedules with more clients than the table can hold. */
 const asked = fc.array(
   fc.record({
     client: fc.integer({ min: 0, max: 8 }).map((number) => `client-${number}`),
@@ -68,14 +68,14 @@ const limits = fc.record({
   burst: fc.integer({ min: 1, max: 20 }),
 });
 
-/** In every interval a client is let in at most burst + rate x time. */
+/** In any interval, a client may be admitted at most burst + rate × duration times. */
 function isWithin(letIn: readonly number[], { ratePerSecond, burst }: Required<Omit<ClientLimit, 'perByte'>>): boolean {
   return letIn.every((fromMs, first) =>
     letIn.slice(first).every((toMs, more) => more + 1 <= burst + ((toMs - fromMs) / 1_000) * ratePerSecond + 1e-6),
   );
 }
 
-test('no client is ever let in above its burst and its rate, however many there are, and few are remembered', (t) => {
+test('no client exceeds its rate limit and the client table stays bounded, for any number of clients', (t) => {
   let remembered = 0;
   let forgotten = 0;
   const property = fc.property(limits, asked, (limit, asks) => {
@@ -95,5 +95,5 @@ test('no client is ever let in above its burst and its rate, however many there 
   });
   fc.assert(property, { numRuns: 300 });
   t.is(remembered, 4);
-  t.true(forgotten > 10, 'more clients than are remembered were let in');
+  t.true(forgotten > 10, 'more clients were admitted than the table holds');
 });

@@ -6,7 +6,7 @@ import { isAccept } from '../fake-network.js';
 
 const LEVELS = ['ONE', 'QUORUM', 'ALL'] as const;
 
-test('a read that names the version it has is told so at every level, without the value', (t) => {
+test('a conditional read of the current version returns unchanged without the value, at every level', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   const { version } = cluster.written('n1', key, 'v', 'ALL');
@@ -19,7 +19,7 @@ test('a read that names the version it has is told so at every level, without th
   }
 });
 
-test('a read that names another version is sent the value', (t) => {
+test('a conditional read of a different version returns the value', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   const { version } = cluster.written('n1', key, 'old', 'ALL');
@@ -31,7 +31,7 @@ test('a read that names another version is sent the value', (t) => {
   }
 });
 
-test('a replica that lags says unchanged at ONE, and a majority says otherwise', (t) => {
+test('a lagging replica reports unchanged at ONE, while a quorum read finds the change', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   const { version } = cluster.written('n1', key, 'old', 'ALL');
@@ -41,7 +41,7 @@ test('a replica that lags says unchanged at ONE, and a majority says otherwise',
   t.is(text(cluster.value(cluster.get('n3', key, { level: 'QUORUM', known: version })).value), 'new');
 });
 
-test('a deletion is a version too: whoever has it is told that nothing came since', (t) => {
+test('a conditional read of a tombstone version returns unchanged', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.written('n1', key, 'v', 'ALL');
@@ -49,7 +49,7 @@ test('a deletion is a version too: whoever has it is told that nothing came sinc
   t.like(cluster.value(cluster.get('n1', key, { known: version })), { value: null, unchanged: 'absent', version });
 });
 
-test('a value that has expired meanwhile is not unchanged', (t) => {
+test('a conditional read reports an expired value as changed', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   const { version } = cluster.mutated(cluster.put('n1', key, 'v', { ttlMs: 100, level: 'ALL' }));
@@ -60,7 +60,7 @@ test('a value that has expired meanwhile is not unchanged', (t) => {
   }
 });
 
-test('a read says under which ballot its state was accepted, and whether that shows what a session saw', (t) => {
+test('a read returns its accepted ballot and whether it covers what the session has seen', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.written('n1', key, 'old', 'ALL');
@@ -73,7 +73,7 @@ test('a read says under which ballot its state was accepted, and whether that sh
   t.is(cluster.value(cluster.get('n3', cluster.key('n1'), { level: 'ONE', after })).behind, true, 'no record');
 });
 
-test('a latency write that had to be prepared says that it was accepted above its own version', (t) => {
+test('a last-writer-wins write on the slow path reports an accepted ballot above its version', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EL' });
   const key = cluster.key('n1');
   const operation = putOperation(cluster.opTime(), 'v', { form: 'latency' });
@@ -86,10 +86,10 @@ test('a latency write that had to be prepared says that it was accepted above it
   t.like(cluster.value(cluster.get('n1', key, { level: 'ONE' })), { accepted, version });
 });
 
-test('a read says when its value will be gone, also where the value is not sent again', (t) => {
+test('a read returns the expiry time even if the value is unchanged', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
-  cluster.written('n1', key, 'for ever', 'ALL');
+  cluster.written('n1', key, 'no expiry', 'ALL');
   t.is(cluster.value(cluster.get('n1', key)).expiresAt, undefined);
   const sentAt = cluster.timeline.clock().physicalMicros();
   const { version } = cluster.mutated(cluster.put('n1', key, 'v', { ttlMs: 100, level: 'ALL' }));

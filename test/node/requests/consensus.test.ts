@@ -19,7 +19,7 @@ test('the first write of a key takes two rounds, the owner’s next one takes on
   t.like(cluster.of('n1').node.stats(), { ownerRounds: 1, slowRounds: 1 });
 });
 
-test('a home replica that is not the owner writes by the slow path, and the key goes to its primary', (t) => {
+test('a replica that does not own a key writes on the slow path, and the primary becomes the owner', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.written('n1', key, 'a');
@@ -47,13 +47,13 @@ test('an acknowledged write is on the disks of a majority', (t) => {
   t.is(copies.length, 2);
 });
 
-test('the owner writes above what the session of its caller has seen elsewhere, at the cost of a round', (t) => {
+test('the owner uses an extra round to order a write after one that the session saw elsewhere', (t) => {
   const seen = (above: boolean): { order: number; rounds: number; held: (string | null)[] } => {
     const cluster = new TestCluster();
     const key = cluster.key('n1');
     cluster.written('n1', key, 'a');
     cluster.timeline.advance(1_000);
-    // What n3 takes at ONE stays there for now.
+    // Keep writes at ONE on n3 from replicating.
     cluster.network.passes = ({ from, frame }) => from !== 'n3' || !isAccept(frame);
     const mine = cluster.mutated(cluster.put('n3', key, 'first', { form: 'latency', level: 'ONE' }));
     const more = above ? { above: mine.accepted } : {};
@@ -65,14 +65,10 @@ test('the owner writes above what the session of its caller has seen elsewhere, 
     return { order: Math.sign(compareBallots(later.accepted, mine.accepted)), rounds: later.receipt.rounds, held };
   };
   t.deepEqual(seen(true), { order: 1, rounds: 2, held: ['second', 'second', 'second'] });
-  t.deepEqual(
-    seen(false),
-    { order: -1, rounds: 1, held: ['first', 'first', 'first'] },
-    'it knows nothing of the session',
-  );
+  t.deepEqual(seen(false), { order: -1, rounds: 1, held: ['first', 'first', 'first'] }, 'the write carries no session');
 });
 
-test('a large value is not proposed again while the disks of the replicas take their time for it', (t) => {
+test('a large value is not proposed again while replicas are still writing it to disk', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.written('n1', key, 'a');
@@ -91,7 +87,7 @@ test('a large value is not proposed again while the disks of the replicas take t
   t.deepEqual(cluster.requestKinds(), ['follow']);
 });
 
-test('a burst of new keys is not proposed again while the replicas take their time for it', (t) => {
+test('a burst of new keys is not proposed again while replicas are still processing it', (t) => {
   const cluster = new TestCluster();
   const stores = [...cluster.members.values()].map(({ store }) => store);
   for (const store of stores) store.holdWrites = true;
@@ -114,7 +110,7 @@ test('a write is never acknowledged by a node whose disk has failed', (t) => {
   t.is(cluster.of('n1').fatal[0]?.message, 'no space left');
 });
 
-test('a retried operation is answered with its first version, however often it comes and wherever', (t) => {
+test('every retry of an operation returns the original version, on any node', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   const operation = putOperation(cluster.opTime(), 'once');
@@ -141,7 +137,7 @@ test('one operation id with two payloads is OP_MISMATCH, and changes nothing', (
   t.is(text(cluster.value(cluster.get('n1', key)).value), 'a');
 });
 
-test('an operation older than what the key remembers is TOO_OLD, with the floor to mint above', (t) => {
+test('an operation older than the deduplication window fails with TOO_OLD and reports the floor', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   const old = putOperation(cluster.opTime(), 'old');
@@ -154,7 +150,7 @@ test('an operation older than what the key remembers is TOO_OLD, with the floor 
   t.is(cluster.reply(cluster.mutate('n1', key, fresh)).kind, 'mutated');
 });
 
-test('a compare-and-set that fails tells the version that is there, and fails the same when it comes again', (t) => {
+test('a failed compare-and-set returns the current version, and its retry fails identically', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   const first = cluster.written('n1', key, 'a');
@@ -175,11 +171,11 @@ test('of two compare-and-sets on one version, one succeeds', (t) => {
   t.deepEqual(replies.sort(), ['error', 'error', 'mutated']);
 });
 
-test('mutations of a key that wait for its slow path share one round, and each is answered for itself', (t) => {
+test('queued writes to a key share one slow-path round and receive individual replies', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   const answers = Array.from({ length: 1 + COMBINED_OPERATIONS_MAX }, (_, i) =>
-    // Not of the owner, whose writes need no turn of their own.
+    // Use a node other than the owner, whose writes would bypass the queue.
     cluster.put('n2', key, `v${i}`, { expect: 'absent' }),
   );
   const codes = answers.map((answer) => {
@@ -200,7 +196,7 @@ test('operations that shared a round have versions of their own', (t) => {
   t.is(text(cluster.value(cluster.get('n2', key)).value), 'v4');
 });
 
-test('coordinators that duel on one key all come to an end, and every write is applied once', (t) => {
+test('competing coordinators of one key all finish, and every write is applied once', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   const answers = ['n1', 'n2', 'n3', 'n1', 'n2', 'n3'].map((node, i) => cluster.put(node, key, `v${i}`));
@@ -217,13 +213,13 @@ test('a deleted key is absent, with the version of its tombstone', (t) => {
   t.like(cluster.value(cluster.get('n3', key)), { value: null, version: deleted.version });
 });
 
-test('a key that nobody wrote is absent, and the read vouches for that', (t) => {
+test('a read of a key that was never written returns a linearizable absence', (t) => {
   const cluster = new TestCluster();
   const read = cluster.value(cluster.get('n1', cluster.key()));
   t.like(read, { value: null, version: NO_VERSION, receipt: { guarantee: 'linearizable', rounds: 1 } });
 });
 
-test('a fast node’s refused ballots do not keep the others from writing (D14)', (t) => {
+test('rejected ballots from a fast clock do not block writes by other nodes (D14)', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.of('n3').clock.skewMs = 60_000;
@@ -232,7 +228,7 @@ test('a fast node’s refused ballots do not keep the others from writing (D14)'
   t.is(text(cluster.value(cluster.get('n2', key)).value), 'right');
 });
 
-test('a node whose clock is far ahead says so, and wrote nothing', (t) => {
+test('a node whose clock is far ahead reports clock skew and writes nothing', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.of('n1').clock.skewMs = 60_000;

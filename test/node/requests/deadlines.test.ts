@@ -10,7 +10,7 @@ function written(options = {}): { cluster: TestCluster; key: string } {
   return { cluster, key };
 }
 
-test('a deadline before any accept was sent is a TIMEOUT: definite, and never applied later', (t) => {
+test('a write that times out before any accept is sent fails with TIMEOUT and is never applied', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.network.passes = ({ frame }) => frame.kind !== 'prepare';
@@ -20,7 +20,7 @@ test('a deadline before any accept was sent is a TIMEOUT: definite, and never ap
   t.is(cluster.value(cluster.get('n2', key)).value, null);
 });
 
-test('a deadline after an accept was sent is OUTCOME_UNKNOWN', (t) => {
+test('a write that times out after an accept was sent fails with OUTCOME_UNKNOWN', (t) => {
   const { cluster, key } = written();
   cluster.network.passes = ({ frame }) => !isAccept(frame);
   const operation = putOperation(cluster.opTime(), 'new');
@@ -31,7 +31,7 @@ test('a deadline after an accept was sent is OUTCOME_UNKNOWN', (t) => {
   t.is(text(cluster.value(cluster.get('n2', key)).value), 'new');
 });
 
-test('losing the majority after an accept was sent is OUTCOME_UNKNOWN, at once', (t) => {
+test('losing the majority after an accept was sent fails immediately with OUTCOME_UNKNOWN', (t) => {
   const { cluster, key } = written();
   for (const node of ['n2', 'n3']) cluster.of(node).store.holdWrites = true;
   const answer = cluster.put('n1', key, 'new');
@@ -40,7 +40,7 @@ test('losing the majority after an accept was sent is OUTCOME_UNKNOWN, at once',
   t.like(cluster.error(answer), { code: 'OUTCOME_UNKNOWN', definite: false });
 });
 
-test('losing the majority while preparing is UNAVAILABLE: definite', (t) => {
+test('losing the majority during the prepare phase fails with a definite UNAVAILABLE', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   for (const node of ['n2', 'n3']) cluster.of(node).store.holdWrites = true;
@@ -56,7 +56,7 @@ test('a read that is not answered in time is a TIMEOUT', (t) => {
   t.like(cluster.error(cluster.get('n1', key, { timeoutMs: 200 })), { code: 'TIMEOUT', definite: true });
 });
 
-test('a request that arrives with no time left is not carried out', (t) => {
+test('a request that arrives after its deadline is not executed', (t) => {
   const { cluster, key } = written();
   for (const timeoutMs of [0, -5, Number.NaN]) {
     t.like(cluster.error(cluster.put('n1', key, 'late', { timeoutMs })), { code: 'TIMEOUT', definite: true });
@@ -65,7 +65,7 @@ test('a request that arrives with no time left is not carried out', (t) => {
   t.is(text(cluster.value(cluster.get('n1', key)).value), 'old');
 });
 
-test('an attempt that gets no answer is made again, with the same operation', (t) => {
+test('an unanswered attempt is retried with the same operation', (t) => {
   const { cluster, key } = written();
   cluster.network.passes = ({ frame }) => !isAccept(frame);
   const answer = cluster.put('n1', key, 'new', { timeoutMs: 4_000 });
@@ -76,7 +76,7 @@ test('an attempt that gets no answer is made again, with the same operation', (t
   t.is(text(cluster.value(cluster.get('n3', key)).value), 'new');
 });
 
-test('a write answered TIMEOUT while its record was being loaded is not applied when the load ends', (t) => {
+test('a write that times out while its record is loading is not applied afterwards', (t) => {
   const { cluster, key } = written({ cacheBytesMax: 3_000 });
   for (let i = 0; i < 40; i += 1) cluster.value(cluster.get('n1', cluster.key(), { level: 'ONE' }));
   const { store } = cluster.of('n1');
@@ -89,7 +89,7 @@ test('a write answered TIMEOUT while its record was being loaded is not applied 
   t.is(text(cluster.value(cluster.get('n2', key)).value), 'old');
 });
 
-test('a write answered TIMEOUT while it waited for the slow path of its key is left out of the round', (t) => {
+test('a write that times out in the slow-path queue is left out of the round', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.network.passes = ({ from }) => from === 'n1';
@@ -104,7 +104,7 @@ test('a write answered TIMEOUT while it waited for the slow path of its key is l
   t.is(text(cluster.value(cluster.get('n2', key)).value), 'long');
 });
 
-test('a write whose round goes on for others without time left for it is never told TIMEOUT and applied', (t) => {
+test('a write that expires during a shared round is never both reported as TIMEOUT and applied', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.network.passes = ({ from, frame }) => from === 'n1' || frame.kind === 'heartbeat';
@@ -120,7 +120,7 @@ test('a write whose round goes on for others without time left for it is never t
   t.is(text(cluster.value(cluster.get('n2', key)).value), applied ? 'short' : 'long');
 });
 
-test('a write that joins others behind a call out of time is answered by its own deadline', (t) => {
+test('a write queued behind a timed-out call is answered by its own deadline', (t) => {
   const { cluster, key } = written();
   cluster.network.passes = ({ from, frame }) => from === 'n1' || frame.kind === 'heartbeat';
   cluster.put('n1', key, 'a', { timeoutMs: 20_000 });

@@ -5,7 +5,7 @@ import { TestCluster } from '../test-cluster.js';
 const KEYS = 60;
 const HOUR_MS = 3_600_000;
 
-/** Keys that are written and read through every node while the clock of n3 is an hour ahead; then it is put right. */
+/** Writes and reads keys through every node while n3's clock is an hour ahead, then corrects the clock. */
 function afterTheJump(cluster: TestCluster): readonly string[] {
   const keys = Array.from({ length: KEYS }, () => cluster.key());
   for (const key of keys) cluster.written('n1', key, 'before');
@@ -20,7 +20,7 @@ function afterTheJump(cluster: TestCluster): readonly string[] {
   return keys;
 }
 
-test('after a node’s clock was an hour ahead for seconds, every key outlives the death of another node (D26)', (t) => {
+test('keys written while a clock was an hour ahead stay available when another node dies (D26)', (t) => {
   const cluster = new TestCluster();
   const keys = afterTheJump(cluster);
   cluster.network.isolate('n2');
@@ -33,7 +33,7 @@ test('after a node’s clock was an hour ahead for seconds, every key outlives t
   }
 });
 
-test('a clock that is still ahead is named, also where another node is dead and nobody can tell which is wrong', (t) => {
+test('the error names the node whose clock is ahead, even with the third node down', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.of('n3').clock.skewMs = HOUR_MS;
@@ -43,7 +43,7 @@ test('a clock that is still ahead is named, also where another node is dead and 
   t.regex(error.message, /the clock of n3 is 3600\.0 s ahead of that of n1/);
 });
 
-test('a latency write that a slow clock keeps below its level names that clock', (t) => {
+test('a last-writer-wins write that misses its level because of a slow clock names that node', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EL' });
   const key = cluster.key('n1');
   cluster.network.isolate('n2');

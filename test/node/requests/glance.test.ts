@@ -15,7 +15,7 @@ function readOf(key: string): GetRequest {
   return { kind: 'get', key, level: 'ONE', allowStale: false, timeoutMs: 5_000 };
 }
 
-test('a glance sees a value until it expires, and nothing of keys that others keep', (t) => {
+test('the local read fast path respects expiry and skips keys that the node does not replicate', (t) => {
   const cluster = new TestCluster({ nodes: ['n1', 'n2', 'n3', 'n4'], policy: 'PC/EL' });
   const { node } = cluster.of('n1');
   const [own, others] = [cluster.key('n1'), cluster.key('n2', 'n3', 'n4')];
@@ -27,7 +27,7 @@ test('a glance sees a value until it expires, and nothing of keys that others ke
   t.is(node.glance(readOf(own))!.value, null);
 });
 
-test('a glance is for those who may read, where nobody is limited', (t) => {
+test('the local read fast path requires read permission and is disabled by rate limiting', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EL' });
   const read = readOf(cluster.key('n1'));
   cluster.written('n1', read.key, 'v');
@@ -38,5 +38,5 @@ test('a glance is for those who may read, where nobody is limited', (t) => {
   t.is(guarded.glance(read, as(undefined)), undefined);
   t.truthy(new LimitedKv(guarded, systemClock).glance(read, as(ALL)));
   const limited = new LimitedKv(guarded, systemClock, { ratePerSecond: 1_000, burst: 1_000 });
-  t.is(limited.glance(read, as(ALL)), undefined, 'each has to be counted');
+  t.is(limited.glance(read, as(ALL)), undefined, 'the rate limiter must count every read');
 });

@@ -21,7 +21,7 @@ class Call implements QueuedCall {
   }
 }
 
-test('one call of a key has its turn at a time, the others follow in order', (t) => {
+test('calls on the same key run one at a time, in order', (t) => {
   const log: string[] = [];
   const queue = new KeyQueue();
   for (const name of ['a', 'b', 'c']) queue.join('k', new Call(name, log));
@@ -43,7 +43,7 @@ test('keys do not wait for each other', (t) => {
   t.deepEqual(log, ['a', 'b']);
 });
 
-test('a call is absorbed by the last one that waits, never by the one in the queue', (t) => {
+test('a new call is merged into the last waiting call, never into the running one', (t) => {
   const log: string[] = [];
   const queue = new KeyQueue();
   const [inside, waiting, joining] = [new Call('a', log, true), new Call('b', log, true), new Call('c', log)];
@@ -55,7 +55,7 @@ test('a call is absorbed by the last one that waits, never by the one in the que
   t.deepEqual(log, ['a', 'b']);
 });
 
-test('calls that have ended are passed over, and absorb nothing', (t) => {
+test('ended calls are skipped and never merged with new ones', (t) => {
   const log: string[] = [];
   const queue = new KeyQueue();
   const [a, b, c] = [new Call('a', log), new Call('b', log, true), new Call('c', log)];
@@ -68,7 +68,7 @@ test('calls that have ended are passed over, and absorb nothing', (t) => {
   t.deepEqual(log, ['a', 'c']);
 });
 
-test('any number of waiting calls may have ended', (t) => {
+test('the queue can skip any number of ended calls', (t) => {
   const log: string[] = [];
   const queue = new KeyQueue();
   queue.join('k', new Call('a', log));

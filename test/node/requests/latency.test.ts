@@ -6,7 +6,7 @@ import { isAccept } from '../fake-network.js';
 
 const LATENCY = { form: 'latency', level: 'ONE' } as const;
 
-test('a ONE write is answered after one durable copy and replicates behind', (t) => {
+test('a write at ONE returns after one durable copy and replicates in the background', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EL' });
   const key = cluster.key('n1');
   for (const node of ['n2', 'n3']) cluster.of(node).store.holdWrites = true;
@@ -25,7 +25,7 @@ test('a ONE write is answered after one durable copy and replicates behind', (t)
   for (const { store } of cluster.members.values()) t.is(text(store.records.get(key)?.state?.value ?? null), 'v');
 });
 
-test('a ONE write is not answered before it is durable here', (t) => {
+test('a write at ONE waits until it is durable locally', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EL' });
   const key = cluster.key('n1');
   for (const { store } of cluster.members.values()) store.holdWrites = true;
@@ -36,7 +36,7 @@ test('a ONE write is not answered before it is durable here', (t) => {
   t.is(cluster.mutated(answer).receipt.acks, 1);
 });
 
-test('in an EL cluster QUORUM waits for a majority and vouches for overlapping quorums', (t) => {
+test('in an EL cluster, QUORUM waits for a majority and guarantees quorum', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EL' });
   const key = cluster.key('n1');
   const write = cluster.mutated(cluster.put('n1', key, 'v', { form: 'latency', level: 'QUORUM' }));
@@ -46,7 +46,7 @@ test('in an EL cluster QUORUM waits for a majority and vouches for overlapping q
   t.is(text(read.value), 'v');
 });
 
-test('in an EL cluster the default is ONE, and eventual', (t) => {
+test('in an EL cluster, the default level is ONE and guarantees eventual', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EL' });
   const key = cluster.key('n1');
   t.like(cluster.mutated(cluster.put('n1', key, 'v', { form: 'latency' })).receipt, {
@@ -56,13 +56,13 @@ test('in an EL cluster the default is ONE, and eventual', (t) => {
   t.like(cluster.value(cluster.get('n1', key)).receipt, { level: 'ONE', guarantee: 'eventual' });
 });
 
-test('in an EC cluster a ONE write vouches for eventual', (t) => {
+test('in an EC cluster, a write at ONE guarantees eventual', (t) => {
   const cluster = new TestCluster();
   const reply = cluster.mutated(cluster.put('n1', cluster.key('n1'), 'v', LATENCY));
   t.is(reply.receipt.guarantee, 'eventual');
 });
 
-test('a read that finds disagreeing copies counts who answered, and copies of what it returns', (t) => {
+test('a read of divergent replicas counts replies and copies of the returned value separately', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EL' });
   const key = cluster.key('n1');
   cluster.network.passes = ({ frame }) => !isAccept(frame);
@@ -95,7 +95,7 @@ test('the answer "superseded" waits until the newer state is durable', (t) => {
   t.true(cluster.mutated(answer).receipt.superseded);
 });
 
-test('a latency write that comes again is the same write, with the same version', (t) => {
+test('a retried last-writer-wins write keeps its version', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EL' });
   const key = cluster.key('n1');
   const operation = putOperation(cluster.opTime(), 'v', { form: 'latency' });
@@ -106,7 +106,7 @@ test('a latency write that comes again is the same write, with the same version'
   t.like(again.receipt, { durableCopies: 3, superseded: false });
 });
 
-test('a latency write below a promise goes through by the slow path, and vouches for quorum', (t) => {
+test('a last-writer-wins write blocked by a promise takes the slow path and guarantees quorum', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   const operation = putOperation(cluster.opTime(), 'v', { form: 'latency' });
@@ -121,7 +121,7 @@ test('a latency write below a promise goes through by the slow path, and vouches
   t.is(text(cluster.value(cluster.get('n2', key)).value), 'v');
 });
 
-test('what is served on a latency write vouches for quorum, also when it is asked again', (t) => {
+test('an operation that follows a last-writer-wins write guarantees only quorum, even on a retry', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.mutated(cluster.put('n2', key, 'weak', { form: 'latency', level: 'ALL' }));
@@ -133,7 +133,7 @@ test('what is served on a latency write vouches for quorum, also when it is aske
   t.is(cluster.value(cluster.get('n3', key)).receipt.guarantee, 'linearizable');
 });
 
-test('a condition is never sent as a latency write', (t) => {
+test('a conditional write is never sent as a last-writer-wins write', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.written('n1', key, 'v');

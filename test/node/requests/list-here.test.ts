@@ -13,9 +13,9 @@ function listed(cluster: TestCluster): Extract<Reply, { kind: 'keys' }> {
   return reply;
 }
 
-test('what has expired counts as deleted before anybody has swept it, unless it was written again', (t) => {
+test('a listing reports an expired key as deleted before it is swept, unless it was rewritten', (t) => {
   const cluster = new TestCluster();
-  // The sweeper has just been there.
+  // The sweeper has just run.
   cluster.timeline.advance(SWEEP_PERIOD_MS);
   for (const key of ['a', 'b', 'c'])
     cluster.mutated(cluster.put('n1', key, 'v', { level: 'ALL', ttlMs: key === 'c' ? 100 * TTL_MS : TTL_MS }));
@@ -23,7 +23,7 @@ test('what has expired counts as deleted before anybody has swept it, unless it 
   cluster.written('n1', 'd', 'v', 'ALL');
   t.deepEqual(listed(cluster).keys, ['a', 'b', 'c', 'd']);
   cluster.timeline.advance(2 * TTL_MS);
-  t.truthy(cluster.of('n1').store.records.get('a')?.state?.value, 'it is still there');
+  t.truthy(cluster.of('n1').store.records.get('a')?.state?.value, 'the record has not been swept');
   const { keys, deleted } = listed(cluster);
   t.deepEqual(keys, ['b', 'c', 'd']);
   t.deepEqual(

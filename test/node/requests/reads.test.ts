@@ -5,17 +5,17 @@ import { putOperation, text } from '../../core/register/operations.js';
 import { TestCluster, type Answer } from '../test-cluster.js';
 import { isAccept } from '../fake-network.js';
 
-/** A write that reached only the disk of n1, and nobody was told of. */
+/** Creates an unacknowledged write that only n1 has on disk. */
 function straggler(cluster: TestCluster, key: string): void {
   cluster.written('n1', key, 'old', 'ALL');
   cluster.network.passes = ({ from, frame }) => from !== 'n1' || !isAccept(frame);
   const answer = cluster.put('n1', key, 'new', { timeoutMs: 200 });
   cluster.timeline.advance(300);
-  if (cluster.error(answer).code !== 'OUTCOME_UNKNOWN') throw new Error('the outcome was to be unknown');
+  if (cluster.error(answer).code !== 'OUTCOME_UNKNOWN') throw new Error('expected an unknown outcome');
   cluster.network.passes = () => true;
 }
 
-test('a quorum read of what a majority holds takes one round and writes nothing', (t) => {
+test('a quorum read of matching replicas takes one round and writes nothing', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   const { version } = cluster.written('n1', key, 'v', 'ALL');
@@ -38,7 +38,7 @@ test('replicas that disagree are brought to the highest ballot before the read i
   t.is(text(cluster.value(cluster.get('n2', key)).value), 'new');
 });
 
-test('a repair that promises refuse becomes an identity round', (t) => {
+test('a read repair that promises block falls back to an identity round', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   straggler(cluster, key);
@@ -51,19 +51,19 @@ test('a repair that promises refuse becomes an identity round', (t) => {
   for (const node of ['n2', 'n3']) t.deepEqual(cluster.value(cluster.get(node, key)).version, read.version);
 });
 
-test('a repair that one replica refuses and another leaves unanswered becomes an identity round too', (t) => {
+test('a read repair falls back to an identity round if one replica rejects it and another is silent', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   straggler(cluster, key);
   cluster.network.passes = ({ from, to, frame }) =>
     frame.kind === 'heartbeat' || (frame.kind === 'prepare' && from === 'n3' && to === 'n2');
   cluster.error(cluster.put('n3', key, 'never', { timeoutMs: 100, expect: 'absent' }));
-  // n2 has promised n3 something and refuses; n3 takes reads and prepares, and is silent about accepts.
+  // n2 rejects the repair because of a promise to n3. n3 answers reads and prepares, but not accepts.
   cluster.network.passes = ({ to, frame }) => to !== 'n3' || !isAccept(frame);
   t.true(['old', 'new'].includes(text(cluster.value(cluster.get('n1', key, { timeoutMs: 2_000 })).value)!));
 });
 
-test('a read whose deadline passes during an identity round is a TIMEOUT, and the node lives on', (t) => {
+test('a read that expires during an identity round fails with TIMEOUT without crashing the node', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   straggler(cluster, key);
@@ -77,7 +77,7 @@ test('a read whose deadline passes during an identity round is a TIMEOUT, and th
   t.is(cluster.reply(cluster.get('n1', key)).kind, 'value');
 });
 
-test('a read waits for the disk of its own node, even if it accepted long ago', (t) => {
+test('a read waits until the local record is durable', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.written('n1', key, 'old', 'ALL');
@@ -91,7 +91,7 @@ test('a read waits for the disk of its own node, even if it accepted long ago', 
   t.is(text(cluster.value(answer).value), 'new');
 });
 
-test('a ONE read is answered from here, at once, and vouches for nothing', (t) => {
+test('a read at ONE is served locally and immediately, and guarantees eventual', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.written('n1', key, 'v', 'ALL');
@@ -102,7 +102,7 @@ test('a ONE read is answered from here, at once, and vouches for nothing', (t) =
   t.deepEqual(cluster.network.traffic, []);
 });
 
-test('an ALL read has asked every replica', (t) => {
+test('a read at ALL queries every replica', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.written('n1', key, 'v', 'ALL');
@@ -121,7 +121,7 @@ test('a read asks the third replica when the second does not answer', (t) => {
   t.deepEqual([text(second.value), text(third.value)], ['v', 'v']);
 });
 
-test('a read whose replicas go away under it fails at once as UNAVAILABLE', (t) => {
+test('a read fails immediately with UNAVAILABLE if its replicas disconnect', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.written('n1', key, 'v');
@@ -146,7 +146,7 @@ test('an expired value is absent only once its tombstone is written', (t) => {
   t.deepEqual(cluster.value(cluster.get('n3', key)).version, read.version);
 });
 
-test('a ONE read judges expiry by its own clock and says eventual', (t) => {
+test('a read at ONE checks expiry against the local clock and guarantees eventual', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.mutated(cluster.put('n1', key, 'v', { ttlMs: 1_000, level: 'ALL' }));
@@ -155,7 +155,7 @@ test('a ONE read judges expiry by its own clock and says eventual', (t) => {
 });
 
 for (const policy of ['PC/EL', 'PA/EL'] as const)
-  test(`under ${policy}, what the cluster has read under a key of its own is not taken back by a later read`, (t) => {
+  test(`${policy}: a read of a reserved key never returns an older value than an earlier read`, (t) => {
     const cluster = new TestCluster({ policy });
     const asked = { key: `${RESERVED_PREFIX}own`, level: 'QUORUM', timeoutMs: 200 } as const;
     const own = (id: string, request: Request): Answer => {

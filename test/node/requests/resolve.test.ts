@@ -5,7 +5,7 @@ import { putOperation, text } from '../../core/register/operations.js';
 import { TestCluster, type Answer } from '../test-cluster.js';
 import { isAccept } from '../fake-network.js';
 
-/** Asks what became of an operation, by its identity or its name. */
+/** Looks up the outcome of a write by its operation ID or idempotency key. */
 function look(
   cluster: TestCluster,
   node: string,
@@ -21,7 +21,7 @@ function valueAt(cluster: TestCluster, node: string, key: string): string | null
   return text(cluster.value(cluster.get(node, key, { level: 'QUORUM' })).value);
 }
 
-test('a write that was applied is found with its version, wherever it is looked up, and nothing changes', (t) => {
+test('resolving an applied write on any node returns its version and changes nothing', (t) => {
   for (const policy of ['PC/EC', 'PA/EL'] as const) {
     for (const form of ['consensus', 'latency'] as const) {
       const cluster = new TestCluster({ policy });
@@ -38,7 +38,7 @@ test('a write that was applied is found with its version, wherever it is looked 
   }
 });
 
-test('a write that never arrived is not found, and takes no effect when it arrives after all', (t) => {
+test('a write resolved as not applied has no effect if it arrives later', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.written('n1', key, 'before');
@@ -49,7 +49,7 @@ test('a write that never arrived is not found, and takes no effect when it arriv
   t.is(valueAt(cluster, 'n2', key), 'before');
 });
 
-test('a write that reached one replica alone is either found or gone for good', (t) => {
+test('a write that reached only one replica is resolved as applied or is permanently discarded', (t) => {
   for (const asked of ['n1', 'n2']) {
     const cluster = new TestCluster();
     const key = cluster.key('n1');
@@ -71,7 +71,7 @@ test('a write that reached one replica alone is either found or gone for good', 
   }
 });
 
-test('a condition that failed is found to have failed', (t) => {
+test('resolving a write whose condition failed reports that failure', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.written('n1', key, 'v');
@@ -82,7 +82,7 @@ test('a condition that failed is found to have failed', (t) => {
   t.is(valueAt(cluster, 'n3', key), null);
 });
 
-test('what the key has forgotten stays unknown', (t) => {
+test('a write older than the deduplication window resolves as unknown', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EL' });
   const key = cluster.key('n1');
   const operation = putOperation(cluster.opTime(), 'early', { form: 'latency' });
@@ -92,7 +92,7 @@ test('what the key has forgotten stays unknown', (t) => {
   t.is(valueAt(cluster, 'n3', key), 'later');
 });
 
-test('once all replicas hold what was written over it, a latency write on its way reaches none', (t) => {
+test('a delayed last-writer-wins write has no effect once all replicas have a newer write', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EL' });
   const key = cluster.key('n1');
   cluster.mutated(cluster.put('n1', key, 'before', { form: 'latency', level: 'ALL' }));
@@ -105,7 +105,7 @@ test('once all replicas hold what was written over it, a latency write on its wa
   }
 });
 
-test('a named write is found by its name, also where it was done and its outcome not recorded', (t) => {
+test('a write is resolved by its idempotency key even if its outcome was not recorded', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   let isWritten = false;
@@ -120,12 +120,12 @@ test('a named write is found by its name, also where it was done and its outcome
   cluster.network.isolate('n1');
   cluster.timeline.advance(1_500);
   const claim = cluster.of('n2').store.records.get(claimKey('order'))?.state?.value;
-  t.is(parseClaim(text(claim ?? null) ?? '')?.outcome, null, 'nobody else has recorded it');
+  t.is(parseClaim(text(claim ?? null) ?? '')?.outcome, null, 'no other call has recorded the outcome');
   for (const node of ['n2', 'n3']) t.deepEqual(cluster.mutated(look(cluster, node, key, 'order')).version, version);
   t.is(valueAt(cluster, 'n2', key), 'v');
 });
 
-test('a name under which nothing was done is settled: no later attempt under it does anything', (t) => {
+test('resolving an unused idempotency key blocks later writes with that key', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   t.like(cluster.error(look(cluster, 'n2', key, 'order')), { code: 'CONDITION_FAILED', definite: true });
@@ -134,7 +134,7 @@ test('a name under which nothing was done is settled: no later attempt under it 
   t.is(valueAt(cluster, 'n2', key), null);
 });
 
-test('a name that was claimed by a node which then died is settled, and the node finds that when it is back', (t) => {
+test('an idempotency key left by a crashed node is resolved, and the node sees that on its return', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.written('n1', key, 'before', 'ALL');
@@ -152,14 +152,14 @@ test('a name that was claimed by a node which then died is settled, and the node
   t.is(valueAt(cluster, 'n3', key), 'before');
 });
 
-test('the name of another key’s write is a mismatch', (t) => {
+test('resolving an idempotency key that was used for a different key is a mismatch', (t) => {
   const cluster = new TestCluster();
   const [key, other] = [cluster.key('n1'), cluster.key('n2')];
   cluster.mutated(cluster.put('n1', key, 'v', { name: 'order' }));
   t.is(cluster.error(look(cluster, 'n1', other, 'order')).code, 'OP_MISMATCH');
 });
 
-test('without a majority nothing is settled', (t) => {
+test('a write cannot be resolved without a majority', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   for (const node of ['n2', 'n3']) cluster.network.isolate(node);

@@ -1,4 +1,4 @@
-/** Writes and reads of one turn of the event loop, which go as one frame. */
+/** Tests the batching of one event loop iteration's reads and writes into frames. */
 import test from 'ava';
 import { ATTEMPT_TIMEOUT_MS, LARGE_VALUE_BYTES } from '../../../src/core/defaults.js';
 import type { FollowFrame } from '../../../src/ports/peers.js';
@@ -25,7 +25,7 @@ function followsTo(cluster: TestCluster, node: string): FollowFrame[] {
   return cluster.network.log.filter(isFollow).map(({ frame }) => frame as FollowFrame);
 }
 
-test('the writes of one turn are one frame, and the same bytes go to both others', (t) => {
+test('a batch of writes is sent to both peers as the same encoded frame', (t) => {
   const cluster = new TestCluster();
   const keys = keysOf(cluster);
   const answers = putAll(cluster, keys, 'v');
@@ -47,7 +47,7 @@ test('several writes of one key in a frame are applied in order, each under its 
   t.is(followsTo(cluster, 'n2').length, 1);
 });
 
-test('large and small values of one key in one turn are logged in the order in which they were applied', (t) => {
+test('concurrent large and small writes to one key are logged in the order they were applied', (t) => {
   const [small, large] = ['small', 'large'.padEnd(LARGE_VALUE_BYTES + 1)];
   for (const values of [
     [small, large, small],
@@ -62,7 +62,7 @@ test('large and small values of one key in one turn are logged in the order in w
   }
 });
 
-test('a replica that has missed a write names the key, is sent its state, and follows again from then on', (t) => {
+test('a replica that missed a write receives the full state and can then apply frames again', (t) => {
   const cluster = new TestCluster();
   const keys = keysOf(cluster);
   cluster.network.passes = ({ to, frame }) => to !== 'n3' || !isAccept(frame);
@@ -85,7 +85,7 @@ test('a replica that has missed a write names the key, is sent its state, and fo
   );
 });
 
-test('an exception is no vote: with the other replica away, the write waits for the state to be accepted', (t) => {
+test('with one replica down, a write waits until the lagging replica accepts the full state', (t) => {
   const cluster = new TestCluster();
   const [key] = keysOf(cluster, 1);
   cluster.network.passes = ({ to, frame }) => to !== 'n3' || !isAccept(frame);
@@ -98,7 +98,7 @@ test('an exception is no vote: with the other replica away, the write waits for 
   t.is(cluster.mutated(answer).receipt.guarantee, 'linearizable');
 });
 
-test('writes whose frame is lost go on by themselves, as the same operations', (t) => {
+test('writes in a lost frame are retried individually with the same operation IDs', (t) => {
   const cluster = new TestCluster();
   const keys = keysOf(cluster, 3);
   cluster.network.passes = ({ frame }) => frame.kind !== 'follow';
@@ -108,7 +108,7 @@ test('writes whose frame is lost go on by themselves, as the same operations', (
   for (const key of keys) t.is(text(cluster.value(cluster.get('n1', key)).value), 'v');
 });
 
-test('the reads of one turn ask one other replica in one frame, and only what differs there is asked for again', (t) => {
+test('a batch of reads queries one peer in one frame, and only mismatches are read again', (t) => {
   const cluster = new TestCluster();
   const keys = keysOf(cluster);
   const read = (): (string | null)[] =>
@@ -130,7 +130,7 @@ test('the reads of one turn ask one other replica in one frame, and only what di
   t.deepEqual([...new Set(asked.map(({ key }) => key))], [keys[0]]);
 });
 
-test('each of the others gets one frame, with the keys that it keeps', (t) => {
+test('each peer receives one frame with the keys that it replicates', (t) => {
   const cluster = new TestCluster({ nodes: ['n1', 'n2', 'n3', 'n4', 'n5'] });
   const homes = [
     ['n1', 'n2'],
@@ -162,7 +162,7 @@ test('each of the others gets one frame, with the keys that it keeps', (t) => {
   t.deepEqual(asked.map(({ key }) => key).sort(), [...keys].sort(), 'one other replica of each key');
 });
 
-test('reads whose replica is slow ask the others together, not each by itself', (t) => {
+test('reads that wait for a slow replica are retried on the others as one batch', (t) => {
   const cluster = new TestCluster();
   const keys = keysOf(cluster);
   let slow: string | undefined;

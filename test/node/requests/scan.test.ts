@@ -13,17 +13,17 @@ interface Write {
   readonly kind: 'put' | 'delete';
   readonly key: string;
   readonly at: string;
-  /** Of the frames between nodes that follow, bit i says whether number i is lost, over and over. */
+  /** A repeating loss pattern: bit i decides whether the i-th following frame between nodes is dropped. */
   readonly losses: number;
 }
-/** From now on, requests and replies from and to this node are lost. */
+/** Drops all further requests and replies to and from this node. */
 interface Cut {
   readonly kind: 'cut';
   readonly node: string | undefined;
 }
 interface Page {
   readonly kind: 'page';
-  /** Which of the hungry nodes. */
+  /** Selects one of the nodes from which the scan needs another page. */
   readonly turn: number;
   readonly limit: number;
 }
@@ -54,18 +54,18 @@ const steps = fc.array(
   { minLength: 5, maxLength: 25 },
 );
 
-/** A scan over real nodes while deletes are lost on their way; one node may not be listed at all. */
+/** Scans real nodes while replicated deletes are dropped. One node may be left out of the listing. */
 class Walk {
   readonly cluster = new TestCluster();
   readonly found: string[] = [];
-  /** Keys of which it is not known that they had a value throughout. */
+  /** Keys that may have been absent at some point during the scan. */
   readonly inDoubt = new Set<string>();
   #cut: string | undefined;
   readonly #range: KeyRange = { from: '', to: '', reverse: false };
   readonly #merge = new ScanMerge(NODES, this.#range, (one) => this.cluster.homes(one));
 
   constructor(silent: string | undefined) {
-    // A value that two of three hold is what QUORUM vouches for.
+    // QUORUM guarantees to find only values that two of the three replicas hold.
     KEYS.forEach((one, index) => {
       this.cut(NODES[index % 3]);
       this.cluster.written(this.#reachable, one, one);
@@ -78,7 +78,7 @@ class Walk {
     return this.#merge.isDone;
   }
 
-  /** Lets the coordinator give up, so that what was lost stays lost. */
+  /** Advances time until the coordinator gives up, so that dropped frames are not resent. */
   write({ kind, key: one, at: node, losses }: Write): void {
     let frames = 0;
     this.cluster.network.passes = (sent) => {
@@ -130,7 +130,7 @@ class Walk {
     frame.kind === 'heartbeat' || (from !== this.#cut && to !== this.#cut);
 }
 
-test('of real nodes whose deletes get lost, each key that has a value throughout is found exactly once', (t) => {
+test('a scan returns each continuously present key exactly once, even if replicas miss deletes', (t) => {
   let kept = 0;
   t.notThrows(() =>
     fc.assert(

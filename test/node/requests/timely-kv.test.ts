@@ -13,7 +13,7 @@ function put(value: string, timeoutMs: number): MutateRequest {
 const LARGE = 'x'.repeat(VALUE_BYTES_MAX);
 const EACH_MS = 100;
 
-/** A node that gets one request done after the other, each in {@link EACH_MS}. */
+/** A stub node that serves requests sequentially, taking {@link EACH_MS} for each. */
 function busyNode(): { clock: FakeClock; kv: LimitedKv; ask: (request: Request) => Reply[] } {
   const clock = new FakeClock();
   let freeMs = 0;
@@ -32,7 +32,7 @@ function busyNode(): { clock: FakeClock; kv: LimitedKv; ask: (request: Request) 
   return { clock, kv, ask };
 }
 
-test('a node refuses at once the large values that it cannot get done in their time, and no others', async (t) => {
+test('a node immediately sheds only the large writes that would miss their deadline', async (t) => {
   const { clock, ask } = busyNode();
   const atOnce = 4 * (LARGE_UNDER_WAY_BYTES / VALUE_BYTES_MAX);
   const first = Array.from({ length: atOnce }, () => ask(put(LARGE, 30_000)));
@@ -52,5 +52,5 @@ test('a node refuses at once the large values that it cannot get done in their t
   );
   const later = ask(put(LARGE, 2 * EACH_MS));
   await clock.pass(EACH_MS);
-  t.is(later[0]?.kind, 'mutated', 'what it was like when it was busy is forgotten');
+  t.is(later[0]?.kind, 'mutated', 'the throughput estimate is reset when the load ends');
 });

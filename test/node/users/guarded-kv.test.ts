@@ -18,7 +18,7 @@ function isAllowed(request: Request): boolean {
   return compareKeys(request.from, 'a') >= 0 && request.to !== '' && compareKeys(request.to, 'b') <= 0;
 }
 
-/** Bytes of a frame, a few of them others. */
+/** Returns the frame with a few bytes mutated. */
 const mutated = fc
   .tuple(requestBatches, fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 }))
   .map(([batch, changes]) => {
@@ -27,7 +27,7 @@ const mutated = fc
     return frame;
   });
 
-test('whatever a user sends, in whole frames and mutated ones, reaches no key beyond its rights', (t) => {
+test('no valid or mutated frame gives a user access to keys outside its permissions', (t) => {
   t.timeout(300_000);
   const inner = new FakeKv();
   const users = keeper({ known: known(ADA) });
@@ -64,7 +64,7 @@ const question = fc.record({
   key: fc.string({ unit: fc.constantFrom('a', 'b', '/'), minLength: 1, maxLength: 4 }),
 });
 
-test('what let one key through lets through no other key, right or user that it is not for', (t) => {
+test('a cached permission check does not authorize other keys, actions or users', (t) => {
   fc.assert(
     fc.property(fc.tuple(grants, grants), fc.array(question, { maxLength: 30 }), (users, questions) => {
       const inner = new FakeKv();

@@ -14,7 +14,7 @@ export function known(...users: readonly User[]): string {
 
 let minted = 0;
 
-/** Knows of no users unless it is told; root's token is `root:secret`, and new ones end in `made`. */
+/** A user registry for tests, empty by default. The root token is `root:secret`, and new tokens end in `made`. */
 export function keeper(given: Partial<UserKeeperParts> = {}): UserKeeper {
   return new UserKeeper({
     own: new FakeKv(),

@@ -23,7 +23,7 @@ function isServed(users: UserKeeper, token?: string): boolean {
   return !('code' in who) && who.grants !== undefined;
 }
 
-test('without users everybody may do everything, unless others than this machine reach the node', (t) => {
+test('a cluster without users allows all access, unless other hosts can reach the node', (t) => {
   t.true(isServed(keeper()));
   t.like(keeper({ isExposed: true }).identify(NOBODY), { code: 'UNAUTHENTICATED' });
   for (const isExposed of [true, false]) {
@@ -35,7 +35,7 @@ test('without users everybody may do everything, unless others than this machine
   }
 });
 
-test('while nothing changes a majority is hardly asked: twice a minute without users', async (t) => {
+test('an unchanged user list is rarely reloaded: twice a minute if there are no users', async (t) => {
   const [own, clock] = [new FakeKv(), new FakeClock()];
   const users = keeper({ own, clock });
   users.start();
@@ -52,18 +52,18 @@ test('while nothing changes a majority is hardly asked: twice a minute without u
   users.stop();
 });
 
-test('a node that hears of a newer epoch knows the users at once', (t) => {
+test('a node reloads the user list immediately when a peer reports a newer epoch', (t) => {
   const own = new FakeKv();
   const [here, there] = [keeper({ own }), keeper({ own })];
   const token = changed(here, ADA)!;
-  t.true(isServed(there), 'it has not heard yet');
+  t.true(isServed(there), 'the node has not received the new epoch yet');
   there.heard(here.epoch);
   t.false(isServed(there));
   t.true(isServed(there, token));
   t.is(there.epoch, here.epoch);
 });
 
-test('a node that does not know yet whether there are users serves root alone, and tells others to ask again', async (t) => {
+test('until the user list is loaded, a node serves only root and returns retryable errors to others', async (t) => {
   const [own, clock] = [new FakeKv(), new FakeClock()];
   const error = { code: 'UNAVAILABLE', message: 'not yet', definite: true, retryable: true } as const;
   own.override = { kind: 'error', error };
@@ -88,21 +88,21 @@ test('a node that does not know yet whether there are users serves root alone, a
   users.stop();
 });
 
-test('when the last user is gone the cluster stays closed, until it is opened on purpose', (t) => {
+test('removing the last user keeps authentication on until it is explicitly disabled', (t) => {
   const own = new FakeKv();
   for (const isExposed of [false, true]) {
     const users = keeper({ own, isExposed });
     changed(users, ADA);
-    t.regex(changed(users, { action: 'open' })!, /there are users, 1 of them: remove them first/);
+    t.regex(changed(users, { action: 'open' })!, /still has users \(1\): remove them first/);
     changed(users, { action: 'remove', name: 'ada' });
     t.false(isServed(users));
     t.true(isServed(users, 'root:secret'));
     t.is(changed(users, { action: 'open' }), undefined);
-    t.is(isServed(users), !isExposed, 'what others reach is not opened to them');
+    t.is(isServed(users), !isExposed, 'an exposed node still requires authentication');
   }
 });
 
-/** Answers when it is told to. */
+/** Holds each reply until the test releases it. */
 class SlowKv implements Kv {
   readonly waiting: (() => void)[] = [];
 
@@ -113,7 +113,7 @@ class SlowKv implements Kv {
   }
 }
 
-test('an answer from before a change does not bring back who was removed', (t) => {
+test('a delayed read of the user list does not restore a removed user', (t) => {
   const own = new FakeKv();
   const token = changed(keeper({ own }), ADA)!;
   const slow = new SlowKv(own);
@@ -131,7 +131,7 @@ test('an answer from before a change does not bring back who was removed', (t) =
   t.false(isServed(users, token));
 });
 
-test('a name that nobody has is looked at as long as one with a wrong token, and told the same', (t) => {
+test('an unknown user and a wrong token take the same work and produce the same error', (t) => {
   const hashed: string[] = [];
   const tokens = { make: () => '', hash: (token: string) => (hashed.push(token), hash(token)) };
   const ada = { name: 'ada', read: ['a'], write: [], admin: [], token: hash('ada:secret') };

@@ -26,7 +26,7 @@ interface Reader {
   following: Following;
 }
 
-/** `takes`: whether it takes more after this page. */
+/** Creates a watcher. `takes` decides whether it accepts more pages or applies backpressure. */
 function reader(log: ChangeLog, from = '', since?: ChangePage, takes = (): boolean => true): Reader {
   const pages: ChangePage[] = [];
   const ended: string[] = [];
@@ -44,7 +44,7 @@ function reader(log: ChangeLog, from = '', since?: ChangePage, takes = (): boole
 
 const keysOf = ({ pages }: Reader): string[] => pages.flatMap(({ changes }) => changes.map(({ key }) => key));
 
-test('a key that changes often is told once to whoever reads later, with its last change', (t) => {
+test('the change history returns only the latest change of a frequently written key', (t) => {
   const history = new ChangeHistory(3);
   for (let time = 1; time <= 5_000; time += 1) history.add(time % 2 === 0 ? 'even' : 'odd', ballot(time));
   const told = history.after(0, 10, () => true);
@@ -56,15 +56,15 @@ test('a key that changes often is told once to whoever reads later, with its las
     ],
   );
   t.is(told.position, 5_000);
-  t.false(history.add('even', ballot(5_000)), 'the same once more');
+  t.false(history.add('even', ballot(5_000)), 'a duplicate change');
   history.add('b', ballot(6_000));
   t.true(history.reaches(0));
   history.add('c', ballot(6_001));
-  t.false(history.reaches(4_998), 'what had changed before the oldest that is left is forgotten');
+  t.false(history.reaches(4_998), 'the change history drops its oldest entries when it is full');
   t.true(history.reaches(4_999));
 });
 
-test('all who follow the same keys are told by one reading, as the same page', async (t) => {
+test('watchers of the same ranges receive the same page from a single read', async (t) => {
   const clock = new FakeClock();
   const log = new ChangeLog(PROCESS, clock);
   const readers = Array.from({ length: 10_000 }, () => reader(log, 'b'));
@@ -75,7 +75,7 @@ test('all who follow the same keys are told by one reading, as the same page', a
   t.is(new Set(last).size, 1);
 });
 
-test('who takes no more costs nothing, and goes on from its place when it can', async (t) => {
+test('a watcher that applies backpressure receives nothing until it resumes from its position', async (t) => {
   const clock = new FakeClock();
   const log = new ChangeLog(PROCESS, clock);
   let isFree = true;
@@ -95,7 +95,7 @@ test('who takes no more costs nothing, and goes on from its place when it can', 
   t.deepEqual(keysOf(slow), ['a', 'b']);
 });
 
-test('who has fallen behind what is remembered is sent away, and who hears nothing is told the place', async (t) => {
+test('a watcher that falls behind the history is closed, and an idle watcher receives the position', async (t) => {
   const clock = new FakeClock();
   const log = new ChangeLog(PROCESS, clock);
   const quiet = reader(log, 'z');
@@ -110,12 +110,16 @@ test('who has fallen behind what is remembered is sent away, and who hears nothi
   );
   isFree = true;
   slow.following.resume();
-  t.regex(slow.ended[0]!, /more has changed than is remembered/);
+  t.regex(slow.ended[0]!, /fell behind the retained change history/);
   await clock.pass(WATCH_BEAT_MS);
   t.like(quiet.pages.at(-1), { changes: [], position: CHANGED_KEYS_MAX + 3 });
   const again = reader(log, 'z', quiet.pages.at(-1));
   t.is(again.pages[0]!.position, CHANGED_KEYS_MAX + 3);
-  t.is(reader(log, 'z', quiet.pages[0]).pages[0]!.position, CHANGED_KEYS_MAX + 3, 'its place is forgotten');
+  t.is(
+    reader(log, 'z', quiet.pages[0]).pages[0]!.position,
+    CHANGED_KEYS_MAX + 3,
+    'the position is no longer in the history',
+  );
   log.stop();
   t.regex(again.ended[0]!, /stopping/);
 });

@@ -17,7 +17,7 @@ export const LOSS_SCENARIOS: readonly DirectedScenario[] = [
       run 3s
       members                               => n1 voting, n2 in doubt, n3 in doubt
       r: get x within 500ms via n1          => UNAVAILABLE
-      l: accept-loss n2 via n1              => n3 does not take part: wait for it, or accept its loss, too
+      l: accept-loss n2 via n1              => no vote from n3: wait for recovery, or accept that loss too
       m: accept-loss n2,n3 via n1           => taken on
       s: get x via n1                       => 1 linearizable
       run 3s
@@ -102,10 +102,10 @@ export const LOSS_SCENARIOS: readonly DirectedScenario[] = [
     title: 'nodes that were given up and come back whole learn first, and what only they have is not thrown away',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
-      l: accept-loss n2,n3 via n1           => n2, n3 takes part: nothing of it is lost
+      l: accept-loss n2,n3 via n1           => cannot declare a live voter lost: n2, n3
       crash n3
       run 2s
-      m: accept-loss n3 via n1              => every key has a majority without them: start them again, or remove them
+      m: accept-loss n3 via n1              => every key still has a majority without these nodes: restart or remove them instead
       start n3
       cut n1>n2 n2>n1 n1>n3 n3>n1
       a: put x 1 via n2                     => ok linearizable
