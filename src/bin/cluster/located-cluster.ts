@@ -40,7 +40,7 @@ export async function locateNodes(options: NodesOptions): Promise<Located> {
   return { nodes: cluster.topology.nodes.map(clientAddress), ...(given ?? (await clientCredentials(cluster))) };
 }
 
-/** Like {@link locateNodes}, but FULCRUM_URL may also point to another engine, such as Cassandra. */
+/** Like {@link locateNodes}, but FULCRUM_URL may also point to another database engine. */
 export async function locateStore(options: NodesOptions): Promise<Located | { readonly url: string }> {
   const url = process.env['FULCRUM_URL'];
   const isNamed = options.nodes !== undefined || options.cluster !== undefined;
