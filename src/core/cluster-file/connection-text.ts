@@ -19,5 +19,5 @@ export function decodedPart(part: string): string {
 }
 
 export function unusable(problem: string): FulcrumError {
-  return invalidArgument(`The connection string cannot be used: ${problem}. Nothing was dialled.`);
+  return invalidArgument(`The connection string cannot be used: ${problem}. No connection was attempted.`);
 }

@@ -20,7 +20,7 @@ test('an invalid Cassandra URL is rejected before connecting, without revealing 
   for (const url of wrong) {
     const error = await t.throwsAsync(connect(url), { instanceOf: FulcrumError, code: 'INVALID_ARGUMENT' });
     t.notRegex(error.message, /SECRET/);
-    t.regex(error.message, /Nothing was dialled/);
+    t.regex(error.message, /No connection was attempted/);
   }
 });
 
