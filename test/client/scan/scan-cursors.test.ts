@@ -56,7 +56,7 @@ test('a cursor changed in any byte, shortened or lengthened is refused', async (
   for (const one of [...changed, ...letters, ...others]) {
     if (one === cursor) continue;
     const { message } = await fails(t, here.client.page({ cursor: one }), 'INVALID_ARGUMENT');
-    t.regex(message, /cursor .*(begin (or )?without)/);
+    t.regex(message, /cursor .*(begin|start) without/);
   }
   await fails(t, here.client.page({ cursor: 7 as unknown as string }), 'INVALID_ARGUMENT');
   t.is(await firstOf(here, { cursor }), 'k10');
