@@ -68,6 +68,8 @@ export interface ErrorDetails {
   /** Whether retrying the same call may succeed. */
   readonly retryable: boolean;
   readonly retryAfterMs?: number | undefined;
+  /** Internal: `stopping` if the node refused because it is shutting down. */
+  readonly reason?: 'stopping' | undefined;
   /** For TOO_OLD: the cluster time, in microseconds, that a new operation's timestamp must exceed. */
   readonly floor?: number | undefined;
   /**

@@ -203,7 +203,7 @@ export const STOPPING = 'this node is stopping. Nothing was done; ask another no
 
 /** Refuses a request during shutdown. `received: 0` makes the client fail over immediately. */
 export function stopping(): ErrorReply {
-  return notNow('UNAVAILABLE', STOPPING, { received: 0 });
+  return notNow('UNAVAILABLE', STOPPING, { received: 0, reason: 'stopping' });
 }
 
 /** Refuses a request while the node is not a voter. `received: 0` makes the client fail over immediately. */

@@ -1,7 +1,6 @@
 /** Decides whether and when to retry a call, and charges retries to the client's retry budget. */
 import { RETRY_ATTEMPTS } from '../../core/defaults.js';
 import type { ErrorDetails, FulcrumError } from '../../core/errors.js';
-import { STOPPING } from '../../core/refusals.js';
 import type { Random } from '../../ports/random.js';
 import type { Call } from '../call.js';
 import { pauseBefore } from '../failures.js';
@@ -95,9 +94,9 @@ export class Retries {
  * Classifies a refused attempt. A refusal from a node that is shutting down does not use up an attempt: the node is
  * about to close the connection, and behind a load balancer the next connection reaches another node.
  */
-export function noteRefusal(call: Call, { message }: ErrorDetails, isCutOff: boolean): Missed {
+export function noteRefusal(call: Call, { reason }: ErrorDetails, isCutOff: boolean): Missed {
   if (isCutOff) return 'cutOff';
-  if (message !== STOPPING || call.target !== null) return 'refused';
+  if (reason !== 'stopping' || call.target !== null) return 'refused';
   call.tries -= 1;
   return 'nobody';
 }

@@ -1,4 +1,5 @@
 /** Encodes the non-columnar parts of replies: receipts, errors and pages of keys. */
+import { STOPPING } from '../../../core/refusals.js';
 import { LEVELS } from '../../../core/level.js';
 import { POLICIES } from '../../../core/policy.js';
 import { GUARANTEES, OPERATION_KINDS, type ReceiptShape } from '../../../core/receipt.js';
@@ -117,7 +118,7 @@ export function readErrors(reader: FrameReader, count: number): ErrorDetails[] {
 
 function readError(reader: FrameReader): ErrorDetails {
   reader.tuple(ERROR_FIELDS);
-  return {
+  const error = {
     code: readWord(reader, ERROR_CODES),
     message: reader.text(MESSAGE_BYTES_MAX),
     definite: reader.bool(),
@@ -128,6 +129,8 @@ function readError(reader: FrameReader): ErrorDetails {
     retryAfterMs: reader.optionalUint(UINT_MAX),
     floor: reader.optionalUint(BALLOT_TIME_MAX),
   };
+  // The wire format has no field for the reason; nodes of every release send this fixed text instead.
+  return error.message === STOPPING ? { ...error, reason: 'stopping' } : error;
 }
 
 /** Writes each page of keys separately. Pages are large and rare, so shared columns would not help. */
