@@ -1,4 +1,5 @@
 /** Builds the errors of failed attempts and derives the final error of a call from them. */
+import { exponentialBackoffMs } from '../core/backoff.js';
 import {
   FulcrumError,
   invalidArgument,
@@ -82,7 +83,7 @@ function reportedUnknown({ isNamed }: Tried, failure: FulcrumError): FulcrumErro
  * full jitter, so that clients do not retry in step. `unit` is a random number from 0 to 1.
  */
 export function pauseBefore(nextTry: number, failure: FulcrumError, unit: number): number {
-  const bound = Math.min(RETRY_BACKOFF_MAX_MS, RETRY_BACKOFF_MIN_MS * 2 ** (nextTry - 2));
+  const bound = exponentialBackoffMs(nextTry - 2, RETRY_BACKOFF_MIN_MS, RETRY_BACKOFF_MAX_MS);
   return (failure.retryAfterMs ?? 0) + unit * bound;
 }
 

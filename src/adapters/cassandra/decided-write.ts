@@ -3,6 +3,7 @@
  * Fulcrum nodes, and compare-and-sets it, retrying on conflict. The state records the operation ID, so the write
  * applies at most once.
  */
+import { exponentialBackoffMs } from '../../core/backoff.js';
 import { isReserved } from '../../core/claim.js';
 import { CLOCK_BOUND_MS, OP_WINDOW_SIZE, OPERATION_LIFETIME_MS } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
@@ -54,9 +55,10 @@ export class DecidedWrite {
       // A QUORUM read is enough for the first attempt, because the transaction checks that the row is unchanged.
       const begun = await this.#try('QUORUM');
       if (begun !== undefined) return begun;
-      for (let pauseMs = PAUSE_MIN_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS)) {
+      for (let retry = 0; ; retry += 1) {
         const reply = await this.#try('SERIAL').catch((error: unknown) => this.#unlessBusy(error));
         if (reply !== undefined) return reply;
+        const pauseMs = exponentialBackoffMs(retry, PAUSE_MIN_MS, PAUSE_MAX_MS);
         await this.work.pause(
           this.parts.random.unit() * pauseMs,
           'every attempt conflicted with another write to the key',

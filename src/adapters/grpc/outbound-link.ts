@@ -1,4 +1,5 @@
 /** This node's link to one peer. It reconnects with backoff until the node stops. */
+import { exponentialBackoffMs } from '../../core/backoff.js';
 import { CONNECT_TIMEOUT_MS, RECONNECT_BACKOFF_MAX_MS, RECONNECT_BACKOFF_MIN_MS } from '../../core/defaults.js';
 import type { ProcessId } from '../../core/register/ballot.js';
 import type { Clock, Timer } from '../../ports/clock.js';
@@ -185,7 +186,7 @@ export class OutboundLink {
 
   /** Returns an exponential backoff with 50% jitter, so peers do not reconnect in lockstep. */
   #nextBackoffMs(): number {
-    const limitMs = Math.min(RECONNECT_BACKOFF_MIN_MS * 2 ** this.#failures, RECONNECT_BACKOFF_MAX_MS);
+    const limitMs = exponentialBackoffMs(this.#failures, RECONNECT_BACKOFF_MIN_MS, RECONNECT_BACKOFF_MAX_MS);
     this.#failures = Math.min(this.#failures + 1, 16);
     return Math.max(RECONNECT_BACKOFF_MIN_MS, limitMs * (0.5 + this.#options.random.unit() / 2));
   }

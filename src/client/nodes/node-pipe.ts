@@ -1,4 +1,5 @@
 /** The client's channel to one node: a multiplexed stream that reconnects with backoff, and the node's health state. */
+import { exponentialBackoffMs } from '../../core/backoff.js';
 import {
   CONNECT_TIMEOUT_MS,
   LARGE_VALUE_BYTES,
@@ -229,7 +230,7 @@ export class NodePipe implements Carrier, ConnectionOwner, Scored {
    * duration of the failed connection attempt is subtracted.
    */
   #pauseMs(): number {
-    const bound = Math.min(PIPE_RECONNECT_MAX_MS, RECONNECT_BACKOFF_MIN_MS * 2 ** this.#failures);
+    const bound = exponentialBackoffMs(this.#failures, RECONNECT_BACKOFF_MIN_MS, PIPE_RECONNECT_MAX_MS);
     this.#failures = Math.min(this.#failures + 1, 16);
     const jitter = 0.5 + this.#parts.random.unit() / 2;
     const tookMs = this.#parts.clock.monotonicMs() - this.#startedMs;

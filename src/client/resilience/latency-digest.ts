@@ -2,7 +2,7 @@
 import { LATENCY_SLICES, LATENCY_WINDOW_MS } from '../../core/defaults.js';
 import { checked } from '../../core/limits/checked.js';
 import { checkOptions, type OptionNames } from '../../core/option-names.js';
-import { bucketQuantileMs, LATENCY_BUCKETS, latencyBucket } from '../../core/live/latency-counts.js';
+import { LATENCY_BUCKETS } from '../../core/live/latency-counts.js';
 import { SlidingCounts } from './sliding-counts.js';
 
 export interface LatencyDigestOptions {
@@ -33,12 +33,12 @@ export class LatencyDigest {
     checkOptions('LatencyDigest', options, LATENCY_DIGEST);
     const windowMs = checked('windowMs', options.windowMs ?? LATENCY_WINDOW_MS, { above: 0 });
     const slices = checked('slices', options.slices ?? LATENCY_SLICES, { least: 1, most: 1_000, whole: true });
-    this.#counts = new SlidingCounts(windowMs, slices, LATENCY_BUCKETS);
+    this.#counts = new SlidingCounts(windowMs, slices, LATENCY_BUCKETS.count);
   }
 
   /** Records one latency, in milliseconds. Negative values count as 0. */
   record(latencyMs: number, nowMs: number): void {
-    this.#counts.add(latencyBucket(latencyMs), nowMs);
+    this.#counts.add(LATENCY_BUCKETS.indexOf(latencyMs), nowMs);
   }
 
   samples(nowMs: number): number {
@@ -52,6 +52,6 @@ export class LatencyDigest {
   quantile(q: number, nowMs: number): number | undefined {
     checked('q', q, { least: 0, most: 1 });
     const samples = this.samples(nowMs);
-    return samples === 0 ? undefined : bucketQuantileMs(this.#counts.at(nowMs), samples, q);
+    return samples === 0 ? undefined : LATENCY_BUCKETS.quantileMs(this.#counts.at(nowMs), samples, q);
   }
 }

@@ -2,6 +2,7 @@
  * A monotonic read within a session. It starts as an ordinary read. If the reply is older than the state that the
  * session has seen, it polls all replicas until one catches up or the deadline passes.
  */
+import { exponentialBackoffMs } from '../../core/backoff.js';
 import { isNone } from '../../core/register/ballot.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { Reply, ValueReply } from '../../core/request.js';
@@ -117,7 +118,7 @@ export class SessionRead {
     if (this.#isOver) return;
     this.#findings.set(target.name, finding);
     const { clock, random } = this.parts;
-    const pauseMs = random.unit() * Math.min(PAUSE_MAX_MS, PAUSE_MIN_MS * 2 ** times);
+    const pauseMs = random.unit() * exponentialBackoffMs(times, PAUSE_MIN_MS, PAUSE_MAX_MS);
     const pause = clock.setTimer(pauseMs, () => {
       this.#pauses.delete(pause);
       this.#ask(target, times + 1);

@@ -1,4 +1,5 @@
 /** The pending updates of one key. Each round reads the key, runs the functions in order, and commits them together. */
+import { exponentialBackoffMs } from '../../core/backoff.js';
 import { pause } from '../calls/aborts.js';
 import { KeyRequests, type Snapshot, type UpdateContext } from './key-requests.js';
 import { expectedVersion, type Invocation, type PendingUpdate } from './pending-update.js';
@@ -170,7 +171,7 @@ export class UpdateQueue {
     const { clock, random } = this.context;
     const [first] = this.#runnable();
     if (first === undefined) return;
-    const boundMs = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** (first.attempts - 1));
+    const boundMs = exponentialBackoffMs(first.attempts - 1, BACKOFF_MIN_MS, BACKOFF_MAX_MS);
     this.#sliceMs = Math.max(SLICE_MIN_MS, this.#sliceMs / 2);
     const emptied = new Promise<void>((resolve) => (this.#endBackoff = resolve));
     await pause(clock, random.unit() * boundMs, undefined, emptied);

@@ -1,4 +1,5 @@
 /** One watch: receives changed keys from the nodes, reads their values, and delivers them in order. */
+import { exponentialBackoffMs } from '../../core/backoff.js';
 import { LISTED_AT_ONCE_MAX } from '../../core/defaults.js';
 import { FulcrumError, refusedForGood } from '../../core/errors.js';
 import { compareBallots, NO_BALLOT, type Ballot } from '../../core/register/ballot.js';
@@ -283,7 +284,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     const { looks, failures } = change;
     if (kind !== 'failed' && kind !== 'early') return;
     const timer = this.#parts.clock.setTimer(
-      Math.min(LOOK_AGAIN_MS * 2 ** (looks + failures), LOOK_AGAIN_MAX_MS),
+      exponentialBackoffMs(looks + failures, LOOK_AGAIN_MS, LOOK_AGAIN_MAX_MS),
       () => {
         this.#enqueue(key, kind === 'failed' ? { ...change, failures: failures + 1 } : { ...change, looks: looks + 1 });
         this.#wake();

@@ -5,6 +5,7 @@
  * fixed timeout at the latest. A flapping link gets a longer probation after each failure, which keeps its status
  * stable.
  */
+import { exponentialBackoffMs } from '../backoff.js';
 import {
   ARRIVAL_DEVIATION_MIN_MS,
   DEAD_AFTER_MS,
@@ -159,5 +160,5 @@ export function lossesAfter(losses: number, goodMs: number): number {
 
 /** Returns how long a link with this many recent failures must stay healthy before it is trusted. */
 export function probationMs(losses: number): number {
-  return losses === 0 ? 0 : Math.min(PROBATION_MAX_MS, PROBATION_MIN_MS * 2 ** (losses - 1));
+  return losses === 0 ? 0 : exponentialBackoffMs(losses - 1, PROBATION_MIN_MS, PROBATION_MAX_MS);
 }

@@ -2,6 +2,7 @@
  * Runs two-phase consensus (prepare, then accept) for one key, with timeouts and backoff (docs/protocol.md rule 7).
  * Without operations it is an identity round, which makes the replicas agree on the current state (rules 9, 16 and 19).
  */
+import { exponentialBackoffMs } from '../../core/backoff.js';
 import {
   CLOCK_BOUND_MS,
   OP_WINDOW_SIZE,
@@ -179,7 +180,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
 
   /** Waits using exponential backoff with full jitter (docs/protocol.md rule 7e). */
   #afterPause(run: () => void): void {
-    const bound = Math.min(SLOW_PATH_BACKOFF_MAX_MS, SLOW_PATH_BACKOFF_MIN_MS * 2 ** this.#failures);
+    const bound = exponentialBackoffMs(this.#failures, SLOW_PATH_BACKOFF_MIN_MS, SLOW_PATH_BACKOFF_MAX_MS);
     this.#failures += 1;
     this.#pause = this.#tools.clock.setTimer(bound * this.#tools.random.unit(), run);
   }

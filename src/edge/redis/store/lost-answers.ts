@@ -1,4 +1,5 @@
 /** Determines whether a write with an unknown outcome was applied, so that it can be retried safely. */
+import { exponentialBackoffMs } from '../../../core/backoff.js';
 import type { Client } from '../../../client/client.js';
 import { TOTAL_TIMEOUT_MS } from '../../../core/defaults.js';
 import { FulcrumError } from '../../../core/errors.js';
@@ -44,6 +45,6 @@ export async function resolveLost(parts: AskingParts, key: string, error: unknow
 
 /** Waits using exponential backoff with full jitter. */
 export function pauseAfter({ clock, random }: Pick<AskingParts, 'clock' | 'random'>, attempt: number): Promise<void> {
-  const boundMs = Math.min(PAUSE_MAX_MS, PAUSE_MIN_MS * 2 ** attempt);
+  const boundMs = exponentialBackoffMs(attempt, PAUSE_MIN_MS, PAUSE_MAX_MS);
   return new Promise((resolve) => void clock.setTimer(random.unit() * boundMs, resolve));
 }
