@@ -132,7 +132,11 @@ for (const [what, wrong, expected] of [
     { ...tls, client: undefined },
     /"tls\.client" is missing: the credentials of clients.*\{ cert, key \}/,
   ],
-  ['a client without a key', { ...tls, client: { cert: 'c.pem' } }, /"tls\.client\.key" is missing: the file/],
+  [
+    'a client without a key',
+    { ...tls, client: { cert: 'c.pem' } },
+    /"tls\.client\.key" is missing: the client private key file/,
+  ],
   ['an invalid TLS server name', { ...tls, name: 'a b' }, /"tls\.name" must be the name.*"a b"/],
 ] as const) {
   test(`${what} is refused with a message that names it`, (t) => {

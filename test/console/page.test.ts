@@ -195,7 +195,7 @@ withBrowser('a node that lost its disk is shown as learning, with the reason', a
   await Promise.all([cluster.kill('n2'), lost.inject()]);
   await lost.heal();
   await page.locator('[data-node=n3].learning').click();
-  await page.locator('#picked', { hasText: 'its memory is in doubt' }).waitFor();
+  await page.locator('#picked', { hasText: 'too few voters are available to recover from' }).waitFor();
   t.regex(await page.locator('#health').innerText(), /n3 is learning/);
   await shoot(page, 'learning');
   await cluster.heal();

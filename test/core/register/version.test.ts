@@ -85,6 +85,6 @@ test('any string that parses as a version is in canonical form', (t) => {
   );
 });
 
-test('a key that was never written has a distinct version', (t) => {
+test('NO_VERSION round-trips through its string form', (t) => {
   t.deepEqual(parseVersion(formatVersion(NO_VERSION)), NO_VERSION);
 });

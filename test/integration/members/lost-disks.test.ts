@@ -33,7 +33,7 @@ test('with two of three disks wiped, keys stand still until the loss is accepted
   const fulcrum = cliIn(await workFolder(t));
   const members = (...args: readonly string[]): Promise<Finished> => fulcrum('members', '--nodes', n1, ...args);
   for (const { id, http } of cluster.nodes)
-    if (LOST.includes(id)) await until(async () => /in doubt/.test(await said(`http://${http}/readyz`)));
+    if (LOST.includes(id)) await until(async () => /may have lost data/.test(await said(`http://${http}/readyz`)));
   t.is((await refusal(client.get('key/7', { timeoutMs: 1_000 }))).code, 'UNAVAILABLE');
 
   const cost = await members('--accept-loss');
