@@ -71,10 +71,7 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
       // Exit rather than acknowledge writes that cannot be stored. Earlier acknowledged writes are already durable.
       onFatal: (error) => crash(log, 'The disk failed; the node is exiting', error),
       onDoubt: (doubt) => {
-        log.warn(
-          { doubt },
-          'A peer reports that this node has lost data; restarting to recover it from the other nodes',
-        );
+        log.warn({ doubt }, 'A peer reports that this node has lost data; restarting to recover it');
         const again = assemble(systemRandom.hex64());
         const before = assembly;
         assembly = again;
