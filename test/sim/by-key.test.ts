@@ -1,6 +1,6 @@
 /**
- * Frames that are answered as a whole, and the path by key that their exceptions take: the same plans with and without the
- * frames. Where nobody but its own client writes a key, clients are told the same.
+ * Runs the same plans with batch acknowledgement of frames and with the per-key fallback path. If each key has a single
+ * writer, clients must get the same results either way.
  */
 import test from 'ava';
 import type { HistoryEvent } from '../../chaos/history.js';
@@ -12,7 +12,7 @@ const SEEDS = 12;
 const FIRST = 5_000_001;
 const CLIENTS = ['a', 'b', 'c', 'd'];
 
-test(`what clients are told, and what is there in the end, is the same by frames and by key: ${SEEDS} plans`, (t) => {
+test(`the batch path and the per-key path produce the same replies and final values (${SEEDS} plans)`, (t) => {
   t.timeout(600_000);
   let rows = 0;
   for (let seed = FIRST; seed < FIRST + SEEDS; seed += 1) {
@@ -28,7 +28,7 @@ test(`what clients are told, and what is there in the end, is the same by frames
   t.true(rows > SEEDS * 10, `${rows}`);
 });
 
-/** Nothing is lost and nobody is slow or wrong: an answer depends on what its client did before, and on nothing else. */
+/** Removes faults, message loss and shared keys, so that each reply depends only on its client's earlier operations. */
 function withoutRaces(plan: Plan): Plan {
   const calm = { hedges: 0, retries: 0, lateCopies: 0, clientDrop: 0, expiring: 0, pinned: 0 };
   const levels = { ONE: 0, QUORUM: 3, ALL: 1 };
@@ -45,7 +45,9 @@ function withoutRaces(plan: Plan): Plan {
   };
 }
 
-/** All events of a client's key, the last reads included, but for what depends on the moment: times and versions. */
+/**
+ * Returns the history of a client's key, including the final reads, without the timing-dependent times and versions.
+ */
 function told({ history }: RunResult, client: string): Partial<HistoryEvent>[] {
   return history
     .filter(({ key }) => key === client)

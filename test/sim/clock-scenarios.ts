@@ -1,10 +1,10 @@
-/** Directed scenarios of clocks that run far ahead, and of the keys that they leave behind (PROTOCOL.md rule 1). */
+/** Scenarios for clocks that run far ahead and leave future ballots on keys (docs/protocol.md rule 1). */
 import type { DirectedScenario } from './scenarios/directed-scenario.js';
 
 export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
   {
     name: 'D14',
-    title: 'prepares of one fast node leave the key writable for the others',
+    title: 'a prepare from a node with a fast clock leaves the key writable through other nodes',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       clock n3 +60s
@@ -21,7 +21,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D14b',
-    title: 'a key once written by fast clocks stays writable when they are set right',
+    title: 'a key written under fast clocks stays writable after the clocks are corrected',
     text: `
       clock n2 +60s
       clock n3 +60s
@@ -34,7 +34,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D14c',
-    title: 'the owner of such a key goes on, also while its own clock is still fast',
+    title: 'the owner of a key with a future ballot can write it while only its own clock is still fast',
     text: `
       clock n2 +60s
       clock n3 +60s
@@ -45,7 +45,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D14d',
-    title: 'a promise of a fast clock drags no ballot along while the others make a majority',
+    title: 'a future promise on one replica does not advance ballots if the other replicas form a majority',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       clock n3 +60s
@@ -61,7 +61,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D14e',
-    title: 'whoever is ahead, but less than a key, still writes it',
+    title: 'a node with a fast clock can write a key whose ballot is even further ahead',
     text: `
       clock n1 +60s
       clock n2 +60s
@@ -75,7 +75,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'session below',
-    title: 'a write below what its session has seen of the key does not stand, whoever took it',
+    title: 'a write ordered before a version that its session has seen is reported as superseded',
     text: `
       clock n2 +60s
       clock n3 +60s
@@ -92,7 +92,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'fast expiry',
-    title: 'a clock that jumps ahead for a moment ends no value before its time',
+    title: 'a brief forward clock jump does not expire a value early',
     text: `
       a: put x 1 ttl 600s at ALL via n1     => ok linearizable
       clock n1 +3600s
@@ -105,7 +105,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D26',
-    title: 'with another node dead, a key is written through what a clock that was fast has left on it',
+    title: 'a key with a future promise on one replica stays writable while another replica is down',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       clock n3 +3600s
@@ -122,7 +122,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D26 repair',
-    title: 'a record from a fast clock is brought to the others, and the key goes on',
+    title: 'a record with a future ballot is repaired onto other replicas and stays writable',
     text: `
       z: put x 0 at ALL via n3              => ok linearizable
       clock n2 +3600s
@@ -142,7 +142,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D26 latency',
-    title: 'a latency write below what a fast clock has left is put above it, not lost',
+    title: 'an LWW write to a key with a future ballot is ordered above that ballot instead of being lost',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       clock n3 +3600s
@@ -155,7 +155,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'buried, and late',
-    title: 'a late copy of a latency write is not put above the writes that came after it',
+    title: 'a delayed duplicate of an LWW write does not overwrite later writes',
     text: `
       clock n2 +60s
       clock n3 +60s

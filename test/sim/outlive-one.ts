@@ -1,6 +1,6 @@
 /**
- * Invariant 12: after clocks were fast and have been put right, every key is still written and read while any one node is
- * dead (D26).
+ * Checks that after fast clocks are corrected, every key can be written and read with one node down (docs/protocol.md
+ * invariant 12, scenario D26).
  */
 import { CLOCK_BOUND_MS, SUSPECT_AFTER_MS } from '../../src/core/defaults.js';
 import { makeOperation } from '../../src/core/register/operation.js';
@@ -15,16 +15,16 @@ import { Violation } from './judge/violation.js';
 export interface Survival {
   readonly keys: readonly string[];
   readonly homesOf: (key: string) => readonly string[];
-  /** Which of the nodes dies. */
+  /** The index of the node to crash, modulo the cluster size. */
   readonly victim: number;
-  /** The highest time of any ballot in this run. */
+  /** The highest ballot timestamp in this run. */
   readonly highestBallotTime: number;
   readonly ask: (node: SimNode, request: Request) => Reply | undefined;
 }
 
 const TIMEOUT_MS = 5_000;
 const LINKS_UP_MS = 5_000;
-/** TOO_OLD: a fast clock has written at ONE, too, and what it wrote has an operation's time that nobody reaches yet. */
+/** TOO_OLD is allowed because a write at ONE under a fast clock may have left an operation timestamp in the future. */
 const DECIDED = ['CONDITION_FAILED', 'TOO_OLD'];
 
 export function outliveOne(cluster: SimCluster, survival: Survival): void {
@@ -32,7 +32,7 @@ export function outliveOne(cluster: SimCluster, survival: Survival): void {
   const now = EPOCH + scheduler.nowMs * 1_000;
   if (survival.highestBallotTime <= now + CLOCK_BOUND_MS * 1_000) return;
   for (const { clock } of nodes) clock.set(0);
-  // With clocks so far apart nobody can say who votes: a node that has lost its disk had to wait.
+  // Clock skew blocks membership changes, so a node that lost its disk may still need time to recover.
   cluster.run(scheduler.nowMs + LINKS_UP_MS, () => cluster.allReachEachOther());
   const victim = nodes[survival.victim % nodes.length]!;
   victim.crash();

@@ -2,11 +2,11 @@ import type { Ballot } from '../../../src/core/register/ballot.js';
 import type { Record } from '../../../src/core/register/register.js';
 import type { Note, NoteSpace } from '../../../src/ports/store.js';
 
-/** What is durable at a node now. */
+/** A read-only view of a node's durable state. */
 export interface Durable {
   readonly floor: Ballot;
   synced(key: string): Record | undefined;
   notes(space: NoteSpace, limit: number): readonly Note[];
-  /** Every hint that has ever been here, also those that are gone. */
+  /** Every hint ever stored on this disk, including deleted ones. */
   readonly hintsSoFar: readonly Note[];
 }

@@ -1,4 +1,4 @@
-/** Events by the time they are due, then by creation: a binary heap. */
+/** A binary heap of events, ordered by due time and then by creation order. */
 import type { SimEvent } from './scheduler.js';
 
 export class EventHeap {

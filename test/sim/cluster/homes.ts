@@ -1,11 +1,11 @@
-/** Of the keys of a run: who has them. */
+/** The replica placement of the keys in a run. */
 export interface Homes {
   readonly nodes: readonly string[];
   readonly keys: readonly string[];
   of(key: string): readonly string[];
-  /** Whether a node votes for a key now; others learn what is settled, or drop what they had. */
+  /** Whether the node is currently a voter for the key. Non-voters may copy or drop its record. */
   keeps(node: string, key: string): boolean;
-  /** Whether a node takes another for one that answers; always, unless given. */
+  /** Whether `node` considers `peer` reachable. Default: always. */
   readonly reaches?: (node: string, peer: string) => boolean;
 }
 

@@ -1,4 +1,4 @@
-/** D10: what tells two processes of one node apart, judged on the code that mints and compares ballots. */
+/** Scenario D10: checks ballot uniqueness directly against the code that generates and compares ballots. */
 import { compareBallots, sameBallot, type Ballot } from '../../../src/core/register/ballot.js';
 import { CLOCK_BOUND_MS } from '../../../src/core/defaults.js';
 import { BallotMint } from '../../../src/core/register/hlc.js';
@@ -6,18 +6,18 @@ import { EPOCH } from './sim-clock.js';
 
 const BOUND = CLOCK_BOUND_MS * 1_000;
 
-/** What is wrong, or undefined: two live processes with one node's name never mint the same ballot. */
+/** Checks that two processes with the same node id generate different ballots. Returns a failure message, if any. */
 export function twoProcessesOfOneNode(): string | undefined {
   const [first, second] = ['000000000000000a', '000000000000000b'].map((incarnation) =>
     new BallotMint({ node: 'n1', incarnation }, BOUND, () => 'unused').mint('x', EPOCH),
   ) as [Ballot, Ballot];
-  if (first.time !== second.time) return 'the scenario needs two mints at one moment';
+  if (first.time !== second.time) return 'the scenario needs two ballots with the same timestamp';
   return sameBallot(first, second) || compareBallots(first, second) === 0
-    ? 'two processes minted one ballot'
+    ? 'two processes generated the same ballot'
     : undefined;
 }
 
-/** What is wrong, or undefined: a clock that was set back makes no ballot again. */
+/** Checks that no ballot is reused after the clock moves backwards. Returns a failure message, if any. */
 export function clockSetBack(): string | undefined {
   let drawn = 0;
   const mint = new BallotMint({ node: 'n1', incarnation: '000000000000000a' }, BOUND, () => {
@@ -29,7 +29,7 @@ export function clockSetBack(): string | undefined {
   const again = Array.from({ length: 50 }, (_, tick) => mint.mint('x', EPOCH + 10_000_000 + tick));
   const minted = [...before, ...after, ...again].sort(compareBallots);
   if (after.some(({ time }, tick) => time > EPOCH + tick + BOUND))
-    return 'a clock that was set back ran beyond its bound';
+    return 'a ballot exceeded the skew bound after the clock moved backwards';
   const twice = minted.some((ballot, index) => index > 0 && sameBallot(ballot, minted[index - 1]!));
-  return twice ? 'a ballot was minted twice' : undefined;
+  return twice ? 'the same ballot was generated twice' : undefined;
 }

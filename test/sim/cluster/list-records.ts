@@ -2,7 +2,7 @@ import { compareIn, type KeyPage, type KeyRange } from '../../../src/core/scan/k
 import { isInRange } from '../../core/scan/in-range.js';
 import type { Record } from '../../../src/core/register/register.js';
 
-/** The list that a store makes of its records (src/ports/store.ts). */
+/** Implements `Store.list` (src/ports/store.ts) over a map of records. */
 export function listRecords(records: ReadonlyMap<string, Record>, range: KeyRange, limit: number): KeyPage {
   const inOrder = [...records].filter(([key]) => isInRange(key, range)).sort(([a], [b]) => compareIn(range, a, b));
   const looked = inOrder.slice(0, limit);

@@ -1,6 +1,6 @@
 /**
- * Any step that is possible may be next, all equally likely, however long it "should" take: this reaches
- * interleavings that no delays would. Time moves on when nothing else is possible, and at random.
+ * Picks the next event uniformly from all runnable events and ignores I/O delays. This reaches interleavings that
+ * realistic delays would not. Time advances when no event is runnable, and also at random.
  */
 import { EventHeap } from './event-heap.js';
 import type { Prng } from '../plan/prng.js';
@@ -12,7 +12,7 @@ export class MicroStepScheduler implements Scheduler {
   readonly #possible: SimEvent[] = [];
   #number = 0;
 
-  /** `hurry`: how often time moves on although something else could happen. */
+  /** @param hurry - the probability that time advances although an event is runnable */
   constructor(
     private readonly random: Prng,
     private hurry: number,
@@ -55,7 +55,7 @@ export class MicroStepScheduler implements Scheduler {
     return { at, run, dueMs: this.nowMs + delayMs, number: this.#number, cancelled: false };
   }
 
-  /** Moves on to the next timer, and to all that are due with it. */
+  /** Advances time to the next timer and makes all due timers runnable. Returns false if no timer is left. */
   #advance(): boolean {
     let first = this.#waiting.pop();
     while (first !== undefined && (first.cancelled || first.at?.dead === true)) first = this.#waiting.pop();

@@ -1,6 +1,6 @@
 import type { Note, NoteChange, NoteSpace } from '../../../src/ports/store.js';
 
-/** The notes of a store that is made of objects. */
+/** In-memory storage for a store's metadata entries. */
 export class NoteShelf {
   readonly #spaces = new Map<NoteSpace, Map<string, Uint8Array>>();
 

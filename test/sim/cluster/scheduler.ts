@@ -1,35 +1,35 @@
-/** What is still to happen in a simulated cluster, and who decides what happens next. */
+/** The scheduler interface. A scheduler holds a simulation's pending events and chooses their order. */
 
-/** Something that will happen, to a node or to the world. */
+/** A scheduled callback. */
 export interface SimEvent {
-  /** Who it happens to: it waits while they are paused. undefined: the world. */
+  /** The process that runs the event, or undefined for a global event. The event waits while its process is paused. */
   readonly at: Host | undefined;
   readonly run: () => void;
-  /** Virtual milliseconds from which it may happen. */
+  /** The earliest time at which the event may run, in simulated milliseconds. */
   dueMs: number;
-  /** Order of creation: breaks ties. */
+  /** Sequence number that breaks ties between equal due times. */
   readonly number: number;
   cancelled: boolean;
 }
 
-/** One life of one process: events of a dead one no longer happen. */
+/** A simulated process. Its pending events are discarded when it dies. */
 export interface Host {
   readonly dead: boolean;
   readonly paused: boolean;
-  /** Keeps an event until the process goes on. */
+  /** Holds an event until the process resumes. */
   keep(event: SimEvent): void;
 }
 
 export interface Scheduler {
   readonly nowMs: number;
-  /** A delay that a clock measures: never before it is due. */
+  /** Schedules a timer, which never fires early. */
   atTime(delayMs: number, at: Host | undefined, run: () => void): SimEvent;
-  /** Work that takes about this long: a message under way, a disk that writes, the end of a turn. */
+  /** Schedules asynchronous work, such as message delivery or a disk write. The scheduler may ignore the delay. */
   after(delayMs: number, at: Host | undefined, run: () => void): SimEvent;
-  /** What was kept for a paused host may happen again. */
+  /** Requeues an event that was held while its process was paused. */
   again(event: SimEvent): void;
-  /** From now on time moves on only when nothing else can happen. */
+  /** Stops advancing time while any event is runnable. */
   calm(): void;
-  /** Takes the next event that may happen, moving time on to it; undefined: nothing will ever happen again. */
+  /** Removes the next event and advances time to it. Returns undefined if no event is left. */
   next(): SimEvent | undefined;
 }

@@ -1,4 +1,4 @@
-/** A client that does one random operation after the other, as an SDK would. */
+/** A model of an SDK client that runs random operations one at a time. */
 import type { HistoryEvent } from '../../../chaos/history.js';
 import { ClusterClock } from '../../../src/client/cluster-clock.js';
 import { type Ballot } from '../../../src/core/register/ballot.js';
@@ -22,9 +22,9 @@ export interface SimClientOptions {
   readonly recorder: Recorder;
   readonly name: string;
   readonly operations: number;
-  /** What any client has last seen of each key: what compare-and-sets are tried on. */
+  /** The version of each key that any client saw last, used as the expected version in compare-and-set. */
   readonly seen: Map<string, Expectation>;
-  /** Mutations that were answered ok, by any client. */
+  /** The acknowledged mutations of all clients. */
   readonly acknowledged: MutateRequest[];
   readonly unanswered: AttemptsOptions['unanswered'];
   readonly say: (line: string) => void;
@@ -34,7 +34,7 @@ export interface SimClientOptions {
 
 interface Call {
   readonly process: string;
-  /** Undefined where the client has none. */
+  /** Undefined if the client uses no session. */
   readonly session?: string;
   readonly key: string;
   readonly kind: ClientKind;
@@ -45,7 +45,7 @@ export class SimClient {
   readonly #clock: ClusterClock;
   readonly #session: SimSession | undefined;
   readonly #nodes: readonly SimNode[];
-  /** That of the cluster, as the last receipt said. */
+  /** The cluster's policy according to the latest receipt. */
   #policy: Policy;
   #number = 0;
 

@@ -1,9 +1,9 @@
-/** One machine's clock: wrong by what the run says, and made to jump and drift by it. Timers are exact. */
+/** A simulated wall clock with adjustable offset and drift. Timers are unaffected by both. */
 import type { Micros } from '../../../src/core/register/ballot.js';
 import type { Clock, Timer } from '../../../src/ports/clock.js';
 import type { Host, Scheduler } from './scheduler.js';
 
-/** True time at the beginning of every run: 2024-01-01. */
+/** The true time at the start of every run: 2024-01-01. */
 export const EPOCH: Micros = 1_704_067_200_000_000;
 
 export class MachineClock {
@@ -33,7 +33,7 @@ export class MachineClock {
   }
 }
 
-/** The port through which one process sees its machine's clock. */
+/** Adapts a machine's clock to the `Clock` port for one process. */
 export function clockOf(machine: MachineClock, host: Host): Clock {
   const { scheduler } = machine;
   return {

@@ -1,4 +1,4 @@
-/** A whole cluster in one thread: machines, their disks and clocks, and the network between them. */
+/** A single-threaded simulation of a cluster: machines, disks, clocks and the network. */
 import type { Layout } from '../../../src/core/members/layout.js';
 import type { Membership } from '../../../src/core/ring.js';
 import { addressesOf } from '../../node/test-cluster.js';
@@ -20,7 +20,7 @@ function firstLayout({ nodes, replicas }: Membership): Layout {
   return { nodes, replicas, addresses: addressesOf(nodes), goal: null, move: null };
 }
 
-/** Some hundred times what the longest runs need. */
+/** Detects livelock. The longest normal runs take a few hundred times fewer steps. */
 const STEPS_MAX = 1_000_000;
 
 export class SimCluster {
@@ -28,9 +28,9 @@ export class SimCluster {
   readonly network: SimNetwork;
   readonly machines: readonly SimNode[];
   steps = 0;
-  /** Nodes that were told to leave, whether the others know that yet or not. */
+  /** Nodes whose removal was requested, even if the request is not committed yet. */
   readonly leaving = new Set<string>();
-  /** Nodes that were told to come, likewise. */
+  /** Nodes whose addition was requested, even if the request is not committed yet. */
   readonly coming = new Set<string>();
   readonly wishes = new Wishes();
   readonly #first: Layout;
@@ -67,7 +67,7 @@ export class SimCluster {
     );
   }
 
-  /** The latest that any node knows. */
+  /** The newest membership configuration known to any node. */
   get seating(): Seating {
     let latest = { epoch: 0, layout: this.#first };
     for (const { seating } of this.machines)
@@ -79,13 +79,16 @@ export class SimCluster {
     return this.seating.layout;
   }
 
-  /** Keys are where operators want them, and no operator waits for an answer that may change that. */
+  /** Whether rebalancing has finished and no membership request is pending. */
   get isAtRest(): boolean {
     const { goal, move } = this.layout;
     return goal === null && move === null && !this.machines.some((machine) => machine.hasOpenChanges);
   }
 
-  /** As operators would, it starts a node that is to join, and has ended since an earlier removal came first. */
+  /**
+   * Runs until rebalancing finishes. Like an operator, restarts any joining node that exited because of an earlier
+   * removal.
+   */
   runToRest(untilMs: number): void {
     const ended = (): SimNode[] =>
       (this.layout.goal?.nodes ?? []).map((name) => this.node(name)).filter(({ host }) => host === undefined);
@@ -95,13 +98,13 @@ export class SimCluster {
     } while (ended().length > 0 && this.scheduler.nowMs < untilMs);
   }
 
-  /** The machines that ought to run. */
+  /** The machines that should be running: members and joining nodes. */
   get wanted(): readonly SimNode[] {
     const members = this.nodes;
     return this.machines.filter((machine) => members.includes(machine) || this.coming.has(machine.name));
   }
 
-  /** The members. */
+  /** The machines that are currently cluster members. */
   get nodes(): readonly SimNode[] {
     const { addresses } = this.layout;
     return this.machines.filter(({ name }) => addresses[name] !== undefined);
@@ -113,17 +116,17 @@ export class SimCluster {
     return node;
   }
 
-  /** One event; false: nothing is left to happen. */
+  /** Runs one event. Returns false if no event is left. */
   step(): boolean {
     const event = this.scheduler.next();
     if (event === undefined) return false;
     this.steps += 1;
-    if (this.steps > STEPS_MAX) throw new Violation('a run comes to an end', `${STEPS_MAX} steps`);
+    if (this.steps > STEPS_MAX) throw new Violation('every run terminates', `${STEPS_MAX} steps`);
     event.run();
     return true;
   }
 
-  /** Steps until a moment, or until `done` says so. */
+  /** Runs events until `untilMs`, or until `done` returns true. */
   run(untilMs: number, done: () => boolean = () => false): void {
     while (this.scheduler.nowMs < untilMs && !done() && this.step());
   }
@@ -132,7 +135,7 @@ export class SimCluster {
     return nodes.every((a) => nodes.every((b) => a === b || this.network.isUp(a.name, b.name)));
   }
 
-  /** A link that has come and gone is trusted again later than it is up. */
+  /** Stricter than `allLinksUp`: after a link flaps, nodes wait before they consider the peer reachable again. */
   allReachEachOther(): boolean {
     const { nodes } = this;
     return this.allLinksUp(nodes) && nodes.every((node) => node.reachesAll);

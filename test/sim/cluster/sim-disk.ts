@@ -1,6 +1,6 @@
 /**
- * One machine's disk: it outlives the processes, loses at a crash what was not synced, and tears the last entry of the log.
- * What is durable is read here from the log alone, as it is written, whatever the node makes of it later.
+ * A simulated disk that survives process restarts. A crash can lose unsynced writes and tear the last write-ahead log
+ * (WAL) entry. The disk derives the durable state by decoding WAL writes, independently of the node's recovery code.
  */
 import { crc32 } from 'node:zlib';
 import { recordCodec } from '../../../src/adapters/disk/record-codec.js';
@@ -23,12 +23,12 @@ import { NoteShelf } from './note-shelf.js';
 import type { Host, Scheduler } from './scheduler.js';
 import { SimRecords, type DiskSpeed } from './sim-records.js';
 
-/** Frames that are logged as they came. */
+/** Replays replication frames, which the WAL stores verbatim. */
 const FRAMES = replayOf(followCodec);
 
 const FLOOR_NAME = floorNote(NO_BALLOT).name;
 
-/** A file: what of it is on the disk. */
+/** The durable contents of a file. */
 interface File {
   bytes: Uint8Array;
 }
@@ -39,7 +39,7 @@ interface Write {
   readonly bytes: Uint8Array;
 }
 
-/** All that a disk holds at one moment. */
+/** A snapshot of a disk. */
 export interface DiskCopy {
   readonly files: readonly Uint8Array[];
   readonly records: SimRecords;
@@ -54,13 +54,13 @@ export class SimDisk {
   #writing: Write | undefined;
   #synced = new Map<string, Record>();
   #notes = new NoteShelf();
-  /** Also those whose records are gone. */
+  /** Every key ever written, including keys whose records were purged. */
   readonly #keys = new Set<string>();
   readonly hintsSoFar: Note[] = [];
   #floor: Ballot = NO_BALLOT;
-  /** Whether what is being written at a crash is there afterwards; undefined: who knows. */
+  /** Whether an in-flight write survives a crash. If undefined, each crash decides at random. */
   keepsUnsynced: boolean | undefined;
-  /** False: it holds a copy, and its node can tell. */
+  /** False if the disk was restored from a snapshot and the node can detect that. */
   isOriginal = true;
 
   constructor(
@@ -74,7 +74,7 @@ export class SimDisk {
     this.#records = new SimRecords(scheduler, random, speed);
   }
 
-  /** F as it is on disk. */
+  /** The durable ballot floor (F in docs/protocol.md). */
   get floor(): Ballot {
     return this.#floor;
   }
@@ -91,7 +91,7 @@ export class SimDisk {
     return this.#synced.keys();
   }
 
-  /** The process that was using it has died. */
+  /** Simulates a process crash: the in-flight WAL write is completed or torn. */
   crash(): void {
     const { random, keepsUnsynced } = this;
     const write = this.#writing;
@@ -109,7 +109,7 @@ export class SimDisk {
     return { files, records, synced: new Map(this.#synced), notes, floor: this.#floor };
   }
 
-  /** Somebody has put this in its place, while no process was using it; undefined: an empty one. */
+  /** Restores a snapshot, or wipes the disk if `copy` is undefined. The node must be down. */
   replace(copy: DiskCopy | undefined): void {
     this.#files = copy?.files.map((bytes) => ({ bytes: bytes.slice() })) ?? [];
     this.#records.replace(copy?.records ?? new SimRecords(this.scheduler, this.random, this.speed));
@@ -120,7 +120,7 @@ export class SimDisk {
     this.observer.forgot(this.node);
   }
 
-  /** As the process of a node does at its start. Throws a Violation where not everything comes back that was durable. */
+  /** Runs startup recovery. Throws a `Violation` if any durable record is not recovered. */
   open(
     host: Host,
     {
@@ -134,7 +134,7 @@ export class SimDisk {
     const { random } = this;
     const options = { clock, log, took, random, codec: recordCodec, segmentBytes: this.segmentBytes, frames: FRAMES };
     openLogStore({ ...options, store: this.#records.storeFor(host), disk: this.#logFor(host) }, (store) => {
-      if (store instanceof Error) throw new Violation('a disk that lost nothing is whole', store.message);
+      if (store instanceof Error) throw new Violation('an intact disk opens without errors', store.message);
       const keys = [...this.#keys];
       store.read(keys, (_, records) => {
         keys.forEach((key, index) => this.#compare(key, records[index]));
@@ -149,7 +149,7 @@ export class SimDisk {
       sameBallot(found?.promised ?? NO_BALLOT, durable?.promised ?? NO_BALLOT) &&
       sameBallot(found?.accepted ?? NO_BALLOT, durable?.accepted ?? NO_BALLOT) &&
       found?.maxOpTime === durable?.maxOpTime;
-    if (!isSame) throw new Violation('what was durable is there after a restart', `${this.node} ${key}`);
+    if (!isSame) throw new Violation('durable records survive a restart', `${this.node} ${key}`);
   }
 
   #logFor(host: Host): LogDisk {
@@ -177,7 +177,7 @@ export class SimDisk {
     };
   }
 
-  /** So many bytes of a write have come to the disk. */
+  /** Persists the first `length` bytes of a write. */
   #put({ file, at, bytes }: Write, length: number): void {
     if (at + length > file.bytes.length) {
       const longer = new Uint8Array((at + length) * 2);
@@ -189,7 +189,7 @@ export class SimDisk {
       entriesIn(part, incarnationAt(bytes, 0), (checked) => crc32(checked))[0];
     const isTorn = length < bytes.length;
     const entry = wholeIn(isTorn ? file.bytes.subarray(at, at + bytes.length) : bytes);
-    // Of a torn one, an older entry may be left whole at the same place.
+    // A torn write may leave an older entry intact at the same offset.
     if (entry !== undefined && (!isTorn || entry.position === wholeIn(bytes)?.position))
       this.#sync(readBatch(new PayloadReader(entry.payload), recordCodec));
   }
@@ -222,7 +222,7 @@ function isFloor({ space, name }: NoteChange): boolean {
   return space === 'meta' && name === FLOOR_NAME;
 }
 
-/** Every value that is on one of these disks, as text. */
+/** Returns every value stored on these disks, as text. */
 export function valuesOn(disks: readonly SimDisk[]): Set<string> {
   const values = new Set<string>();
   for (const disk of disks) {

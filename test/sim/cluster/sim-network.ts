@@ -1,4 +1,4 @@
-/** The links between simulated nodes: delays, losses, duplicates and partitions, each drawn from the seed. */
+/** The network between simulated nodes, with seeded delays, message loss, duplication and partitions. */
 import type { ProcessId } from '../../../src/core/register/ballot.js';
 import type {
   Heartbeat,
@@ -14,32 +14,32 @@ import type { Prng } from '../plan/prng.js';
 import type { Host, Scheduler } from './scheduler.js';
 
 export interface NetworkOptions {
-  /** Mean milliseconds of a frame under way. */
+  /** The mean one-way delay of a frame. */
   delayMs: number;
   drop: number;
   duplicate: number;
-  /** How often a request that is under way is lost when its link is; otherwise it arrives late. */
+  /** The probability that an in-flight request is lost when its link closes. Otherwise the request arrives late. */
   lostWithLink: number;
-  /** Frames of one direction of a link arrive in the order in which they were sent. */
+  /** Whether each direction of a link delivers frames in FIFO order. */
   ordered: boolean;
-  /** Whoever gets a frame that is answered as a whole makes an exception of each of its keys. */
+  /** Forces the per-key fallback path by reporting every key of a batch frame as an exception. */
   byKey: boolean;
 }
 
-/** How frames look on the wire: passed as they are, or encoded and decoded. */
+/** Transforms frames in transit: either passes them through, or encodes and decodes them. */
 export interface Wire {
   request(frame: RequestFrame | Heartbeat): RequestFrame | Heartbeat;
   reply(frame: ReplyFrame): ReplyFrame;
 }
 
-/** A process that is on the network. */
+/** A process attached to the network. */
 export interface Station {
   readonly host: Host;
   readonly process: ProcessId;
-  /** Of the policy it works under. */
+  /** Returns the process's current policy epoch. */
   readonly epoch: () => number;
   receiver: LinkReceiver | undefined;
-  /** Whom it dials. */
+  /** The nodes that this process connects to. */
   readonly peers: Set<string>;
 }
 
@@ -52,7 +52,7 @@ interface Link {
   lastArrivalMs: { out: number; back: number };
 }
 
-/** Frames as a whole that bring what others bring one by one. */
+/** Maps batch frames to their per-key equivalents, so that blocking the per-key kind blocks both. */
 const CUT_AS: { readonly [kind in FrameName]?: FrameName } = { follow: 'accept', write: 'accept', compare: 'read' };
 
 const REDIAL_MS = 80;
@@ -60,7 +60,7 @@ const REDIAL_MS = 80;
 export class SimNetwork {
   readonly #stations = new Map<string, Station>();
   readonly #links = new Map<string, Link>();
-  /** Directions that are cut; true: what is sent meanwhile arrives after the cut, as over TCP. */
+  /** The blocked directions. True buffers frames until the link heals, as TCP does; false drops them. */
   readonly #cut = new Map<string, boolean>();
   #stalled: { readonly link: Link; readonly path: string; readonly send: () => void }[] = [];
 
@@ -72,7 +72,7 @@ export class SimNetwork {
     private readonly observer: Observer,
   ) {}
 
-  /** Puts a process on the network; its peers find it when they dial next. */
+  /** Attaches a process to the network. Peers reach it on their next connection attempt. */
   attach(station: Station): PeerTransport {
     const { node } = station.process;
     this.#stations.set(node, station);
@@ -103,7 +103,7 @@ export class SimNetwork {
     };
   }
 
-  /** The process is gone. Whoever has a link to it hears so, unless that way is cut. */
+  /** Removes a dead process. Connected peers see the link close, unless that direction is blocked. */
   detach(node: string): void {
     this.#stations.delete(node);
     for (const [name, link] of this.#links) {
@@ -116,7 +116,7 @@ export class SimNetwork {
     }
   }
 
-  /** Whoever dialled hears of the end behind the answers that are still on their way. */
+  /** Closes a link. The connecting side sees the close after any buffered replies. */
   #close(link: Link): void {
     const [asker, peer] = [link.from.process.node, link.to.process.node];
     const close = (): void => this.#drop(asker, peer, 'closed by the peer', false);
@@ -138,7 +138,7 @@ export class SimNetwork {
     return link?.up === true && link.to === this.#stations.get(to);
   }
 
-  /** `way`: `n1>n2`, or `accept n1>n2` for frames of one kind (`reply` for all answers). */
+  /** Blocks a direction: `n1>n2` for all frames, `accept n1>n2` for one kind, or `reply n1>n2` for replies. */
   cut(way: string, stall: boolean): void {
     this.#cut.set(way, stall);
   }
@@ -151,7 +151,7 @@ export class SimNetwork {
     this.#hangUp();
   }
 
-  /** Links to processes that died unnoticed are refused by their successors, once they can be reached. */
+  /** Resets half-open links to dead processes once the restarted node is reachable. */
   #hangUp(): void {
     for (const link of [...this.#links.values()]) {
       const { from, to } = link;
@@ -200,7 +200,8 @@ export class SimNetwork {
       this.#stalled.push({ link, path: name, send: () => this.scheduler.after(0, to.host, arrive) });
       return;
     }
-    // The transport delivers at most once; what is duplicated here are the messages that rules 4, 5 and 9 name.
+    // The real transport delivers at most once. Only messages that are idempotent under docs/protocol.md rules 4, 5 and
+    // 9 are duplicated.
     const copies = kind !== 'forward' && this.random.chance(this.options.duplicate) ? 2 : 1;
     for (let copy = 0; copy < copies; copy += 1) {
       const { nowMs } = this.scheduler;

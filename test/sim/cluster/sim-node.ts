@@ -1,4 +1,4 @@
-/** One machine of a simulated cluster: its disk and clock stay, the processes on it come and go. */
+/** A simulated machine that runs a real node. Its disk and clock persist across process restarts. */
 import type { RefusedChange } from '../../../src/ports/admin.js';
 import type { Ballot, Micros } from '../../../src/core/register/ballot.js';
 import type { Layout, MemberChange } from '../../../src/core/members/layout.js';
@@ -29,7 +29,7 @@ export interface SimNodeOptions {
   readonly seed: number;
   readonly cluster: { readonly nodes: readonly string[]; readonly replicas: number; readonly policy: Policy };
   readonly cacheBytesMax: number;
-  /** How old deletions must be before they are forgotten. */
+  /** The minimum age of a tombstone before it can be purged. */
   readonly graceMs: number;
   readonly scheduler: Scheduler;
   readonly network: SimNetwork;
@@ -38,7 +38,7 @@ export interface SimNodeOptions {
   readonly observer: Observer;
 }
 
-/** Who is in the cluster, and since which epoch of the seats. */
+/** A membership configuration and its epoch. */
 export interface Seating {
   readonly epoch: number;
   readonly layout: Layout;
@@ -50,7 +50,7 @@ class Process implements Host {
   kept: SimEvent[] = [];
   node: Node | undefined;
   changes: ChangeLog | undefined;
-  /** Changes of the members that it was asked for and has not answered. */
+  /** The number of membership requests that this process has not answered yet. */
   openChanges = 0;
   hasVoted = false;
 
@@ -69,9 +69,9 @@ export class SimNode {
   #process: Process | undefined;
   #lastSeating: Seating | undefined;
   #lives = 0;
-  /** That of the layout it last knew: the judge asks at every write. */
+  /** Caches the ring for the latest layout, because the invariant checker needs it on every write. */
   #ring: { readonly name: string; readonly ring: Ring } | undefined;
-  /** From the disk that it has now. */
+  /** Whether the node has become a voter since its disk was last replaced. */
   hasVoted = false;
 
   constructor(options: SimNodeOptions) {
@@ -81,7 +81,7 @@ export class SimNode {
     this.disk = options.disk;
   }
 
-  /** Whether it takes requests: not while its disk is being opened. */
+  /** Whether the node accepts requests. False during WAL recovery. */
   get running(): boolean {
     return this.#process?.node !== undefined;
   }
@@ -99,7 +99,7 @@ export class SimNode {
     return this.#process;
   }
 
-  /** A new process with a new incarnation over the same disk. */
+  /** Starts a process with a new incarnation on the existing disk. */
   start(): void {
     if (this.#process !== undefined) return;
     const { disk, cluster } = this.#options;
@@ -118,7 +118,7 @@ export class SimNode {
     const self = { node: name, incarnation: random.hex64() };
     const members = Object.keys(memory.seats.layout?.addresses ?? addressesOf(cluster.nodes));
     const peers = new Set(members.filter((id) => id !== name));
-    // A new machine is given a cluster file that names it, too.
+    // A joining machine's cluster file also lists the machine itself.
     const known = cluster.nodes.includes(name) ? cluster.nodes : [...cluster.nodes, name];
     const transport = network.attach({
       host: process,
@@ -159,24 +159,28 @@ export class SimNode {
   }
 
   #voted(process: Process): void {
-    if (process.hasVoted) throw new Violation('a process begins to vote once', this.name);
+    if (process.hasVoted) throw new Violation('a process becomes a voter at most once', this.name);
     process.hasVoted = true;
     this.hasVoted = true;
     this.disk.isOriginal = true;
   }
 
   /**
-   * Whoever coordinates counts its own record, and whoever writes before it has asked may reach the position that others
-   * have heard of a longer log. Both are seen at the first frame, where a lost write takes rare luck.
+   * Wraps the transport to check docs/protocol.md rule 2 on every frame, because violations rarely surface as lost
+   * writes. A non-voter must not coordinate, since a coordinator counts its own record. A node must not write before
+   * peers confirm its WAL position, since new entries could hide a truncated WAL.
    */
   #heldToRule2(transport: PeerTransport, store: LoggedStore, memory: NodeMemory): PeerTransport {
     let unproven = memory.log === undefined ? undefined : store.position;
     const send: PeerTransport['send'] = (to, frame) => {
       if (this.phase !== 'asking') unproven = undefined;
       if (unproven !== undefined && store.position > unproven)
-        throw new Violation('a node that asks writes nothing', `${this.name}: from ${unproven} to ${store.position}`);
+        throw new Violation(
+          'a node writes nothing before peers confirm its WAL position',
+          `${this.name}: from ${unproven} to ${store.position}`,
+        );
       if (frame.kind !== 'heartbeat' && frame.kind !== 'repair' && this.phase !== 'voting')
-        throw new Violation('only a node that votes coordinates', `${this.name} is ${this.phase}: ${frame.kind}`);
+        throw new Violation('only voters coordinate requests', `${this.name} is ${this.phase}: ${frame.kind}`);
       transport.send(to, frame);
     };
     return { ...transport, send };
@@ -205,7 +209,7 @@ export class SimNode {
     for (const event of kept) this.#options.scheduler.again(event);
   }
 
-  /** A client's request arrives. A process that dies or is dead does not answer. */
+  /** Delivers a client request. `done` is never called if the process is down or crashes first. */
   execute(request: Request, done: (reply: Reply) => void): void {
     const node = this.#process?.node;
     const answered = (reply: Reply): void => {
@@ -217,7 +221,7 @@ export class SimNode {
     else answered(seen);
   }
 
-  /** Told nothing where no process runs. */
+  /** Tries to purge the key's tombstone. `done` is never called if the node is down. */
   collect(key: string, done: (collected: boolean) => void): void {
     this.#process?.node?.collect(key, done);
   }
@@ -226,7 +230,7 @@ export class SimNode {
     this.#process?.node?.changePolicy(policy, report);
   }
 
-  /** undefined: no process runs. */
+  /** The node's policy state, or undefined if the node is down. */
   get stand(): PolicyStand | undefined {
     return this.#process?.node?.stand;
   }
@@ -235,7 +239,7 @@ export class SimNode {
     return this.#process?.node?.standing.phase ?? 'down';
   }
 
-  /** Who is in the cluster, as this node knows it, or its last process did; undefined: there was none. */
+  /** The last membership configuration known to this node, or undefined if it never started. */
   get seating(): Seating | undefined {
     const node = this.#process?.node;
     return node === undefined ? this.#lastSeating : { epoch: node.epochs.config, layout: node.layout };
@@ -255,7 +259,7 @@ export class SimNode {
     return (this.#process?.openChanges ?? 0) > 0;
   }
 
-  /** Whether it votes for this key, as it knows the cluster. */
+  /** Whether this node is a voter for the key in its own view of the membership. */
   keeps(key: string): boolean {
     const layout = this.seating?.layout;
     if (layout === undefined) return true;
@@ -264,18 +268,18 @@ export class SimNode {
     return this.#ring.ring.homeReplicas(key).includes(this.name);
   }
 
-  /** Whether it takes this node for one that takes part. */
+  /** Whether this node considers node `id` reachable. */
   reaches(id: string): boolean {
     return id === this.name || this.#process?.node?.reaches(id) === true;
   }
 
-  /** Whether it takes every other node for one that can be reached. */
+  /** Whether this node is ready and considers every member reachable. */
   get reachesAll(): boolean {
     const node = this.#process?.node;
     return node?.ready() === true && node.layout.nodes.every((id) => this.reaches(id));
   }
 
-  /** As it tells its clients. */
+  /** Returns the time that the node reports to clients. */
   now(): Micros {
     return this.#process?.node?.now() ?? this.clock.physicalMicros();
   }
@@ -286,5 +290,5 @@ export class SimNode {
 }
 
 function nothing(): void {
-  // A simulated node's log is of no use: what happened is in the transcript.
+  // Log output is discarded; the transcript records the run.
 }

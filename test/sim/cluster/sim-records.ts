@@ -1,4 +1,4 @@
-/** The store of records behind a simulated node's log: it outlives the processes, and writes one batch at a time. */
+/** The simulated record store that the WAL is flushed to. It survives restarts and writes one batch at a time. */
 import type { Micros } from '../../../src/core/register/ballot.js';
 import type { Record } from '../../../src/core/register/register.js';
 import type { Expiry, Store, StoreBatch } from '../../../src/ports/store.js';
@@ -8,10 +8,10 @@ import { NoteShelf } from './note-shelf.js';
 import type { Host, Scheduler } from './scheduler.js';
 
 export interface DiskSpeed {
-  /** Mean milliseconds of a synced write. */
+  /** The mean latency of a synced write. */
   writeMs: number;
   readMs: number;
-  /** As `writeMs`, of the store behind the log; the same unless told. */
+  /** The mean write latency of the record store. Default: `writeMs`. */
   storeMs?: number | undefined;
 }
 
@@ -23,9 +23,9 @@ interface Change {
 export class SimRecords {
   #records = new Map<string, Record>();
   #notes = new NoteShelf();
-  /** Out of date ones too, until they are forgotten. */
+  /** The expiry index. Stale entries remain until `forgetExpiries` removes them. */
   #expiries = new Map<string, Expiry>();
-  /** The first one is being written. */
+  /** The write queue. The first entry is in flight. */
   #changes: Change[] = [];
 
   constructor(
@@ -34,13 +34,13 @@ export class SimRecords {
     private readonly speed: DiskSpeed,
   ) {}
 
-  /** The process that was using it has died: what was being written is there as a whole or not at all. */
+  /** Simulates a process crash: the in-flight batch is applied completely or not at all. */
   crash(keepsUnsynced: boolean): void {
     if (keepsUnsynced) this.#changes[0]?.apply();
     this.#changes = [];
   }
 
-  /** What is on it now; `replace` brings it back. */
+  /** Returns a snapshot that `replace` can restore. */
   copy(): SimRecords {
     const copy = new SimRecords(this.scheduler, this.random, this.speed);
     copy.replace(this);

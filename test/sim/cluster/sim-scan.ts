@@ -1,6 +1,6 @@
 /**
- * Somebody who lists all keys of the cluster again and again, page by page from every node, and merges the lists as the
- * SDK does. Every key that is there throughout must come up exactly once, and no key twice, whatever else happens.
+ * A client that scans the cluster repeatedly, merging pages from every node as the SDK does. It checks that no key
+ * appears twice and that every key that exists throughout the scan appears.
  */
 import { restAfter, type KeyRange } from '../../../src/core/scan/key-range.js';
 import type { Ring } from '../../../src/core/ring.js';
@@ -15,9 +15,9 @@ export interface SimScanOptions {
   readonly cluster: SimCluster;
   readonly ring: Ring;
   readonly random: Prng;
-  /** Keys that have a value throughout. */
+  /** Keys that exist for the entire run. */
   readonly lasting: readonly string[];
-  /** Records that a node looks at for one page. */
+  /** The number of records that a node examines per page. */
   readonly pageRecords: number;
   readonly say: (line: string) => void;
 }
@@ -32,7 +32,7 @@ export class SimScan {
   #lost = new Set<string>();
   #shown: string[] = [];
   #stopped = false;
-  /** Scans that went through to the end. */
+  /** The number of completed scans. */
   completed = 0;
 
   constructor(options: SimScanOptions) {
@@ -74,14 +74,14 @@ export class SimScan {
         }
         left -= 1;
         if (left > 0) return;
-        // Some key could be missing: refused, as by the SDK, and begun again.
+        // If too many nodes failed, keys could be missing. Abort the scan, as the SDK does, and start over.
         if (uncovered(this.#options.ring.homeSets, this.#lost, 'QUORUM') !== undefined) this.#again('refused');
         else this.#step();
       });
     }
   }
 
-  /** `done` is called once: with no reply where none came in time. */
+  /** Requests a node's next page. Calls `done` exactly once, with undefined on timeout. */
   #ask(name: string, done: (reply: Reply | undefined) => void): void {
     const { cluster, random, pageRecords } = this.#options;
     const { scheduler } = cluster;
@@ -111,11 +111,11 @@ export class SimScan {
     const shown = this.#shown;
     const twice = shown.find((key, at) => shown.indexOf(key) !== at);
     const missing = lasting.find((key) => !shown.includes(key));
-    if (twice !== undefined) throw new Violation('a scan shows no key twice', `${twice} in ${shown.join()}`);
+    if (twice !== undefined) throw new Violation('a scan returns no key twice', `${twice} in ${shown.join()}`);
     if (missing !== undefined)
-      throw new Violation('a scan shows every lasting key', `${missing} not in ${shown.join()}`);
+      throw new Violation('a scan returns every key that exists throughout', `${missing} not in ${shown.join()}`);
     if (shown.some((key, at) => at > 0 && key < shown[at - 1]!))
-      throw new Violation('a scan is in order', shown.join());
+      throw new Violation('a scan returns keys in order', shown.join());
     this.completed += 1;
     this.#again('complete');
   }

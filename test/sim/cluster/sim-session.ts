@@ -1,4 +1,4 @@
-/** The session of a client, as the SDK keeps it: what it has seen, and what it makes of an answer. */
+/** A model of an SDK session: tracks the versions that a client has seen and checks replies against them. */
 import { showsNoLess, Standings } from '../../../src/client/session/standings.js';
 import { supersededReceipt } from '../../../src/core/receipt.js';
 import type { Reply, Request, ValueReply } from '../../../src/core/request.js';
@@ -8,7 +8,7 @@ export class SimSession {
 
   constructor(private readonly replicas: number) {}
 
-  /** A request as the session sends it: with what it has seen of the key. */
+  /** Adds the session's last seen version of the key to a request. */
   asks(request: Request): Request {
     if (request.kind === 'list') return request;
     const standing = this.#standings.of(request.key);
@@ -20,7 +20,7 @@ export class SimSession {
     return showsNoLess(this.#standings.of(key), reply);
   }
 
-  /** An answer as the session passes it on; its later operations come after it. */
+  /** Records a reply and returns it. A write ordered before a version already seen is marked as superseded. */
   saw<Answer extends Reply>(request: Request, reply: Answer): Answer {
     if (request.kind === 'get' && reply.kind === 'value') this.#standings.sawValue(request.key, reply);
     if (request.kind !== 'mutate' || reply.kind !== 'mutated') return reply;

@@ -1,4 +1,4 @@
-/** Everything happens when it is due: delays decide the order, as they do in a real cluster. */
+/** Runs events in order of due time, so that delays determine the interleaving, as in a real cluster. */
 import { EventHeap } from './event-heap.js';
 import type { Host, Scheduler, SimEvent } from './scheduler.js';
 
@@ -24,7 +24,7 @@ export class TimingScheduler implements Scheduler {
   }
 
   calm(): void {
-    // Time never does anything else here.
+    // This scheduler never advances time past a runnable event.
   }
 
   next(): SimEvent | undefined {

@@ -1,11 +1,11 @@
-/** How simulated frames look on the wire. */
+/** The two ways to transmit simulated frames: as objects, or serialized. */
 import { decodeLinkRequest, encodeRequestFrame } from '../../../src/adapters/wire/link-frames.js';
 import { decodeLinkReply, encodeReplyFrame } from '../../../src/adapters/wire/link-replies.js';
 import type { Wire } from './sim-network.js';
 
 export const OBJECTS: Wire = { request: (frame) => frame, reply: (frame) => frame };
 
-/** Through the codecs of production: what they lose or change, the checkers see. */
+/** Round-trips frames through the production codecs, so that the checkers also catch codec bugs. */
 export const CODECS: Wire = {
   request: (frame) => {
     const decoded = decodeLinkRequest(encodeRequestFrame(frame, 0));

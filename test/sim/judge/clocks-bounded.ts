@@ -1,4 +1,4 @@
-/** Invariant 12: whatever a node has heard, its next ballot is not far ahead of its own machine's time. */
+/** Checks that each node's next ballot is within the skew bound of its own clock (docs/protocol.md invariant 12). */
 import { CLOCK_BOUND_MS } from '../../../src/core/defaults.js';
 import type { SimNode } from '../cluster/sim-node.js';
 import { formatBallot } from './transcript.js';

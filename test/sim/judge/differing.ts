@@ -1,10 +1,10 @@
-/** Invariant 8: what the home replicas of a key have on disk, beside each other. */
+/** Compares the durable records of a key's replicas (docs/protocol.md invariant 8). */
 import { compareBallots, NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { sameState, type State } from '../../../src/core/register/state.js';
 import type { SimNode } from '../cluster/sim-node.js';
 import { formatBallot } from './transcript.js';
 
-/** undefined: all hold the same. */
+/** Describes how the replicas differ. Returns undefined if they have converged. */
 export function differing(key: string, homes: readonly SimNode[]): string | undefined {
   const [first, ...others] = homes.map(({ disk }) => disk.synced(key));
   const same = others.every(

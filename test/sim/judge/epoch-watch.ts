@@ -1,7 +1,7 @@
 /**
- * Changes of the policy (PROTOCOL.md rule 19, invariant 11), judged while a run goes on: no answer crosses an epoch, an
- * epoch is told only once it is durable, and nobody may claim what a stronger policy promises before everything that
- * any node held when it switched is held by a majority.
+ * Checks policy changes during a run (docs/protocol.md rule 19, invariant 11). Nodes must reject frames from other
+ * epochs and persist an epoch before announcing it. A stronger policy may take effect only after a majority holds every
+ * write that any replica held when it switched.
  */
 import { compareBallots, maxBallot, NO_BALLOT, type Ballot } from '../../../src/core/register/ballot.js';
 import { majority } from '../../../src/core/level.js';
@@ -18,17 +18,17 @@ type DiskOf = (node: string) => Durable;
 
 export class EpochWatch {
   #homes = NO_HOMES;
-  /** For each epoch that has to be settled: which ballots of which keys were durable at each home replica as it switched. */
+  /** The ballots that each replica had durably accepted when it switched policy, by epoch, node and key. */
   readonly #held = new Map<number, Map<string, ReadonlyMap<string, Ballot>>>();
   readonly #settled = new Set<number>();
-  /** Which nodes have switched to which epochs: one that takes up a change again does not switch anew. */
+  /** The node and epoch pairs already recorded, so that resuming a policy change does not count as another switch. */
   readonly #switched = new Set<string>();
 
   use(homes: Homes): void {
     this.#homes = homes;
   }
 
-  /** What it alone held is gone with its disk. */
+  /** Stops tracking the ballots of a node that lost its disk. */
   forgot(node: string): void {
     for (const held of this.#held.values()) held.delete(node);
   }
@@ -41,7 +41,7 @@ export class EpochWatch {
     }
   }
 
-  /** A frame of another epoch is refused. */
+  /** Checks that a frame from another epoch was rejected. */
   answered(
     node: string,
     request: Exclude<RequestFrame, { kind: 'forward' | 'repair' }>,
@@ -54,20 +54,20 @@ export class EpochWatch {
       (frame.kind === 'agreed' && frame.exceptions.length === request.messages.length);
     if (isRefused) return;
     const what = `${node}, at epoch ${epoch}, answers a ${request.kind} of epoch ${request.epochs.policy}`;
-    throw new Violation('no answer crosses an epoch', what);
+    throw new Violation('frames from another epoch are rejected', what);
   }
 
   replied(node: string, replies: readonly RepairReply[], disk: Durable): void {
     for (const reply of replies) {
-      // A node that does not vote yet may not write either.
+      // Membership replies from non-voters are exempt, because those nodes may not write to disk yet.
       const told =
         reply.kind === 'seats' && reply.votes ? reply.seats : reply.kind === 'policy' ? reply.stand : undefined;
       if (told === undefined) continue;
       const { stand, seats } = memoryFrom(disk.notes('meta', MEMORY_NOTES_MAX), 'PC/EC');
       const { epoch } = reply.kind === 'seats' ? seats : stand;
       if (epoch >= told.epoch) continue;
-      const what = `${node} tells of epoch ${told.epoch}, its disk has ${epoch}`;
-      throw new Violation('an epoch is durable before it is told', what);
+      const what = `${node} announced epoch ${told.epoch}, but its disk has ${epoch}`;
+      throw new Violation('an epoch is durable before it is announced', what);
     }
   }
 
@@ -90,7 +90,7 @@ export class EpochWatch {
       return compareBallots(maxBallot(diskOf(home).synced(key)?.accepted ?? NO_BALLOT, floor), held) >= 0;
     });
     if (holding.length >= majority(homes.length)) return;
-    const what = `epoch ${epoch} is called settled, and ${formatBallot(held)} of ${key} is held by ${holding.join() || 'nobody'}`;
-    throw new Violation('a stronger policy is claimed behind its barrier', what);
+    const what = `epoch ${epoch} is marked as settled, but ${formatBallot(held)} of ${key} is held by ${holding.join() || 'no replica'}`;
+    throw new Violation('a stronger policy takes effect only after its barrier', what);
   }
 }

@@ -1,4 +1,6 @@
-/** At the end of a run: a deleted key is forgotten by all, and nothing that was acknowledged before brings it back. */
+/**
+ * End-of-run check: all replicas purge a deleted key's tombstone, and resending old writes does not resurrect the key.
+ */
 import type { MutateRequest, Reply, Request } from '../../../src/core/request.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
 import type { SimNode } from '../cluster/sim-node.js';
@@ -9,7 +11,7 @@ export interface ForgottenKey {
   readonly key: string;
   readonly graceMs: number;
   readonly homes: readonly SimNode[];
-  /** Every mutation of the key that was acknowledged: its last copies arrive now. */
+  /** Every acknowledged mutation of the key. Each is resent after the purge. */
   readonly acknowledged: readonly MutateRequest[];
   readonly ask: (node: SimNode, request: Request) => Reply | undefined;
 }
@@ -26,19 +28,19 @@ export function forgetDeletion(cluster: SimCluster, forgotten: ForgottenKey): vo
   for (const [index, request] of acknowledged.entries()) {
     const node = homes[index % homes.length]!;
     const reply = ask(node, { ...request, timeoutMs: 1_000 });
-    if (reply === undefined) throw new Violation('a healed cluster answers', `no answer to the last copy of ${key}`);
+    if (reply === undefined) throw new Violation('a healed cluster answers', `no reply to a resent write of ${key}`);
   }
   for (const node of homes) {
     const read = { kind: 'get', key, level: 'ALL', timeoutMs: 1_500, allowStale: false } as const;
     let reply = ask(node, read);
-    // A node that has just gone unheard for a moment is refused, and heard again soon.
+    // Retry, because a read at ALL fails while a replica is briefly suspected to be down.
     for (let attempt = 1; attempt < TRIES && reply?.kind === 'error'; attempt += 1) {
       cluster.run(cluster.scheduler.nowMs + PAUSE_MS);
       reply = ask(node, read);
     }
     if (reply?.kind === 'value' && reply.value === null) continue;
     const what = reply === undefined ? 'no answer' : describeReply(reply);
-    throw new Violation('deleted keys stay deleted', `${key} was forgotten, and ${node.name} answers ${what}`);
+    throw new Violation('deleted keys stay deleted', `${key} was purged, but ${node.name} returned ${what}`);
   }
 }
 
@@ -53,5 +55,5 @@ function collect(cluster: SimCluster, { key, homes, graceMs }: ForgottenKey): vo
     if (collected === true) return;
   }
   const held = homes.map(({ name, disk }) => `${name} ${JSON.stringify(disk.synced(key))}`);
-  throw new Violation('a deletion that all replicas hold is forgotten', `${key}: ${held.join('; ')}`);
+  throw new Violation('a tombstone held by all replicas is purged', `${key}: ${held.join('; ')}`);
 }

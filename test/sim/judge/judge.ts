@@ -1,4 +1,4 @@
-/** The judgement of a run's history: every checker, and what they do not look at. */
+/** Runs every history checker on a finished run, plus two checks specific to the simulation. */
 import { check } from '../../../chaos/check.js';
 import type { DiscardedWrite } from '../../../chaos/checkers/lost-writes.js';
 import { isLinearizable, pairOperations, type Operation } from '../../../chaos/checkers/operation.js';
@@ -7,13 +7,16 @@ import { Violation } from './violation.js';
 
 export interface Judged {
   readonly events: readonly HistoryEvent[];
-  /** Home replicas of a key. */
+  /** The replication factor. */
   readonly replicas: number;
-  /** Values that the disks hold at the end. */
+  /** The values on disk at the end of the run. */
   readonly lasting: ReadonlySet<string>;
-  /** What the conflict ledgers list. */
+  /** The writes listed in the conflict ledgers. */
   readonly discarded: readonly DiscardedWrite[];
-  /** A disk was lost, and with it what it alone held: which writes had other copies, the lineage of a key knows. */
+  /**
+   * Whether a disk was lost. If so, the lost-writes checker is ignored and `Lineage` checks the writes that had other
+   * copies.
+   */
   readonly hasLost: boolean;
 }
 
@@ -25,22 +28,23 @@ export function judge({ events, replicas, lasting, discarded, hasLost }: Judged)
   for (const { checker, violations, undecidedKeys } of check(events, { replicas, discarded }).verdicts) {
     if (violations.length > 0 && !(hasLost && checker === 'lost-writes'))
       throw new Violation(checker, violations.map(({ explanation }) => explanation).join('\n'));
-    if (undecidedKeys.length > 0) throw new Violation(`${checker} is decided`, `too hard: ${undecidedKeys.join()}`);
+    if (undecidedKeys.length > 0)
+      throw new Violation(`${checker} reaches a verdict`, `undecided keys: ${undecidedKeys.join()}`);
   }
 }
 
-/** Invariant 7. Every value is written by one operation only. */
+/** Checks that no definitely failed write is on disk (invariant 7). Relies on each operation writing a unique value. */
 function failuresNeverShow(operations: readonly Operation[], lasting: ReadonlySet<string>): void {
   for (const { kind, outcome, value, code, process } of operations) {
     if (kind === 'get' || outcome !== 'fail' || value == null || !lasting.has(value)) continue;
     throw new Violation(
-      'a definite failure never shows',
-      `${process} was told ${code ?? 'fail'} for ${kind} ${value}, and it is on a disk`,
+      'a definitely failed write is never stored',
+      `${process} received ${code ?? 'fail'} for ${kind} ${value}, but the value is on disk`,
     );
   }
 }
 
-/** Invariant 4: one version for one value. */
+/** Checks that linearizable operations report a single version for each value (invariant 4). */
 function oneVersionPerWrite(operations: readonly Operation[]): void {
   const versions = new Map<string, string>();
   for (const operation of operations) {

@@ -1,8 +1,7 @@
 /**
- * Which writes each state was made knowing, from what disks and wires show: nothing acknowledged disappears without a
- * trace. A write that was acknowledged is known to what lasts in the end, or its receipt said that it was superseded, or
- * the conflict ledger lists it or a write that was made knowing it. Where knowledge cannot be seen it is assumed, so
- * that this never cries wolf.
+ * Detects silently lost writes by reconstructing each state's causal ancestors from disk writes and frames. An
+ * acknowledged write must be an ancestor of the final state, be reported as superseded, or appear (itself or through a
+ * descendant) in the conflict ledger. Ancestry that cannot be observed is assumed, to avoid false positives.
  */
 import { noteCodec } from '../../../src/adapters/disk/note-codec.js';
 import { compareBallots, isNone, NO_BALLOT, successor, type Ballot } from '../../../src/core/register/ballot.js';
@@ -23,7 +22,7 @@ interface Acknowledged {
   readonly key: string;
   readonly version: Version;
   readonly what: string;
-  /** Disks that had it when it was acknowledged. */
+  /** The number of durable copies when the write was acknowledged. */
   readonly copies: number;
   readonly replicas: readonly string[];
 }
@@ -31,18 +30,18 @@ interface Acknowledged {
 const CONFLICTS_MAX = 10_000;
 
 export class Lineage {
-  /** What the state under a ballot was made knowing, by key and ballot; and under a version, by key and version. */
+  /** The ancestor versions of each state, indexed both by key and ballot and by key and version. */
   readonly #known = new Map<string, Set<string>>();
-  /** The same under ballots of owners, until a disk shows the state. */
+  /** The ancestors of owner-path writes that were sent but not yet seen on a disk. */
   readonly #followed = new Map<string, Set<string>>();
-  /** What prepares of a ballot have found. */
+  /** The accepted ballots that each prepare found, by key and prepare ballot. */
   readonly #found = new Map<string, Ballot[]>();
   readonly #forgotten = new Map<string, Set<string>>();
   readonly #times = new Map<string, number>();
   #acknowledged: Acknowledged[] = [];
-  /** Attempts that were not told what became of them, by node, key and the operation's own ballot. */
+  /** Attempts with an unknown outcome, by node, key and operation id. */
   readonly #attempts = new Set<string>();
-  /** What was on a node's disk when a version took its place there, by node, key and version. */
+  /** The ballot that each version overwrote on disk, by node, key and version. */
   readonly #replaced = new Map<string, Ballot>();
 
   synced(node: string, key: string, before: Record | undefined, after: Record): void {
@@ -57,34 +56,37 @@ export class Lineage {
     this.#made(key, after.accepted, after.state, [before?.accepted ?? NO_BALLOT], this.#answeredBy(node, key));
   }
 
-  /** A disk was lost: what was acknowledged on one alone may have gone with it. */
+  /** After a disk loss, exempts writes that were acknowledged with a single copy. */
   forgot(): void {
     this.#acknowledged = this.#acknowledged.filter(({ copies }) => copies > 1);
   }
 
-  /** The node was out of reach while it was removed: what it alone had acknowledged goes with it (docs/operations.md). */
+  /** Exempts writes whose only copy was on a node that was removed while unreachable (docs/membership.md). */
   leftUnreached(node: string, key: string): void {
     this.#acknowledged = this.#acknowledged.filter(
       (one) => one.key !== key || one.copies > 1 || one.replicas.join() !== node,
     );
   }
 
-  /** Its deletion was held by all home replicas, and is forgotten. */
+  /** Records that a tombstone was purged, which accounts for all its ancestors. */
   forgotten(key: string, before: Record): void {
     const forgotten = this.#forgotten.get(key) ?? new Set<string>();
     for (const name of this.#known.get(ballotName(key, before.accepted)) ?? []) forgotten.add(name);
     this.#forgotten.set(key, forgotten);
   }
 
-  /** A coordinator sends what it has made, or what it has found elsewhere. */
+  /** Records an accept message, which carries either a new state or one adopted from another replica. */
   sent({ key, ballot, state, base }: AcceptMessage): void {
     const known = this.#known.get(ballotName(key, ballot));
     if (known === undefined) this.#made(key, ballot, state, [base ?? NO_BALLOT], []);
-    // One operation by two coordinators: each knew what it held.
+    // If two coordinators send the same operation, both base states count as ancestors.
     else this.#learn(known, key, base);
   }
 
-  /** An owner sends what it does instead of the state that it has made: whoever holds that knows the write, and what was before. */
+  /**
+   * Records an owner-path write. The message carries an operation instead of a state, so ancestors come from its parent
+   * ballot.
+   */
   followed({ key, parent }: FollowMessage): void {
     const ballot = successor(parent);
     const known = new Set(this.#knownUnder(key, parent));
@@ -96,12 +98,13 @@ export class Lineage {
     const name = ballotName(key, ballot);
     const seen = this.#known.get(name) ?? this.#followed.get(name);
     if (seen !== undefined || ballot.sub === 0) return seen ?? new Set();
-    // Rule 6: an owner made it of the one before. What it has built on it in the same turn may leave before its frame.
+    // An owner's ballot extends the previous one (rule 6). A write based on it in the same event loop iteration may be
+    // sent first.
     const before = this.#knownUnder(key, { ...ballot, sub: ballot.sub - 1 });
     return new Set([...before, versionName(key, versionOf(ballot, 0))]);
   }
 
-  /** A replica's promise, on what it had accepted. */
+  /** Records the accepted ballot that a replica held when it promised `ballot`. */
   promised(key: string, ballot: Ballot, accepted: Ballot): void {
     if (isNone(accepted) || compareBallots(ballot, accepted) <= 0) return;
     const name = ballotName(key, ballot);
@@ -110,7 +113,10 @@ export class Lineage {
     else found.push(accepted);
   }
 
-  /** A coordinator that does not know what becomes of an operation knew what it held, if the write gets there after all. */
+  /**
+   * Records an attempt with an unknown outcome. If the write reaches the coordinator's disk, the state it replaces is
+   * an ancestor.
+   */
   attempted(node: string, key: string, id: Ballot): void {
     this.#attempts.add(`${node} ${ballotName(key, id)}`);
     const known = this.#known.get(ballotName(key, id));
@@ -122,13 +128,16 @@ export class Lineage {
     for (const earlier of this.#knownUnder(key, base)) known.add(earlier);
   }
 
-  /** `held`: what the coordinator has on disk by then. Written in one batch with it, a later state may have known it. */
+  /**
+   * Records an acknowledged write. `held` is the coordinator's durable ballot, which may belong to a descendant written
+   * in the same batch.
+   */
   answered(node: string, key: string, reply: Reply, held: Ballot): void {
     if (reply.kind !== 'mutated' || reply.receipt.superseded) return;
     const { version, receipt } = reply;
     const name = versionName(key, version);
     const made = this.#known.get(name) ?? new Set([name]);
-    // A latency write has many coordinators, and each knew what it held and what it had answered.
+    // An LWW write can have several coordinators. Each one's previous state and acknowledged writes count as ancestors.
     if (!this.#known.has(name) || receipt.guarantee === 'eventual') {
       const replaced = this.#replaced.get(`${receipt.coordinator} ${name}`) ?? NO_BALLOT;
       for (const earlier of this.#known.get(ballotName(key, replaced)) ?? []) made.add(earlier);
@@ -141,7 +150,7 @@ export class Lineage {
     this.#acknowledged.push({ node, key, version, what, copies: receipt.durableCopies, replicas: receipt.replicas });
   }
 
-  /** `last`: what all home replicas hold of a key in the end. */
+  /** Throws if an acknowledged write is unaccounted for. `last` is the record that the replicas converged on. */
   judge(key: string, last: Record | undefined, disks: readonly Durable[]): void {
     const lasting = last === undefined ? undefined : this.#known.get(ballotName(key, last.accepted));
     if (lasting === undefined) return;
@@ -149,13 +158,16 @@ export class Lineage {
     for (const one of this.#acknowledged) {
       if (one.key !== key || traced.has(versionName(key, one.version))) continue;
       throw new Violation(
-        'nothing acknowledged disappears without a trace',
-        `${one.what}: neither known to what lasts, nor in the conflict ledger`,
+        'no acknowledged write is silently lost',
+        `${one.what}: neither an ancestor of the final state nor in the conflict ledger`,
       );
     }
   }
 
-  /** Its write, and what that was made knowing under the ballot it was held by: another attempt may have known less. */
+  /**
+   * Returns the writes in a disk's conflict ledger and their ancestors. Looks up by ballot, because another attempt at
+   * the same write may have fewer ancestors.
+   */
   #discardedIn(disk: Durable): string[] {
     return conflictsOn(disk).flatMap(({ key, discarded }) => [
       versionName(key, discarded.version),
@@ -163,7 +175,10 @@ export class Lineage {
     ]);
   }
 
-  /** Of a state that was seen on no wire and no disk: its coordinator knew what it had answered before. */
+  /**
+   * Returns the writes that a node has acknowledged. They are the assumed ancestors of a state whose origin was not
+   * observed.
+   */
   #answeredBy(node: string, key: string): string[] {
     return this.#acknowledged
       .filter((one) => one.node === node && one.key === key)
@@ -177,9 +192,10 @@ export class Lineage {
     for (const base of [...bases, ...(ballot.sub > 0 ? [before] : []), ...(this.#found.get(name) ?? [])])
       for (const version of this.#knownUnder(key, base)) known.add(version);
     const entries = state.window.entries();
-    // Whatever version another attempt at an operation gave it, it is the same write.
+    // Another attempt may have stored the same operation under a different version.
     const elsewhere = entries.filter(({ applied }) => applied).map(versionUnderItsOwnBallot);
-    // Rule 13: in a round each operation is applied to the one before, also to one that the window forgets at once.
+    // Operations in a round apply in sequence (rule 13), including any that the deduplication window evicts
+    // immediately.
     const together = Array.from({ length: state.version.index }, (_, index) => ({ ...state.version, index }));
     for (const version of [...together, state.version, ...entries.map((entry) => entry.version), ...elsewhere]) {
       const made = versionName(key, version);
@@ -187,7 +203,7 @@ export class Lineage {
       known.add(made);
       this.#times.set(made, Math.max(version.time, this.#times.get(made) ?? 0));
     }
-    // An owner's ballots are older than what it writes.
+    // Use the operation's timestamp, because an owner's ballot can be older than its writes.
     for (const { version, opTime, applied } of entries) {
       if (!applied) continue;
       const made = versionName(key, version);
@@ -199,8 +215,8 @@ export class Lineage {
   }
 
   /**
-   * These, what they had taken the place of knowingly, what was forgotten everywhere, and what clocks cannot order
-   * against any of it, which is taken for no loss (core/conflicts).
+   * Returns the versions that are accounted for: `names`, purged versions and, transitively, their ancestors and any
+   * writes too close in time to order. Such concurrent writes do not count as lost (see core/conflicts).
    */
   #tracedFrom(key: string, names: readonly string[]): Set<string> {
     const traced = new Set([...names, ...(this.#forgotten.get(key) ?? [])]);
@@ -218,7 +234,7 @@ export class Lineage {
   }
 }
 
-/** What the conflict ledger on a disk lists. */
+/** Returns the entries of a disk's conflict ledger. */
 export function conflictsOn(disk: Durable): Conflict[] {
   return disk.notes('conflict', CONFLICTS_MAX).map(({ bytes }) => noteCodec.unpackConflict(bytes));
 }

@@ -1,4 +1,4 @@
-/** Truth of receipts, against what really is on the disks when a client is answered. */
+/** Checks each receipt against the contents of the disks at the time of the reply. */
 import { noteCodec } from '../../../src/adapters/disk/note-codec.js';
 import type { Reply } from '../../../src/core/request.js';
 import { formatVersion, type Version } from '../../../src/core/register/version.js';
@@ -11,9 +11,9 @@ import { Violation } from './violation.js';
 export interface Disks {
   readonly nodes: readonly string[];
   readonly of: (node: string) => Durable;
-  /** Nodes that have lost their disks, and have not voted since: they had what they said before. */
+  /** Nodes that lost their disk and have not voted since. Their earlier acknowledgements are assumed to be true. */
   readonly forgetful: ReadonlySet<string>;
-  /** Whether a disk has a version, or what came after it. */
+  /** Whether the node's disk holds this version or a later one. */
   holds(node: string, key: string, version: Version): boolean;
 }
 
@@ -21,36 +21,37 @@ type Answer = Exclude<Reply, { kind: 'keys' }>;
 
 const HINTS_MAX = 10_000;
 
-/** Throws where the answer of `node` claims more than there is. */
+/** Throws if the receipt overstates the guarantee, the durable copies or the hints. */
 export function checkReceipt(node: string, key: string, reply: Answer, disks: Disks, homes: Homes): void {
   const { receipt, version } = reply;
   if (receipt === undefined || version === undefined) return;
   const lie = (what: string): Violation =>
-    new Violation('truth of receipts', `${node} answers ${reply.kind} ${key} ${formatVersion(version)}: ${what}`);
-  // What is passed on for another node may have been true when that one answered.
+    new Violation('receipts are accurate', `${node} answers ${reply.kind} ${key} ${formatVersion(version)}: ${what}`);
+  // Forwarded replies are exempt, because the policy may have changed since the coordinator replied.
   if (receipt.guarantee === 'linearizable' && receipt.coordinator === node && !mayClaim(disks.of(node)))
     throw lie('linearizable, before the policy is settled');
   if (version.time === 0) return;
   const holding = homes.of(key).filter((home) => disks.holds(home, key, version));
   if (receipt.durableCopies > holding.length)
-    throw lie(`${receipt.durableCopies} durable copies, and only ${holding.join() || 'nobody'} has one`);
+    throw lie(`claims ${receipt.durableCopies} durable copies, but the version is on ${holding.join() || 'no disk'}`);
   if (reply.kind === 'mutated' || receipt.guarantee === 'linearizable') {
     const without = receipt.replicas.find((replica) => !holding.includes(replica));
-    if (without !== undefined) throw lie(`names ${without}, whose disk does not hold it`);
+    if (without !== undefined) throw lie(`lists ${without}, whose disk does not hold the version`);
   }
   if (receipt.hinted > 0) {
-    // The barrier of a new policy drops hints and compares all copies instead (rule 19): there they count if they were made.
+    // A policy barrier drops hints and compares all replicas instead (rule 19), so deleted hints count during a
+    // barrier.
     const isSettled = mayClaim(disks.of(receipt.coordinator));
     const hints = disks.nodes.flatMap((one) =>
       isSettled && !disks.forgetful.has(one) ? disks.of(one).notes('hint', HINTS_MAX) : disks.of(one).hintsSoFar,
     );
     const kept = homes.of(key).filter((home) => holding.includes(home) || isHinted(home, key, version, hints));
     if (kept.length <= receipt.hinted)
-      throw lie(`${receipt.hinted} hinted copies, and only ${kept.join()} is cared for`);
+      throw lie(`claims ${receipt.hinted} hinted copies, but a copy or hint exists only for ${kept.join()}`);
   }
 }
 
-/** What is on disk about the policy: without it nothing may be called linearizable. */
+/** Whether the disk records the policy barrier as complete, which a linearizable receipt requires. */
 function mayClaim(disk: Durable): boolean {
   return memoryFrom(disk.notes('meta', MEMORY_NOTES_MAX), 'PC/EC').stand.settled;
 }

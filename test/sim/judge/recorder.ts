@@ -1,4 +1,4 @@
-/** Writes down what clients asked and were told, as a history for the checkers. */
+/** Records client requests and replies as a history for the checkers. */
 import type { HistoryEvent } from '../../../chaos/history.js';
 import type { Reply } from '../../../src/core/request.js';
 import { formatVersion, NO_VERSION, type Version } from '../../../src/core/register/version.js';
@@ -13,7 +13,7 @@ export class Recorder {
 
   constructor(private readonly scheduler: Scheduler) {}
 
-  /** Values are labels, each written by one operation. */
+  /** Maps each value to the operation that wrote it. Values are unique. */
   readonly #writers = new Map<string, string>();
 
   invoke(call: Call & Pick<HistoryEvent, 'value' | 'expect' | 'op' | 'final' | 'ttlMs'>): void {
@@ -34,14 +34,15 @@ export class Recorder {
   }
 
   #read({ value, version, receipt }: Extract<Reply, { kind: 'value' }>): Partial<HistoryEvent> {
-    // Judged by one node's clock, what has expired is absent under the version of its value.
+    // Omit the version of a non-linearizable miss: a value expired by one node's clock keeps the version it was written
+    // with.
     if (value === null) return { value: null, ...(receipt.guarantee === 'linearizable' ? named(version) : {}) };
     const label = text(value);
     const writer = this.#writers.get(label);
     return { value: label, ...named(version), ...(writer === undefined ? {} : { writer }) };
   }
 
-  /** Not acknowledged: `fail` if it certainly did not happen. */
+  /** Records an unacknowledged operation. `fail` means that it definitely had no effect. */
   ended(type: 'fail' | 'unknown', { process, key, kind }: Call, code: string, answer?: Refusal): void {
     const looked = type === 'fail' && answer?.receipt !== undefined;
     this.events.push({
@@ -57,8 +58,9 @@ export class Recorder {
 }
 
 /**
- * Under PA one operation may be served degraded by one coordinator and by consensus through another, under a version
- * each: only what was vouched for, to anybody or to a session, has one version.
+ * Returns the history fields of a write. Under PA, one operation can get two versions: one from a degraded coordinator
+ * and one through consensus. The version is therefore recorded only for linearizable writes and session writes that
+ * were not superseded.
  */
 function written(
   { existed, version, receipt }: Extract<Reply, { kind: 'mutated' }>,

@@ -1,4 +1,4 @@
-/** What a person is shown of a run that broke an invariant. */
+/** Prints the report for a run that violated an invariant. */
 import type { Plan } from '../plan/plan.js';
 import { runPlan } from '../run-plan.js';
 import { shrink } from '../plan/shrink.js';
@@ -6,20 +6,23 @@ import type { Violation } from './violation.js';
 
 type Print = (line: string) => void;
 
-/** Of a long transcript the beginning and the end are shown. */
+/** A long transcript is truncated to its first and last lines. */
 const HEAD_LINES = 200;
 const TAIL_LINES = 200;
 
-/** `flags`: with which `npm run sim` draws this plan from its seed. */
+/** Shrinks a failing plan and prints its transcript. `flags` are the `npm run sim` flags that reproduce the plan. */
 export function reportFailure(plan: Plan, violation: Violation, flags: readonly string[], print: Print): void {
-  print(`\nseed ${plan.seed} broke "${violation.invariant}":\n${violation.message}\n`);
+  print(`\nseed ${plan.seed} violated "${violation.invariant}":\n${violation.message}\n`);
   const shrunk = shrink(plan, violation);
-  print(`Made smaller in ${shrunk.runs} runs: ${describePlan(shrunk.plan)}\n`);
+  print(`Shrunk in ${shrunk.runs} runs: ${describePlan(shrunk.plan)}\n`);
   printTranscript(shrunk.plan, print);
   print(`\nReplay: npm run sim -- --seed ${[plan.seed, ...flags].join(' ')} --replay`);
 }
 
-/** Prints the transcript of a plan, made smaller if it fails (unless `whole`). True: nothing was broken. */
+/**
+ * Prints a plan's transcript, shrinking a failing plan first unless `whole` is set. Returns true if all invariants
+ * held.
+ */
 export function replay(plan: Plan, flags: readonly string[], whole: boolean, print: Print): boolean {
   const { violation } = runPlan(plan);
   if (violation === undefined || whole) {

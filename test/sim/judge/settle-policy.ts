@@ -1,4 +1,4 @@
-/** After the heal: the last change of the policy is finished, and every node works under it. */
+/** After faults are healed, completes the last policy change and checks that every node adopts it. */
 import type { Policy, PolicyStand } from '../../../src/core/policy.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
 import { Violation } from './violation.js';
@@ -25,11 +25,11 @@ function finish(cluster: SimCluster, at: number, { policy }: PolicyStand): void 
     isOver ||= phase === 'done' || phase === 'refused';
   });
   cluster.run(cluster.scheduler.nowMs + TRY_MS, () => isOver);
-  // A node that has just come back may not have been heard of yet, and the change was refused for that.
+  // Wait before retrying: the change is refused while a restarted node is still considered down.
   cluster.run(cluster.scheduler.nowMs + PAUSE_MS);
 }
 
-/** A frame of an old epoch makes its sender and its receiver compare their policies. */
+/** Spreads the policy by sending reads. A frame with a stale epoch makes both nodes compare their policies. */
 function tellOthers(cluster: SimCluster, keys: readonly string[]): void {
   for (const node of cluster.nodes) {
     for (const key of keys)

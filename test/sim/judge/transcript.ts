@@ -1,4 +1,4 @@
-/** What happened in a run, in words that a person can follow. */
+/** Formats the events of a run as a readable transcript. */
 import type { PeerReply } from '../../../src/core/register/peer-message.js';
 import type { Reply } from '../../../src/core/request.js';
 import type { State } from '../../../src/core/register/state.js';
@@ -7,13 +7,13 @@ import type { Heartbeat, ReplyFrame, RequestFrame } from '../../../src/ports/pee
 import type { Observer } from './observer.js';
 import { isNone, type Ballot } from '../../../src/core/register/ballot.js';
 
-/** An observer that also writes down what it is told. */
+/** Wraps an observer so that events are also written to the transcript. */
 export function traced(observer: Observer, say: (line: string) => void): Observer {
   return {
     synced: (node, key, before, after, floors) => {
       observer.synced(node, key, before, after, floors);
       if (after === null) {
-        say(`  ${node} disk: ${key} forgotten, floor ${formatBallot(floors.after)}`);
+        say(`  ${node} disk: ${key} purged, floor ${formatBallot(floors.after)}`);
         return;
       }
       const promised = before?.promised !== after.promised && after.promised !== after.accepted;
@@ -35,7 +35,7 @@ export function traced(observer: Observer, say: (line: string) => void): Observe
       observer.answered(node, request, reply);
     },
     stood: (node, stand) => {
-      say(`  ${node} works under ${stand.policy}, epoch ${stand.epoch}${stand.settled ? '' : ', not settled'}`);
+      say(`  ${node} uses ${stand.policy}, epoch ${stand.epoch}${stand.settled ? '' : ', not settled'}`);
       observer.stood(node, stand);
     },
   };
@@ -71,7 +71,7 @@ function describeRequest(frame: RequestFrame | Heartbeat): string[] {
 function describeReplies(request: RequestFrame | Heartbeat, frame: ReplyFrame): string[] {
   if (request.kind === 'heartbeat' || frame.kind === 'heartbeat' || request.kind === 'forward') return [];
   if (request.kind === 'repair') return frame.kind === 'repaired' ? frame.replies.map(({ kind }) => kind) : [];
-  if (frame.kind === 'agreed') return [`agreed but for ${describeKeys(request.messages, frame.exceptions)}`];
+  if (frame.kind === 'agreed') return [`agreed except for ${describeKeys(request.messages, frame.exceptions)}`];
   if (frame.kind === 'uniform') {
     const messages = frame.indexes === null ? request.messages : frame.indexes.map((index) => request.messages[index]!);
     return messages.map((message) => `${frame.reply} ${message.key}`);
@@ -122,7 +122,7 @@ export function describeReply(reply: Reply): string {
   }
 }
 
-/** For transcripts and messages, `1700000000000000+2@n1/9f…`. */
+/** Formats a ballot as in `1700000000000000+2@n1/9f3a`. */
 export function formatBallot(ballot: Ballot): string {
   if (isNone(ballot)) return 'none';
   return `${ballot.time}${ballot.sub > 0 ? `+${ballot.sub}` : ''}@${ballot.node}/${ballot.incarnation.slice(0, 4)}`;

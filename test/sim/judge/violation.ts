@@ -1,6 +1,6 @@
-/** Something that must never happen, happened. */
+/** Thrown when a run violates an invariant. */
 export class Violation extends Error {
-  /** `invariant`: its name in a few words; the same for every run that breaks it. */
+  /** @param invariant - a short name that is the same in every run, so that the shrinker can compare failures */
   constructor(
     readonly invariant: string,
     message: string,
@@ -9,7 +9,7 @@ export class Violation extends Error {
   }
 }
 
-/** For the report of a run that ended by it. */
+/** Formats an unexpected exception for the failure report. */
 export function describeError(error: unknown): string {
   return error instanceof Error ? (error.stack ?? error.message) : String(error);
 }

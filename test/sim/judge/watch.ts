@@ -1,6 +1,6 @@
 /**
- * Invariants of PROTOCOL.md that are judged while a run goes on, from what is on the disks and on the wire:
- * one state per ballot, nothing falls, nothing durable is older than a reply that was sent.
+ * Checks docs/protocol.md invariants on every disk write and frame: each ballot has one state, ballots never decrease,
+ * and replies reveal only durable state.
  */
 import {
   compareBallots,
@@ -42,18 +42,21 @@ const FORGOTTEN = emptyRecord(NO_BALLOT);
 
 export class Watch implements Observer {
   readonly #states = new Map<string, State>();
-  /** The ballots under which versions came to be, as far as frames and disks have shown them. */
+  /** The ballot that created each version, if it was observed in a frame or on a disk. */
   readonly #births = new Map<string, Ballot>();
   #diskOf: (node: string) => Durable = () => NOTHING;
   #homes = NO_HOMES;
   #disks: Disks = { nodes: [], of: this.#diskOf, forgetful: new Set(), holds: () => false };
   readonly #epochs = new EpochWatch();
   readonly lineage = new Lineage();
-  /** Nodes that have lost what was on their disks, and have not voted since. */
+  /** Nodes that lost their disk and have not voted since. */
   readonly #forgetful = new Set<string>();
-  /** What nodes had accepted of keys that have moved away: an answer that waited for ALL may name them still. */
+  /**
+   * The last accepted ballots of records dropped by rebalancing. A delayed reply at ALL may still list the former
+   * replica.
+   */
   readonly #givenUp = new Map<string, Ballot>();
-  /** Nodes that were out of reach for whoever took the last step of their removal. */
+  /** Nodes that were unreachable from the node that committed their removal. */
   readonly #unreached = new Set<string>();
   highestBallotTime = 0;
 
@@ -84,9 +87,9 @@ export class Watch implements Observer {
     if (key === SEATS_KEY && after.accepted.node === node) this.#seatsWritten(node, before, after);
     if (after.state !== null) this.#oneState(key, after.accepted, after.state);
     if (isNone(after.accepted) !== (after.state === null)) {
-      throw new Violation('a state for every accepted ballot', `${node} ${key}: ${formatBallot(after.accepted)}`);
+      throw new Violation('every accepted ballot has a state', `${node} ${key}: ${formatBallot(after.accepted)}`);
     }
-    // Rule 18d: a node that learns takes what the others have settled, wherever F is by now.
+    // Learners are exempt: they copy committed records regardless of their ballot floor (rule 18d).
     if (votes && !this.#forgetful.has(node) && isNone(before?.accepted ?? NO_BALLOT))
       isAboveFloor(node, key, after.accepted, floors.before);
   }
@@ -102,7 +105,7 @@ export class Watch implements Observer {
     for (const node of keepersIn(after)) this.#unreached.delete(node);
   }
 
-  /** Whether any disk was lost or set back. */
+  /** Whether any disk was wiped or restored from a snapshot. */
   hasLost = false;
 
   forgot(node: string): void {
@@ -112,17 +115,17 @@ export class Watch implements Observer {
     this.#epochs.forgot(node);
   }
 
-  /** Invariant 2: except by collection, with a floor at or above what was there. */
+  /** Checks that ballots never decrease, unless the record is purged and the floor covers them (invariant 2). */
   #neverFalls(node: string, key: string, before: Record, after: Record, floor: Ballot): void {
     for (const what of ['promised', 'accepted'] as const) {
       const isCovered = compareBallots(floor, before[what]) >= 0 && isNone(after.accepted);
-      // Rule 18d: what it promised from a log that is in doubt counts no more.
+      // A node's promises are void after possible data loss (rule 18d).
       if (what === 'promised' && this.#forgetful.has(node)) continue;
       if (compareBallots(after[what], before[what]) < 0 && !isCovered)
         throw fell(what, node, key, before[what], after[what]);
     }
     if (Math.max(after.maxOpTime, floor.time) < before.maxOpTime) {
-      throw new Violation('maxOpTime never falls', `${node} ${key}: ${before.maxOpTime}, then ${after.maxOpTime}`);
+      throw new Violation('maxOpTime never decreases', `${node} ${key}: ${before.maxOpTime}, then ${after.maxOpTime}`);
     }
   }
 
@@ -164,7 +167,7 @@ export class Watch implements Observer {
     if (reply.kind === 'keys' || request.kind === 'list') return;
     const coordinator = reply.receipt?.coordinator ?? node;
     const held = this.#diskOf(coordinator).synced(request.key)?.accepted ?? NO_BALLOT;
-    // An answer that is passed on can outlive the one disk that it tells of.
+    // The only durable copy can be lost while the reply is being forwarded.
     const isGone = reply.receipt?.durableCopies === 1 && reply.receipt.replicas.some((one) => this.#forgetful.has(one));
     if (!isGone) this.lineage.answered(node, request.key, reply, held);
     if (request.kind === 'mutate' && reply.kind === 'error' && !reply.error.definite) {
@@ -175,9 +178,9 @@ export class Watch implements Observer {
     checkReceipt(node, request.key, reply, this.#disks, this.#homes);
   }
 
-  /** Whether a disk has a version, or what came after it. */
+  /** Whether the node's disk holds this version or a later one. */
   #holds(node: string, key: string, version: Version): boolean {
-    // It had it, when it said so.
+    // A lost disk cannot be checked, so trust the node's earlier acknowledgement.
     if (this.#forgetful.has(node)) return true;
     const { floor } = this.#diskOf(node);
     const had = maxBallot(floor, this.#givenUp.get(`${node} ${key}`) ?? NO_BALLOT);
@@ -202,9 +205,10 @@ export class Watch implements Observer {
     }
   }
 
-  /** Rule 3, for frames that are answered as a whole. */
+  /** Checks that a batch acknowledgement covers only durable state (rule 3). */
   #agreed(node: string, request: WholeFrame, frame: ReplyFrame): void {
-    if (frame.kind !== 'agreed') throw new Violation('a whole frame is agreed to', `${node} answers ${frame.kind}`);
+    if (frame.kind !== 'agreed')
+      throw new Violation('a batch frame gets a batch acknowledgement', `${node} answers ${frame.kind}`);
     const disk = this.#diskOf(node);
     for (const [index, message] of request.messages.entries()) {
       if (frame.exceptions.includes(index)) continue;
@@ -212,13 +216,13 @@ export class Watch implements Observer {
       const held = maxBallot(disk.synced(message.key)?.accepted ?? NO_BALLOT, disk.floor);
       if (compareBallots(held, named) >= 0 || this.#isHandedOver(node, message.key, request.epochs.config)) continue;
       const what = `${node} agrees to ${message.kind} ${message.key}: ${formatBallot(named)}`;
-      throw new Violation('durable before revealed', `${what}, but its disk has ${formatBallot(held)}`);
+      throw new Violation('replies reveal only durable state', `${what}, but its disk has ${formatBallot(held)}`);
     }
   }
 
   /**
-   * Whether the node has dropped this key under seats that are durable, and newer than `epoch` (rule 18e). What it accepted
-   * just before may have shared its commit with the drop, and then never shows on the disk.
+   * Whether the node dropped this key under a durable membership configuration newer than `epoch` (rule 18e). A write
+   * that shares a commit with the drop never appears on disk.
    */
   #isHandedOver(node: string, key: string, epoch: number): boolean {
     const disk = this.#diskOf(node);
@@ -227,14 +231,14 @@ export class Watch implements Observer {
     return memoryFrom(disk.notes('meta', MEMORY_NOTES_MAX), 'PC/EC').seats.epoch > epoch;
   }
 
-  /** Rule 3. */
+  /** Checks that a per-key reply reveals only durable state (rule 3). */
   #durableEnough(node: string, message: PeerMessage, reply: PeerReply): void {
     const disk = this.#diskOf(node);
     const record = disk.synced(message.key);
     const need = (what: 'promised' | 'accepted', ballot: Ballot): void => {
       if (compareBallots(maxBallot(record?.[what] ?? NO_BALLOT, disk.floor), ballot) >= 0) return;
       throw new Violation(
-        'durable before revealed',
+        'replies reveal only durable state',
         `${node} answers ${reply.kind} to ${message.kind} ${message.key}: ${what} ${formatBallot(ballot)}, ` +
           `but its disk has ${record === undefined ? 'nothing' : formatBallot(record[what])}`,
       );
@@ -270,13 +274,13 @@ export class Watch implements Observer {
   }
 }
 
-/** The nodes that keep keys by this record of the seats; none where it does not say. */
+/** Returns the nodes in a stored membership configuration, or an empty list if it has no layout. */
 function keepersIn(record: Record | undefined): readonly string[] {
   const value = record?.state?.value;
   return value == null ? [] : ((JSON.parse(new TextDecoder().decode(value)) as Seats).layout?.nodes ?? []);
 }
 
-/** What a replica that agrees holds at least. */
+/** Returns the lowest ballot that a replica must hold to acknowledge this message. */
 function ballotNamedBy(message: FollowMessage | ReadMessage | WriteMessage): Ballot {
   if (message.kind === 'follow') return successor(message.parent);
   return message.kind === 'read' ? message.known : message.operation.id;
@@ -292,10 +296,13 @@ function birthName(key: string, version: Version): string {
 }
 
 function fell(what: string, node: string, key: string, before: Ballot, after: Ballot): Violation {
-  return new Violation(`${what} never falls`, `${node} ${key}: ${formatBallot(before)}, then ${formatBallot(after)}`);
+  return new Violation(
+    `${what} never decreases`,
+    `${node} ${key}: ${formatBallot(before)}, then ${formatBallot(after)}`,
+  );
 }
 
-/** Invariant 10. */
+/** Checks that the first ballot accepted for a key is above the floor (invariant 10). */
 function isAboveFloor(node: string, key: string, accepted: Ballot, floor: Ballot): void {
   if (isNone(accepted) || compareBallots(accepted, floor) > 0) return;
   const what = `${node} ${key}: ${formatBallot(accepted)}, floor ${formatBallot(floor)}`;

@@ -1,19 +1,19 @@
-/** What operators were told that the cluster has taken on is what it comes to. */
+/** Checks that the final membership reflects the add and remove requests that the cluster accepted. */
 import type { Layout } from '../../../src/core/members/layout.js';
 import { Violation } from './violation.js';
 
 interface Wish {
   readonly isMember: boolean;
-  /** No earlier wish about its node can still come after it. */
+  /** True if all earlier requests for this node were already accepted, so none can override this one. */
   readonly isLast: boolean;
   isTakenOn: boolean;
 }
 
 export class Wishes {
-  /** The latest about each node. */
+  /** The latest request for each node. */
   readonly #wishes = new Map<string, Wish>();
 
-  /** A node is to come or go. What is returned is called once that is taken on. */
+  /** Records a request to add or remove a node. Call the returned function when the cluster accepts it. */
   asked(node: string, isMember: boolean): () => void {
     const before = this.#wishes.get(node);
     const wish = { isMember, isLast: before === undefined || (before.isLast && before.isTakenOn), isTakenOn: false };
@@ -23,12 +23,12 @@ export class Wishes {
     };
   }
 
-  /** `layout`: once keys have come to rest. */
+  /** Checks the final layout. Call this after rebalancing has finished. */
   judge({ nodes }: Layout): void {
     for (const [node, { isMember, isLast, isTakenOn }] of this.#wishes) {
       if (!isLast || !isTakenOn || nodes.includes(node) === isMember) continue;
-      const what = `${node} was to ${isMember ? 'come' : 'go'}, and the members are ${nodes.join()}`;
-      throw new Violation('a change that was taken on is made', what);
+      const what = `${node} should have ${isMember ? 'joined' : 'left'}, but the members are ${nodes.join()}`;
+      throw new Violation('an accepted membership change is applied', what);
     }
   }
 }

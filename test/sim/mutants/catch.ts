@@ -1,4 +1,7 @@
-/** How a planted bug is caught: imported with that bug in all that it imports (see planted-imports.ts). */
+/**
+ * Runs scenarios and seeds to detect a planted bug. This module is loaded with patched imports (see
+ * planted-imports.ts).
+ */
 import { drawPlan } from '../plan/draw-plan.js';
 import { clockSetBack, twoProcessesOfOneNode } from '../cluster/identities.js';
 import { runPlan } from '../run-plan.js';
@@ -8,7 +11,7 @@ import { SCENARIOS } from '../scenarios/scenarios.js';
 export interface Caught {
   /** Directed scenarios that failed. */
   readonly directed: readonly string[];
-  /** The first seed that failed, and how many were run; undefined: none did. */
+  /** The first seed that failed, or undefined if all passed. */
   readonly seed: number | undefined;
   readonly seeds: number;
   readonly seconds: number;
@@ -18,7 +21,7 @@ export interface Caught {
 export interface Effort {
   readonly seeds: number;
   readonly seconds: number;
-  /** Of the directed ones, this alone; all unless told. */
+  /** Runs only this scenario. Default: all scenarios. */
   readonly scenario?: string;
 }
 
@@ -26,7 +29,7 @@ export function look({ seeds: seedsMax, seconds: secondsMax, scenario: only }: E
   const isAsked = (scenario: string): boolean => only === undefined || only === scenario;
   const directed = SCENARIOS.filter(({ name, text }) => isAsked(name) && fails(text)).map(({ name }) => name);
   if (isAsked('D10') && (twoProcessesOfOneNode() ?? clockSetBack()) !== undefined) directed.push('D10');
-  // The time is that of the seeds alone: on a busy machine the scenarios would leave them none.
+  // The time limit covers only the seeds, because the scenarios could use all of it on a busy machine.
   const started = performance.now();
   const seconds = (): number => (performance.now() - started) / 1_000;
   let seeds = 0;
@@ -40,7 +43,7 @@ export function look({ seeds: seedsMax, seconds: secondsMax, scenario: only }: E
   return { directed, seed: undefined, seeds, seconds: seconds(), invariant: undefined };
 }
 
-/** Also where the planted bug makes the code itself give up. */
+/** Whether the scenario has an unexpected result or throws. */
 function fails(text: string): boolean {
   try {
     return runScenario(text) !== expectedOf(text);

@@ -1,4 +1,4 @@
-/** Planted bugs in what makes a node's writes durable. */
+/** Planted bugs in the write-ahead log. */
 import type { Mutant } from './mutant.js';
 
 export const LOG_MUTANTS: readonly Mutant[] = [

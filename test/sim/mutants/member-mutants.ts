@@ -1,4 +1,4 @@
-/** Planted bugs in who votes and what it has to know before (PROTOCOL.md rules 2 and 18). */
+/** Planted bugs in startup recovery and membership changes (docs/protocol.md rules 2 and 18). */
 import type { Mutant, Patch } from './mutant.js';
 
 const LEAVES_WITH_ALL: Patch = {

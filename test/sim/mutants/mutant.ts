@@ -1,17 +1,17 @@
-/** One piece of the compiled code replaced by another. */
+/** A text replacement in the compiled code. */
 export interface Patch {
-  /** Below src, without the ending. */
+  /** The path relative to src/, without the extension. */
   readonly file: string;
-  /** The code to replace: found exactly once, however it is spaced. */
+  /** The code to replace. It must occur exactly once, ignoring whitespace. */
   readonly find: string;
   readonly by: string;
 }
 
 /** A planted bug. */
 export interface Mutant extends Patch {
-  /** As PROTOCOL.md's list of planted bugs has it. */
+  /** The unique name used in reports and matched by `--only`. */
   readonly name: string;
-  /** Planted with it, where two rules guard the same and either is enough. */
+  /** Additional patches that disable redundant safeguards, which would otherwise mask the bug. */
   readonly and?: readonly Patch[];
 }
 
@@ -19,14 +19,14 @@ export function patchesOf(mutant: Mutant): readonly Patch[] {
   return [mutant, ...(mutant.and ?? [])];
 }
 
-/** Throws where the code is not there exactly once: then the mutant has to follow the code. */
+/** Applies a patch. Throws unless `find` matches exactly once, which means that the patch needs updating. */
 export function plant({ file, find, by }: Patch, code: string): string {
   const pattern = find
     .split(/\s+/)
     .map((word) => word.replace(/[.*+?^${}()|[\]\\]/g, '\\$&'))
     .join('\\s*');
   const found = [...code.matchAll(new RegExp(pattern, 'g'))];
-  if (found.length !== 1) throw new Error(`${found.length} places in ${file} look like: ${find}`);
+  if (found.length !== 1) throw new Error(`expected one match, but ${found.length} places in ${file} match: ${find}`);
   const [{ index, 0: text }] = found as [RegExpExecArray];
   return code.slice(0, index) + by + code.slice(index + text.length);
 }

@@ -6,7 +6,10 @@ import { patchesOf, plant } from './mutant.js';
 import { PLANTED_BUGS, RARE_BUGS } from './planted-bugs.js';
 import { prove } from './prove.js';
 
-/** The rare ones, and those of collection, of clocks, of sessions, of policies and of seats. `npm run sim:mutants` proves them all. */
+/**
+ * Maps planted bugs to the scenario that must catch each one. `npm run sim:mutants` also covers the bugs not listed
+ * here.
+ */
 const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'adopting by version': 'adopt',
   'fast read by version': 'D2',
@@ -50,7 +53,7 @@ const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'a segment used again before its records are in the store': 'log ahead of its store',
 };
 
-test('every planted bug that PROTOCOL.md lists has a mutant', (t) => {
+test('every required planted bug has a mutant', (t) => {
   const names = MUTANTS.map(({ name }) => name);
   t.is(new Set(names).size, names.length);
   for (const [bug, mutants] of Object.entries(PLANTED_BUGS)) {
@@ -59,7 +62,7 @@ test('every planted bug that PROTOCOL.md lists has a mutant', (t) => {
   }
 });
 
-test('every planted bug still finds the code that it replaces', (t) => {
+test('every mutant patch matches the compiled code', (t) => {
   for (const mutant of MUTANTS) {
     for (const patch of patchesOf(mutant)) {
       const code = readFileSync(new URL(`../../../src/${patch.file}.js`, import.meta.url), 'utf8');
@@ -68,7 +71,7 @@ test('every planted bug still finds the code that it replaces', (t) => {
   }
 });
 
-test('what is rare under random schedules has a directed scenario', (t) => {
+test('every bug that random schedules rarely expose has a directed scenario', (t) => {
   const rare = [...RARE_BUGS.flatMap((bug) => PLANTED_BUGS[bug] ?? []), ...LOG_MUTANTS.map(({ name }) => name)];
   t.deepEqual(
     rare.filter((name) => BY_DIRECTED_SCENARIO[name] === undefined),
@@ -76,15 +79,15 @@ test('what is rare under random schedules has a directed scenario', (t) => {
   );
 });
 
-test('without a planted bug every directed scenario holds', async (t) => {
+test('every directed scenario passes without a planted bug', async (t) => {
   const { directed } = await prove(undefined, { seeds: 0, seconds: 0 });
   t.deepEqual(directed, []);
 });
 
-/** The check of epochs is the rule of two scenarios: of a read in D30, of a write in D20. */
+/** Two scenarios cover the epoch check: D30 for reads and D20 for writes. */
 const CAUGHT = [...Object.entries(BY_DIRECTED_SCENARIO), ['the epoch not checked', 'D20'] as const];
 
-test('D8 and D17 to D30, the scenarios of changing members, each have a planted bug', (t) => {
+test('each membership scenario (D8 and D17 to D30) has a planted bug', (t) => {
   const scenarios = ['D8', ...Array.from({ length: 14 }, (_, index) => `D${17 + index}`)];
   t.deepEqual(
     scenarios.filter((one) => !CAUGHT.some(([, scenario]) => scenario === one)),
@@ -93,7 +96,7 @@ test('D8 and D17 to D30, the scenarios of changing members, each have a planted 
 });
 
 for (const [name, scenario] of CAUGHT) {
-  test(`planted and caught by ${scenario}: ${name}`, async (t) => {
+  test(`scenario "${scenario}" catches the planted bug "${name}"`, async (t) => {
     const mutant = MUTANTS.find((candidate) => candidate.name === name);
     t.truthy(mutant);
     const { directed } = await prove(mutant, { seeds: 0, seconds: 0, scenario });
@@ -101,7 +104,7 @@ for (const [name, scenario] of CAUGHT) {
   });
 }
 
-test('a bug is planted in exactly one place, however the code is spaced', (t) => {
+test('a patch must match exactly once, ignoring whitespace', (t) => {
   const mutant = { file: 'f', find: 'if (a) b();', by: 'c();' };
   t.is(plant(mutant, 'x; if (a)\n    b(); y;'), 'x; c(); y;');
   t.throws(() => plant(mutant, 'x;'), { message: /0 places/ });

@@ -1,4 +1,4 @@
-/** The planted bugs of PROTOCOL.md that apply to what is built, as patches of the compiled code. */
+/** All mutants: patches to the compiled code that each violate a rule of docs/protocol.md. */
 import { LOG_MUTANTS } from './log-mutants.js';
 import { MEMBER_MUTANTS } from './member-mutants.js';
 import type { Mutant } from './mutant.js';

@@ -1,4 +1,4 @@
-/** Planted bugs in the coordinator's paths: owner, slow, latency and reads. */
+/** Planted bugs in the coordinator: the owner path, the slow path, LWW writes and reads. */
 import type { Mutant } from './mutant.js';
 
 const CONDITION = 'if (this.#state !== base || !agreed || supersedes || this.#options.waitForAll)';

@@ -1,4 +1,4 @@
-/** PROTOCOL.md's list of planted bugs, phrase by phrase, and the mutants that plant each. */
+/** The protocol bugs that the simulation must detect, each mapped to the mutants that plant it. */
 export const PLANTED_BUGS: { readonly [phrase: string]: readonly string[] } = {
   'Promise not synced': ['promise not synced'],
   'identity round skipped when replies disagree': ['identity round skipped when replies disagree'],
@@ -56,7 +56,7 @@ export const PLANTED_BUGS: { readonly [phrase: string]: readonly string[] } = {
   ],
 };
 
-/** Of them, those that PROTOCOL.md calls rare under random schedules, and asks a directed test for. */
+/** Bugs that random schedules rarely expose. Each needs a directed scenario. */
 export const RARE_BUGS: readonly (keyof typeof PLANTED_BUGS)[] = [
   'adopting by version',
   'fast read by version',

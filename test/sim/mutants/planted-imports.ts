@@ -1,6 +1,6 @@
 /**
- * Hooks for imports (`node:module`): a module whose address ends with `?planted=NAME` is imported with all that it imports
- * once more, and with that bug in it. So one process can hold the code as it is and as it would be.
+ * Module loader hooks (`node:module`). Importing a URL that ends in `?planted=NAME` loads a separate copy of the module
+ * and its relative imports with that bug applied. One process can therefore run both original and mutated code.
  */
 import { MUTANTS } from './mutants.js';
 import { patchesOf, plant } from './mutant.js';
@@ -13,7 +13,7 @@ interface Loaded {
   readonly source?: string | Uint8Array;
 }
 
-/** The address of a module of the simulation; undefined: with no bug in it, and still as a copy of its own. */
+/** Returns the URL that loads `module` with the named bug, or as a separate unpatched copy if `name` is undefined. */
 export function plantedUrl(module: URL, name: string | undefined): string {
   return `${module.href}?planted=${encodeURIComponent(name ?? '')}`;
 }
@@ -29,7 +29,7 @@ export async function resolve<Context extends { readonly parentURL?: string }>(
   return planted === undefined || !isOurs ? resolved : { ...resolved, url: `${resolved.url}?planted=${planted}` };
 }
 
-/** Throws where the bug cannot be planted any more. */
+/** Loads a module and applies the mutant's patches. Throws if a patch does not match. */
 export async function load<Context>(
   url: string,
   context: Context,

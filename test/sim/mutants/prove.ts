@@ -1,4 +1,4 @@
-/** Plants one bug in the compiled code, in a copy that this process alone has, and lets the simulation look for it. */
+/** Plants one bug in an in-memory copy of the compiled code and runs the simulation against it. */
 import { register } from 'node:module';
 import type * as Catch from './catch.js';
 import type { Mutant } from './mutant.js';
@@ -6,7 +6,7 @@ import { plantedUrl } from './planted-imports.js';
 
 register('./planted-imports.js', import.meta.url);
 
-/** Throws where the bug cannot be planted any more. */
+/** Returns the scenarios and the seed that caught the mutant. Throws if a patch does not match. */
 export async function prove(mutant: Mutant | undefined, effort: Catch.Effort): Promise<Catch.Caught> {
   const planted = plantedUrl(new URL('./catch.js', import.meta.url), mutant?.name);
   const { look } = (await import(planted)) as typeof Catch;

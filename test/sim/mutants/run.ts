@@ -1,4 +1,4 @@
-/** `npm run sim:mutants`: whether the simulation catches what it is there for. */
+/** `npm run sim:mutants`: checks that the simulation detects every planted bug. */
 import { parseArgs } from 'node:util';
 import type { Caught } from './catch.js';
 import { MUTANTS } from './mutants.js';
@@ -30,12 +30,14 @@ if (values.help) {
 const { directed: failing } = await prove(undefined, { seeds: 0, seconds: 0 });
 if (failing.length > 0)
   throw new Error(
-    `mend these scenarios first, which fail without a bug and would catch every one: ${failing.join(', ')}`,
+    `these scenarios fail without a planted bug, so every bug would appear caught. Fix them first: ${failing.join(', ')}`,
   );
 
 const chosen = MUTANTS.filter(({ name }) => name.includes(values.only));
 if (!values.json)
-  print('| planted bug | directed scenarios | seeds until caught | seconds | broken |\n|---|---|---|---|---|');
+  print(
+    '| planted bug | directed scenarios | seeds until caught | seconds | violated invariant |\n|---|---|---|---|---|',
+  );
 let missed = 0;
 for (const mutant of chosen) {
   const caught = await prove(mutant, effort);

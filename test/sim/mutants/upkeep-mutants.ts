@@ -1,4 +1,4 @@
-/** Planted bugs in what a cluster does to itself: tombstone collection, repair, changes of the policy. */
+/** Planted bugs in tombstone collection, repair and policy changes. */
 import type { Mutant } from './mutant.js';
 
 export const UPKEEP_MUTANTS: readonly Mutant[] = [
