@@ -1,9 +1,9 @@
-/** Clients that ask one node each, and calls that are repeated until they are answered. */
+/** Test helpers: clients pinned to one node, and retry loops for transient errors. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LocalCluster } from '../../../cluster/index.js';
 import { connect, FulcrumError, type Client, type Level } from '../../../src/index.js';
 
-/** Asks this node and no other. */
+/** Connects a client that sends every request to the node at `address`. */
 export function through(t: { teardown: (run: () => Promise<void>) => void }, address: string): Promise<Client> {
   return connect({ nodes: [address], discover: false }).then((client) => {
     t.teardown(() => client.close());
@@ -18,10 +18,10 @@ export function throughEach(
   return Promise.all(cluster.addresses.map((address) => through(t, address)));
 }
 
-/** What is asked again at once is refused again at once, for as long as a node starts or a link is away. */
+/** Delay between retries. An immediate retry would fail again while a node is starting or a link is down. */
 export const PAUSE_MS = 50;
 
-/** Looks again and again, with pauses that leave the machine to what is waited for. */
+/** Polls until the condition is true, sleeping between checks to leave CPU time for the cluster. */
 export async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
   while (!(await holds())) await sleep(PAUSE_MS);
 }
@@ -35,7 +35,7 @@ const PASSING: readonly string[] = [
   'CLOCK_SKEW',
 ];
 
-/** Sends a call again while its answer is only that nobody could tell: what is idempotent may be repeated so. */
+/** Retries a call on transient errors. The call must be idempotent. */
 export async function untilAnswered<T>(call: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
@@ -47,7 +47,7 @@ export async function untilAnswered<T>(call: () => Promise<T>): Promise<T> {
   }
 }
 
-/** What a stalling machine did not let it write is written again: the same value under the same key. */
+/** Writes all entries, retrying any that fail (for example on an overloaded machine). */
 export async function putAll(
   client: Client,
   entries: readonly { readonly key: string; readonly value: unknown }[],
@@ -65,7 +65,7 @@ interface Received {
   readonly receipt: { readonly missing: readonly string[]; readonly hinted: number };
 }
 
-/** Asked again until the answer says that so many home replicas are away: a cut is noticed within a moment, not at once. */
+/** Retries until a receipt lists at least `count` missing replicas, because nodes take time to detect a partition. */
 export async function untilMissing<T extends Received>(count: number, call: () => Promise<T>): Promise<T> {
   for (;;) {
     const answer = await call().catch((error: unknown) => {

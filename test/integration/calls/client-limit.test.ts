@@ -5,7 +5,7 @@ import { codeOf, UnaryClient } from './unary-client.js';
 
 const LIMIT = { ratePerSecond: 50, burst: 20 };
 
-test.serial('a node lets each client ask only so fast, and the SDK keeps to it', async (t) => {
+test.serial('a node rate-limits each client separately, and the SDK respects the limit', async (t) => {
   const cluster = await startCluster({ nodes: 1, clientLimit: LIMIT });
   t.teardown(() => cluster.stop());
   const nodes = cluster.addresses;
@@ -14,7 +14,7 @@ test.serial('a node lets each client ask only so fast, and the SDK keeps to it',
   t.teardown(() => patient.close());
   const startedMs = performance.now();
   let served = 0;
-  // Ten callers, each one call after the other: twenty at once, then fifty a second.
+  // Ten sequential callers share the limit: a burst of 20, then 50 calls per second.
   const callers = Array.from({ length: 10 }, async () => {
     for (let i = 0; i < 10; i += 1) {
       await patient.put('k', i);
@@ -31,7 +31,7 @@ test.serial('a node lets each client ask only so fast, and the SDK keeps to it',
   const other = await connect({ nodes, name: 'other', timeoutMs: 1_000 });
   t.teardown(() => other.close());
   const results = await Promise.allSettled(Array.from({ length: 200 }, (_, index) => other.put(`o${index}`, index)));
-  // What was sent may have gone unanswered on a busy machine: that says nothing of limits.
+  // Ignore indefinite errors: a timeout on a busy machine is unrelated to the rate limit.
   const errors = results.flatMap((result) => {
     const error = result.status === 'rejected' ? (result.reason as FulcrumError) : undefined;
     return error?.definite ? [error] : [];
@@ -47,10 +47,10 @@ test.serial('a node lets each client ask only so fast, and the SDK keeps to it',
   );
   const reader = await connect({ nodes, name: 'reader' });
   t.teardown(() => reader.close());
-  for (const key of refused.slice(0, 10)) t.false((await reader.get(key)).found, 'what was refused is not there');
+  for (const key of refused.slice(0, 10)) t.false((await reader.get(key)).found, 'a throttled write is not stored');
 });
 
-test.serial('unary callers are known by the name in their metadata', async (t) => {
+test.serial('unary gRPC clients are rate-limited by the name in their metadata', async (t) => {
   const cluster = await startCluster({ nodes: 1, clientLimit: { ratePerSecond: 0.001, burst: 3 } });
   t.teardown(() => cluster.stop());
   const outcome = async (client: UnaryClient): Promise<string | undefined> => client.get('k').then(() => 'ok', codeOf);
@@ -61,7 +61,7 @@ test.serial('unary callers are known by the name in their metadata', async (t) =
   t.is(await outcome(two!), 'ok');
 });
 
-test.serial('a limit that makes no sense is refused before anything starts', async (t) => {
+test.serial('startCluster rejects an invalid rate limit', async (t) => {
   const error = await t.throwsAsync(startCluster({ clientLimit: { ratePerSecond: 0 } }), { instanceOf: FulcrumError });
   t.is(error.code, 'INVALID_ARGUMENT');
   t.regex(error.message, /ratePerSecond/);

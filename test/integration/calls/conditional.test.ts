@@ -4,7 +4,7 @@ import { FulcrumError, type Client } from '../../../src/index.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
 import { PAUSE_MS, refusal, throughEach, until, untilAnswered } from './calls-through.js';
 
-/** Increments until told to stop; an increment whose outcome nobody knows counts as that. */
+/** Increments a counter until stopped, counting acknowledged and unknown outcomes separately. */
 class Incrementer {
   acknowledged = 0;
   unknown = 0;
@@ -50,7 +50,7 @@ test.serial(
 );
 
 for (const policy of ['PC/EC', 'PA/EL'] as const) {
-  test.serial(`${policy}: of many creates through all nodes exactly one wins, the others name it`, async (t) => {
+  test.serial(`${policy}: exactly one concurrent create wins, and the others report its version`, async (t) => {
     const clients = await throughEach(t, await sharedCluster({ policy }));
     const creates = await Promise.allSettled(
       Array.from({ length: 30 }, (_, index) => clients[index % 3]!.create('seat', index, { timeoutMs: 10_000 })),
@@ -70,7 +70,7 @@ for (const policy of ['PC/EC', 'PA/EL'] as const) {
     }
   });
 
-  test.serial(`${policy}: a compare-and-set or delete goes by the version, wherever it was read`, async (t) => {
+  test.serial(`${policy}: compare-and-set and delete check a version obtained from any node`, async (t) => {
     const [first, second, third] = await throughEach(t, await sharedCluster({ policy }));
     const one = await first!.put('k', 'one', { level: 'ALL' });
     const two = await second!.compareAndSet('k', 'two', { expect: one.version });
@@ -88,20 +88,17 @@ for (const policy of ['PC/EC', 'PA/EL'] as const) {
   });
 }
 
-test.serial(
-  'a condition needs a majority in every policy: without one it is refused and nothing is done',
-  async (t) => {
-    const cluster = await sharedCluster({ policy: 'PA/EL' });
-    const client = await clientOf(t, cluster);
-    const { version } = await client.put('alone', 1, { level: 'ALL' });
-    await Promise.all([cluster.kill('n2'), cluster.kill('n3')]);
-    const error = await refusal(client.compareAndSet('alone', 2, { expect: version, timeoutMs: 30_000 }));
-    t.true(['UNAVAILABLE', 'TIMEOUT', 'OUTCOME_UNKNOWN'].includes(error.code), error.message);
-    await until(async () => {
-      const settled = await refusal(client.compareAndSet('alone', 2, { expect: version }));
-      if (settled.code !== 'UNAVAILABLE') return false;
-      t.true(settled.definite);
-      return true;
-    });
-  },
-);
+test.serial('a conditional write without a majority fails definitely, even under PA/EL', async (t) => {
+  const cluster = await sharedCluster({ policy: 'PA/EL' });
+  const client = await clientOf(t, cluster);
+  const { version } = await client.put('alone', 1, { level: 'ALL' });
+  await Promise.all([cluster.kill('n2'), cluster.kill('n3')]);
+  const error = await refusal(client.compareAndSet('alone', 2, { expect: version, timeoutMs: 30_000 }));
+  t.true(['UNAVAILABLE', 'TIMEOUT', 'OUTCOME_UNKNOWN'].includes(error.code), error.message);
+  await until(async () => {
+    const settled = await refusal(client.compareAndSet('alone', 2, { expect: version }));
+    if (settled.code !== 'UNAVAILABLE') return false;
+    t.true(settled.definite);
+    return true;
+  });
+});

@@ -1,4 +1,4 @@
-/** What the SDK calls definite must be: nothing that failed so ever shows up in the data, whatever happens meanwhile. */
+/** Checks that a write that fails with a definite error is never applied, even during node failures. */
 import test, { type ExecutionContext } from 'ava';
 import { check, renderVerdicts } from '../../../chaos/check.js';
 import type { HistoryEvent } from '../../../chaos/history.js';
@@ -9,7 +9,7 @@ import { untilAnswered } from './calls-through.js';
 
 const KEYS = Array.from({ length: 6 }, (_, index) => `account/${index}`);
 
-/** Clients that give up early in every way there is. */
+/** Client options that cause early failures: timeouts, open circuit breakers, throttling and full queues. */
 const CLIENTS: readonly ClientOptions[] = [
   { name: 'plain' },
   {
@@ -23,7 +23,7 @@ const CLIENTS: readonly ClientOptions[] = [
   { name: 'narrow', maxInFlight: 2, maxWaiting: 3, timeoutMs: 400 },
 ];
 
-/** Each caller's own numbers, so that no two values are alike. */
+/** Runs reads and writes until `isOver`. Every written value is unique, so the checker can trace it. */
 async function work(
   client: RecordedClient,
   name: string,
@@ -71,14 +71,14 @@ async function recorded(t: ExecutionContext, cluster: LocalCluster, into: Histor
   );
 }
 
-test.serial('nothing that failed definitely shows up, with nodes killed, frozen and all but one gone', async (t) => {
+test.serial('a write that fails definitely is never visible while nodes are killed and paused', async (t) => {
   const cluster = await startCluster({ nodes: 3, replicas: 3 });
   t.teardown(() => cluster.stop());
   const history: HistoryEvent[] = [];
   const clients = await recorded(t, cluster, history);
   const state = { isOver: false };
   const codes = new Map<string, number>();
-  // Two callers each; updates of one client take turns, so that some of them wait.
+  // Two callers per client, so that some updates queue behind others.
   const callers = clients.flatMap((client, index) =>
     ['a', 'b'].map((caller) => work(client, `${CLIENTS[index]!.name}-${caller}`, () => state.isOver, codes)),
   );

@@ -21,40 +21,37 @@ async function putInAnotherProcess(
   return JSON.parse(stdout) as MutateResult;
 }
 
-test.serial(
-  'fifty duplicates of a named put through all nodes, while nodes are killed, take effect once',
-  async (t) => {
-    const cluster = await sharedCluster();
-    const [first, second, third] = await throughEach(t, cluster);
-    const everyone = await clientOf(t, cluster);
-    const clients = [first!, second!, third!, everyone];
-    const put = (index: number): Promise<MutateResult> =>
-      untilAnswered(() => clients[index % 4]!.put('order', 'first', { opId: 'order-1', timeoutMs: 10_000 }));
-    const duplicates = Array.from({ length: DUPLICATES }, (_, index) => put(index));
+test.serial('50 puts with the same idempotency key apply once while nodes are killed', async (t) => {
+  const cluster = await sharedCluster();
+  const [first, second, third] = await throughEach(t, cluster);
+  const everyone = await clientOf(t, cluster);
+  const clients = [first!, second!, third!, everyone];
+  const put = (index: number): Promise<MutateResult> =>
+    untilAnswered(() => clients[index % 4]!.put('order', 'first', { opId: 'order-1', timeoutMs: 10_000 }));
+  const duplicates = Array.from({ length: DUPLICATES }, (_, index) => put(index));
 
-    const faults = (async () => {
-      for (const id of ['n2', 'n1']) {
-        await cluster.kill(id);
-        await cluster.restart(id);
-      }
-    })();
-    // Somebody else writes the key while duplicates are still under way: none of them may undo that.
-    await Promise.race(duplicates);
-    await untilAnswered(() => everyone.put('order', 'later', { timeoutMs: 10_000 }));
-    const results = await Promise.all(duplicates);
-    await faults;
+  const faults = (async () => {
+    for (const id of ['n2', 'n1']) {
+      await cluster.kill(id);
+      await cluster.restart(id);
+    }
+  })();
+  // Overwrite the key while duplicates are in flight. No duplicate may undo this write.
+  await Promise.race(duplicates);
+  await untilAnswered(() => everyone.put('order', 'later', { timeoutMs: 10_000 }));
+  const results = await Promise.all(duplicates);
+  await faults;
 
-    t.deepEqual([...new Set(results.map(({ version }) => version))], [results[0]!.version]);
-    t.deepEqual([...new Set(results.map(({ existed }) => existed))], [false]);
-    t.true(results.some(({ receipt }) => receipt.replayed));
-    const again = await untilAnswered(() => everyone.put('order', 'first', { opId: 'order-1' }));
-    t.is(again.version, results[0]!.version);
-    t.true(again.receipt.replayed);
-    t.is((await untilAnswered(() => everyone.get('order', { level: 'QUORUM' }))).value, 'later');
-  },
-);
+  t.deepEqual([...new Set(results.map(({ version }) => version))], [results[0]!.version]);
+  t.deepEqual([...new Set(results.map(({ existed }) => existed))], [false]);
+  t.true(results.some(({ receipt }) => receipt.replayed));
+  const again = await untilAnswered(() => everyone.put('order', 'first', { opId: 'order-1' }));
+  t.is(again.version, results[0]!.version);
+  t.true(again.receipt.replayed);
+  t.is((await untilAnswered(() => everyone.get('order', { level: 'QUORUM' }))).value, 'later');
+});
 
-test.serial('two processes put under one name: one effect, one outcome, also when one comes later', async (t) => {
+test.serial('puts from two processes with the same idempotency key apply once', async (t) => {
   const cluster = await sharedCluster();
   const client = await clientOf(t, cluster);
   const [here, there] = await Promise.all([
@@ -73,7 +70,7 @@ test.serial('two processes put under one name: one effect, one outcome, also whe
 });
 
 test.serial(
-  'a named write that failed its condition fails for every process, also when it would hold by then',
+  'a retry with the same idempotency key replays a failed condition, even if it would now pass',
   async (t) => {
     const cluster = await sharedCluster();
     const [first, second] = await throughEach(t, cluster);
@@ -90,7 +87,7 @@ test.serial(
   },
 );
 
-test.serial('another value, another key or another kind of write under a used name is OP_MISMATCH', async (t) => {
+test.serial('reusing an idempotency key for a different write fails with OP_MISMATCH', async (t) => {
   const cluster = await sharedCluster();
   const [first, second] = await throughEach(t, cluster);
   const opId = 'x'.repeat(255);

@@ -7,7 +7,7 @@ import { throughEach, untilAnswered } from './calls-through.js';
 
 const PATIENCE_MS = 60_000;
 
-/** Nobody else's values expire there. */
+/** Uses a cluster reserved for this file, so that other tests do not affect the sweep counts. */
 async function start(
   t: { teardown: (run: () => Promise<void>) => void },
   policy: Policy = 'PC/EC',
@@ -16,7 +16,7 @@ async function start(
   return { cluster, client: await clientOf(t, cluster) };
 }
 
-/** Tombstones that the nodes wrote for values that nobody read, since they started. */
+/** Returns the total number of expired values that the nodes have swept since they started. */
 async function swept(cluster: LocalCluster): Promise<number> {
   const pages = await Promise.all(
     cluster.nodes.map(async ({ http }) => (await fetch(`http://${http}/metrics`)).text()),
@@ -33,7 +33,7 @@ async function keysLeft(client: Client): Promise<string[]> {
 }
 
 for (const policy of ['PA/EL', 'PC/EC'] as const) {
-  test.serial(`${policy}: expired values that nobody reads are swept from every node`, async (t) => {
+  test.serial(`${policy}: expired values are removed from every node without being read`, async (t) => {
     const { cluster, client } = await start(t, policy);
     const keys = Array.from({ length: 40 }, (_, index) => `short/${index}`);
     const puts = await client.putMany(
@@ -46,11 +46,11 @@ for (const policy of ['PA/EL', 'PC/EC'] as const) {
     t.true(await waitUntil(async () => (await swept(cluster)) >= keys.length, PATIENCE_MS));
     t.true(await waitUntil(async () => (await keysLeft(client)).length === 2, PATIENCE_MS));
     t.deepEqual(await keysLeft(client), ['for ever', 'for long']);
-    t.is(await swept(cluster), keys.length, 'each once, by one node');
+    t.is(await swept(cluster), keys.length, 'each value is swept once, by one node');
   });
 }
 
-test.serial('a value whose time is up reads absent through every node alike, and never comes back', async (t) => {
+test.serial('an expired value is absent on every node, and its key can be created again', async (t) => {
   const { cluster, client } = await start(t);
   const clients = await throughEach(t, cluster);
   const { version } = await client.put('session', 'ann', { ttlMs: 3_000 });
@@ -67,7 +67,7 @@ test.serial('a value whose time is up reads absent through every node alike, and
   t.is((await client.get('session')).value, 'bob');
 });
 
-test.serial('what expires while every node is down is swept when they are back', async (t) => {
+test.serial('a value that expires while all nodes are down is swept after they restart', async (t) => {
   const { cluster, client } = await start(t);
   const lasting = await keysLeft(client);
   await client.put('short', 1, { ttlMs: 1_000, level: 'ALL' });

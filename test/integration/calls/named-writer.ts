@@ -1,4 +1,4 @@
-/** A client process of its own: puts a value under a name, and prints the result as one line of JSON. */
+/** Child process that puts a value with an idempotency key and prints the result as one line of JSON. */
 import { connect } from '../../../src/index.js';
 import { untilAnswered } from './calls-through.js';
 

@@ -1,4 +1,4 @@
-/** A client process of its own: says which operation it is about to lose, and waits to be killed. */
+/** Child process that sends one put, prints its version or its error and operation ID, and waits to be killed. */
 import { connect, FulcrumError } from '../../../src/index.js';
 
 const [addresses = '', key = '', value = '', level = 'QUORUM', opId = ''] = process.argv.slice(2);

@@ -17,7 +17,7 @@ interface Lost {
   readonly operation?: string;
 }
 
-/** A process puts through one node that stands still meanwhile, tells what it knows, and is killed. */
+/** Runs a put in a child process while the given nodes are paused, kills the child and returns its report. */
 async function putThenDie(
   cluster: LocalCluster,
   args: readonly string[],
@@ -43,38 +43,35 @@ async function putThenDie(
 const resolved = (client: Client, key: string, operation: string): Promise<Resolution> =>
   untilAnswered(() => client.resolve(key, operation, { timeoutMs: 10_000 }));
 
-test.serial(
-  'another process learns what became of the writes of one that was killed, and nothing happens twice',
-  async (t) => {
-    const cluster = await sharedCluster({ policy: 'PC/EC' });
-    const client = await clientOf(t, cluster);
-    const outcomes: string[] = [];
-    for (const [index, opId] of ['', 'order-1', '', 'order-2'].entries()) {
-      const key = `order/${index}`;
-      // Two of three nodes stand still: whatever is sent cannot be answered, and may go on when they run again.
-      const lost = await putThenDie(cluster, [key, 'paid', 'QUORUM', opId], ['n2', 'n3']);
-      if (lost.definite === true || lost.operation === undefined) {
-        t.true(lost.definite, JSON.stringify(lost));
-        t.false((await untilAnswered(() => client.get(key))).found);
-        continue;
-      }
-      if (opId !== '') t.is(lost.operation, opId);
-      const first = await resolved(client, key, lost.operation);
-      outcomes.push(first.outcome);
-      const { value, version } = await untilAnswered(() => client.get(key));
-      if (first.outcome === 'applied') t.deepEqual([value, version], ['paid', first.version]);
-      else t.deepEqual([first.outcome, value], ['notApplied', undefined], key);
-      await client.put(key, 'later');
-      const again = await resolved(await connectTo(t, cluster, 'n3'), key, lost.operation);
-      t.deepEqual([again.outcome, again.version], [first.outcome, first.version]);
-      t.is((await untilAnswered(() => client.get(key))).value, 'later');
+test.serial('resolve returns a stable outcome for the writes of a killed client process', async (t) => {
+  const cluster = await sharedCluster({ policy: 'PC/EC' });
+  const client = await clientOf(t, cluster);
+  const outcomes: string[] = [];
+  for (const [index, opId] of ['', 'order-1', '', 'order-2'].entries()) {
+    const key = `order/${index}`;
+    // With two of three nodes paused the put cannot be acknowledged, but it may complete after they resume.
+    const lost = await putThenDie(cluster, [key, 'paid', 'QUORUM', opId], ['n2', 'n3']);
+    if (lost.definite === true || lost.operation === undefined) {
+      t.true(lost.definite, JSON.stringify(lost));
+      t.false((await untilAnswered(() => client.get(key))).found);
+      continue;
     }
-    t.true(outcomes.length > 0, 'some answer was lost');
-    t.log(outcomes.join(', '));
-  },
-);
+    if (opId !== '') t.is(lost.operation, opId);
+    const first = await resolved(client, key, lost.operation);
+    outcomes.push(first.outcome);
+    const { value, version } = await untilAnswered(() => client.get(key));
+    if (first.outcome === 'applied') t.deepEqual([value, version], ['paid', first.version]);
+    else t.deepEqual([first.outcome, value], ['notApplied', undefined], key);
+    await client.put(key, 'later');
+    const again = await resolved(await connectTo(t, cluster, 'n3'), key, lost.operation);
+    t.deepEqual([again.outcome, again.version], [first.outcome, first.version]);
+    t.is((await untilAnswered(() => client.get(key))).value, 'later');
+  }
+  t.true(outcomes.length > 0, 'at least one write had an unknown outcome');
+  t.log(outcomes.join(', '));
+});
 
-test.serial('an answer that came is confirmed by the name of its operation, from another process', async (t) => {
+test.serial('resolve confirms a write from another process by its idempotency key', async (t) => {
   const cluster = await sharedCluster({ policy: 'PC/EC' });
   const client = await clientOf(t, cluster);
   const { version } = await putThenDie(cluster, ['k', 'v', 'QUORUM', 'named'], []);
@@ -85,7 +82,7 @@ test.serial('an answer that came is confirmed by the name of its operation, from
   t.is((await client.get('k')).value, 'v');
 });
 
-test.serial('under PA/EL a lost write at ONE is settled once all home replicas are there', async (t) => {
+test.serial('PA/EL: an unacknowledged write at ONE is resolved once all replicas are reachable', async (t) => {
   const cluster = await sharedCluster({ policy: 'PA/EL' });
   const client = await clientOf(t, cluster);
   const lost = await putThenDie(cluster, ['k', 'v', 'ONE'], ['n1', 'n2', 'n3']);

@@ -8,7 +8,7 @@ import { putAll, untilAnswered } from './calls-through.js';
 const inBytes = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b));
 const ODD = ['\u{1f600}', '\ufffd', 'é', 'a', 'ab', '\u{10000}', 'a\u{1f600}', 'a\uffff', '\ud7ff', '\ue000', '\u0001'];
 const BETWEEN_WRITES_MS = 2;
-/** There throughout. */
+/** Keys that are never deleted, so every scan must return them. */
 const KEPT = [...Array.from({ length: 1_500 }, (_, index) => `kept-${index}`), ...ODD].sort(inBytes);
 
 async function start(t: ExecutionContext, nodes = 3): Promise<{ cluster: LocalCluster; client: Client }> {
@@ -32,7 +32,7 @@ async function scanned(client: Client, options: Parameters<Client['scan']>[0] = 
   return keys;
 }
 
-/** Puts and deletes keys that lie between those that stay, and writes these again, until it is stopped. */
+/** Background load that puts and deletes temporary keys and rewrites the `KEPT` keys until stopped. */
 class Traffic {
   writes = 0;
   #stopped = false;
@@ -58,7 +58,7 @@ class Traffic {
         this.writes += 2;
         await sleep(BETWEEN_WRITES_MS);
       } catch (error) {
-        // A node was killed under it: what became of this write does not matter here.
+        // Writes may fail when a node is killed. Their outcome does not affect the test.
         if (!(error instanceof FulcrumError)) throw error;
       }
     }
@@ -70,7 +70,7 @@ function checkOnce(t: ExecutionContext, found: readonly string[], reverse = fals
     found.every(
       (key, index) => index === 0 || (reverse ? inBytes(key, found[index - 1]!) : inBytes(found[index - 1]!, key)) < 0,
     ),
-    'in order, and none twice',
+    'keys are sorted and unique',
   );
   const seen = new Set(found);
   t.deepEqual(
@@ -80,32 +80,29 @@ function checkOnce(t: ExecutionContext, found: readonly string[], reverse = fals
   );
 }
 
-// The first of those that share a cluster: the others write more keys.
-test.serial(
-  'with two of three nodes killed a scan at QUORUM fails and names them, and goes on when one is back',
-  async (t) => {
-    const { cluster, client } = await start(t);
-    await fill(client, KEPT.slice(0, 200));
-    const first = await client.page({ limit: 20 });
-    await Promise.all([cluster.kill('n1'), cluster.kill('n3')]);
-    const error = await t.throwsAsync(client.page({ limit: 20, cursor: first.pagination.nextCursor }), {
-      instanceOf: FulcrumError,
-    });
-    t.is(error.code, 'UNAVAILABLE', error.message);
-    t.true(error.definite);
-    t.deepEqual([...(error.missing ?? [])].sort(), ['n1', 'n3']);
-    await cluster.restart('n3');
-    const keys = first.items.map(({ key }) => key);
-    for (let { nextCursor: cursor } = first.pagination; cursor !== undefined;) {
-      const page: Page = await untilAnswered(() => client.page({ limit: 90, cursor }));
-      keys.push(...page.items.map(({ key }) => key));
-      cursor = page.pagination.nextCursor;
-    }
-    t.deepEqual(keys, KEPT.slice(0, 200));
-  },
-);
+// This test must run first, because later tests add keys to the shared cluster.
+test.serial('a QUORUM scan without a majority reports the missing nodes, and resumes when one restarts', async (t) => {
+  const { cluster, client } = await start(t);
+  await fill(client, KEPT.slice(0, 200));
+  const first = await client.page({ limit: 20 });
+  await Promise.all([cluster.kill('n1'), cluster.kill('n3')]);
+  const error = await t.throwsAsync(client.page({ limit: 20, cursor: first.pagination.nextCursor }), {
+    instanceOf: FulcrumError,
+  });
+  t.is(error.code, 'UNAVAILABLE', error.message);
+  t.true(error.definite);
+  t.deepEqual([...(error.missing ?? [])].sort(), ['n1', 'n3']);
+  await cluster.restart('n3');
+  const keys = first.items.map(({ key }) => key);
+  for (let { nextCursor: cursor } = first.pagination; cursor !== undefined;) {
+    const page: Page = await untilAnswered(() => client.page({ limit: 90, cursor }));
+    keys.push(...page.items.map(({ key }) => key));
+    cursor = page.pagination.nextCursor;
+  }
+  t.deepEqual(keys, KEPT.slice(0, 200));
+});
 
-test.serial('a cursor goes on at another client, over a restart of every node, and beyond a killed one', async (t) => {
+test.serial('a scan cursor works on another client after all nodes restart and one is killed', async (t) => {
   const { cluster, client } = await start(t);
   await fill(client, KEPT);
   const keys: string[] = [];
@@ -122,7 +119,7 @@ test.serial('a cursor goes on at another client, over a restart of every node, a
   t.deepEqual(keys, KEPT);
 });
 
-test.serial('scans give each key once in byte order while others write, and through the death of a node', async (t) => {
+test.serial('scans return each key once in byte order during concurrent writes and a node crash', async (t) => {
   const { cluster, client } = await start(t);
   await fill(client, KEPT);
   t.deepEqual(await scanned(client), KEPT);
@@ -140,7 +137,7 @@ test.serial('scans give each key once in byte order while others write, and thro
   t.log(`${await traffic.stop()} writes meanwhile`);
 });
 
-test.serial('what was deleted is not found, costs no reads, and pages by offset count what is there', async (t) => {
+test.serial('scans and page offsets skip deleted keys', async (t) => {
   const { client } = await start(t);
   const keys = Array.from({ length: 600 }, (_, index) => `d${String(index).padStart(4, '0')}`);
   await fill(client, keys);
@@ -155,7 +152,7 @@ test.serial('what was deleted is not found, costs no reads, and pages by offset 
   t.deepEqual(await at({ offset: 1_000 }), []);
 });
 
-test.serial('under PA/EL a scan at ONE goes on with one node of three, and finds what has reached it', async (t) => {
+test.serial('PA/EL: a scan at ONE works with only one of three nodes running', async (t) => {
   const cluster = await sharedCluster({ policy: 'PA/EL' }, 'scan');
   const client = await clientOf(t, cluster);
   await fill(client, KEPT.slice(0, 100), 'ALL');
@@ -163,7 +160,7 @@ test.serial('under PA/EL a scan at ONE goes on with one node of three, and finds
   t.deepEqual(await untilAnswered(() => scanned(client, { level: 'ONE' })), KEPT.slice(0, 100));
 });
 
-test.serial('with five nodes and three replicas every key is found, with one of them gone, too', async (t) => {
+test.serial('a scan of five nodes with three replicas returns every key, even with a node down', async (t) => {
   const { cluster, client } = await start(t, 5);
   await fill(client, KEPT);
   t.deepEqual(await scanned(client), KEPT);

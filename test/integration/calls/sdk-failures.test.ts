@@ -1,4 +1,4 @@
-/** What the SDK does by itself while real nodes die, freeze and come back. */
+/** SDK failover and recovery while node processes are killed, paused and restarted. */
 import { setImmediate } from 'node:timers/promises';
 import test, { type ExecutionContext } from 'ava';
 import type { LocalCluster } from '../../../cluster/index.js';
@@ -14,9 +14,9 @@ import { clientOf, sharedCluster } from '../shared-cluster.js';
 import { untilAnswered } from './calls-through.js';
 
 const HEALED_WITHIN_MS = 2_000;
-/** What a busy machine may add. */
+/** Extra time allowed on a busy machine. */
 const SLACK_MS = 6_000;
-/** For calls of which only the outcome matters. */
+/** Generous timeout for calls whose latency is not under test. */
 const PATIENT_MS = 30_000;
 
 async function start(
@@ -27,11 +27,11 @@ async function start(
   return { cluster, client: await clientOf(t, cluster, options) };
 }
 
-/** Resolves once it holds, with how long that took; fails the test where it never does. */
+/** Waits for a condition and returns the elapsed milliseconds. Fails the test after 60 s. */
 async function until(t: ExecutionContext, what: string, holds: () => boolean | Promise<boolean>): Promise<number> {
   const startedMs = performance.now();
   while (!(await holds())) {
-    if (performance.now() - startedMs > 60_000) t.fail(`never: ${what}`);
+    if (performance.now() - startedMs > 60_000) t.fail(`timed out waiting until ${what}`);
     await new Promise((resolve) => setTimeout(resolve, 10));
   }
   return performance.now() - startedMs;
@@ -45,7 +45,7 @@ function nodeMetrics(client: Client, node: string): NodeMetrics {
   return client.metrics().nodes.find((one) => one.node === node)!;
 }
 
-/** The first of many keys whose writes this node coordinates. */
+/** Returns a key whose writes `node` coordinates. */
 async function keyOf(client: Client, node: string): Promise<string> {
   for (let i = 0; i < 200; i += 1) {
     const { receipt } = await client.put(`probe-${i}`, i);
@@ -65,46 +65,40 @@ async function usedAgainAfter(t: ExecutionContext, client: Client, key: string, 
   });
 }
 
-test.serial(
-  'a frozen node is noticed without a call to it, its connection replaced, and it is used again when it goes on',
-  async (t) => {
-    const { cluster, client } = await start(t);
-    const key = await keyOf(client, 'n2');
-    const told: ClientEvent[] = [];
-    client.onEvent((event) => told.push(event));
-    await cluster.pause('n2');
-    await until(t, 'n2 is noticed', () => !isConnected(client, 'n2'));
-    const { receipt } = await client.put(key, 'meanwhile');
-    t.not(receipt.coordinator, 'n2');
-    await until(t, 'its connection is given up', () => !nodeMetrics(client, 'n2').silent);
-    await cluster.resume('n2');
-    const tookMs = await usedAgainAfter(t, client, key, 'n2');
-    t.true(tookMs < HEALED_WITHIN_MS + SLACK_MS, `${tookMs} ms`);
-    t.log(`used again ${Math.round(tookMs)} ms after it went on`);
-    const kinds = told.filter((event) => 'node' in event && event.node === 'n2').map(({ kind }) => kind);
-    t.deepEqual(kinds.filter((kind) => kind === 'connection').length >= 2, true);
-    t.true(kinds.includes('failover') && kinds.includes('failback'));
-  },
-);
+test.serial('an idle client detects a paused node, reconnects, and uses the node again after it resumes', async (t) => {
+  const { cluster, client } = await start(t);
+  const key = await keyOf(client, 'n2');
+  const told: ClientEvent[] = [];
+  client.onEvent((event) => told.push(event));
+  await cluster.pause('n2');
+  await until(t, 'n2 is marked as disconnected', () => !isConnected(client, 'n2'));
+  const { receipt } = await client.put(key, 'meanwhile');
+  t.not(receipt.coordinator, 'n2');
+  await until(t, 'the connection to n2 is dropped', () => !nodeMetrics(client, 'n2').silent);
+  await cluster.resume('n2');
+  const tookMs = await usedAgainAfter(t, client, key, 'n2');
+  t.true(tookMs < HEALED_WITHIN_MS + SLACK_MS, `${tookMs} ms`);
+  t.log(`used again ${Math.round(tookMs)} ms after it resumed`);
+  const kinds = told.filter((event) => 'node' in event && event.node === 'n2').map(({ kind }) => kind);
+  t.deepEqual(kinds.filter((kind) => kind === 'connection').length >= 2, true);
+  t.true(kinds.includes('failover') && kinds.includes('failback'));
+});
 
-test.serial(
-  'a node that was killed under load and started again is used again, though its breaker had opened',
-  async (t) => {
-    const { cluster, client } = await start(t, { timeoutMs: PATIENT_MS });
-    const key = await keyOf(client, 'n3');
-    const load = Promise.allSettled(Array.from({ length: 600 }, (_, index) => client.put(`load-${index}`, index)));
-    await cluster.kill('n3');
-    const outcomes = await load;
-    const failed = outcomes.flatMap((one) => (one.status === 'rejected' ? [(one.reason as FulcrumError).code] : []));
-    t.deepEqual(failed, [], 'a third of them was under way at the node that died');
-    await cluster.restart('n3');
-    const tookMs = await usedAgainAfter(t, client, key, 'n3');
-    t.true(tookMs < HEALED_WITHIN_MS + SLACK_MS, `${tookMs} ms`);
-    t.log(`used again ${Math.round(tookMs)} ms after it was ready`);
-  },
-);
+test.serial('the client fails over from a node killed under load, and uses it again after a restart', async (t) => {
+  const { cluster, client } = await start(t, { timeoutMs: PATIENT_MS });
+  const key = await keyOf(client, 'n3');
+  const load = Promise.allSettled(Array.from({ length: 600 }, (_, index) => client.put(`load-${index}`, index)));
+  await cluster.kill('n3');
+  const outcomes = await load;
+  const failed = outcomes.flatMap((one) => (one.status === 'rejected' ? [(one.reason as FulcrumError).code] : []));
+  t.deepEqual(failed, [], 'calls in flight on the killed node succeed');
+  await cluster.restart('n3');
+  const tookMs = await usedAgainAfter(t, client, key, 'n3');
+  t.true(tookMs < HEALED_WITHIN_MS + SLACK_MS, `${tookMs} ms`);
+  t.log(`used again ${Math.round(tookMs)} ms after it was ready`);
+});
 
-test.serial('with breakers open on two of three nodes, QUORUM fails at once and names them', async (t) => {
+test.serial('QUORUM calls fail fast and list the nodes if two of three circuit breakers are open', async (t) => {
   const { cluster, client } = await start(t, { attemptTimeoutMs: 200, breaker: { callsMin: 5 } });
   const keys = [await keyOf(client, 'n1'), await keyOf(client, 'n2')];
   await Promise.all([cluster.pause('n1'), cluster.pause('n2')]);
@@ -124,7 +118,7 @@ test.serial('with breakers open on two of three nodes, QUORUM fails at once and 
   t.deepEqual([error!.definite, error!.required, error!.received], [true, 2, 1]);
   t.true(error!.retryAfterMs! > 0);
   await Promise.all([cluster.resume('n1'), cluster.resume('n2')]);
-  await until(t, 'served again', async () => {
+  await until(t, 'reads succeed again', async () => {
     return client.get(keys[0]!).then(
       () => true,
       () => false,
@@ -132,38 +126,35 @@ test.serial('with breakers open on two of three nodes, QUORUM fails at once and 
   });
 });
 
-test.serial(
-  'close waits for what is under way, also where no node answers for longer than an attempt may take',
-  async (t) => {
-    const { cluster, client } = await start(t, { timeoutMs: PATIENT_MS });
-    const ends = { served: 0, givenUp: 0 };
-    for (let index = 0; index < 500; index += 1)
-      client.put(`closing-${index}`, index).then(
-        () => (ends.served += 1),
-        () => (ends.givenUp += 1),
-      );
-    await Promise.all(cluster.nodes.map(({ id }) => cluster.pause(id)));
-    const closed = client.close();
-    await until(t, 'calls are tried again', () => client.metrics().retries > 0);
-    await Promise.all(cluster.nodes.map(({ id }) => cluster.resume(id)));
-    await closed;
-    await setImmediate();
-    // How many are served depends on how long this machine let the nodes stand still.
-    t.log(JSON.stringify(ends));
-    t.is(ends.served + ends.givenUp, 500, 'nothing is under way any more');
-    t.true(ends.served > 0);
-    const late = await t.throwsAsync(client.get('closing-1'), { instanceOf: FulcrumError });
-    t.is(late.code, 'UNAVAILABLE');
-  },
-);
+test.serial('close waits for in-flight calls, even if all nodes stall beyond the attempt timeout', async (t) => {
+  const { cluster, client } = await start(t, { timeoutMs: PATIENT_MS });
+  const ends = { served: 0, givenUp: 0 };
+  for (let index = 0; index < 500; index += 1)
+    client.put(`closing-${index}`, index).then(
+      () => (ends.served += 1),
+      () => (ends.givenUp += 1),
+    );
+  await Promise.all(cluster.nodes.map(({ id }) => cluster.pause(id)));
+  const closed = client.close();
+  await until(t, 'calls are retried', () => client.metrics().retries > 0);
+  await Promise.all(cluster.nodes.map(({ id }) => cluster.resume(id)));
+  await closed;
+  await setImmediate();
+  // The number of successful calls depends on how long the nodes stayed paused.
+  t.log(JSON.stringify(ends));
+  t.is(ends.served + ends.givenUp, 500, 'no calls are in flight');
+  t.true(ends.served > 0);
+  const late = await t.throwsAsync(client.get('closing-1'), { instanceOf: FulcrumError });
+  t.is(late.code, 'UNAVAILABLE');
+});
 
-test.serial('a change of the policy is learnt without a call, and a new default level with it', async (t) => {
+test.serial('an idle client picks up a policy change and the new default level', async (t) => {
   const { cluster, client } = await start(t);
   t.is((await client.put('k', 1)).receipt.level, 'QUORUM');
   const admin = await connectAdmin({ nodes: cluster.addresses });
   t.teardown(() => admin.close());
   await untilAnswered(() => admin.changePolicy('PC/EL'));
-  await until(t, 'the client knows', () => client.cluster.policy === 'PC/EL');
+  await until(t, 'the client has the new policy', () => client.cluster.policy === 'PC/EL');
   t.is((await client.put('k', 2)).receipt.level, 'ONE');
   await untilAnswered(() => admin.changePolicy('PC/EC'));
 });

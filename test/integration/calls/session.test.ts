@@ -14,10 +14,10 @@ const CALLS_BETWEEN_FAULTS = 40;
 const CALLS_AT_A_TIME = 50;
 const ONE = { level: 'ONE', timeoutMs: 20_000 } as const;
 
-/** What a process that shares its session with others calls: a client behind one node, or a session of it. */
+/** The methods that a client and a session have in common. */
 type Caller = Pick<Client, 'get' | 'put'>;
 
-/** Each node by itself, as behind a load balancer: one user's calls go through all of them in turn. */
+/** Connects one client per node. Users rotate through the clients, as if behind a load balancer. */
 async function throughEachNode(cluster: LocalCluster): Promise<Client[]> {
   const alone = cluster.addresses.map((address) =>
     connect({ nodes: [address], discover: false, balance: 'roundRobin', hedge: false }),
@@ -25,12 +25,12 @@ async function throughEachNode(cluster: LocalCluster): Promise<Client[]> {
   return Promise.all(alone);
 }
 
-/** One user, whose session travels with the token through clients that know one node each. */
+/** A simulated user who carries a session token between single-node clients. */
 class User {
   readonly events: HistoryEvent[] = [];
   #token: string | undefined;
 
-  /** `scope`: of its keys, which no other history on the same cluster has. */
+  /** `scope` is a key prefix that separates this history from others on the same cluster. */
   constructor(
     private readonly scope: string,
     private readonly name: string,
@@ -78,8 +78,8 @@ class User {
 }
 
 /**
- * A node stands still now and then, so that its copies lag; another is killed and comes back. Between faults so many calls
- * are answered: on a slow machine there are no more faults for them than on a fast one.
+ * Pauses and restarts nodes in rotation, so that replicas lag. Faults are spaced by completed calls rather than by
+ * time, so a slow machine has no more faults per call than a fast one.
  */
 async function disturb(cluster: LocalCluster, calls: () => number, isOver: () => boolean): Promise<void> {
   for (let turn = 0; !isOver(); turn += 1) {
@@ -97,7 +97,7 @@ async function disturb(cluster: LocalCluster, calls: () => number, isOver: () =>
   }
 }
 
-/** What the users do until each has made so many calls, or until it is `enough`. */
+/** Records a history until each user has made `calls` calls or `enough` returns true. */
 async function history(
   policy: Policy,
   inSession: boolean,
@@ -130,7 +130,7 @@ async function history(
 
 for (const policy of ['PC/EL', 'PA/EL'] as const) {
   test.serial(
-    `under ${policy} users whose token travels see no less at ONE than they saw, while nodes lag and die`,
+    `${policy}: session tokens provide read-your-writes and monotonic reads at ONE during node failures`,
     async (t) => {
       t.timeout(240_000);
       const operations = pairOperations(await history(policy, true, 150));
@@ -146,7 +146,7 @@ for (const policy of ['PC/EL', 'PA/EL'] as const) {
   );
 }
 
-test.serial('without a session the same users see less than they saw', async (t) => {
+test.serial('without a session, reads at ONE violate read-your-writes or monotonic reads', async (t) => {
   t.timeout(240_000);
   const broken = (events: readonly HistoryEvent[]): string[] =>
     [checkReadYourWrites, checkMonotonicReads].flatMap((check) =>

@@ -1,4 +1,4 @@
-/** A real cluster with a slow link: what the replica behind it misses is seen, and was to be expected. */
+/** Measured and predicted staleness of a replica behind a slow link. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
 import { startChaosCluster } from '../../../chaos/index.js';
@@ -9,11 +9,11 @@ import { connect } from '../../../src/index.js';
 
 const WAIT_MS = 90_000;
 const SLOW_MS = 150;
-/** Nodes remember the last 8 acknowledged writes of a key: together they have to span more than the link is slow. */
+/** Nodes track the last 8 acknowledged writes of a key. Those 8 writes must span more than the link delay. */
 const BETWEEN_WRITES_MS = 40;
 const BETWEEN_READS_MS = 5;
 
-test('a replica behind a slow link is stale at ONE, by as much as the link is slow, and that is predicted', async (t) => {
+test('stale reads at ONE behind a slow link are measured and predicted', async (t) => {
   await using cluster = await startChaosCluster({ policy: 'PA/EL', counterfactuals: 1 });
   const clientOf = async (index: number) => {
     const client = await connect({ nodes: [cluster.nodes[index]!.address], discover: false, breaker: false });
@@ -47,21 +47,21 @@ test('a replica behind a slow link is stale at ONE, by as much as the link is sl
     waitUntil(() => samples.some(what), WAIT_MS);
 
   try {
-    t.true(await shows(({ levels }) => levels[0]!.reads.stale > 0), 'answers at ONE are stale');
+    t.true(await shows(({ levels }) => levels[0]!.reads.stale > 0), 'reads at ONE are stale');
     const behind = ({ counterfactual }: LiveSample): boolean => {
       const { stale, versionsBehind, msBehind } = counterfactual.levels[0]!.reads;
       return stale >= 20 && versionsBehind.mean! >= 1 && msBehind.mean! > SLOW_MS / 2;
     };
-    t.true(await shows(behind), 'and behind by versions and by time');
+    t.true(await shows(behind), 'the lag is reported in versions and in milliseconds');
     const others = ({ counterfactual }: LiveSample): boolean => {
       const shareOf = (node: string): number | undefined =>
         counterfactual.replicas.find((one) => one.node === node)?.reads.staleShare;
       return Number(shareOf('n3')) > Number(shareOf('n1'));
     };
-    t.true(await shows(others), 'the writer would have given a fresher answer');
+    t.true(await shows(others), 'n1 is stale less often than n3');
     const expected = ({ staleness: [one] }: LiveSample): boolean =>
       one!.reads >= 20 && Number(one!.predicted) > 0.5 && Number(one!.measured) > 0.5;
-    t.true(await shows(expected), 'it was predicted, and measured');
+    t.true(await shows(expected), 'predicted and measured staleness both exceed 50 %');
   } finally {
     load.isOver = true;
     await Promise.all(lanes);

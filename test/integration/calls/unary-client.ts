@@ -1,4 +1,4 @@
-/** A client of the unary calls, as one in another language would be. */
+/** A plain unary gRPC client that does not use the SDK, like a client in another language. */
 import { Client, credentials, Metadata, type ChannelCredentials, type ServiceError } from '@grpc/grpc-js';
 import { KV_SERVICE } from '../../../src/adapters/grpc/grpc-services.js';
 
@@ -10,7 +10,7 @@ export class UnaryClient {
   readonly #client: Client;
   readonly #metadata = new Metadata();
 
-  /** `name`: what limits for each client know it by. */
+  /** `name` identifies the client for per-client rate limits. */
   constructor(address: string, name?: string, given: ChannelCredentials = credentials.createInsecure()) {
     this.#client = new Client(address, given);
     if (name !== undefined) this.#metadata.set('fulcrum-client', name);
@@ -49,7 +49,7 @@ export class UnaryClient {
   }
 }
 
-/** The stable code of an error of a unary call. */
+/** Returns the Fulcrum error code from the metadata of a gRPC error. */
 export function codeOf(error: unknown): string | undefined {
   return (error as Partial<ServiceError>).metadata?.get('fulcrum-code')[0]?.toString();
 }

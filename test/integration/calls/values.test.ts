@@ -22,35 +22,29 @@ for (const [what, make] of [
   test.serial(`1 MiB of ${what} is stored and comes back, one byte more is refused`, async (t) => {
     const value = make(MIB);
     await client.put(what, value);
-    // Not by AVA, which describes what it compares: a million bytes take it seconds and gigabytes.
+    // Avoid t.deepEqual, which needs seconds and gigabytes of memory to compare 1 MiB.
     t.true(isDeepStrictEqual((await client.get(what)).value, value));
     await t.throwsAsync(client.put(what, make(MIB + 1)), { message: /at most 1048576 bytes; this one is 1048577/ });
   });
 }
 
-test.serial(
-  'an updated value expires when the one before would have; one told to live for ever does not',
-  async (t) => {
-    await client.put('visits', 1, { ttlMs: 3_000 });
-    await client.put('kept', 1, { ttlMs: 3_000 });
-    const next = (n: number | undefined): number => (n ?? 0) + 1;
-    t.is((await client.update('visits', next)).value, 2);
-    t.is((await client.update('kept', next, { ttlMs: Infinity })).value, 2);
-    t.true(await waitUntil(async () => !(await client.get('visits')).found, PATIENCE_MS));
-    t.is((await client.get('kept')).value, 2);
-  },
-);
+test.serial('update keeps the expiry time unless ttlMs is Infinity', async (t) => {
+  await client.put('visits', 1, { ttlMs: 3_000 });
+  await client.put('kept', 1, { ttlMs: 3_000 });
+  const next = (n: number | undefined): number => (n ?? 0) + 1;
+  t.is((await client.update('visits', next)).value, 2);
+  t.is((await client.update('kept', next, { ttlMs: Infinity })).value, 2);
+  t.true(await waitUntil(async () => !(await client.get('visits')).found, PATIENCE_MS));
+  t.is((await client.get('kept')).value, 2);
+});
 
-test.serial(
-  'after a write at ONE the receipts of reads say why they vouch for less, until the next one at QUORUM',
-  async (t) => {
-    const written = async (level: 'ONE' | 'QUORUM'): Promise<unknown> => {
-      await client.put('mixed', level, { level });
-      const { receipt } = await client.get('mixed', { level: 'QUORUM' });
-      return [receipt.guarantee, receipt.afterLatencyWrite];
-    };
-    t.deepEqual(await written('QUORUM'), ['linearizable', false]);
-    t.deepEqual(await written('ONE'), ['quorum', true]);
-    t.deepEqual(await written('QUORUM'), ['linearizable', false]);
-  },
-);
+test.serial('after a write at ONE, read receipts report a weaker guarantee until the next QUORUM write', async (t) => {
+  const written = async (level: 'ONE' | 'QUORUM'): Promise<unknown> => {
+    await client.put('mixed', level, { level });
+    const { receipt } = await client.get('mixed', { level: 'QUORUM' });
+    return [receipt.guarantee, receipt.afterLatencyWrite];
+  };
+  t.deepEqual(await written('QUORUM'), ['linearizable', false]);
+  t.deepEqual(await written('ONE'), ['quorum', true]);
+  t.deepEqual(await written('QUORUM'), ['linearizable', false]);
+});

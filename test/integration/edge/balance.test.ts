@@ -1,4 +1,4 @@
-/** `fulcrum balance` between clients and real nodes, and the command by itself. */
+/** `fulcrum balance` as a process, in front of real nodes and stub backends. */
 import test, { type ExecutionContext } from 'ava';
 import { startCluster } from '../../../cluster/index.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
@@ -37,7 +37,7 @@ async function lineOf<E extends Line['event']>(cli: RunningCli, event: E): Promi
 
 const nodeOf = (client: Client): string[] => client.cluster.nodes.filter((node) => node.connected).map(({ id }) => id);
 
-test('clients are spread over the nodes, and go on when one is killed', async (t) => {
+test('the balancer spreads clients over the nodes and fails over when a node is killed', async (t) => {
   await using cluster = await startCluster({ nodes: 3, replicas: 3 });
   const cli = startBalance(t, '--cluster', cluster.file, '--json');
   const { address, nodes } = await lineOf(cli, 'listening');
@@ -45,7 +45,7 @@ test('clients are spread over the nodes, and go on when one is killed', async (t
     nodes.map(({ node }) => node),
     ['n1', 'n2', 'n3'],
   );
-  // One that did not answer the first check in time, on a busy machine, comes back by itself.
+  // On a busy machine a node may miss the first health check and be marked up later.
   const isUp = ({ node, state }: L4NodeStats): boolean =>
     state === 'up' || linesOf(cli).some((line) => line.event === 'nodeUp' && line.node === node);
   t.true(await waitUntil(() => nodes.every(isUp), DEADLINE_MS));
@@ -78,7 +78,7 @@ test('clients are spread over the nodes, and go on when one is killed', async (t
   t.true(stats.connections.total >= 8 && stats.bytes.up > 0 && stats.bytes.down > 0);
 });
 
-test('the command says what it balances, what happens to nodes, and at its end what passed', async (t) => {
+test('fulcrum balance prints its backends, health changes and final traffic totals', async (t) => {
   const nodes = [await startNode(t, 'a', shout), await startNode(t, 'b', shout)];
   const addresses = nodes.map(({ backend }) => `${backend.address.host}:${backend.address.port}`);
   const cli = startBalance(t, '--nodes', addresses.join(','), '--drain', '1ms');
@@ -102,12 +102,12 @@ test('the command says what it balances, what happens to nodes, and at its end w
   cli.child.kill('SIGTERM');
   const { code, out, err } = await cli.finished;
   t.is(code, 0, err);
-  t.is(await caller.over, 'ECONNRESET', 'the drain is over');
+  t.is(await caller.over, 'ECONNRESET', 'the connection is reset after the drain timeout');
   t.regex(out, new RegExp(`${addresses[0]} +1 +0 +0 +5 B +5 B\n`));
   t.regex(out, /1 connection, 5 B from clients, 5 B to clients; retried on another node 0, refused 0/);
 });
 
-test('wrong usage is refused before anything listens', async (t) => {
+test('fulcrum balance rejects duplicate addresses in --nodes', async (t) => {
   const twice = await startBalance(t, '--nodes', 'a:1,a:1').finished;
   t.is(twice.code, 2);
   t.regex(twice.err, /INVALID_ARGUMENT: --nodes contains the same address twice/);

@@ -1,4 +1,4 @@
-/** Authorities and certificates, made anew for each test file. */
+/** Generates certificate authorities and certificates for tests. */
 import { generateKeyPair } from 'node:crypto';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
@@ -30,7 +30,7 @@ export class Authority {
   private constructor(
     readonly name: string,
     readonly own: Keys,
-    /** Of all that it signs: making keys is what takes long. */
+    /** Key pair shared by all issued certificates, because key generation is slow. */
     readonly leaf: Keys,
   ) {
     this.pem = this.#signed(name, own, [{ name: 'basicConstraints', cA: true, critical: true }]);
@@ -41,7 +41,7 @@ export class Authority {
     return new Authority(name, own, leaf);
   }
 
-  /** For a node at these hosts, or for a client alone. */
+  /** Issues a node certificate for `hosts`, or a client-only certificate if there are no hosts. */
   issue(subject: string, hosts: readonly string[] = [], isForClientsAlone = hosts.length === 0): Issued {
     const names = hosts.map((host) => (isIP(host) === 0 ? { type: 2, value: host } : { type: 7, ip: host }));
     const extensions = [
@@ -78,7 +78,7 @@ export interface CertificateFolder {
   remove(): Promise<void>;
 }
 
-/** Files as a cluster file names them; each node's certificate holds these hosts. */
+/** Writes CA, node and client certificates to a temporary folder. Each node certificate is valid for `hosts`. */
 export async function certificateFolder(
   authority: Authority,
   nodes: readonly string[],

@@ -8,7 +8,7 @@ import { RunningCli } from '../cli/run-cli.js';
 
 const ANYWHERE = '0.0.0.0';
 
-test('what would listen beyond this machine without TLS does not start, unless it is told to, and then warns', async (t) => {
+test('listening on a non-loopback address without TLS requires the insecure option and logs a warning', async (t) => {
   const cluster = await startCluster({ nodes: 1 });
   t.teardown(() => cluster.stop());
   const log = join(cluster.nodes[0]!.folder, 'node.log');

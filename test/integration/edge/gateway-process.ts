@@ -7,7 +7,7 @@ export interface GatewayProcess {
   readonly url: string;
 }
 
-/** Resolves once it listens, on a port of its own; killed when the test is over. */
+/** Starts a gateway on a free port and resolves once it listens. Test teardown kills the process. */
 export async function startGatewayProcess(
   t: { teardown: (run: () => void) => void },
   cluster: LocalCluster,

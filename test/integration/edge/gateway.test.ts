@@ -11,7 +11,7 @@ function send(method: string, url: string, value: unknown, headers: Record<strin
   return fetch(url, { method, body: JSON.stringify(value), headers: { ...JSON_BODY, ...headers } });
 }
 
-/** Sent again, as whoever keeps the Idempotency-Key may, while the answer is that nobody could tell. */
+/** Retries a POST with the same Idempotency-Key until the status is below 500. */
 async function sendUntilAnswered(url: string, value: unknown, key: string): Promise<Response> {
   for (;;) {
     const response = await send('POST', url, value, { 'idempotency-key': `"${key}"` });
@@ -32,39 +32,36 @@ async function allPages(url: string): Promise<string[]> {
   return keys;
 }
 
-test.serial(
-  'an order sent several times, through two gateways and past the death of a node, is taken once',
-  async (t) => {
-    await using cluster = await startCluster();
-    const [one, two] = [await startGatewayProcess(t, cluster), await startGatewayProcess(t, cluster)];
-    const sendAll = (): Promise<Response[]> =>
-      Promise.all(
-        Array.from({ length: 40 }, (_, index) =>
-          sendUntilAnswered(`${[one, two][index % 2]!.url}/kv/orders/`, { order: index % 10 }, `order-${index % 10}`),
-        ),
-      );
-    const [answers] = await Promise.all([sendAll(), cluster.kill('n2')]);
-    t.deepEqual(new Set(answers.map(({ status }) => status)), new Set([201]));
-    const places = answers.map(({ headers }) => headers.get('location')!);
-    t.is(new Set(places).size, 10);
-    for (let index = 10; index < 40; index += 1) t.is(places[index], places[index % 10]);
-    t.true(answers.some(({ headers }) => headers.get('idempotency-replayed') === 'true'));
-
-    const other = await sendUntilAnswered(`${two.url}/kv/orders/`, { order: 'another' }, 'order-1');
-    t.like([other.status, await other.json()], [422, { code: 'OP_MISMATCH', definite: true }]);
-
-    const client = await cluster.connect();
-    const taken = await untilAnswered(() => client.page<{ order: number }>({ prefix: 'orders/' }));
-    t.deepEqual(
-      taken.items.map(({ value }) => value.order).sort((a, b) => a - b),
-      [...Array(10).keys()],
+test.serial('duplicate POSTs through two gateways apply once while a node is killed', async (t) => {
+  await using cluster = await startCluster();
+  const [one, two] = [await startGatewayProcess(t, cluster), await startGatewayProcess(t, cluster)];
+  const sendAll = (): Promise<Response[]> =>
+    Promise.all(
+      Array.from({ length: 40 }, (_, index) =>
+        sendUntilAnswered(`${[one, two][index % 2]!.url}/kv/orders/`, { order: index % 10 }, `order-${index % 10}`),
+      ),
     );
-    for (const { cli } of [one, two]) cli.child.kill('SIGTERM');
-    t.deepEqual([(await one.cli.finished).code, (await two.cli.finished).code], [0, 0]);
-  },
-);
+  const [answers] = await Promise.all([sendAll(), cluster.kill('n2')]);
+  t.deepEqual(new Set(answers.map(({ status }) => status)), new Set([201]));
+  const places = answers.map(({ headers }) => headers.get('location')!);
+  t.is(new Set(places).size, 10);
+  for (let index = 10; index < 40; index += 1) t.is(places[index], places[index % 10]);
+  t.true(answers.some(({ headers }) => headers.get('idempotency-replayed') === 'true'));
 
-test.serial('conditions, pages and the cache hold on a real cluster, also when all of it is away', async (t) => {
+  const other = await sendUntilAnswered(`${two.url}/kv/orders/`, { order: 'another' }, 'order-1');
+  t.like([other.status, await other.json()], [422, { code: 'OP_MISMATCH', definite: true }]);
+
+  const client = await cluster.connect();
+  const taken = await untilAnswered(() => client.page<{ order: number }>({ prefix: 'orders/' }));
+  t.deepEqual(
+    taken.items.map(({ value }) => value.order).sort((a, b) => a - b),
+    [...Array(10).keys()],
+  );
+  for (const { cli } of [one, two]) cli.child.kill('SIGTERM');
+  t.deepEqual([(await one.cli.finished).code, (await two.cli.finished).code], [0, 0]);
+});
+
+test.serial('the gateway handles preconditions and paging, and serves stale values in an outage', async (t) => {
   await using cluster = await startCluster();
   const { url } = await startGatewayProcess(t, cluster, '--max-age', '1ms', '--stale-if-error', '1h');
   const created = await send('PUT', `${url}/kv/stock/1`, 10, { 'if-none-match': '*' });
@@ -82,7 +79,7 @@ test.serial('conditions, pages and the cache hold on a real cluster, also when a
   t.deepEqual(await allPages(`${url}/kv/item/?limit=7&offset=0`), keys);
   t.deepEqual(await allPages(`${url}/kv/?from=item/20&limit=3&reverse`), ['stock/1', ...keys.slice(20).reverse()]);
 
-  // Somebody else writes: the next validation sees it.
+  // The next cache revalidation must detect a write that bypasses the gateway.
   const client = await cluster.connect();
   await client.put('stock/1', 7);
   await until(async () => (await (await fetch(`${url}/kv/stock/1`)).json()) === 7);
@@ -97,7 +94,7 @@ test.serial('conditions, pages and the cache hold on a real cluster, also when a
   await until(async () => (await fetch(`${url}/readyz`)).status === 503);
 });
 
-test.serial('a gateway that cannot listen says why', async (t) => {
+test.serial('the gateway reports that its port is in use', async (t) => {
   await using cluster = await startCluster({ nodes: 1, replicas: 1 });
   const { url } = await startGatewayProcess(t, cluster);
   const cli = new RunningCli('.', ['gateway', '--cluster', cluster.file, '--port', new URL(url).port]);

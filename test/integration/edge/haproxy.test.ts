@@ -1,4 +1,4 @@
-/** Balancers between clients and nodes: whole connections (L4), and call by call (L7). */
+/** HAProxy between clients and nodes, balancing per connection (L4) and per call (L7). */
 import test, { type ExecutionContext } from 'ava';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
 import { connect } from '../../../src/index.js';
@@ -16,7 +16,7 @@ async function balanced(t: ExecutionContext, mode: Balancing): Promise<{ cluster
   return { cluster, address: haproxy.address };
 }
 
-/** Repeats a call of an idempotent kind until it succeeds. */
+/** Retries an idempotent call until it succeeds. */
 async function untilDone<T>(call: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
@@ -28,7 +28,7 @@ async function untilDone<T>(call: () => Promise<T>): Promise<T> {
 }
 
 for (const mode of ['tcp', 'http'] as const) {
-  const level = mode === 'tcp' ? 'L4 (whole connections)' : 'L7 (HTTP/2)';
+  const level = mode === 'tcp' ? 'L4 (TCP)' : 'L7 (HTTP/2)';
 
   withHaproxy(`an SDK client works through HAProxy at ${level}, also when its node dies`, async (t) => {
     const { cluster, address } = await balanced(t, mode);
@@ -40,7 +40,7 @@ for (const mode of ['tcp', 'http'] as const) {
     await client.put('large', large);
 
     const connected = client.cluster.nodes.filter((node) => node.connected).map(({ id }) => id);
-    t.is(connected.length, 1, 'it knows no way but the balancer');
+    t.is(connected.length, 1, 'the client connects only through the balancer');
     await cluster.kill(connected[0]!);
     await untilAnswered(() => client.put('after', 'the death of its node', { timeoutMs: 10_000 }));
     const entries = await untilAnswered(async () => {

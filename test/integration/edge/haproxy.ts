@@ -1,4 +1,4 @@
-/** A real HAProxy in front of a cluster's nodes, for tests; a Debian package that .ci/run installs. */
+/** Runs HAProxy in front of a test cluster. .ci/run installs the Debian package. */
 import { spawn, spawnSync } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { connect as dial } from 'node:net';
@@ -9,16 +9,16 @@ import type { LocalCluster } from '../../../cluster/index.js';
 
 export const HAS_HAPROXY = spawnSync('haproxy', ['-v']).status === 0;
 
-/** `tcp`: whole connections (L4). `http`: each gRPC call by itself (L7). */
+/** `tcp` balances connections (L4). `http` balances individual gRPC calls (L7). */
 export type Balancing = 'tcp' | 'http';
 
 export interface Haproxy {
-  /** host:port where clients reach it. */
+  /** The host:port that HAProxy listens on. */
   readonly address: string;
   stop(): Promise<void>;
 }
 
-/** Health checks ask each node's /readyz, four times a second. */
+/** Builds an HAProxy configuration that checks each node's /readyz every 250 ms. */
 function configOf(mode: Balancing, port: number, cluster: LocalCluster): string {
   const h2 = mode === 'http' ? ' proto h2' : '';
   const servers = cluster.nodes.map(({ id, address, http }) => {
@@ -49,7 +49,7 @@ function configOf(mode: Balancing, port: number, cluster: LocalCluster): string 
   ].join('\n');
 }
 
-/** Resolves once it takes connections. */
+/** Starts HAProxy and resolves once it accepts connections. */
 export async function startHaproxy(mode: Balancing, cluster: LocalCluster): Promise<Haproxy> {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-haproxy-'));
   const [port] = await randomFreePorts(1);
@@ -60,7 +60,7 @@ export async function startHaproxy(mode: Balancing, cluster: LocalCluster): Prom
   child.stderr.on('data', (chunk: Buffer) => said.push(chunk.toString()));
   const ended = new Promise<void>((resolve) => child.once('exit', () => resolve()));
   for (let left = 200; !(await listens(port!)); left -= 1) {
-    if (child.exitCode !== null || left === 0) throw new Error(`HAProxy does not run: ${said.join('')}`);
+    if (child.exitCode !== null || left === 0) throw new Error(`HAProxy did not start: ${said.join('')}`);
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
   const stop = async (): Promise<void> => {

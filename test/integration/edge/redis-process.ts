@@ -7,7 +7,7 @@ export interface RedisProcess {
   readonly port: number;
 }
 
-/** Resolves once it listens, on a port of its own; killed when the test is over. */
+/** Starts a Redis endpoint on a free port and resolves once it listens. Test teardown kills the process. */
 export async function startRedisProcess(
   t: { teardown: (run: () => void) => void },
   cluster: LocalCluster,

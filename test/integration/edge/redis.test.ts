@@ -1,4 +1,4 @@
-/** `fulcrum redis` as a process in front of a real cluster, used by the clients that everybody has. */
+/** `fulcrum redis` in front of a real cluster, tested with ioredis, node-redis and redis-cli. */
 import { execFile, spawnSync } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -34,7 +34,7 @@ function ioredis(t: ExecutionContext, port: number): Redis {
   return redis;
 }
 
-/** As an application does where it is told to try again. */
+/** Retries a command on TRYAGAIN, as an application would. */
 async function untilTaken<T>(run: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
@@ -79,7 +79,7 @@ test.serial('ioredis stores, counts, pipelines and scans; the SDK sees the same 
   t.is((await cli.finished).code, 0);
 });
 
-test.serial('node-redis speaks RESP3, and learns what an answer was worth', async (t) => {
+test.serial('node-redis works over RESP3 and can read receipts', async (t) => {
   const { port } = await startRedisProcess(t, await sharedCluster());
   const redis = createClient({ RESP: 3, url: `redis://127.0.0.1:${port}` });
   await redis.connect();
@@ -97,7 +97,7 @@ test.serial('node-redis speaks RESP3, and learns what an answer was worth', asyn
   t.deepEqual(keys.sort(), ['node/count', 'node/key']);
 });
 
-withRedisCli('redis-cli gets what Redis would give it', async (t) => {
+withRedisCli('redis-cli receives standard Redis replies', async (t) => {
   const { port } = await startRedisProcess(t, await sharedCluster());
   const say = async (...words: string[]): Promise<string> =>
     (await promisify(execFile)('redis-cli', ['-p', String(port), ...words])).stdout.trim();
@@ -108,35 +108,32 @@ withRedisCli('redis-cli gets what Redis would give it', async (t) => {
   t.regex(await say('LPUSH', 'cli/list', 'a'), /LPUSH is not supported: Fulcrum has no lists/);
 });
 
-test.serial(
-  'ioredis is told what happens to keys, and what node-redis caches is dropped when it changes',
-  async (t) => {
-    const cluster = await sharedCluster();
-    const { port } = await startRedisProcess(t, cluster);
-    const client = await clientOf(t, cluster);
-    const listener = ioredis(t, port);
-    const told: string[] = [];
-    listener.on('pmessage', (_pattern, channel: string, event: string) => void told.push(`${channel} ${event}`));
-    await listener.psubscribe('__keyspace@0__:news/*');
-    const caching = createClient({
-      url: `redis://127.0.0.1:${port}`,
-      RESP: 3,
-      clientSideCache: { ttl: 0, maxEntries: 100, evictPolicy: 'LRU' },
-    });
-    await caching.connect();
-    t.teardown(() => caching.destroy());
-    await client.put('news/1', 'old');
-    const reads = async (value: string): Promise<boolean> => (await caching.get('news/1')) === value;
-    t.true(await waitUntil(() => reads('old'), WAIT_MS));
-    await client.put('news/1', 'new');
-    t.true(await waitUntil(() => reads('new'), WAIT_MS));
-    await client.delete('news/1');
-    t.true(await waitUntil(() => Promise.resolve(told.includes('__keyspace@0__:news/1 del')), WAIT_MS));
-    t.is(told[0], '__keyspace@0__:news/1 set');
-  },
-);
+test.serial('ioredis receives keyspace notifications, and node-redis receives cache invalidations', async (t) => {
+  const cluster = await sharedCluster();
+  const { port } = await startRedisProcess(t, cluster);
+  const client = await clientOf(t, cluster);
+  const listener = ioredis(t, port);
+  const told: string[] = [];
+  listener.on('pmessage', (_pattern, channel: string, event: string) => void told.push(`${channel} ${event}`));
+  await listener.psubscribe('__keyspace@0__:news/*');
+  const caching = createClient({
+    url: `redis://127.0.0.1:${port}`,
+    RESP: 3,
+    clientSideCache: { ttl: 0, maxEntries: 100, evictPolicy: 'LRU' },
+  });
+  await caching.connect();
+  t.teardown(() => caching.destroy());
+  await client.put('news/1', 'old');
+  const reads = async (value: string): Promise<boolean> => (await caching.get('news/1')) === value;
+  t.true(await waitUntil(() => reads('old'), WAIT_MS));
+  await client.put('news/1', 'new');
+  t.true(await waitUntil(() => reads('new'), WAIT_MS));
+  await client.delete('news/1');
+  t.true(await waitUntil(() => Promise.resolve(told.includes('__keyspace@0__:news/1 del')), WAIT_MS));
+  t.is(told[0], '__keyspace@0__:news/1 set');
+});
 
-test.serial('INCR from many connections through two doors adds up exactly, also while a node is killed', async (t) => {
+test.serial('concurrent INCRs through two Redis endpoints add up exactly while a node is killed', async (t) => {
   const cluster = await sharedCluster();
   const doors = [await startRedisProcess(t, cluster), await startRedisProcess(t, cluster)];
   const clients = Array.from({ length: 20 }, (_, index) => ioredis(t, doors[index % 2]!.port));
@@ -160,7 +157,7 @@ test.serial('INCR from many connections through two doors adds up exactly, also 
   t.deepEqual(
     seen.sort((a, b) => a - b),
     expected,
-    'every number was given once',
+    'each counter value was returned once',
   );
 });
 
@@ -190,7 +187,7 @@ test.serial('the sessions of an Express application survive a killed node', asyn
   }
 });
 
-test.serial('a node speaks Redis itself where its file names a port', async (t) => {
+test.serial('a node serves the Redis protocol if the cluster file sets its redis address', async (t) => {
   const folder = await workFolder(t);
   const first = await randomPortRun(3);
   const [address, http, redis] = [0, 1, 2].map((index) => `127.0.0.1:${first + index}`);
@@ -207,7 +204,7 @@ test.serial('a node speaks Redis itself where its file names a port', async (t) 
   t.is((await node.finished).code, 0);
 });
 
-test.serial('the Redis port of a node reads what it has written, whichever node a key begins with', async (t) => {
+test.serial('the Redis endpoint of a node reads its own writes, whichever node is the primary', async (t) => {
   const [port] = (await randomFreePorts(1)) as [number];
   const cluster = await clusterWithDoor(port);
   t.teardown(() => cluster.stop());
@@ -232,7 +229,7 @@ test.serial('the Redis port of a node reads what it has written, whichever node 
       .del(key)
       .exec())!.map(([error, reply]) => error ?? reply);
     t.deepEqual([set, length, got, counted, after, removed], ['OK', `${i}`.length, `${i}`, i + 1, `${i + 1}`, 1]);
-    // The port goes to other nodes while its own has just been started, or is late: what it reads holds then as well.
+    // The endpoint uses other nodes while its own is starting or slow. Reads must be correct in that case too.
     const staysHere = async (): Promise<boolean> => {
       const value = `v${(writes += 1)}`;
       await redis.set(key, value);
@@ -249,7 +246,7 @@ test.serial('the Redis port of a node reads what it has written, whichever node 
   t.is(await redis.get('port/1'), 'w');
 });
 
-test.serial('values that a door may keep for a while are read without asking the cluster', async (t) => {
+test.serial('with --max-age, the Redis endpoint serves reads from its near cache', async (t) => {
   const cluster = await sharedCluster();
   const { port } = await startRedisProcess(t, cluster, '--max-age', '1h');
   const redis = ioredis(t, port);

@@ -14,7 +14,7 @@ import { RunningCli, type Finished } from '../cli/run-cli.js';
 import { UnaryClient } from '../calls/unary-client.js';
 
 const WAIT_MS = 20_000;
-/** Far more than an answer takes that comes at all. */
+/** Probe timeout, well above the round-trip time of a working link. */
 const LOOK_MS = 1_000;
 const NODES = ['n1', 'n2', 'n3'];
 
@@ -41,7 +41,7 @@ function cli(args: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<Fini
   return new RunningCli(process.cwd(), args, undefined, env).finished;
 }
 
-test.serial('a cluster with TLS serves clients, operators and watchers by its file alone', async (t) => {
+test.serial('clients, admins and monitors connect over TLS using only the cluster file', async (t) => {
   const client = await connect({ cluster: cluster.file });
   t.teardown(() => client.close());
   await client.put('key', 'kept', { level: 'QUORUM' });
@@ -60,7 +60,7 @@ test.serial('a cluster with TLS serves clients, operators and watchers by its fi
   t.true(await waitUntil(() => watch.isWhole, WAIT_MS));
 });
 
-test.serial('a node that was killed comes back to a cluster with TLS', async (t) => {
+test.serial('a killed node rejoins a TLS cluster', async (t) => {
   const client = await cluster.connect();
   await cluster.kill('n2');
   await client.put('survivor', 1, { level: 'QUORUM' });
@@ -69,7 +69,7 @@ test.serial('a node that was killed comes back to a cluster with TLS', async (t)
   t.is(receipt.acks, 3);
 });
 
-test.serial('a client without TLS is refused, and told what that looks like', async (t) => {
+test.serial('a client without TLS is rejected with an error about the missing certificate', async (t) => {
   const error = await refused(t, { nodes: cluster.addresses });
   t.is(error.code, 'UNAVAILABLE');
   t.regex(error.message, /requires TLS and the client certificate is missing/);
@@ -87,8 +87,8 @@ test.serial('a client with a certificate of another authority is refused', async
   t.regex(unbelieved.message, /not signed by the trusted CA \(tls\.ca\).*self-signed certificate/);
 });
 
-test.serial('a client that shows no certificate is refused, and one that shows one is not', async (t) => {
-  // By name, which is what other languages send along.
+test.serial('a plain gRPC client is accepted only with a client certificate', async (t) => {
+  // Connect by host name, which gRPC clients in other languages send as the TLS server name.
   const address = cluster.addresses[0]!.replace('127.0.0.1', 'localhost');
   const ca = Buffer.from(ours.pem);
   const stranger = new UnaryClient(address, 'stranger', credentials.createSsl(ca));
@@ -100,7 +100,7 @@ test.serial('a client that shows no certificate is refused, and one that shows o
   t.truthy((await known.put('unary', 'kept')).receipt.coordinator);
 });
 
-test.serial('a node whose certificate names another host is believed under that name only', async (t) => {
+test.serial('a node certificate for another host is trusted only if tls.name matches', async (t) => {
   const elsewhere = await certificateFolder(ours, ['n1'], ['kv.example']);
   t.teardown(() => elsewhere.remove());
   const one = await startCluster({ nodes: 1, tls: elsewhere.tls });
@@ -112,7 +112,7 @@ test.serial('a node whose certificate names another host is believed under that 
   t.is((await client.get('key')).value, 1);
 });
 
-test.serial('the command works by the cluster file, and warns of nothing', async (t) => {
+test.serial('the CLI connects over TLS using the cluster file, without warnings', async (t) => {
   const at = ['--cluster', cluster.file];
   const put = await cli(['put', 'cli', 'hello', ...at]);
   t.deepEqual([put.code, put.err], [0, '']);
@@ -128,7 +128,7 @@ test.serial('the command works by the cluster file, and warns of nothing', async
   );
 });
 
-test.serial('the command works by addresses with certificates, from options or from the environment', async (t) => {
+test.serial('the CLI accepts certificates from flags or environment variables', async (t) => {
   const nodes = ['--nodes', cluster.addresses.join(',')];
   const { ca, client } = files.tls;
   const shown = ['--tls-ca', ca, '--tls-cert', client.cert, '--tls-key', client.key];
@@ -143,7 +143,7 @@ test.serial('the command works by addresses with certificates, from options or f
   t.regex(none.err, /client certificate is missing/);
 });
 
-test.serial('certificates that are of no use are refused before anything is started or dialled', async (t) => {
+test.serial('invalid certificates are rejected before connecting or starting nodes', async (t) => {
   const { cert, key } = ours.issue('client');
   const good = { ca: ours.pem, cert, key };
   const other = (await Authority.make('other')).issue('client');
@@ -169,7 +169,7 @@ test.serial('certificates that are of no use are refused before anything is star
   t.regex(error.message, /nowhere\.key, which cannot be read: the file does not exist/);
 });
 
-test.serial('faults are put into a network with TLS, and seen there', async (t) => {
+test.serial('network faults can be injected and observed in a TLS cluster', async (t) => {
   const hurt = await startChaosCluster({ tls: files.tls, toxiproxy: 'embedded' });
   t.teardown(() => hurt.stop());
   // A target that a user assembles may have `tls` and no `credentials`.
@@ -189,7 +189,7 @@ test.serial('faults are put into a network with TLS, and seen there', async (t) 
   t.is((await client.put('healed', 1, { level: 'ALL', timeoutMs: WAIT_MS })).receipt.acks, 3);
 });
 
-test('the cluster file keeps what it says of TLS', async (t) => {
+test('the cluster file stores the TLS settings', async (t) => {
   const { tls } = JSON.parse(await readFile(cluster.file, 'utf8')) as { tls: unknown };
   t.deepEqual(tls, files.tls);
 });

@@ -1,9 +1,9 @@
-/** What a part of the suite is. */
+/** Types for the cases of the SDK conformance suite. */
 import type { ExecutionContext } from 'ava';
 import type { Client, ClientOptions } from '../../../src/index.js';
 
-/** A client of the one store that all tests of an engine share; closed when the test is over. */
+/** Connects to the store that all tests of an engine share. Test teardown closes the client. */
 export type Connect = (t: ExecutionContext, options?: ClientOptions) => Promise<Client>;
 
-/** Tests by their titles; each has keys of its own. */
+/** Test functions by title. Each test uses its own keys. */
 export type Cases = Readonly<Record<string, (t: ExecutionContext, connect: Connect) => Promise<void>>>;

@@ -15,12 +15,12 @@ import { testCalls } from './engine.js';
 
 const PATIENCE_MS = 30_000;
 
-/** Started with the first test that is not skipped. */
+/** The Cassandra cluster, started by the first test that needs it. */
 let starting: ReturnType<typeof startCassandra> | undefined;
 
 test.after.always('Cassandra is stopped', async () => (await starting)?.stop());
 
-/** The address of a keyspace, made as its operator would. */
+/** Creates a keyspace with `fulcrum cassandra init` and returns its URL. */
 async function keyspace(name: string): Promise<string> {
   const { addresses } = await (starting ??= startCassandra());
   const url = `cassandra://${addresses.join(',')}/${name}`;
@@ -37,11 +37,11 @@ testCalls('Cassandra', withCassandra as typeof test, async (t, options) => {
   return client;
 });
 
-withCassandra('Cassandra: a copy of a cluster that works goes on after a crash, and both are the same', async (t) => {
+withCassandra('Cassandra: copying a live cluster resumes after a crash and produces identical data', async (t) => {
   await copiesWhileItWorks(t, await keyspace('copied'));
 });
 
-withCassandra('Cassandra: a keyspace without tables is refused with the command that makes them', async (t) => {
+withCassandra('Cassandra: the error for an uninitialized keyspace suggests the init command', async (t) => {
   const url = (await keyspace('made')).replace(/made$/, 'missing');
   await t.throwsAsync(connect(url), {
     code: 'INVALID_ARGUMENT',
@@ -49,7 +49,7 @@ withCassandra('Cassandra: a keyspace without tables is refused with the command 
   });
 });
 
-withCassandra('Cassandra: the command needs no more than the address in FULCRUM_URL', async (t) => {
+withCassandra('Cassandra: the CLI connects using only FULCRUM_URL', async (t) => {
   const folder = await workFolder(t);
   const settings = { FULCRUM_URL: await (calls ??= keyspace('calls')) };
   const said = async (...args: readonly string[]): Promise<string> => {
@@ -62,7 +62,7 @@ withCassandra('Cassandra: the command needs no more than the address in FULCRUM_
   t.regex(await said('watch'), /^2 .*need Fulcrum nodes/s);
 });
 
-withCassandra('Cassandra: a sweep takes keys out of the order that have no value, and leaves the others', async (t) => {
+withCassandra('Cassandra: sweep removes only old keys without a value from the key index', async (t) => {
   const url = await keyspace('swept');
   const db = await connect({ url, level: 'QUORUM' });
   t.teardown(() => db.close());
@@ -74,28 +74,25 @@ withCassandra('Cassandra: a sweep takes keys out of the order that have no value
   t.deepEqual(await sweep(url), { examined: 4, removed: 1 });
   const listed: string[] = [];
   for await (const keys of db.listKeys()) listed.push(...keys);
-  // What was deleted a moment ago may be in the hands of a client that counts on its being listed.
+  // A recently deleted key stays in the index, because a client may still assume that it is indexed.
   t.deepEqual(listed, ['new', 'old', 'template']);
   t.is((await db.get('old')).value, 2);
 });
 
-withCassandra(
-  'Cassandra: with PC/EC whatever is asked at QUORUM is linearizable, and a plain write says so',
-  async (t) => {
-    const db = await connect(`${await (calls ??= keyspace('calls'))}?policy=PC/EC`);
-    t.teardown(() => db.close());
-    const told = async (level: Level): Promise<unknown> => {
-      await db.put('decided', level, { level });
-      const { receipt } = await db.get('decided', { level: 'QUORUM' });
-      return [receipt.guarantee, receipt.afterLatencyWrite];
-    };
-    t.deepEqual(await told('QUORUM'), ['linearizable', false]);
-    t.deepEqual(await told('ONE'), ['quorum', true]);
-    t.deepEqual(await told('QUORUM'), ['linearizable', false]);
-  },
-);
+withCassandra('Cassandra: PC/EC reads at QUORUM are linearizable, except after a write at ONE', async (t) => {
+  const db = await connect(`${await (calls ??= keyspace('calls'))}?policy=PC/EC`);
+  t.teardown(() => db.close());
+  const told = async (level: Level): Promise<unknown> => {
+    await db.put('decided', level, { level });
+    const { receipt } = await db.get('decided', { level: 'QUORUM' });
+    return [receipt.guarantee, receipt.afterLatencyWrite];
+  };
+  t.deepEqual(await told('QUORUM'), ['linearizable', false]);
+  t.deepEqual(await told('ONE'), ['quorum', true]);
+  t.deepEqual(await told('QUORUM'), ['linearizable', false]);
+});
 
-withCassandra('Cassandra: where servers die, each level goes on or refuses as it must', async (t) => {
+withCassandra('Cassandra: each level stays available only while enough servers are running', async (t) => {
   t.timeout(240_000);
   const db = await connect({ url: await (calls ??= keyspace('calls')), level: 'QUORUM' });
   t.teardown(() => db.close());
@@ -119,7 +116,9 @@ withCassandra('Cassandra: where servers die, each level goes on or refuses as it
   t.is((await untilAnswered(() => db.get('alone', { level: 'ALL' }))).value, 3);
 });
 
-/** Servers notice after a while that others are gone; until then nobody answers in time. */
+/**
+ * Retries until the call fails as UNAVAILABLE with `counts`. Calls time out until Cassandra detects the dead servers.
+ */
 async function untilRefused(call: () => Promise<unknown>, counts: object): Promise<void> {
   for (;;) {
     const error = await refusal(call());
@@ -136,7 +135,7 @@ async function sweep(url: string): Promise<unknown> {
   return JSON.parse(stdout) as unknown;
 }
 
-/** A key that was listed an hour ago, with the value of another one, or without any. */
+/** Indexes `key` with a timestamp one hour old. If `like` is set, also copies that key's value. */
 async function writtenLongAgo(url: string, key: string, like?: string): Promise<void> {
   const cql = await openCql(await readPlace(url), false);
   const { buckets } = await readSettings(cql, 'swept', PATIENCE_MS);

@@ -27,10 +27,7 @@ async function usersOf(
 }
 
 export const collectionCalls: Cases = {
-  'a collection has the calls of the client, with keys of its own and values as the schema makes them': async (
-    t,
-    connect,
-  ) => {
+  'a collection offers the client methods with relative keys and schema-parsed values': async (t, connect) => {
     const { db, users } = await usersOf(t, connect, 'calls/');
     const created = await users.create('ada', ada, { level: 'ALL' });
     t.like(created, { key: 'ada', existed: false, receipt: { level: 'ALL', guarantee: 'linearizable' } });
@@ -49,7 +46,7 @@ export const collectionCalls: Cases = {
     t.false((await users.get('ada')).found);
   },
 
-  'nothing is sent of a value that does not fit, and the other entries of a batch are written': async (t, connect) => {
+  'a value that fails the schema is rejected, and the rest of its batch is written': async (t, connect) => {
     const { users } = await usersOf(t, connect, 'refused/');
     const wrong = { name: 'Eve' } as Given;
     for (const call of [users.put('eve', wrong), users.create('eve', wrong), users.update('eve', () => wrong)]) {
@@ -78,7 +75,7 @@ export const collectionCalls: Cases = {
     );
   },
 
-  'a stored value that does not fit is an error that is enough to mend it': async (t, connect) => {
+  'the error for a stored value that fails the schema includes the version needed to fix it': async (t, connect) => {
     const { db, users } = await usersOf(t, connect, 'mended/');
     await users.put('ada', ada);
     await db.put('mended/old', { name: 'Old' });
@@ -119,7 +116,7 @@ export const collectionCalls: Cases = {
     t.deepEqual([second.items.map(({ key }) => key), second.pagination.hasMore], [['c'], false]);
   },
 
-  'options and keys that make no sense are refused in the words of the client': async (t, connect) => {
+  'a collection rejects invalid options and keys with the same errors as the client': async (t, connect) => {
     const db = await connect(t, QUORUM);
     const texts = db.collection<string>('odd/');
     const calls: [Promise<unknown>, RegExp][] = [
@@ -135,7 +132,7 @@ export const collectionCalls: Cases = {
     t.throws(() => texts.scan({ size: 1 } as never), { message: /scan has no option/ });
   },
 
-  'a client closes at the end of its block': async (t, connect) => {
+  '`await using` closes the client at the end of the block': async (t, connect) => {
     let kept: Client;
     {
       await using db = await connect(t);

@@ -1,4 +1,4 @@
-/** `fulcrum copy` from a cluster that works, to any engine. */
+/** Shared test of `fulcrum copy` from a live cluster to any engine. */
 import { readdirSync } from 'node:fs';
 import type { ExecutionContext } from 'ava';
 import { startCluster } from '../../../cluster/index.js';
@@ -18,7 +18,7 @@ interface Verdict {
   readonly different: readonly string[];
 }
 
-/** `url`: of an empty store. */
+/** Checks resuming, --verify and --follow. `url` must point to an empty store. */
 export async function copiesWhileItWorks(t: ExecutionContext, url: string): Promise<void> {
   t.timeout(300_000);
   await using cluster = await startCluster();
@@ -43,7 +43,7 @@ export async function copiesWhileItWorks(t: ExecutionContext, url: string): Prom
   t.true(await waitUntil(() => readdirSync(folder).some((name) => name.endsWith('.cursor')), PATIENCE_MS), first.err);
   first.child.kill('SIGKILL');
   await first.finished;
-  // What is there already is changed and deleted, and so is what was still to come.
+  // Change and delete keys on both sides of the copy's checkpoint.
   for (const key of [keys[0]!, keys[KEYS - 1]!]) await here.delete(key, QUORUM);
   for (const key of [keys[1]!, keys[KEYS - 2]!]) await here.put(key, 'changed', QUORUM);
   const second = await begin().finished;

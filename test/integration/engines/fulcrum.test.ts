@@ -9,7 +9,7 @@ testCalls('Fulcrum', test.serial as typeof test, async (t, options) =>
   clientOf(t, await sharedCluster({}, 'engines'), options),
 );
 
-test.serial('Fulcrum: a copy of a cluster that works goes on after a crash, and both are the same', async (t) => {
+test.serial('Fulcrum: copying a live cluster resumes after a crash and produces identical data', async (t) => {
   await using other = await startCluster({ nodes: 1, replicas: 1 });
   await copiesWhileItWorks(t, `fulcrum://${other.addresses.join(',')}`);
 });

@@ -1,4 +1,4 @@
-/** Single keys: levels and receipts, conditions, names, expiry, sessions. Each test has keys of its own. */
+/** Single-key conformance cases: levels, receipts, conditions, idempotency, expiry and sessions. */
 import { isDeepStrictEqual } from 'node:util';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import type { Level } from '../../../src/index.js';
@@ -9,7 +9,7 @@ const PATIENCE_MS = 60_000;
 const QUORUM = { level: 'QUORUM' } as const;
 const MIB = 1_048_576;
 
-/** The most that each level may vouch for. */
+/** The guarantees that a receipt may report at each level. */
 const MOST: Readonly<Record<Level, readonly string[]>> = {
   ONE: ['eventual'],
   QUORUM: ['quorum', 'linearizable'],
@@ -17,10 +17,7 @@ const MOST: Readonly<Record<Level, readonly string[]>> = {
 };
 
 export const keyCalls: Cases = {
-  'at every level what is put is read and deleted, and no receipt says more than the level gives': async (
-    t,
-    connect,
-  ) => {
+  'put, get and delete work at every level, and receipts do not overstate the guarantee': async (t, connect) => {
     const db = await connect(t);
     for (const level of ['ONE', 'QUORUM', 'ALL'] as const) {
       const key = `levels/${level}`;
@@ -40,7 +37,7 @@ export const keyCalls: Cases = {
     }
   },
 
-  'of many creates exactly one wins, and the others name it': async (t, connect) => {
+  'exactly one concurrent create wins, and the others report its version': async (t, connect) => {
     const clients = [await connect(t), await connect(t)];
     const creates = await Promise.allSettled(
       Array.from({ length: 12 }, (_, index) => clients[index % 2]!.create('seat', index, { timeoutMs: 30_000 })),
@@ -54,7 +51,7 @@ export const keyCalls: Cases = {
     t.is((await clients[1]!.get('seat', QUORUM)).value, winners[0]!.index);
   },
 
-  'a compare-and-set or delete goes by the version, also that of a plain put': async (t, connect) => {
+  'compare-and-set and delete check the version, including one from a plain put': async (t, connect) => {
     const db = await connect(t);
     const one = await db.put('cas', 'one', QUORUM);
     const two = await db.compareAndSet('cas', 'two', { expect: one.version });
@@ -66,14 +63,14 @@ export const keyCalls: Cases = {
     t.true((await db.delete('cas', { expect: two.version })).existed);
     t.is((await refusal(db.delete('cas', { expect: two.version }))).currentVersion, 'absent');
     t.false((await db.compareAndSet('cas', 'again', { expect: 'absent' })).existed);
-    // A plain put right after a decided one is the later of the two, and the other way round.
+    // Plain and conditional writes must apply in the order in which they were issued.
     await db.put('cas', 'plain', QUORUM);
     t.is((await db.get('cas', QUORUM)).value, 'plain');
     t.is((await db.update('cas', (value) => `${String(value)} and decided`)).value, 'plain and decided');
     t.is((await db.get('cas', QUORUM)).value, 'plain and decided');
   },
 
-  'many callers count in one key, and no step is lost or doubled': async (t, connect) => {
+  'concurrent increments of one key are neither lost nor duplicated': async (t, connect) => {
     const clients = [await connect(t), await connect(t)];
     const step = (n: number | undefined): number => (n ?? 0) + 1;
     await Promise.all(
@@ -96,7 +93,7 @@ export const keyCalls: Cases = {
     t.is((await there.get('credit', QUORUM)).value, 11);
   },
 
-  'a named write takes effect once, whoever repeats it, and its outcome stays': async (t, connect) => {
+  'a write with an idempotency key applies once, and any client can replay its outcome': async (t, connect) => {
     const [here, there] = [await connect(t), await connect(t)];
     const first = await here.put('order', 'paid', { opId: 'order-1' });
     t.false(first.existed);
@@ -115,10 +112,7 @@ export const keyCalls: Cases = {
     t.is((await refusal(there.create('order', 'late', { opId: 'late' }))).code, 'CONDITION_FAILED');
   },
 
-  'resolve tells what became of a named write, and keeps one that was not carried out from happening': async (
-    t,
-    connect,
-  ) => {
+  'resolve reports the outcome of a write and blocks one that was not applied': async (t, connect) => {
     const db = await connect(t);
     const { version } = await db.put('lost', 1, { opId: 'lost-1' });
     t.like(await db.resolve('lost', 'lost-1'), { outcome: 'applied', version });
@@ -127,7 +121,7 @@ export const keyCalls: Cases = {
     t.is((await db.get('lost', QUORUM)).value, 1);
   },
 
-  'a value expires, an updated one when the one before would have, and the key is free again': async (t, connect) => {
+  'update keeps the expiry time, and an expired key can be created again': async (t, connect) => {
     const db = await connect(t);
     await db.put('visits', 1, { ttlMs: 3_000, ...QUORUM });
     await db.create('kept', 1, { ttlMs: 3_000 });
@@ -142,14 +136,11 @@ export const keyCalls: Cases = {
     t.is((await db.get('visits', QUORUM)).expiresAtMs, undefined);
   },
 
-  '1 MiB is stored and comes back, one byte more is refused, and a known value is not sent again': async (
-    t,
-    connect,
-  ) => {
+  'values are limited to exactly 1 MiB, and knownVersion omits an unchanged value': async (t, connect) => {
     const db = await connect(t, { attemptTimeoutMs: 10_000, timeoutMs: 30_000 });
     const value = Buffer.alloc(MIB, 7);
     const { version } = await db.put('large', value, QUORUM);
-    // Not by AVA, which describes what it compares: a million bytes take it seconds and gigabytes.
+    // Avoid t.deepEqual, which needs seconds and gigabytes of memory to compare 1 MiB.
     t.true(isDeepStrictEqual((await db.get('large', QUORUM)).value, value));
     t.like(await db.get('large', { ...QUORUM, knownVersion: version }), {
       found: true,
@@ -159,7 +150,7 @@ export const keyCalls: Cases = {
     t.like(await refusal(db.put('large', Buffer.alloc(MIB + 1))), { code: 'INVALID_ARGUMENT', definite: true });
   },
 
-  'a session reads what it wrote, also where it goes on at another client': async (t, connect) => {
+  'a session reads its own writes, even when resumed on another client': async (t, connect) => {
     const [here, there] = [await connect(t), await connect(t)];
     const session = here.session();
     for (let turn = 0; turn < 10; turn += 1) {
@@ -171,7 +162,7 @@ export const keyCalls: Cases = {
     t.false((await there.session(session.token).get('basket', { level: 'ONE' })).found);
   },
 
-  'a lock has one holder at a time, and its token rises': async (t, connect) => {
+  'a lock has one holder at a time, and its fencing token increases': async (t, connect) => {
     const [here, there] = [await connect(t), await connect(t)];
     const first = await here.lock('job');
     t.is((await refusal(there.lock('job', { waitMs: 300 }))).code, 'TIMEOUT');
@@ -181,10 +172,7 @@ export const keyCalls: Cases = {
     await second.release();
   },
 
-  'what makes no sense is refused, an aborted call and a closed client say so, and events tell of nothing': async (
-    t,
-    connect,
-  ) => {
+  'invalid arguments, aborts and a closed client cause definite errors and no events': async (t, connect) => {
     const db = await connect(t);
     const heard: unknown[] = [];
     db.onEvent((event) => heard.push(event));

@@ -1,4 +1,4 @@
-/** Many keys: batches, scans and pages, in the order of the bytes of their UTF-8. Each test has a prefix of its own. */
+/** Multi-key conformance cases: batches, scans and pages in UTF-8 byte order. Each test uses its own prefix. */
 import type { Client, Page, ScanOptions } from '../../../src/index.js';
 import { putAll } from '../calls/calls-through.js';
 import type { Cases } from './cases.js';
@@ -24,7 +24,7 @@ const fill = (db: Client, keys: readonly string[]): Promise<void> =>
   );
 
 export const rangeCalls: Cases = {
-  'a scan gives every key once, in byte order, either way and within its bounds': async (t, connect) => {
+  'a scan returns every key in its range once, in forward or reverse byte order': async (t, connect) => {
     const db = await connect(t, { attemptTimeoutMs: 10_000 });
     const prefix = 'order/';
     const keys = [...Array.from({ length: 700 }, (_, index) => String(index)), ...ODD].map((key) => prefix + key);
@@ -37,7 +37,7 @@ export const rangeCalls: Cases = {
     t.deepEqual(await scanned(db, { from, to, reverse: true, limit: 7 }), keys.slice(293, 300).toReversed());
   },
 
-  'pages go on at another client, and by offsets count what is there': async (t, connect) => {
+  'page cursors work on another client, and offsets skip deleted keys': async (t, connect) => {
     const [here, there] = [await connect(t, { attemptTimeoutMs: 10_000 }), await connect(t)];
     const prefix = 'page/';
     const keys = Array.from({ length: 120 }, (_, index) => `${prefix}${String(index).padStart(3, '0')}`);
@@ -61,7 +61,7 @@ export const rangeCalls: Cases = {
     );
   },
 
-  'a key that stays is in every scan, whatever others put and delete meanwhile': async (t, connect) => {
+  'a scan returns every undeleted key during concurrent puts and deletes': async (t, connect) => {
     const [db, other] = [await connect(t, { attemptTimeoutMs: 10_000 }), await connect(t)];
     const prefix = 'busy/';
     const kept = Array.from({ length: 150 }, (_, index) => `${prefix}${String(index).padStart(3, '0')}`);
@@ -87,7 +87,7 @@ export const rangeCalls: Cases = {
     await traffic;
   },
 
-  'a batch has an entry for each key, and one that cannot be stored hides no other': async (t, connect) => {
+  'a batch returns a result per key, and an invalid entry does not affect the others': async (t, connect) => {
     const db = await connect(t);
     const stored = await db.putMany(
       [

@@ -13,7 +13,7 @@ interface Status {
   }[];
 }
 
-test.serial('a node that was down catches up while it serves, and status shows how far it is', async (t) => {
+test.serial('a restarted node catches up while serving requests, and status shows its progress', async (t) => {
   const cluster = await startCluster();
   t.teardown(() => cluster.stop());
   const client = await cluster.connect({ timeoutMs: 30_000 });

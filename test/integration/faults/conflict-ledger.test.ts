@@ -13,11 +13,11 @@ interface Write {
   readonly side: string;
   readonly version: string;
   readonly value: string;
-  /** Another write of the same side was acknowledged after it. */
+  /** True if a later write to this key was acknowledged on the same side of the partition. */
   followed: boolean;
 }
 
-/** Each key several times, one after the other; every acknowledged write is remembered. */
+/** Writes each key several times in sequence and returns the acknowledged writes. */
 async function writeAll(client: Client, side: string): Promise<Write[]> {
   const ofKey = async (key: string): Promise<Write[]> => {
     const writes: Write[] = [];
@@ -51,7 +51,7 @@ async function finalVersions(
 
 for (const policy of ['PA/EC', 'PA/EL'] as const satisfies readonly Policy[]) {
   test.serial(
-    `${policy}: writes acknowledged on both sides are those that survive, those superseded in order, and the ledger`,
+    `${policy}: each write acknowledged in a partition survives, is superseded or is in the conflict ledger`,
     async (t) => {
       const cluster = await startChaosCluster({ policy });
       t.teardown(() => cluster.stop());

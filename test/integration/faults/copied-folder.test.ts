@@ -1,4 +1,4 @@
-/** Real nodes, of which one gets back a copy of its folder that was made while it ran, in the ways that people do it. */
+/** Restores a node from a stale copy of its data folder, taken while the node was running. */
 import { execFile } from 'node:child_process';
 import { readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -12,18 +12,18 @@ import { outlives } from './forgetful-node.js';
 const identityIn = (folder: string): string => join(folder, 'identity.json');
 const copy = (folder: string): Promise<void> => copyRunningFolder(folder, `${folder}.old`);
 
-/** The system's `cp` writes into the files that are there, where Node's makes new ones. */
+/** Uses the system `cp`, which overwrites files in place. Node's `cp` would create new inodes. */
 async function copyBack(folder: string): Promise<void> {
   await promisify(execFile)('cp', ['-a', `${folder}.old/.`, folder]);
 }
 
-test.serial('a copy that gets the inodes of its deleted folder brings no old value back', (t) =>
+test.serial('a restored folder that reuses the original inodes causes no stale reads', (t) =>
   outlives(t, {
     prepare: copy,
     async inflict(folder) {
       await rm(folder, { recursive: true });
       await copyBack(folder);
-      // A file system cannot be told which inode to use again, so the one that it chose is written into the file.
+      // Inode reuse cannot be forced, so simulate it by writing the new inode into the identity file.
       const file = identityIn(folder);
       const { ino } = await stat(file, { bigint: true });
       await writeFile(file, (await readFile(file, 'utf8')).replace(/(?<="inode": ")\d+/, String(ino)));
@@ -31,7 +31,7 @@ test.serial('a copy that gets the inodes of its deleted folder brings no old val
   }),
 );
 
-test.serial('a copy that is written over its folder brings no old value back', (t) =>
+test.serial('overwriting a data folder with an old copy causes no stale reads', (t) =>
   outlives(t, {
     async prepare(folder) {
       await copy(folder);
@@ -44,7 +44,7 @@ test.serial('a copy that is written over its folder brings no old value back', (
   }),
 );
 
-test.serial('a copy without its identity brings no old value back', (t) =>
+test.serial('a restored folder without an identity file causes no stale reads', (t) =>
   outlives(t, {
     prepare: copy,
     async inflict(folder) {

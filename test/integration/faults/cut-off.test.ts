@@ -1,4 +1,4 @@
-/** One node is cut off from the others, not from the clients: they reach a majority, so that nothing has to fail. */
+/** One node is partitioned from its peers. Clients still reach all nodes, so no call should fail. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
 import { waitUntil } from '../../../cluster/processes/wait.js';
@@ -7,15 +7,15 @@ import { clientOf, sharedChaosCluster } from '../shared-cluster.js';
 
 const CALLERS = 64;
 const BETWEEN_CALLS_MS = 50;
-/** So many that each node is the primary of a third of them. */
+/** Enough keys for each node to be the primary of about a third. */
 const KEYS = 60;
-/** Calls that are watched in each phase, once the client has noticed what happened. */
+/** Number of calls to observe in each phase, after the client has detected the change. */
 const CALLS = 2_000;
 const WAIT_MS = 60_000;
-/** What is tested is who is asked, not how busy this machine is. */
+/** A generous timeout, because the test checks routing rather than latency. */
 const TIMEOUT_MS = 30_000;
 
-/** Callers that read and write in turn until they are stopped, and what became of it in each phase. */
+/** Alternates reads and writes until stopped, counting successes and failures per phase. */
 class Load {
   readonly counts: Record<string, { done: number; failed: number }> = {};
   readonly #callers: Promise<void>[];
@@ -58,29 +58,26 @@ class Load {
   }
 }
 
-test.serial(
-  'with n1 | n2 n3 and a client that reaches them all, no call fails: not at the cut, nor at the heal',
-  async (t) => {
-    const cluster = await sharedChaosCluster();
-    const client = await clientOf(t, cluster, { timeoutMs: TIMEOUT_MS });
-    const told: ClientEvent[] = [];
-    client.onEvent((event) => told.push(event));
-    const load = new Load(client);
-    t.true(await load.hasDone(CALLS));
+test.serial('no call fails when one node is partitioned from its peers or when the partition heals', async (t) => {
+  const cluster = await sharedChaosCluster();
+  const client = await clientOf(t, cluster, { timeoutMs: TIMEOUT_MS });
+  const told: ClientEvent[] = [];
+  client.onEvent((event) => told.push(event));
+  const load = new Load(client);
+  t.true(await load.hasDone(CALLS));
 
-    load.begin('cut');
-    await cluster.partition('n1 | n2 n3');
-    const isPassedOver = (): boolean => told.some((one) => one.kind === 'failover' && one.why === 'minority');
-    t.true(await waitUntil(isPassedOver, WAIT_MS), 'n1 is passed over');
-    t.true(await load.hasDone(CALLS));
+  load.begin('cut');
+  await cluster.partition('n1 | n2 n3');
+  const isPassedOver = (): boolean => told.some((one) => one.kind === 'failover' && one.why === 'minority');
+  t.true(await waitUntil(isPassedOver, WAIT_MS), 'the client fails over from n1');
+  t.true(await load.hasDone(CALLS));
 
-    load.begin('healed');
-    told.length = 0;
-    await cluster.heal();
-    t.true(await waitUntil(() => told.some(({ kind }) => kind === 'failback'), WAIT_MS), 'n1 is used again');
-    t.true(await load.hasDone(CALLS));
-    await load.stop();
-    t.log(JSON.stringify(load.counts));
-    for (const [phase, { failed }] of Object.entries(load.counts)) t.is(failed, 0, phase);
-  },
-);
+  load.begin('healed');
+  told.length = 0;
+  await cluster.heal();
+  t.true(await waitUntil(() => told.some(({ kind }) => kind === 'failback'), WAIT_MS), 'n1 is used again');
+  t.true(await load.hasDone(CALLS));
+  await load.stop();
+  t.log(JSON.stringify(load.counts));
+  for (const [phase, { failed }] of Object.entries(load.counts)) t.is(failed, 0, phase);
+});

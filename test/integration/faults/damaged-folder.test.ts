@@ -1,4 +1,4 @@
-/** Real nodes, of which one starts with a wrong byte in the small files beside its log and its store. */
+/** Restarts a node with corrupt JSON metadata files in its data folder. */
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import test from 'ava';
@@ -7,12 +7,12 @@ import { untilAnswered } from '../calls/calls-through.js';
 
 const PLACES: Readonly<Record<string, (content: Buffer) => number>> = {
   'their first byte': () => 0,
-  // Its last bit makes n2 of n3.
-  'the name of their node': (content) => content.indexOf('"n3"') + 2,
+  // Flipping the lowest bit of this byte turns "n3" into "n2".
+  'the node ID': (content) => content.indexOf('"n3"') + 2,
 };
 
 for (const [title, placeIn] of Object.entries(PLACES))
-  test.serial(`a node whose small files have a bit flipped in ${title} is whole again by itself`, async (t) => {
+  test.serial(`a node recovers from metadata files with a bit flipped in ${title}`, async (t) => {
     t.timeout(120_000);
     await using cluster = await startChaosCluster({ toxiproxy: 'embedded' });
     const client = await cluster.connect();

@@ -1,4 +1,4 @@
-/** Real nodes, of which one has lost writes from its log. */
+/** Restarts a node whose write-ahead log (WAL) has lost acknowledged writes. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
@@ -7,11 +7,11 @@ import { entriesIn } from '../../../src/core/log/entry.js';
 import { incarnationAt } from '../../../src/core/register/packed-numbers.js';
 import { LAST_VALUE, outlives } from './forgetful-node.js';
 
-/** `ends`: where each entry ends, up to that of the last write. */
+/** Corrupts a WAL file. `ends` holds the end offset of each entry, up to the last write. */
 type Damage = (log: Buffer, ends: readonly number[]) => Buffer;
 
 const flipped = (log: Buffer, at: number): Buffer => log.fill(log[at]! ^ 0xff, at, at + 1);
-/** As if the node had died right after the last write. */
+/** Zeroes the WAL after the last write, as if the node had crashed at that point. */
 const untilLastWrite = (log: Buffer, ends: readonly number[]): Buffer => log.fill(0, ends.at(-1));
 
 const DAMAGES: Readonly<Record<string, Damage>> = {
@@ -30,6 +30,6 @@ async function damageLog(folder: string, damage: Damage): Promise<void> {
 }
 
 for (const [title, damage] of Object.entries(DAMAGES))
-  test.serial(`a log with ${title} brings no old value back, and its node is whole again by itself`, (t) =>
+  test.serial(`a node recovers without stale reads from a WAL with ${title}`, (t) =>
     outlives(t, { inflict: (folder) => damageLog(folder, damage) }),
   );

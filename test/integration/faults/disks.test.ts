@@ -18,18 +18,18 @@ const NOBODY = { uid: 65_534, gid: 65_534 };
 interface Started {
   readonly cluster: LocalCluster;
   readonly client: Client;
-  /** n3's own. */
+  /** The data folder of n3. */
   readonly folder: string;
 }
 
-/** For a test after which n3 cannot be started again. */
+/** Starts a dedicated cluster, for tests that may leave n3 unable to restart. */
 async function start(t: ExecutionContext): Promise<Started> {
   const cluster = await startCluster();
   t.teardown(() => cluster.stop());
   return filled(t, cluster);
 }
 
-/** Three nodes and a hundred values on all of them. */
+/** Writes 100 values to all three nodes. */
 async function filled(t: ExecutionContext, cluster: LocalCluster): Promise<Started> {
   const client = await clientOf(t, cluster);
   const entries = Array.from({ length: 100 }, (_, index) => ({ key: `key/${index}`, value: index }));
@@ -48,7 +48,7 @@ async function nothingIsLost(t: ExecutionContext, { cluster }: Started): Promise
     t.is((await untilAnswered(() => one.get(`key/${index}`, { level: 'ONE' }))).value, index);
 }
 
-/** n3 takes part again, and whoever else is down, what was acknowledged is read as it was written. */
+/** Asserts that n3 votes again and that acknowledged writes are readable with either other node down. */
 async function isWholeAgain(
   t: ExecutionContext,
   started: Started,
@@ -70,7 +70,7 @@ async function isWholeAgain(
 
 const saidBy = async (folder: string): Promise<string> => readFile(join(folder, 'node.log'), 'utf8');
 
-test.serial('a node whose disk was wiped learns from the others before it votes, and nothing is lost', async (t) => {
+test.serial('a node with a wiped disk recovers all data from its peers before voting', async (t) => {
   const started = await start(t);
   const { cluster, folder } = started;
   await cluster.kill('n3');
@@ -80,7 +80,7 @@ test.serial('a node whose disk was wiped learns from the others before it votes,
   t.regex(await saidBy(folder), /"doubt":"node n[12] last saw it with a different disk"/);
 });
 
-test.serial('so does one whose disk was brought back from a copy that was made while it ran', async (t) => {
+test.serial('a node restored from a stale disk copy recovers missing writes before voting', async (t) => {
   const started = await start(t);
   const { cluster, client, folder } = started;
   const copy = rollbackDisk(cluster, 'n3');
@@ -92,7 +92,7 @@ test.serial('so does one whose disk was brought back from a copy that was made w
   t.regex(await saidBy(folder), /its log ended at entry \d+ when it started, and node n[12] had heard of entry \d+/);
 });
 
-test.serial('so does one whose store is damaged: that is put aside', async (t) => {
+test.serial('a node moves a corrupt store aside and recovers from its peers', async (t) => {
   const started = await start(t);
   const { cluster, folder } = started;
   await cluster.kill('n3');
@@ -105,28 +105,25 @@ test.serial('so does one whose store is damaged: that is put aside', async (t) =
   t.true((await readdir(join(folder, aside, 'store'))).includes(manifest));
 });
 
-test.serial(
-  'a node that comes upon a damaged record shows it to nobody, names it and ends; the next process learns',
-  async (t) => {
-    const started = await start(t);
-    const { cluster, client, folder } = started;
-    // It stops in order for that, which leaves nothing in its log that LevelDB does not have.
-    await cluster.restart('n3');
-    await cluster.kill('n3');
-    const database = new Level<string, Uint8Array>(join(folder, 'store'), { valueEncoding: 'view' });
-    const record = Uint8Array.from(await database.get('rkey/7'));
-    record[record.length - 2]! ^= 1;
-    await database.put('rkey/7', record);
-    await database.close();
-    await refusal(cluster.restart('n3'));
-    t.regex(await saidBy(folder), /The record of key \\"key\/7\\" .* is damaged/);
-    await othersServe(t, client);
-    await cluster.restart('n3');
-    await isWholeAgain(t, started);
-  },
-);
+test.serial('a node that finds a corrupt record logs its key, exits, and recovers on the next start', async (t) => {
+  const started = await start(t);
+  const { cluster, client, folder } = started;
+  // A graceful restart flushes the whole write-ahead log to LevelDB.
+  await cluster.restart('n3');
+  await cluster.kill('n3');
+  const database = new Level<string, Uint8Array>(join(folder, 'store'), { valueEncoding: 'view' });
+  const record = Uint8Array.from(await database.get('rkey/7'));
+  record[record.length - 2]! ^= 1;
+  await database.put('rkey/7', record);
+  await database.close();
+  await refusal(cluster.restart('n3'));
+  t.regex(await saidBy(folder), /The record of key \\"key\/7\\" .* is damaged/);
+  await othersServe(t, client);
+  await cluster.restart('n3');
+  await isWholeAgain(t, started);
+});
 
-test.serial('a second process on the same folder is refused, and the first one goes on', async (t) => {
+test.serial('a second process cannot open a data folder that a running node is using', async (t) => {
   const { cluster, client } = await filled(t, await sharedCluster());
   const second = spawn(process.execPath, [CLI, 'node', '--config', cluster.file, '--id', 'n3', '--json'], {
     stdio: ['ignore', 'pipe', 'ignore'],
@@ -139,16 +136,16 @@ test.serial('a second process on the same folder is refused, and the first one g
   t.is((await client.put('both', 'are here', { level: 'ALL' })).receipt.acks, 3);
 });
 
-/** Runs Node as somebody whom the modes of files bind: root may write anywhere. */
+/** Runs Node.js with file permissions enforced, even if the tests run as root. */
 function spawnUnprivileged(args: readonly string[]): ChildProcessWithoutNullStreams {
   if (process.getuid?.() !== 0) return spawn(process.execPath, args);
   const isOpenToAll = spawnSync(process.execPath, ['--check', NODE_PROCESS], NOBODY).status === 0;
   if (isOpenToAll) return spawn(process.execPath, args, NOBODY);
-  // A clone in root's home is closed to others, so root gives up its right instead.
+  // Other users cannot read a checkout in root's home, so stay root and drop CAP_DAC_OVERRIDE.
   return spawn('setpriv', ['--bounding-set=-dac_override', '--inh-caps=-dac_override', process.execPath, ...args]);
 }
 
-test.serial('a data folder that may not be written is refused by name, and what it holds is kept', async (t) => {
+test.serial('a node refuses to start on a read-only data folder and keeps its data', async (t) => {
   const started = await filled(t, await sharedCluster());
   const { cluster, client, folder } = started;
   await cluster.kill('n3');
@@ -167,52 +164,49 @@ test.serial('a data folder that may not be written is refused by name, and what 
   await nothingIsLost(t, started);
 });
 
-test.serial(
-  'a node whose disk is full ends with the reason; nothing it acknowledged is lost, and it comes back',
-  async (t) => {
-    const started = await start(t);
-    const { cluster, client } = started;
-    await cluster.kill('n3');
-    // The largest file a process may write, in blocks of 512 or 1024 bytes, stands in for a full disk.
-    const args = ['-c', 'ulimit -f 2000; exec "$0" "$@"', process.execPath, NODE_PROCESS];
-    const limited = spawn('/bin/sh', [...args, '--config', cluster.file, '--id', 'n3'], {
-      stdio: ['ignore', 'ignore', 'pipe'],
-    });
-    t.teardown(() => limited.kill('SIGKILL'));
-    let said = '';
-    limited.stderr.setEncoding('utf8').on('data', (text: string) => (said += text));
-    const ended = once(limited, 'close') as Promise<[number]>;
-    const acknowledged: string[] = [];
-    for (let index = 0; limited.exitCode === null; index += 1) {
-      const key = `large/${index}`;
-      const stored = await client.put(key, `${index} `.padEnd(50_000, 'x'), { level: 'ALL' }).then(
-        () => true,
-        (error: unknown) => {
-          if (!(error instanceof FulcrumError)) throw error;
-          return false;
-        },
-      );
-      if (stored) acknowledged.push(key);
-      if (!stored) await client.get('key/1', { level: 'QUORUM' }).catch(() => undefined);
-    }
-    const [code] = await ended;
-    t.is(code, 1, said);
-    t.regex(said, /could not write: .*too large.*Acknowledged writes are kept.*restart the node/i);
-    t.true(acknowledged.length > 0);
-    await othersServe(t, client);
-    await cluster.restart('n3');
-    const one = await through(t, cluster.nodes.find(({ id }) => id === 'n3')!.address);
-    for (const key of acknowledged) t.true((await untilAnswered(() => one.get(key, { level: 'ONE' }))).found, key);
-    await nothingIsLost(t, started);
-  },
-);
+test.serial('a node with a full disk exits with the reason and keeps all acknowledged writes', async (t) => {
+  const started = await start(t);
+  const { cluster, client } = started;
+  await cluster.kill('n3');
+  // Simulate a full disk with a file size limit (in blocks of 512 or 1024 bytes).
+  const args = ['-c', 'ulimit -f 2000; exec "$0" "$@"', process.execPath, NODE_PROCESS];
+  const limited = spawn('/bin/sh', [...args, '--config', cluster.file, '--id', 'n3'], {
+    stdio: ['ignore', 'ignore', 'pipe'],
+  });
+  t.teardown(() => limited.kill('SIGKILL'));
+  let said = '';
+  limited.stderr.setEncoding('utf8').on('data', (text: string) => (said += text));
+  const ended = once(limited, 'close') as Promise<[number]>;
+  const acknowledged: string[] = [];
+  for (let index = 0; limited.exitCode === null; index += 1) {
+    const key = `large/${index}`;
+    const stored = await client.put(key, `${index} `.padEnd(50_000, 'x'), { level: 'ALL' }).then(
+      () => true,
+      (error: unknown) => {
+        if (!(error instanceof FulcrumError)) throw error;
+        return false;
+      },
+    );
+    if (stored) acknowledged.push(key);
+    if (!stored) await client.get('key/1', { level: 'QUORUM' }).catch(() => undefined);
+  }
+  const [code] = await ended;
+  t.is(code, 1, said);
+  t.regex(said, /could not write: .*too large.*Acknowledged writes are kept.*restart the node/i);
+  t.true(acknowledged.length > 0);
+  await othersServe(t, client);
+  await cluster.restart('n3');
+  const one = await through(t, cluster.nodes.find(({ id }) => id === 'n3')!.address);
+  for (const key of acknowledged) t.true((await untilAnswered(() => one.get(key, { level: 'ONE' }))).found, key);
+  await nothingIsLost(t, started);
+});
 
-/** The folder and all in it, the innermost first. */
+/** Applies `change` recursively to a folder, children first. */
 async function everything(folder: string, change: (path: string) => Promise<void>): Promise<void> {
   const inside = await readdir(folder, { recursive: true });
   for (const name of inside.sort().reverse()) {
     await change(join(folder, name)).catch((error: unknown) => {
-      // Files of the nodes that run come and go.
+      // Running nodes may delete files during the traversal.
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
     });
   }

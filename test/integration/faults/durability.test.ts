@@ -9,10 +9,10 @@ import { clientOf, sharedCluster } from '../shared-cluster.js';
 import { Writer } from './writer.js';
 
 const ACKNOWLEDGED_WRITES = 10_000;
-/** So many that they fill frames: a write by itself costs a cluster ten times as much. */
+/** Enough concurrency to fill batches. An unbatched write costs about ten times as much. */
 const CALLERS = 256;
 
-/** For what is done to the files of its nodes. */
+/** Starts a dedicated cluster, for tests that corrupt node files. */
 async function start(t: ExecutionContext): Promise<LocalCluster> {
   const cluster = await startCluster({ nodes: 3, replicas: 3 });
   t.teardown(() => cluster.stop());
@@ -23,26 +23,23 @@ async function restartAll(cluster: LocalCluster): Promise<void> {
   await Promise.all(cluster.nodes.map(({ id }) => cluster.restart(id)));
 }
 
-test.serial(
-  '10,000 writes acknowledged at QUORUM while nodes are killed one after the other are all there',
-  async (t) => {
-    const cluster = await sharedCluster();
-    const client = await clientOf(t, cluster);
-    const writer = new Writer(client, 'kill-one/', 'QUORUM');
-    const toKill = cluster.nodes.map(({ id }) => id);
-    // A node that comes back has to catch up with them.
-    const writing = writer.run(ACKNOWLEDGED_WRITES, CALLERS / 8, () => toKill.length > 0);
-    for (; toKill.length > 0; toKill.shift()) {
-      await cluster.kill(toKill[0]!);
-      await cluster.restart(toKill[0]!);
-    }
-    await writing;
-    t.true(writer.acknowledged.size >= ACKNOWLEDGED_WRITES);
-    t.deepEqual(await writer.lost(client), []);
-  },
-);
+test.serial('10,000 writes acknowledged at QUORUM survive killing each node in turn', async (t) => {
+  const cluster = await sharedCluster();
+  const client = await clientOf(t, cluster);
+  const writer = new Writer(client, 'kill-one/', 'QUORUM');
+  const toKill = cluster.nodes.map(({ id }) => id);
+  // Use fewer callers, so that a restarted node can catch up.
+  const writing = writer.run(ACKNOWLEDGED_WRITES, CALLERS / 8, () => toKill.length > 0);
+  for (; toKill.length > 0; toKill.shift()) {
+    await cluster.kill(toKill[0]!);
+    await cluster.restart(toKill[0]!);
+  }
+  await writing;
+  t.true(writer.acknowledged.size >= ACKNOWLEDGED_WRITES);
+  t.deepEqual(await writer.lost(client), []);
+});
 
-test.serial('writes acknowledged at QUORUM before all nodes are killed at once are all there', async (t) => {
+test.serial('writes acknowledged at QUORUM survive killing all nodes simultaneously', async (t) => {
   const cluster = await sharedCluster();
   const writer = new Writer(await clientOf(t, cluster), 'kill-all/', 'QUORUM');
   await writer.run(2_000, CALLERS);
@@ -51,7 +48,7 @@ test.serial('writes acknowledged at QUORUM before all nodes are killed at once a
   t.deepEqual(await writer.lost(await clientOf(t, cluster)), []);
 });
 
-test.serial('a write acknowledged at ONE is there after its only certain copy was killed and restarted', async (t) => {
+test.serial('writes acknowledged at ONE survive killing all nodes simultaneously', async (t) => {
   const cluster = await sharedCluster();
   const writer = new Writer(await clientOf(t, cluster), 'one/', 'ONE');
   await writer.run(500, CALLERS);
@@ -66,7 +63,7 @@ test.serial('a write acknowledged at ONE is there after its only certain copy wa
   );
 });
 
-test.serial('a write that a power cut tore in the log of every node loses nothing that was acknowledged', async (t) => {
+test.serial('a torn WAL entry on every node loses no acknowledged writes', async (t) => {
   const cluster = await start(t);
   const writer = new Writer(await cluster.connect(), 'torn/', 'QUORUM');
   await writer.run(1_000, CALLERS);
@@ -76,7 +73,7 @@ test.serial('a write that a power cut tore in the log of every node loses nothin
   t.deepEqual(await writer.lost(await cluster.connect()), []);
 });
 
-test.serial('a node whose log lost what it had acknowledged learns it from the others before it votes', async (t) => {
+test.serial('a node with a corrupt WAL recovers acknowledged writes from its peers', async (t) => {
   const cluster = await start(t);
   const writer = new Writer(await cluster.connect(), 'rot/', 'QUORUM');
   await writer.run(1_000, CALLERS);
@@ -87,21 +84,21 @@ test.serial('a node whose log lost what it had acknowledged learns it from the o
   t.regex(await readFile(join(cluster.nodes[0]!.folder, 'node.log'), 'utf8'), /entry \d+ of the log is wrong/);
 });
 
-/** The first bytes of a further write behind all that was synced, as a crash leaves them. */
+/** Simulates a torn write by adding a partial entry after the last synced WAL entry. */
 async function tearNextWrite(folder: string): Promise<void> {
   const { file, content, entries } = await logOf(folder);
   content.copy(content, entries.at(-1)!.end, 0, ENTRY_HEAD_BYTES);
   await writeFile(file, content);
 }
 
-/** In the last entry but one: no checkpoint has it yet. */
+/** Corrupts the second-to-last WAL entry, which no checkpoint covers yet. */
 async function damageBeforeTheEnd(folder: string): Promise<void> {
   const { file, content, entries } = await logOf(folder);
   content[entries.at(-2)!.end - 1]! ^= 1;
   await writeFile(file, content);
 }
 
-/** A log that is still in its first file. */
+/** Reads a node's write-ahead log, which must still fit in its first file. */
 async function logOf(folder: string): Promise<{ file: string; content: Buffer; entries: LogEntry[] }> {
   const file = join(folder, 'log', '001.log');
   const content = await readFile(file);

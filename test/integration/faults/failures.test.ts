@@ -10,7 +10,7 @@ async function start(t: ExecutionContext): Promise<{ cluster: LocalCluster; clie
   return { cluster, client: await clientOf(t, cluster) };
 }
 
-/** Repeats a call until its answer is as it should be: a killed node is noticed within a moment, not at once. */
+/** Retries a call until `good` accepts its result, because detecting a killed node takes time. */
 async function until<T>(call: () => Promise<T>, good: (answer: T) => boolean): Promise<T> {
   for (;;) {
     const answer = await call();
@@ -19,7 +19,7 @@ async function until<T>(call: () => Promise<T>, good: (answer: T) => boolean): P
   }
 }
 
-test.serial('with one node of three killed, QUORUM goes on and ALL names the missing node', async (t) => {
+test.serial('with one of three nodes killed, QUORUM succeeds and ALL reports the missing node', async (t) => {
   const { cluster, client } = await start(t);
   await client.put('before', 1, { level: 'ALL' });
   await cluster.kill('n3');
@@ -46,7 +46,7 @@ test.serial('with two nodes of three killed, QUORUM is refused as UNAVAILABLE an
   const { cluster, client } = await start(t);
   await client.put('key', 'value');
   await Promise.all([cluster.kill('n1'), cluster.kill('n3')]);
-  // On another key: what is tried before the node has noticed may be there, of unknown outcome.
+  // Probe with another key, because a write sent before the failure is detected may be applied.
   await until(
     () => refusal(client.put('elsewhere', 'other', { level: 'QUORUM' })),
     ({ code, missing }) => code === 'UNAVAILABLE' && missing?.length === 2,
@@ -77,7 +77,7 @@ test.serial('a restarted node serves again, and no QUORUM read through it return
   for (const key of keys) t.is((await throughIt.put(key, 'newest', { level: 'ALL' })).receipt.acks, 3);
 });
 
-test.serial('a paused node is noticed: QUORUM goes on without it, and with it again once it runs', async (t) => {
+test.serial('QUORUM succeeds while a node is paused, and ALL succeeds after it resumes', async (t) => {
   const { cluster, client } = await start(t);
   await client.put('paused', 0, { level: 'ALL' });
   await cluster.pause('n1');
@@ -98,7 +98,7 @@ test.serial('a paused node is noticed: QUORUM goes on without it, and with it ag
   t.is(receipt?.acks, 3);
 });
 
-test.serial('with five nodes and three replicas, every key is answered through every node', async (t) => {
+test.serial('with five nodes and three replicas, every key is readable through every node', async (t) => {
   const cluster = await startCluster({ nodes: 5, replicas: 3 });
   t.teardown(() => cluster.stop());
   const client = await cluster.connect();

@@ -1,4 +1,4 @@
-/** A node loses writes that only one other node has, and starts while that one is down. */
+/** Shared scenario: n3 loses writes that only n2 also has, and restarts while n2 is down. */
 import type { ExecutionContext } from 'ava';
 import { startChaosCluster } from '../../../chaos/index.js';
 import { readinessAt } from '../../../cluster/processes/readiness.js';
@@ -9,18 +9,18 @@ import { putAll, until, untilAnswered } from '../calls/calls-through.js';
 const KEYS = Array.from({ length: 40 }, (_, index) => `key/${index}`);
 const LAST_KEY = KEYS.at(-1)!;
 export const LAST_VALUE = `new ${LAST_KEY}`;
-/** Twice as long as a node waits for a silent one. */
+/** Twice the time that a starting node waits for an unresponsive peer. */
 const DECIDES_WITHIN_MS = 4_000;
 
-/** What is done to the data folder of that node. */
+/** Steps that damage the data folder of n3. */
 interface Loss {
-  /** While the node runs, before the writes that it will lose. */
+  /** Runs while the node is up, before the writes that it will lose. */
   readonly prepare?: (folder: string) => Promise<void>;
-  /** After it was killed. */
+  /** Runs after the node is killed. */
   readonly inflict: (folder: string) => Promise<void>;
 }
 
-/** No old value comes back, and the node is whole again by itself once the other one is there. */
+/** Asserts that no stale value is read, and that n3 recovers automatically once n2 is back. */
 export async function outlives(t: ExecutionContext, loss: Loss): Promise<void> {
   t.timeout(300_000);
   await using cluster = await startChaosCluster({ toxiproxy: 'embedded' });
@@ -35,15 +35,18 @@ export async function outlives(t: ExecutionContext, loss: Loss): Promise<void> {
   await loss.inflict(n3.folder);
 
   await Promise.all([cluster.processes.start('n1'), cluster.processes.start('n3')]);
-  // Without a word from n2 it decides by its own disk.
+  // With n2 down, n3 must detect the loss from its own disk.
   const isReady = async (): Promise<boolean> => (await readinessAt(n3.http))?.ready === true;
   const hasVoted = await waitUntil(isReady, DECIDES_WITHIN_MS);
-  // What told of the damage has to be there for the next process, too.
+  // The evidence of the damage must survive another restart.
   await cluster.kill('n3');
   await cluster.processes.start('n3');
   const hasVotedThen = await waitUntil(isReady, DECIDES_WITHIN_MS);
   const read = await client.get(LAST_KEY, { level: 'QUORUM' }).catch((error: unknown) => error);
-  t.true(read instanceof FulcrumError, `nobody who runs has the last write, and yet: ${JSON.stringify(read)}`);
+  t.true(
+    read instanceof FulcrumError,
+    `no running node has the last write, but the read returned ${JSON.stringify(read)}`,
+  );
   t.deepEqual([hasVoted, hasVotedThen], [false, false]);
 
   await cluster.restart('n2');

@@ -1,11 +1,11 @@
-/** Connections that stay open while nothing gets through them: only silence tells, and the client has to notice it. */
+/** Half-open connections deliver no data and no error, so the client must detect them by timeout. */
 import test from 'ava';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import { FulcrumError, type Client, type NodeMetrics } from '../../../src/index.js';
 import { clientOf, sharedChaosCluster } from '../shared-cluster.js';
 
 const WAIT_MS = 60_000;
-/** Two seconds, and what a busy machine may add. */
+/** Two seconds, plus an allowance for a busy machine. */
 const USED_AGAIN_WITHIN_MS = 2_000 + 6_000;
 
 function nodeOf(client: Client, node: string): NodeMetrics {
@@ -26,23 +26,20 @@ async function keyOf(client: Client, node: string): Promise<string> {
   throw new Error(`none of 200 keys has ${node} as its primary`);
 }
 
-test.serial(
-  'a path that swallows everything, or one direction of it, is noticed, replaced and used again',
-  async (t) => {
-    const cluster = await sharedChaosCluster();
-    const client = await clientOf(t, cluster);
-    const key = await keyOf(client, 'n2');
-    for (const cut of ['n2 | clients', 'n2 > clients', 'clients > n2']) {
-      await cluster.partition(cut);
-      t.true(await waitUntil(() => !nodeOf(client, 'n2').connected, WAIT_MS), `${cut}: noticed`);
-      t.not(await coordinatorOf(client, key), 'n2', `${cut}: calls go elsewhere`);
-      t.true(await waitUntil(() => !nodeOf(client, 'n2').silent, WAIT_MS), `${cut}: its connection is given up`);
-      await cluster.heal();
-      const healedMs = performance.now();
-      t.true(await waitUntil(async () => (await coordinatorOf(client, key)) === 'n2', WAIT_MS), `${cut}: used again`);
-      const tookMs = performance.now() - healedMs;
-      t.log(`${cut}: used again ${Math.round(tookMs)} ms after the heal`);
-      t.true(tookMs < USED_AGAIN_WITHIN_MS, `${cut}: ${tookMs} ms`);
-    }
-  },
-);
+test.serial('the client detects a connection that drops traffic in either direction, and reconnects', async (t) => {
+  const cluster = await sharedChaosCluster();
+  const client = await clientOf(t, cluster);
+  const key = await keyOf(client, 'n2');
+  for (const cut of ['n2 | clients', 'n2 > clients', 'clients > n2']) {
+    await cluster.partition(cut);
+    t.true(await waitUntil(() => !nodeOf(client, 'n2').connected, WAIT_MS), `${cut}: noticed`);
+    t.not(await coordinatorOf(client, key), 'n2', `${cut}: calls fail over`);
+    t.true(await waitUntil(() => !nodeOf(client, 'n2').silent, WAIT_MS), `${cut}: the connection is dropped`);
+    await cluster.heal();
+    const healedMs = performance.now();
+    t.true(await waitUntil(async () => (await coordinatorOf(client, key)) === 'n2', WAIT_MS), `${cut}: used again`);
+    const tookMs = performance.now() - healedMs;
+    t.log(`${cut}: used again ${Math.round(tookMs)} ms after the heal`);
+    t.true(tookMs < USED_AGAIN_WITHIN_MS, `${cut}: ${tookMs} ms`);
+  }
+});

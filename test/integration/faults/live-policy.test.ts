@@ -9,10 +9,10 @@ import { FulcrumError, type Client, type Policy, type PolicyStep } from '../../.
 import { PAUSE_MS, through, until, untilAnswered } from '../calls/calls-through.js';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
-/** Load, but not all that the machine can do. */
+/** Paces the load so that it does not saturate the machine. */
 const BETWEEN_CALLS_MS = 3;
 
-/** Puts and gets at QUORUM through every node, all in one history, until told to stop. */
+/** Records QUORUM puts and gets through every node in one history until stopped. */
 class Load {
   readonly history: HistoryEvent[] = [];
   readonly #running: Promise<void>[];
@@ -22,7 +22,7 @@ class Load {
     this.#running = clients.map((client, index) => this.#run(recordHistory(client, { into: this.history }), index));
   }
 
-  /** Until so many more operations have ended. */
+  /** Waits for the given number of additional operations to complete. */
   async more(operations: number): Promise<void> {
     const enough = this.history.length + 2 * operations;
     await until(() => this.history.length >= enough);
@@ -55,55 +55,49 @@ async function start(t: ExecutionContext, policy: Policy): Promise<{ cluster: Ch
   return { cluster, load };
 }
 
-test.serial(
-  'under load, PA/EL becomes PC/EC: progress is shown, and no receipt claims what it cannot prove',
-  async (t) => {
-    const { cluster, load } = await start(t, 'PA/EL');
-    await cluster.partition('n1 | n2 n3');
-    const clients = await Promise.all(cluster.addresses.map((address) => through(t, address)));
-    for (let index = 0; index < 40; index += 1) {
-      const [minority, majority] = clients;
-      await untilAnswered(() => minority!.put(`torn/${index}`, 'minority'));
-      await untilAnswered(() => majority!.put(`torn/${index}`, 'majority'));
-    }
-    await cluster.heal();
-    const steps: PolicyStep[] = [];
-    const last = await cluster.changePolicy('PC/EC', { onStep: (step) => steps.push(step) });
-    t.like(last, { phase: 'done', policy: 'PC/EC', settledShare: 1 });
-    t.true(steps.some(({ phase }) => phase === 'settling'));
-    await load.more(120);
-    await load.stop();
-    const result = check(load.history, { replicas: 3 });
-    t.is(result.verdict, 'valid', JSON.stringify(result.verdicts.filter(({ verdict }) => verdict !== 'valid')));
-    const written = await clients[0]!.put('new', 1);
-    t.like(written.receipt, { policy: 'PC/EC', level: 'QUORUM', guarantee: 'linearizable' });
-    for (let index = 0; index < 40; index += 1) {
-      const reads = clients.map((client) => client.get(`torn/${index}`, { level: 'ONE' }));
-      t.is(new Set((await Promise.all(reads)).map(({ version }) => version)).size, 1, `torn/${index}`);
-    }
-  },
-);
+test.serial('changing PA/EL to PC/EC under load reports progress and keeps receipts valid', async (t) => {
+  const { cluster, load } = await start(t, 'PA/EL');
+  await cluster.partition('n1 | n2 n3');
+  const clients = await Promise.all(cluster.addresses.map((address) => through(t, address)));
+  for (let index = 0; index < 40; index += 1) {
+    const [minority, majority] = clients;
+    await untilAnswered(() => minority!.put(`torn/${index}`, 'minority'));
+    await untilAnswered(() => majority!.put(`torn/${index}`, 'majority'));
+  }
+  await cluster.heal();
+  const steps: PolicyStep[] = [];
+  const last = await cluster.changePolicy('PC/EC', { onStep: (step) => steps.push(step) });
+  t.like(last, { phase: 'done', policy: 'PC/EC', settledShare: 1 });
+  t.true(steps.some(({ phase }) => phase === 'settling'));
+  await load.more(120);
+  await load.stop();
+  const result = check(load.history, { replicas: 3 });
+  t.is(result.verdict, 'valid', JSON.stringify(result.verdicts.filter(({ verdict }) => verdict !== 'valid')));
+  const written = await clients[0]!.put('new', 1);
+  t.like(written.receipt, { policy: 'PC/EC', level: 'QUORUM', guarantee: 'linearizable' });
+  for (let index = 0; index < 40; index += 1) {
+    const reads = clients.map((client) => client.get(`torn/${index}`, { level: 'ONE' }));
+    t.is(new Set((await Promise.all(reads)).map(({ version }) => version)).size, 1, `torn/${index}`);
+  }
+});
 
-test.serial(
-  'under load, PC/EC becomes PA/EL at once: clients follow, and what was claimed before stays true',
-  async (t) => {
-    const { cluster, load } = await start(t, 'PC/EC');
-    const client = await cluster.connect();
-    const heard: string[] = [];
-    client.onEvent((event) => {
-      if (event.kind === 'cluster') heard.push(event.policy);
-    });
-    t.is((await cluster.changePolicy('PA/EL')).phase, 'done');
-    await until(async () => {
-      await client.get('a', { level: 'ONE' });
-      return heard.includes('PA/EL');
-    });
-    t.like((await client.put('new', 1)).receipt, { policy: 'PA/EL', level: 'ONE', guarantee: 'eventual' });
-    await load.more(120);
-    t.is((await cluster.changePolicy('PC/EC')).phase, 'done');
-    await load.more(120);
-    await load.stop();
-    const result = check(load.history, { replicas: 3 });
-    t.is(result.verdict, 'valid', JSON.stringify(result.verdicts.filter(({ verdict }) => verdict !== 'valid')));
-  },
-);
+test.serial('changing PC/EC to PA/EL under load reaches clients and keeps receipts valid', async (t) => {
+  const { cluster, load } = await start(t, 'PC/EC');
+  const client = await cluster.connect();
+  const heard: string[] = [];
+  client.onEvent((event) => {
+    if (event.kind === 'cluster') heard.push(event.policy);
+  });
+  t.is((await cluster.changePolicy('PA/EL')).phase, 'done');
+  await until(async () => {
+    await client.get('a', { level: 'ONE' });
+    return heard.includes('PA/EL');
+  });
+  t.like((await client.put('new', 1)).receipt, { policy: 'PA/EL', level: 'ONE', guarantee: 'eventual' });
+  await load.more(120);
+  t.is((await cluster.changePolicy('PC/EC')).phase, 'done');
+  await load.more(120);
+  await load.stop();
+  const result = check(load.history, { replicas: 3 });
+  t.is(result.verdict, 'valid', JSON.stringify(result.verdicts.filter(({ verdict }) => verdict !== 'valid')));
+});

@@ -1,4 +1,4 @@
-/** A real cluster whose links are really cut. */
+/** Network partitions between real node processes. */
 import test, { type ExecutionContext } from 'ava';
 import type { ChaosCluster } from '../../../chaos/index.js';
 import { getJson } from '../../../cluster/processes/http-json.js';
@@ -32,36 +32,33 @@ async function refusal(run: Promise<unknown>): Promise<FulcrumError> {
   throw new Error('the call succeeded');
 }
 
-test.serial(
-  'n1 | n2 n3: the minority refuses and names who is missing, the majority serves, heal joins all',
-  async (t) => {
-    const cluster = await sharedChaosCluster();
-    const [minority, majority] = await Promise.all([clientOf(t, cluster, 'n1'), clientOf(t, cluster, 'n2')]);
-    await majority.put('key', 'before', { level: 'ALL' });
-    await cluster.partition('n1 | n2 n3');
+test.serial('in a partition the majority serves requests, and the minority rejects them until it heals', async (t) => {
+  const cluster = await sharedChaosCluster();
+  const [minority, majority] = await Promise.all([clientOf(t, cluster, 'n1'), clientOf(t, cluster, 'n2')]);
+  await majority.put('key', 'before', { level: 'ALL' });
+  await cluster.partition('n1 | n2 n3');
 
-    t.is((await majority.put('key', 'during')).receipt.guarantee, 'linearizable');
-    t.is((await majority.get('key')).value, 'during');
+  t.is((await majority.put('key', 'during')).receipt.guarantee, 'linearizable');
+  t.is((await majority.get('key')).value, 'during');
 
-    const noticed = async (): Promise<boolean> => (await reaches(cluster, 'n1', 'n2')) === false;
-    t.true(await waitUntil(async () => (await noticed()) && (await reaches(cluster, 'n1', 'n3')) === false, WAIT_MS));
-    for (const call of [minority.put('key', 'lost'), minority.get('key')]) {
-      const error = await refusal(call);
-      t.is(error.code, 'UNAVAILABLE');
-      t.true(error.definite);
-      t.deepEqual([...(error.missing ?? [])].sort(), ['n2', 'n3']);
-    }
-    t.is((await minority.get('key', { allowStale: true })).value, 'before');
+  const noticed = async (): Promise<boolean> => (await reaches(cluster, 'n1', 'n2')) === false;
+  t.true(await waitUntil(async () => (await noticed()) && (await reaches(cluster, 'n1', 'n3')) === false, WAIT_MS));
+  for (const call of [minority.put('key', 'lost'), minority.get('key')]) {
+    const error = await refusal(call);
+    t.is(error.code, 'UNAVAILABLE');
+    t.true(error.definite);
+    t.deepEqual([...(error.missing ?? [])].sort(), ['n2', 'n3']);
+  }
+  t.is((await minority.get('key', { allowStale: true })).value, 'before');
 
-    await cluster.heal();
-    t.deepEqual(await cluster.toxics(), []);
-    t.is((await minority.get('key')).value, 'during');
-    t.is((await minority.put('key', 'after', { level: 'ALL' })).receipt.acks, 3);
-    t.is((await majority.get('key', { level: 'ALL' })).value, 'after');
-  },
-);
+  await cluster.heal();
+  t.deepEqual(await cluster.toxics(), []);
+  t.is((await minority.get('key')).value, 'during');
+  t.is((await minority.put('key', 'after', { level: 'ALL' })).receipt.acks, 3);
+  t.is((await majority.get('key', { level: 'ALL' })).value, 'after');
+});
 
-test.serial('n1 > n2: a cut of one direction is noticed at both ends, and only there', async (t) => {
+test.serial('a one-way partition is detected at both ends and affects no other link', async (t) => {
   const cluster = await sharedChaosCluster();
   await cluster.partition('n1 > n2');
   const cut = (await cluster.toxics()).map(({ from, to }) => `${from} > ${to}`);

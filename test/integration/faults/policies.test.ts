@@ -9,7 +9,7 @@ const N1_ALONE = 'n1 | n2 n3';
 
 interface Sides {
   readonly cluster: ChaosCluster;
-  /** Asks n1 only, and n2 only. */
+  /** `minority` connects only to n1, and `majority` only to n2. */
   readonly minority: Client;
   readonly majority: Client;
 }
@@ -20,7 +20,7 @@ async function start(t: ExecutionContext, policy: Policy): Promise<Sides> {
   return { cluster, minority: await through(t, n1!), majority: await through(t, n2!) };
 }
 
-/** A cut is noticed within a second or two, not at once. */
+/** Retries until the call fails definitely as UNAVAILABLE. Detecting a partition takes a second or two. */
 async function untilRefused(call: () => Promise<unknown>): Promise<FulcrumError> {
   let outcome: FulcrumError | undefined;
   await until(async () => {
@@ -47,7 +47,7 @@ async function agree(t: ExecutionContext, { cluster }: Sides, key: string): Prom
 
 for (const policy of ['PC/EC', 'PC/EL'] as const) {
   test.serial(
-    `${policy}: whichever way it is cut off, the side without a majority refuses at once, the other goes on`,
+    `${policy}: in full and one-way partitions the minority rejects calls and the majority serves them`,
     async (t) => {
       const sides = await start(t, policy);
       for (const cut of [N1_ALONE, 'n2 n3 > n1', 'n1 > n2 n3']) await minorityRefuses(t, sides, policy, cut);
@@ -60,7 +60,7 @@ async function minorityRefuses(t: ExecutionContext, sides: Sides, policy: Policy
   const key = `key of ${cut}`;
   await untilAnswered(() => minority.put(key, 'before', { level: 'ALL' }));
   await cluster.partition(cut);
-  // What is begun before the cut is noticed may have been applied, so that another key has to do for it.
+  // Probe with another key, because a write sent before the partition is detected may be applied.
   const refused = await untilRefused(() => minority.put('warm', 'up'));
   t.deepEqual([...refused.missing!].sort(), ['n2', 'n3'], cut);
   t.is(refused.received, 1, cut);
@@ -77,7 +77,7 @@ async function minorityRefuses(t: ExecutionContext, sides: Sides, policy: Policy
   t.is((await untilAnswered(() => majority.get(key, { level: 'QUORUM' }))).value, 'after', cut);
   await cluster.heal();
   t.is(await agree(t, sides, key), 'after', cut);
-  // Under EL a write in order may be listed as possibly unseen: blind writes cannot prove what they knew.
+  // Under EL, sequential writes may be listed as possible conflicts, because blind writes carry no causal history.
   const { conflicts } = await cluster.conflicts();
   t.deepEqual(
     conflicts.filter(({ certain }) => certain),
@@ -88,7 +88,7 @@ async function minorityRefuses(t: ExecutionContext, sides: Sides, policy: Policy
 
 for (const policy of ['PA/EC', 'PA/EL'] as const) {
   test.serial(
-    `${policy}: both sides serve, receipts say what that is worth, and they merge; alone a node goes on`,
+    `${policy}: both sides of a partition serve calls with accurate receipts and converge afterwards`,
     async (t) => {
       const sides = await start(t, policy);
       const { cluster, minority, majority } = sides;
@@ -125,7 +125,7 @@ async function goesOnWithOnePausedAndTwoKilled(t: ExecutionContext, { cluster, m
   await until(async () => {
     const { receipt } = await untilAnswered(() => minority.put('key', 'one paused', { level: 'QUORUM' }));
     if (receipt.missing.join() !== 'n3') return false;
-    // Known to be away when the request began: nobody waited for it.
+    // n3 was already marked down when the request started, so the coordinator did not wait for it.
     t.like(receipt, { acks: 2, degraded: false });
     return true;
   });
@@ -135,37 +135,34 @@ async function goesOnWithOnePausedAndTwoKilled(t: ExecutionContext, { cluster, m
   t.is((await minority.get('key', { level: 'QUORUM' })).value, 'alone');
 }
 
-test.serial(
-  'PA with five nodes: others keep hinted copies, and hand them over when the home replicas are back',
-  async (t) => {
-    const cluster = await startChaosCluster({ policy: 'PA/EC', nodes: 5 });
-    t.teardown(() => cluster.stop());
-    const ids = cluster.nodes.map(({ id }) => id);
-    const ring = new Ring({ nodes: ids, replicas: 3 });
-    const homes = ring.homeReplicas('key');
-    const [first, ...gone] = homes as [string, string, string];
-    const client = await through(t, cluster.nodes.find(({ id }) => id === first)!.address);
-    await client.put('key', 'before', { level: 'ALL' });
-    for (const id of gone) await cluster.kill(id);
-    await until(async () => {
-      const { receipt } = await untilAnswered(() => client.put('key', 'hinted', { level: 'QUORUM' }));
-      if (receipt.hinted < 2) return false;
-      t.like(receipt, { degraded: true, guarantee: 'eventual', acks: 1, durableCopies: 1, required: 2 });
-      t.deepEqual([...receipt.missing].sort(), [...gone].sort());
-      return true;
-    });
-    const admin = await cluster.admin();
-    const kept = async (): Promise<number> => {
-      const nodes = await untilAnswered(() => admin.status());
-      return nodes.flatMap(({ report }) => report?.peers ?? []).reduce((sum, { hints }) => sum + hints, 0);
-    };
-    t.true((await kept()) >= 2);
-    for (const id of gone) await cluster.restart(id);
-    await until(async () => (await kept()) === 0);
-    for (const id of gone) {
-      const one = await through(t, cluster.nodes.find((node) => node.id === id)!.address);
-      await until(async () => (await untilAnswered(() => one.get('key', { level: 'ONE' }))).value === 'hinted');
-    }
-    t.pass();
-  },
-);
+test.serial('PA/EC: fallback nodes store hints and hand them off when the home replicas return', async (t) => {
+  const cluster = await startChaosCluster({ policy: 'PA/EC', nodes: 5 });
+  t.teardown(() => cluster.stop());
+  const ids = cluster.nodes.map(({ id }) => id);
+  const ring = new Ring({ nodes: ids, replicas: 3 });
+  const homes = ring.homeReplicas('key');
+  const [first, ...gone] = homes as [string, string, string];
+  const client = await through(t, cluster.nodes.find(({ id }) => id === first)!.address);
+  await client.put('key', 'before', { level: 'ALL' });
+  for (const id of gone) await cluster.kill(id);
+  await until(async () => {
+    const { receipt } = await untilAnswered(() => client.put('key', 'hinted', { level: 'QUORUM' }));
+    if (receipt.hinted < 2) return false;
+    t.like(receipt, { degraded: true, guarantee: 'eventual', acks: 1, durableCopies: 1, required: 2 });
+    t.deepEqual([...receipt.missing].sort(), [...gone].sort());
+    return true;
+  });
+  const admin = await cluster.admin();
+  const kept = async (): Promise<number> => {
+    const nodes = await untilAnswered(() => admin.status());
+    return nodes.flatMap(({ report }) => report?.peers ?? []).reduce((sum, { hints }) => sum + hints, 0);
+  };
+  t.true((await kept()) >= 2);
+  for (const id of gone) await cluster.restart(id);
+  await until(async () => (await kept()) === 0);
+  for (const id of gone) {
+    const one = await through(t, cluster.nodes.find((node) => node.id === id)!.address);
+    await until(async () => (await untilAnswered(() => one.get('key', { level: 'ONE' }))).value === 'hinted');
+  }
+  t.pass();
+});

@@ -12,7 +12,7 @@ import { clientOf, sharedCluster } from '../shared-cluster.js';
 
 const NODE_PROCESS = fileURLToPath(new URL('../../../src/bin/node-process.js', import.meta.url));
 
-test.serial('members cannot be exchanged under the data, nor by a node that comes with another list', async (t) => {
+test.serial('editing the cluster file cannot replace a member', async (t) => {
   const cluster = await sharedCluster();
   const client = await clientOf(t, cluster);
   const topology = JSON.parse(await readFile(cluster.file, 'utf8')) as Topology;
@@ -30,7 +30,7 @@ test.serial('members cannot be exchanged under the data, nor by a node that come
     return /n1: .*n2: /.test(reason);
   });
   t.regex(reason, /^1 of 3 nodes reached.*cluster files differ: node n1 lists n1, n2, n3 with 3 replicas/);
-  t.is(newcomer.exitCode, null, 'it waits for a file that is right');
+  t.is(newcomer.exitCode, null, 'the new node keeps waiting for a matching cluster file');
 
   await cluster.kill('n2');
   const stale = spawn(process.execPath, [NODE_PROCESS, '--config', file, '--id', 'n2'], {
@@ -45,7 +45,7 @@ test.serial('members cannot be exchanged under the data, nor by a node that come
   t.is((await client.put('all', 'are back', { level: 'ALL' })).receipt.acks, 3);
 });
 
-test.serial('nobody but its user may read what a cluster keeps, also where others could before', async (t) => {
+test.serial('cluster data is readable only by its owner, and a restart fixes loose permissions', async (t) => {
   const cluster = await sharedCluster();
   const folder = cluster.nodes[0]!.folder;
   const modes = async (): Promise<string[]> => {

@@ -1,16 +1,16 @@
-/** Writes numbered keys until told to stop, and remembers exactly what was acknowledged. */
+/** Writes numbered keys and records which writes were acknowledged. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FulcrumError, type Client, type Level } from '../../../src/index.js';
 import { PAUSE_MS } from '../calls/calls-through.js';
 
 const READ_ROUNDS_MAX = 10;
-/** Of one caller, while only the faults are waited for. */
+/** Delay between a caller's writes after the target count is reached. */
 const BETWEEN_WRITES_MS = 200;
 
 export class Writer {
-  /** Key to the value acknowledged last. */
+  /** The last acknowledged value of each key. */
   readonly acknowledged = new Map<string, string>();
-  /** Errors by code. */
+  /** Error counts by code. */
   readonly refused = new Map<string, number>();
   #next = 0;
 
@@ -21,8 +21,8 @@ export class Writer {
   ) {}
 
   /**
-   * Keeps `concurrency` writes going until `enough` were acknowledged, and longer where that `goesOn`, then with pauses:
-   * they leave the machine to what is waited for. Errors are counted and passed over.
+   * Keeps `concurrency` writes in flight until `enough` are acknowledged, then writes slowly while `goesOn` returns
+   * true, to leave CPU time for the cluster. Failed writes are counted and skipped.
    */
   async run(enough: number, concurrency: number, goesOn = (): boolean => false): Promise<void> {
     await Promise.all(
@@ -34,8 +34,8 @@ export class Writer {
   }
 
   /**
-   * The acknowledged keys whose value is not there, as a consistent reader sees it. Keys that a stalling machine did
-   * not let it read are read again, some times.
+   * Returns the acknowledged keys whose value a QUORUM read does not find. Failed reads are tried up to
+   * `READ_ROUNDS_MAX` times.
    */
   async lost(reader: Client): Promise<string[]> {
     let unread = [...this.acknowledged.keys()];

@@ -1,4 +1,4 @@
-/** What changes do to the cluster file, also where they overlap: it loses no node that is to come, and keeps none that was removed. */
+/** Membership changes, even overlapping ones, must keep joining nodes in the cluster file and drop removed nodes. */
 import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
 import { withNewNode } from '../../../cluster/planned-topology.js';
@@ -15,7 +15,7 @@ test.serial('a node that starts while another change ends stays in the cluster f
   await using cluster = await startCluster();
   const added = cluster.add();
   await until(() => cluster.nodes.length === 4);
-  // A node that stands still is not asked to join before the other change has ended.
+  // Pausing n4 delays its join until the other change has finished.
   await cluster.pause('n4');
   await cluster.changeReplicas(3);
   t.deepEqual(await namedIn(cluster.file), ['n1', 'n2', 'n3', 'n4']);
@@ -23,7 +23,7 @@ test.serial('a node that starts while another change ends stays in the cluster f
   t.is(await added, 'n4');
 });
 
-test.serial('two nodes that are added at once both come', async (t) => {
+test.serial('two nodes added concurrently both join', async (t) => {
   t.timeout(180_000);
   await using cluster = await startCluster();
   t.deepEqual(await Promise.all([cluster.add(), cluster.add()]), ['n4', 'n5']);
@@ -31,7 +31,7 @@ test.serial('two nodes that are added at once both come', async (t) => {
   t.is((await (await cluster.admin()).members()).nodes.length, 5);
 });
 
-test.serial('the command leaves a node that is to come in the cluster file', async (t) => {
+test.serial('fulcrum replicas keeps a node that has not joined yet in the cluster file', async (t) => {
   t.timeout(180_000);
   await using cluster = await startCluster();
   const [grpc, http] = (await randomFreePorts(2)) as [number, number];
@@ -42,7 +42,7 @@ test.serial('the command leaves a node that is to come in the cluster file', asy
   t.deepEqual(await namedIn(cluster.file), ['n1', 'n2', 'n3', 'n4']);
 });
 
-test.serial('a removal that ended while nobody waited reaches the cluster file when asked for again', async (t) => {
+test.serial('repeating fulcrum remove after a completed removal updates the cluster file', async (t) => {
   t.timeout(180_000);
   await using cluster = await startCluster({ nodes: 4 });
   await (await cluster.admin()).changeMembers({ kind: 'remove', node: 'n4' });
@@ -52,7 +52,7 @@ test.serial('a removal that ended while nobody waited reaches the cluster file w
   t.deepEqual(await namedIn(cluster.file), ['n1', 'n2', 'n3']);
 });
 
-test.serial('changes of a cluster that FULCRUM_URL names need no cluster file', async (t) => {
+test.serial('membership and policy commands work with FULCRUM_URL and no cluster file', async (t) => {
   t.timeout(180_000);
   await using cluster = await startCluster();
   const folder = await workFolder(t);
@@ -63,7 +63,7 @@ test.serial('changes of a cluster that FULCRUM_URL names need no cluster file', 
   }
 });
 
-test.serial('a node that is added joins the cluster of its file, whichever one FULCRUM_URL names', async (t) => {
+test.serial('fulcrum add uses the cluster file even if FULCRUM_URL points to another cluster', async (t) => {
   t.timeout(180_000);
   await using other = await startCluster();
   const folder = await workFolder(t);
@@ -72,7 +72,7 @@ test.serial('a node that is added joins the cluster of its file, whichever one F
   const adding = new RunningCli(folder, ['add'], undefined, settings);
   t.teardown(() => void adding.child.kill());
   const membersOfOther = async (): Promise<number> => (await (await other.admin()).members()).nodes.length;
-  // The wrong cluster would wait for the node for ever.
+  // Poll instead of awaiting the command, which would hang if it contacted the wrong cluster.
   await until(async () => adding.child.exitCode !== null || (await membersOfOther()) > 3);
   t.is(await membersOfOther(), 3);
   const { code, err } = await adding.finished;

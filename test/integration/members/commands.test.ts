@@ -1,4 +1,4 @@
-/** What operators do about members, by the command: add, remove, replace, and how many replicas each key has. */
+/** The membership commands of the CLI: add, remove, replace and replicas. */
 import test from 'ava';
 import type { Members } from '../../../src/index.js';
 import { until } from '../calls/calls-through.js';
@@ -6,7 +6,7 @@ import { cliIn, ownPorts, RunningCli, workFolder, type Finished } from '../cli/r
 
 const documentOf = ({ out }: Finished): unknown => JSON.parse(out);
 
-test('a node is added, another removed, a lost one replaced, and the cluster starts again as it was left', async (t) => {
+test('the results of add, remove and replace survive a cluster restart', async (t) => {
   t.timeout(300_000);
   const fulcrum = cliIn(await workFolder(t));
   const done = async (...args: readonly string[]): Promise<Finished> => {
@@ -45,14 +45,14 @@ test('a node is added, another removed, a lost one replaced, and the cluster sta
   await isKept();
 });
 
-test.serial('a change goes on after Ctrl-C, and can be asked for again', async (t) => {
+test.serial('a membership change continues after Ctrl-C, and its command can be repeated', async (t) => {
   t.timeout(300_000);
   const folder = await workFolder(t);
   const fulcrum = cliIn(folder);
   const members = async (): Promise<Members> => documentOf(await fulcrum('members', '--json')) as Members;
   t.is((await fulcrum('up', '--detach', '--nodes', '5', '--replicas', '3', ...(await ownPorts()))).code, 0);
   await fulcrum('put', 'greeting', 'hello');
-  // Keys move only while all nodes run, so that the command is still waiting.
+  // Rebalancing needs all nodes, so killing one keeps the command waiting.
   await fulcrum('kill', 'n5');
   const asking = new RunningCli(folder, ['replicas', '5']);
   await until(async () => (await members()).wanted !== null);

@@ -1,4 +1,4 @@
-/** Whoever reaches the cluster through the gateway or the balancer notices nothing of a change of its members. */
+/** Membership changes must be transparent to clients of the gateway and the load balancer. */
 import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
 import { connect } from '../../../src/index.js';

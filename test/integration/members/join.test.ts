@@ -1,4 +1,4 @@
-/** A node on a machine of its own joins by one command: here in a folder of its own. */
+/** `fulcrum node --join`, with a separate folder that simulates another machine. */
 import { copyFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import test from 'ava';
@@ -7,7 +7,7 @@ import { waitUntil } from '../../../cluster/processes/wait.js';
 import { SECRET_FILE } from '../../../src/adapters/cluster-file/cluster-secret.js';
 import { RunningCli, workFolder } from '../cli/run-cli.js';
 
-test('a node joins a running cluster, gets its keys, comes back by the same command, and ends once it is removed', async (t) => {
+test('a node started with --join becomes a voter, restarts with the same command and exits when removed', async (t) => {
   t.timeout(180_000);
   await using cluster = await startCluster();
   await using db = await cluster.connect();

@@ -1,10 +1,10 @@
 import type { Client } from '../../../src/index.js';
 
 const WRITERS = 8;
-/** Of each writer. */
+/** Number of keys per writer. */
 const KEYS = 37;
 
-/** Writers that count up in keys of their own, and read what they wrote. */
+/** Background load. Each writer stores increasing numbers in its own keys and checks that it reads them back. */
 export class Load {
   readonly errors: unknown[] = [];
   readonly #acknowledged = new Map<string, number>();
@@ -16,7 +16,7 @@ export class Load {
     this.#running = Promise.all(Array.from({ length: WRITERS }, (_, index) => this.#write(index)));
   }
 
-  /** The last value of each key that was acknowledged. */
+  /** Stops the writers and returns the last acknowledged value of each key. */
   async end(): Promise<ReadonlyMap<string, number>> {
     this.#isOver = true;
     await this.#running;
@@ -29,7 +29,7 @@ export class Load {
       const before = this.#acknowledged.get(key) ?? 0;
       try {
         const { value = 0 } = await this.client.get<number>(key);
-        if (value !== before) this.errors.push(`${key} is ${value} where ${before} was acknowledged`);
+        if (value !== before) this.errors.push(`${key} is ${value}, but ${before} was acknowledged`);
         await this.client.put(key, step);
         this.#acknowledged.set(key, step);
         this.count += 2;

@@ -1,4 +1,6 @@
-/** Two of three disks are lost for good: nothing is served before an operator accepts that, and everything that is left after it. */
+/**
+ * After two of three disks are permanently lost, the remaining data is unavailable until an operator accepts the loss.
+ */
 import { rm } from 'node:fs/promises';
 import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
@@ -16,7 +18,7 @@ const said = async (url: string): Promise<string> => {
   }
 };
 
-test('with two of three disks wiped, keys stand still until the loss is accepted, and then every value is there', async (t) => {
+test('with two of three disks wiped, keys are unavailable until the loss is accepted', async (t) => {
   t.timeout(180_000);
   const cluster = await startCluster();
   t.teardown(() => cluster.stop());
@@ -46,7 +48,7 @@ test('with two of three disks wiped, keys stand still until the loss is accepted
     keysWithoutMajority: 1,
     keysWithoutCopy: 0,
   });
-  t.is((await refusal(client.get('key/7', { timeoutMs: 1_000 }))).code, 'UNAVAILABLE', 'asking changes nothing');
+  t.is((await refusal(client.get('key/7', { timeoutMs: 1_000 }))).code, 'UNAVAILABLE', 'a dry run changes nothing');
   t.regex((await members('--accept-loss', 'n2')).err, /no vote from n3: wait for recovery, or accept that loss too/);
 
   const accepted = await members('--accept-loss', LOST.join());
@@ -58,10 +60,10 @@ test('with two of three disks wiped, keys stand still until the loss is accepted
   t.regex((await members('--accept-loss')).out, /there is no loss to accept/);
 
   await cluster.kill('n1');
-  t.is((await untilAnswered(() => client.get('key/7'))).value, 7, 'the others have learnt it');
+  t.is((await untilAnswered(() => client.get('key/7'))).value, 7, 'n2 and n3 have recovered the value');
 });
 
-test('the only node that comes back from a power cut accepts the loss of those that it never hears', async (t) => {
+test('the only node to survive a power failure can accept the loss of its peers', async (t) => {
   t.timeout(180_000);
   await using cluster = await startCluster();
   const client = await clientOf(t, cluster);
@@ -86,5 +88,5 @@ test('the only node that comes back from a power cut accepts the loss of those t
 
   for (const id of LOST) await cluster.replace(id);
   await cluster.kill('n1');
-  t.is((await untilAnswered(() => client.get('kept'))).value, 1, 'the others have learnt it');
+  t.is((await untilAnswered(() => client.get('kept'))).value, 1, 'n2 and n3 have recovered the value');
 });

@@ -1,4 +1,4 @@
-/** A disk is taken from a node only where the others can fill the next one. */
+/** `replace` wipes a node's disk only if the other replicas can restore its data. */
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import test from 'ava';
@@ -7,7 +7,7 @@ import { startCluster } from '../../../cluster/index.js';
 import { putAll, refusal, until, untilAnswered } from '../calls/calls-through.js';
 import { cliIn, ownPorts, RunningCli, workFolder } from '../cli/run-cli.js';
 
-test.serial('replace is refused where keys would have no majority, and the node keeps its disk', async (t) => {
+test.serial('replace fails and keeps the disk if keys would lose their majority', async (t) => {
   t.timeout(180_000);
   const folder = await workFolder(t);
   const fulcrum = cliIn(folder);
@@ -20,10 +20,10 @@ test.serial('replace is refused where keys would have no majority, and the node 
   t.regex(refused.err, /wipe the disk of n2: .*no majority.*n3/);
   t.deepEqual(await readdir(join(folder, '.fulcrum')), before);
   t.is((await fulcrum('get', 'greeting')).out, 'hello');
-  t.is((await fulcrum('replace', 'n3')).code, 0, 'the one that is down was meant');
+  t.is((await fulcrum('replace', 'n3')).code, 0, 'the node that is down can be replaced');
 });
 
-test.serial('with two replicas no disk can be replaced, in a cluster of tests neither', async (t) => {
+test.serial('LocalCluster.replace fails with a replication factor of two', async (t) => {
   t.timeout(180_000);
   await using cluster = await startCluster({ nodes: 3, replicas: 2 });
   const before = cluster.nodes;
@@ -33,14 +33,14 @@ test.serial('with two replicas no disk can be replaced, in a cluster of tests ne
   t.deepEqual(cluster.nodes, before);
 });
 
-test.serial('asked for while the node learns, replace follows that, and does not begin anew', async (t) => {
+test.serial('replace waits for a recovery in progress instead of restarting it', async (t) => {
   t.timeout(180_000);
   await using cluster = await startChaosCluster();
   const client = await cluster.connect();
   await putAll(client, [{ key: 'kept', value: 1 }], 'ALL');
   await cluster.kill('n3');
   await rm(cluster.nodes[2]!.folder, { recursive: true });
-  // Without n2 it gets half of the way.
+  // While n3 cannot reach n2, its recovery stops at 50 %.
   await cluster.partition('bridge n1');
   await cluster.restart('n3');
   const admin = await cluster.admin();
@@ -53,7 +53,7 @@ test.serial('asked for while the node learns, replace follows that, and does not
   t.is((await untilAnswered(() => client.get('kept', { level: 'ALL' }))).value, 1);
 });
 
-test.serial('a node that was seen to be down is seen to vote as soon as it does', async (t) => {
+test.serial('checkReplaceable counts a restarted node as soon as it votes', async (t) => {
   t.timeout(180_000);
   await using cluster = await startCluster();
   const admin = await cluster.admin();

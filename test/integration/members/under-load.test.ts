@@ -1,4 +1,4 @@
-/** The members of a cluster change while it works: nothing that was acknowledged is lost, and nobody is refused for it. */
+/** Membership changes under load must lose no acknowledged write and fail no call. */
 import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
 import { putAll, until } from '../calls/calls-through.js';
@@ -6,7 +6,7 @@ import { Load } from './load.js';
 
 const KEYS = 300;
 
-test('three nodes become five and three others under load, with a node killed on the way, and nothing is lost', async (t) => {
+test('adding two nodes and removing two under load loses no write, even if a node crashes', async (t) => {
   t.timeout(400_000);
   await using cluster = await startCluster();
   const client = await cluster.connect({ timeoutMs: 30_000, attemptTimeoutMs: 2_000 });
@@ -49,7 +49,7 @@ test('three nodes become five and three others under load, with a node killed on
   t.deepEqual(
     client.cluster.nodes.map(({ id }) => id),
     ['n3', 'n4', 'n5'],
-    'the client has followed',
+    'the client has the new membership',
   );
   const before = load.count;
   await until(() => load.count > before + 100 || load.errors.length > 0);
@@ -60,7 +60,7 @@ test('three nodes become five and three others under load, with a node killed on
   t.deepEqual(found, entries);
 });
 
-test.serial('a node that dies while keys change hands fails no call, and the change goes on', async (t) => {
+test.serial('a node crash during rebalancing fails no call, and the rebalance completes', async (t) => {
   t.timeout(400_000);
   await using cluster = await startCluster({ nodes: 4 });
   const client = await cluster.connect({ timeoutMs: 30_000, attemptTimeoutMs: 5_000 });
@@ -70,9 +70,9 @@ test.serial('a node that dies while keys change hands fails no call, and the cha
   const isOver = (): boolean => cluster.nodes.length === 3;
 
   const removing = cluster.remove('n4');
-  // Under load that step takes longer than a look; where it is missed all the same, a node dies after it.
+  // Under load the settling phase outlasts the polling interval. If polling misses it, n2 is killed after the change.
   await until(async () => isOver() || (await admin.status()).some(({ report }) => report?.members.isSettling === true));
-  t.log(isOver() ? 'killed after the change' : 'killed while keys changed hands');
+  t.log(isOver() ? 'killed after the change' : 'killed during rebalancing');
   await cluster.kill('n2');
   const before = load.count;
   await until(() => load.count > before + 200 || load.errors.length > 0);

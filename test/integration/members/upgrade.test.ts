@@ -1,4 +1,4 @@
-/** One release takes the place of another, node by node, while the cluster works. */
+/** Rolling upgrades of a cluster under load. */
 import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,7 +12,10 @@ import { Load } from './load.js';
 
 const [OLD, NEW] = [WIRE_VERSION_MIN, WIRE_VERSION_MAX];
 
-/** Nodes that are started from here on speak no higher version: recorded-frames.test.ts proves that it is the same as then. */
+/**
+ * Caps the wire version of nodes started after this call. recorded-frames.test.ts checks that the frames match the old
+ * release.
+ */
 function startAt(wireVersion: number): void {
   process.env['FULCRUM_WIRE_VERSION'] = String(wireVersion);
 }
@@ -29,34 +32,31 @@ async function folderOf(t: ExecutionContext, recorded: string): Promise<string> 
   return folder;
 }
 
-test.serial(
-  'nodes are upgraded one after the other and back under load: no call fails, and nothing is lost',
-  async (t) => {
-    t.timeout(300_000);
-    startAt(OLD);
-    await using cluster = await startCluster();
-    const client = await cluster.connect({ timeoutMs: 30_000, attemptTimeoutMs: 2_000 });
-    const load = new Load(client);
-    const versions = [OLD, OLD, OLD];
-    for (const version of [NEW, OLD]) {
-      startAt(version);
-      for (const [index, { id }] of cluster.nodes.entries()) {
-        const before = load.count;
-        await cluster.restart(id);
-        versions[index] = version;
-        t.deepEqual(await versionsOf(cluster), { common: Math.min(...versions), each: versions });
-        await until(() => load.count > before + 100 || load.errors.length > 0);
-      }
+test.serial('a rolling upgrade and downgrade under load fails no call and loses no write', async (t) => {
+  t.timeout(300_000);
+  startAt(OLD);
+  await using cluster = await startCluster();
+  const client = await cluster.connect({ timeoutMs: 30_000, attemptTimeoutMs: 2_000 });
+  const load = new Load(client);
+  const versions = [OLD, OLD, OLD];
+  for (const version of [NEW, OLD]) {
+    startAt(version);
+    for (const [index, { id }] of cluster.nodes.entries()) {
+      const before = load.count;
+      await cluster.restart(id);
+      versions[index] = version;
+      t.deepEqual(await versionsOf(cluster), { common: Math.min(...versions), each: versions });
+      await until(() => load.count > before + 100 || load.errors.length > 0);
     }
-    const acknowledged = [...(await load.end())];
-    t.deepEqual(load.errors, []);
-    t.log(`${load.count} calls`);
-    const found = await Promise.all(acknowledged.map(async ([key]) => [key, (await client.get<number>(key)).value]));
-    t.deepEqual(found, acknowledged);
-  },
-);
+  }
+  const acknowledged = [...(await load.end())];
+  t.deepEqual(load.errors, []);
+  t.log(`${load.count} calls`);
+  const found = await Promise.all(acknowledged.map(async ([key]) => [key, (await client.get<number>(key)).value]));
+  t.deepEqual(found, acknowledged);
+});
 
-test.serial('the data folders of a cluster of wire version 8 are taken over as they are', async (t) => {
+test.serial('data folders written at wire version 8 open with their data intact', async (t) => {
   startAt(NEW);
   await using cluster = await startCluster({ folder: await folderOf(t, 'version-8/folders') });
   const client = await cluster.connect();
@@ -69,7 +69,7 @@ test.serial('the data folders of a cluster of wire version 8 are taken over as t
   t.is((await client.get('created')).value, 2);
 });
 
-test.serial('fulcrum version says what a node that is started with it shows in members', async (t) => {
+test.serial('fulcrum version matches the versions that a node reports in members', async (t) => {
   startAt(NEW);
   await using cluster = await startCluster({ nodes: 1 });
   const { release, wireVersion } = (await (await cluster.admin()).members()).nodes[0]!;

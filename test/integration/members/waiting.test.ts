@@ -1,4 +1,4 @@
-/** Changes of the members that wait for a node which does not run, and what an operator does about them. */
+/** Reverting or completing membership changes that are blocked by a stopped node. */
 import test, { type ExecutionContext } from 'ava';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
 import { logTail } from '../../../cluster/processes/node-log.js';
@@ -10,7 +10,7 @@ import { clientOf } from '../shared-cluster.js';
 
 const ENTRIES = Array.from({ length: 200 }, (_, index) => ({ key: `key/${index}`, value: index }));
 
-/** `change` cannot come to its end, since a node that it waits for does not run. */
+/** Starts `change`, which blocks on a stopped node, reverts it with `back` and returns the member IDs. */
 async function takeBack(
   t: ExecutionContext,
   cluster: LocalCluster,
@@ -41,7 +41,7 @@ async function assertAllKept(t: ExecutionContext, cluster: LocalCluster): Promis
     t.is((await untilAnswered(() => client.get(key, { level: 'ALL' }))).value, value);
 }
 
-test.serial('a node that was added and never came is removed again, and the next one can come', async (t) => {
+test.serial('an added node that never starts can be removed, and another node can join', async (t) => {
   const cluster = await filledCluster(t, 3);
   const [address, http] = (await randomFreePorts(2)).map((port) => `127.0.0.1:${port}`) as [string, string];
   const add = { kind: 'add', node: 'n9', at: { address, clients: address, http } } as const;
@@ -50,7 +50,7 @@ test.serial('a node that was added and never came is removed again, and the next
   await assertAllKept(t, cluster);
 });
 
-test.serial('a new node that waits for a dead one gets its keys once that is removed', async (t) => {
+test.serial('a join blocked by a dead node completes once the dead node is removed', async (t) => {
   const cluster = await filledCluster(t, 3);
   const admin = await cluster.admin();
   await cluster.kill('n3');
@@ -64,7 +64,7 @@ test.serial('a new node that waits for a dead one gets its keys once that is rem
   await assertAllKept(t, cluster);
 });
 
-test.serial('a new node that is removed before it has its keys ends by itself', async (t) => {
+test.serial('a joining node exits if it is removed before it receives its keys', async (t) => {
   const cluster = await filledCluster(t, 3);
   const admin = await cluster.admin();
   await cluster.kill('n3');
@@ -77,7 +77,7 @@ test.serial('a new node that is removed before it has its keys ends by itself', 
   t.true(await waitUntil(() => says('The node has stopped'), 30_000));
 });
 
-test.serial('a change that is asked for while most nodes are down is made once they are back', async (t) => {
+test.serial('a membership change requested without a majority completes when the nodes restart', async (t) => {
   const cluster = await filledCluster(t, 3);
   await Promise.all([cluster.kill('n2'), cluster.kill('n3')]);
   await Promise.all([cluster.changeReplicas(2), cluster.restart('n2'), cluster.restart('n3')]);
@@ -85,7 +85,7 @@ test.serial('a change that is asked for while most nodes are down is made once t
   await assertAllKept(t, cluster);
 });
 
-test.serial('a node that is added again while it leaves stays, with its keys', async (t) => {
+test.serial('adding a node again cancels its decommission and keeps its keys', async (t) => {
   const cluster = await filledCluster(t, 4);
   const [first] = await (await cluster.admin()).status();
   const add = { kind: 'add', node: 'n4', at: first!.report!.members.addresses['n4']! } as const;

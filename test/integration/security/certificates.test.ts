@@ -1,4 +1,4 @@
-/** Certificates from nothing, by the command, and their renewal under load. */
+/** Creating certificates with `fulcrum certs` and renewing them under load. */
 import { X509Certificate } from 'node:crypto';
 import { readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ import { cliIn, workFolder } from '../cli/run-cli.js';
 
 const ADDRESSES = ['127.0.0.1', '127.0.0.1', '127.0.0.1'];
 
-test('one command makes all certificates of a cluster, which a renewal exchanges without a lost call', async (t) => {
+test('fulcrum certs creates all certificates of a cluster and renews them without a failed call', async (t) => {
   t.timeout(180_000);
   const folder = await workFolder(t);
   const run = cliIn(folder);
@@ -54,7 +54,7 @@ test('one command makes all certificates of a cluster, which a renewal exchanges
   await again.close();
   t.notRegex((await run('status', '--cluster', cluster.file)).err, /warning/);
 
-  // A mistake is not taken: whoever comes is served as before.
+  // An invalid certificate file must not interrupt service.
   await writeFile(certs('n1.pem'), 'nonsense');
   await db.put('key', 'still');
   t.is((await db.get('key')).value, 'still');

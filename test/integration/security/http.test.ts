@@ -13,7 +13,7 @@ interface Heard {
   readonly headers: IncomingMessage['headers'];
 }
 
-/** The path goes out as it is: `fetch` and URL would tidy it up. */
+/** Sends a GET with the path unchanged. `fetch` and `URL` would normalize it. */
 function get(origin: string, path: string, ca: string, authorization?: string): Promise<Heard> {
   return new Promise((resolve, reject) => {
     const heard = (response: IncomingMessage): void => {
@@ -30,7 +30,7 @@ function get(origin: string, path: string, ca: string, authorization?: string): 
 
 const basic = (token: string): string => `Basic ${Buffer.from(token).toString('base64')}`;
 
-/** What may lead elsewhere than it seems to. */
+/** Paths that try to reach shop/ through encoding, traversal or range queries. */
 const PATHS = [
   '/kv/shop/1',
   '/kv/shop%2F1',
@@ -46,7 +46,7 @@ const PATHS = [
   '/kv/?from=shop&to=shoq',
 ];
 
-test('a gateway gives each user what he may see, and nobody what was cached for another', async (t) => {
+test('the gateway enforces per-user permissions, including for cached responses', async (t) => {
   const { authority, cluster } = await securedCluster(t);
   const early = await startGatewayProcess(t, cluster, '--max-age', '60s');
   t.is((await get(early.url, '/kv/shop/1', authority.pem)).body, '"carrots"\n', 'without users everybody may read');
@@ -54,7 +54,7 @@ test('a gateway gives each user what he may see, and nobody what was cached for 
   const admin = await cluster.admin();
   const ada = await admin.addUser('ada', { read: ['shop/'] });
   const eve = await admin.addUser('eve', { read: ['lab/'] });
-  // Whom the certificate of the gateway names: nobody else may be taken for him.
+  // This user matches the gateway's own certificate. Callers must not inherit its permissions.
   await admin.addUser('client', { read: [''] });
   await until(async () => (await get(early.url, '/kv/shop/1', authority.pem)).status === 401);
   t.is((await get(early.url, '/readyz', authority.pem)).status, 200);

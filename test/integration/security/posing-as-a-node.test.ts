@@ -1,4 +1,4 @@
-/** What somebody tries who reaches the port of a node and is none: to write past every rule that clients are held to. */
+/** An attacker who can reach a node's port must not be able to write by impersonating a peer. */
 import { randomBytes } from 'node:crypto';
 import { status, credentials, type ClientDuplexStream, type StatusObject } from '@grpc/grpc-js';
 import test from 'ava';
@@ -14,7 +14,7 @@ import { Authority, certificateFolder } from '../edge/certificates.js';
 const LINK = '/fulcrum.v1.Peer/Link';
 const KEY = 'balance';
 
-/** All that a node would say to have `KEY` forged: its hello, and a state under a ballot above every other. */
+/** Builds the peer messages that would overwrite `KEY`: a hello, and an accept with the highest ballot. */
 function forgery(cluster: LocalCluster, to: string): Buffer[] {
   const process = { node: to === 'n1' ? 'n2' : 'n1', incarnation: 'a'.repeat(16) };
   const members = { nodes: cluster.nodes.map(({ id }) => id), replicas: 3 };
@@ -47,7 +47,7 @@ async function isUntouched(client: Client): Promise<boolean> {
   return value === 100 && receipt.guarantee === 'linearizable';
 }
 
-test('whoever does not know the secret of the cluster changes nothing by posing as a node', async (t) => {
+test('a caller without the cluster secret cannot impersonate a node', async (t) => {
   const cluster = await startCluster();
   t.teardown(() => cluster.stop());
   const client = await cluster.connect();
@@ -57,7 +57,7 @@ test('whoever does not know the secret of the cluster changes nothing by posing 
     t.teardown(() => raw.close());
     const proof = new CallerProof(randomBytes(32));
     t.is((await attack(raw, forgery(cluster, id))).code, status.INVALID_ARGUMENT, 'no proof');
-    // The second message is as long as a proof, whatever the node has asked.
+    // The second message has the length of a valid proof but ignores the node's challenge.
     const guessed = [proof.greeting(), new CallerProof(randomBytes(32)).greeting(), ...forgery(cluster, id)];
     const { code, details } = await attack(raw, guessed);
     t.is(code, status.PERMISSION_DENIED);
@@ -66,7 +66,7 @@ test('whoever does not know the secret of the cluster changes nothing by posing 
   t.true(await isUntouched(client));
 });
 
-test('the certificate of a client opens no link', async (t) => {
+test('a client certificate cannot open a peer link', async (t) => {
   const authority = await Authority.make('ours');
   const files = await certificateFolder(authority, ['n1', 'n2', 'n3']);
   t.teardown(() => files.remove());

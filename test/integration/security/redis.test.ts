@@ -1,11 +1,11 @@
-/** The Redis door with certificates and users. */
+/** The Redis endpoint with certificates and users. */
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { until } from '../calls/calls-through.js';
 import { startRedisProcess } from '../edge/redis-process.js';
 import { securedCluster } from './secured-cluster.js';
 
-test('a Redis door lets each user do what he may, over TLS too, and nobody else anything', async (t) => {
+test('the Redis endpoint enforces authentication and permissions, with and without TLS', async (t) => {
   const { authority, cluster } = await securedCluster(t);
   const early = await startRedisProcess(t, cluster);
   const as = (port: number, token?: string, isEncrypted = false): Redis => {

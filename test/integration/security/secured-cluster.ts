@@ -1,9 +1,9 @@
-/** A node that takes nobody without a certificate, and holds one key. */
+/** Test fixture: a single node that requires client certificates and stores one key. */
 import type { ExecutionContext } from 'ava';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
 import { Authority, certificateFolder } from '../edge/certificates.js';
 
-/** It ends with the test. */
+/** Starts the cluster and stops it at test teardown. */
 export async function securedCluster(t: ExecutionContext): Promise<{ authority: Authority; cluster: LocalCluster }> {
   t.timeout(120_000);
   const authority = await Authority.make('ours');

@@ -1,4 +1,4 @@
-/** Users and their rights on real processes, as an attacker would try them. */
+/** Authentication and permissions on real node processes, including attempts to bypass them. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
@@ -16,10 +16,10 @@ import { ending, RawClient } from '../../adapters/wire.js';
 import { until } from '../calls/calls-through.js';
 import { cliIn, workFolder } from '../cli/run-cli.js';
 
-/** A change is to hold everywhere within a second; the rest is for slow machines. */
+/** A user change should reach every node within one second. The rest is an allowance for slow machines. */
 const IN_FORCE_MS = 5_000;
 
-/** A client that knows no more than addresses, and its token. */
+/** Connects with only addresses and a token (no cluster file), retrying until it succeeds. */
 async function clientWith(
   t: ExecutionContext,
   nodes: readonly string[],
@@ -50,14 +50,14 @@ async function logsOf(cluster: LocalCluster): Promise<string> {
   return (await Promise.all(cluster.nodes.map(({ folder }) => readFile(join(folder, 'node.log'), 'utf8')))).join('');
 }
 
-test('from the first user on everybody has to say who he is, and may do what his rights say', async (t) => {
+test('adding the first user enables authentication and permission checks', async (t) => {
   t.timeout(180_000);
   const cluster = await startCluster();
   t.teardown(() => cluster.stop());
   const root = await cluster.connect();
   for (const key of ['other/1', 'shop/carts/1', 'shop/prices', 'zoo']) await root.put(key, key);
   const early = await clientWith(t, cluster.addresses);
-  t.is((await early.get('zoo')).value, 'zoo', 'without users everybody may do everything');
+  t.is((await early.get('zoo')).value, 'zoo', 'a cluster without users allows anonymous access');
 
   const operators = await cluster.admin();
   const token = await operators.addUser('ada', { read: ['shop/'], write: ['shop/carts/'] });
@@ -76,11 +76,11 @@ test('from the first user on everybody has to say who he is, and may do what his
     t.false(inspect(told, { depth: Infinity, showHidden: true }).includes(secret), 'no error has the token in it');
   const seen: string[] = [];
   for await (const { key } of ada.scan()) seen.push(key);
-  t.deepEqual(seen, ['shop/carts/1', 'shop/prices'], 'a scan shows what may be read');
+  t.deepEqual(seen, ['shop/carts/1', 'shop/prices'], 'a scan returns only readable keys');
   const watch = ada.watch();
   await watch.begun;
   for (const key of ['other/1', 'zoo', 'shop/prices']) await root.put(key, key);
-  t.like(await watch.next(), { value: { key: 'shop/prices' } }, 'so does a watch');
+  t.like(await watch.next(), { value: { key: 'shop/prices' } }, 'a watch reports only readable keys');
   await watch.return();
 
   const admin = await connectAdmin({ nodes: cluster.addresses, token });
@@ -92,8 +92,8 @@ test('from the first user on everybody has to say who he is, and may do what his
   t.regex(await logsOf(cluster), /"audit":"ChangePolicy","by":"root","request":\{"policy":"PA\/EC"\}/);
 });
 
-/** Every call that there is, but for those by which strangers may ask whether a node works and what calls it has. */
-test('whoever shows no token, or has no right to administer, gets nothing from any call', async (t) => {
+/** Covers every client RPC except health checks and reflection, which need no authentication. */
+test('every RPC requires a valid token, and admin RPCs require the admin permission', async (t) => {
   t.timeout(120_000);
   const cluster = await startCluster({ nodes: 1 });
   t.teardown(() => cluster.stop());
@@ -119,7 +119,7 @@ test('whoever shows no token, or has no right to administer, gets nothing from a
   }
 });
 
-test('a user that was removed, or has another token, is out at every node, with the streams that it has open', async (t) => {
+test('rotating a token or removing a user revokes access on every node, including open streams', async (t) => {
   t.timeout(180_000);
   const cluster = await startCluster();
   t.teardown(() => cluster.stop());
@@ -163,7 +163,7 @@ test('a user that was removed, or has another token, is out at every node, with 
   await Promise.all(everywhere.map((client) => until(async () => !(await isServed(client, 'shop/1')))));
   const tookMs = performance.now() - rotatedMs;
   t.log(
-    `in force at every node after ${Math.round(tookMs)} ms; streams ended after`,
+    `revoked on every node after ${Math.round(tookMs)} ms; streams ended after`,
     ends.map(([, ms]) => Math.round(ms)),
   );
   t.true(tookMs < IN_FORCE_MS);
@@ -176,12 +176,12 @@ test('a user that was removed, or has another token, is out at every node, with 
   for (const token of [first, second]) t.false(logs.includes(token.slice('ada:'.length)), 'tokens are never logged');
   await cluster.restart('n1');
   const stranger = connect({ nodes: [cluster.nodes[0]!.address], discover: false });
-  t.is((await refused(t, stranger)).code, 'UNAUTHENTICATED', 'it stays closed when the last user is gone');
+  t.is((await refused(t, stranger)).code, 'UNAUTHENTICATED', 'authentication stays on after the last user is removed');
   t.regex((await run('user', 'open', ...at)).out, /Anyone who can reach a node has full access/);
   await clientWith(t, cluster.addresses);
 });
 
-test('behind a partition rights hold as they are known there, and cannot be changed', async (t) => {
+test('a partitioned node enforces its last known permissions and rejects user changes', async (t) => {
   t.timeout(180_000);
   const cluster = await startChaosCluster({ policy: 'PA/EL', toxiproxy: 'embedded' });
   t.teardown(() => cluster.stop());
@@ -200,10 +200,10 @@ test('behind a partition rights hold as they are known there, and cannot be chan
   const eve = { action: 'add', name: 'eve', grants: { read: [], write: [], admin: [''] } } as const;
   t.is((await refused(t, behind.changeUser(eve, 5_000))).code, 'UNAVAILABLE');
   await operators.removeUser('ada');
-  t.true(await isServed(ada, 'shop/1'), 'nobody can tell that side');
+  t.true(await isServed(ada, 'shop/1'), 'the removal cannot reach the partitioned node');
   await cluster.heal();
   const healedMs = performance.now();
   await until(async () => !(await isServed(ada, 'shop/1')));
-  t.log(`known behind the partition ${Math.round(performance.now() - healedMs)} ms after it was healed`);
+  t.log(`n1 applied the removal ${Math.round(performance.now() - healedMs)} ms after the partition healed`);
   t.deepEqual((await operators.users()).users, []);
 });

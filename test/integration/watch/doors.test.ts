@@ -1,4 +1,4 @@
-/** What changes, told through the other doors: the command, HTTP, gRPC for other languages, and the near cache. */
+/** Watches through the CLI, the HTTP gateway, plain gRPC and the near cache. */
 import { Client as GrpcClient, credentials } from '@grpc/grpc-js';
 import test from 'ava';
 import { KV_SERVICE } from '../../../src/adapters/grpc/grpc-services.js';
@@ -10,7 +10,7 @@ import { sharedCluster } from '../shared-cluster.js';
 
 const WAIT_MS = 20_000;
 
-test.serial('`fulcrum watch` prints each change, and the cursor to go on from', async (t) => {
+test.serial('`fulcrum watch` prints each change and a cursor to resume from', async (t) => {
   const cluster = await sharedCluster();
   await using db = await cluster.connect();
   await db.put('doors/cli/0', 'there');
@@ -34,7 +34,7 @@ test.serial('`fulcrum watch` prints each change, and the cursor to go on from', 
   t.like(JSON.parse(told), { key: 'doors/cli/2', value: 'meanwhile', snapshot: false });
 });
 
-test.serial('the gateway tells changes as server-sent events, and goes on after the last one', async (t) => {
+test.serial('the gateway streams changes as server-sent events and resumes from Last-Event-ID', async (t) => {
   const cluster = await sharedCluster();
   await using db = await cluster.connect();
   const { url } = await startGatewayProcess(t, cluster);
@@ -58,7 +58,7 @@ test.serial('the gateway tells changes as server-sent events, and goes on after 
   t.is((await fetch(`${url}/kv/doors/http/?watch&prefix=x`)).status, 400);
 });
 
-test.serial('a client in any language follows the keys of a node over gRPC', async (t) => {
+test.serial('a plain gRPC client can watch the keys of a node', async (t) => {
   const cluster = await sharedCluster();
   await using db = await cluster.connect();
   const { path, requestSerialize, responseDeserialize } = KV_SERVICE['Watch']!;
@@ -86,7 +86,7 @@ test.serial('a client in any language follows the keys of a node over gRPC', asy
   t.true(await waitUntil(() => Promise.resolve(keysOf(again).length === 3), WAIT_MS));
 });
 
-test.serial('a near cache that watches drops what somebody else has changed, long before it is old', async (t) => {
+test.serial('a near cache with watch enabled invalidates a key that another client changes', async (t) => {
   const cluster = await sharedCluster();
   await using other = await cluster.connect();
   await using db = await cluster.connect({ nearCache: { maxAgeMs: 600_000, watch: true } });

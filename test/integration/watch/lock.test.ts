@@ -1,4 +1,4 @@
-/** Locks, as several processes would take them: here by clients of their own. */
+/** Distributed locks, with separate clients that simulate separate processes. */
 import { setTimeout } from 'node:timers/promises';
 import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
@@ -6,7 +6,7 @@ import { waitUntil } from '../../../cluster/processes/wait.js';
 import { connect, type Client } from '../../../src/index.js';
 import { sharedChaosCluster, sharedCluster } from '../shared-cluster.js';
 
-test.serial('one holds a lock at a time, the next one has it as soon as it is released, and tokens rise', async (t) => {
+test.serial('competing clients hold a lock one at a time, with increasing fencing tokens', async (t) => {
   const cluster = await sharedCluster();
   const clients = await Promise.all([1, 2, 3, 4].map(() => cluster.connect()));
   let holders = 0;
@@ -31,7 +31,7 @@ test.serial('one holds a lock at a time, the next one has it as soon as it is re
   await Promise.all(clients.map((db) => db.close()));
 });
 
-test.serial('a lock that is held can be waited for, for so long; a key with something else is no lock', async (t) => {
+test.serial('lock honours waitMs and abort signals, and rejects a key that holds other data', async (t) => {
   const cluster = await sharedCluster();
   await using db = await cluster.connect();
   await using lease = await db.lock('lock/held', { ttlMs: 60_000 });
@@ -46,7 +46,7 @@ test.serial('a lock that is held can be waited for, for so long; a key with some
 });
 
 test.serial(
-  'a holder that is cut off hears that it has lost the lock, and another one gets a higher token',
+  'a lock holder is notified of its loss in a partition, and the next holder gets a higher token',
   async (t) => {
     const cluster = await sharedChaosCluster();
     await using db = await cluster.connect();
@@ -62,7 +62,7 @@ test.serial(
   },
 );
 
-test.serial('a client that can watch nothing waits for a lock as well, and looks now and then', async (t) => {
+test.serial('a client that cannot watch waits for a lock by polling', async (t) => {
   const cluster = await sharedCluster();
   await using db = await cluster.connect();
   await using alone = await connect({ nodes: cluster.addresses.slice(0, 1), discover: false });
@@ -77,7 +77,7 @@ test.serial('a client that can watch nothing waits for a lock as well, and looks
   t.true(next.token > lease.token);
 });
 
-test.serial('a user with rights on one prefix can hold and wait for its locks, and no others', async (t) => {
+test.serial('a user limited to a prefix can hold and wait for locks only under that prefix', async (t) => {
   await using cluster = await startCluster({ nodes: 1 });
   const token = await (await cluster.admin()).addUser('worker', { read: ['jobs/'], write: ['jobs/'] });
   await using holder = await connect({ nodes: cluster.addresses, token });

@@ -1,4 +1,4 @@
-/** A copy that is kept by watching ends up as the cluster is, whatever happened to nodes, links and the watcher itself. */
+/** A mirror maintained by a watch must converge with the cluster despite node, network and watcher failures. */
 import { setImmediate } from 'node:timers/promises';
 import test from 'ava';
 import type { ChaosCluster } from '../../../chaos/index.js';
@@ -9,11 +9,11 @@ import { sharedChaosCluster } from '../shared-cluster.js';
 const PREFIX = 'mirror/';
 const WRITERS = 4;
 const KEYS_EACH = 10;
-/** The watcher is thrown away after so many changes, and another one goes on. */
+/** Number of changes after which the watcher is discarded and a new one resumes from its cursor. */
 const CHANGES_A_LIFE = 150;
 const WAIT_MS = 60_000;
 
-/** Counts up in keys of its own, and deletes them now and then. */
+/** Writes increasing numbers to this writer's keys. Every seventh operation is a delete. */
 async function write(db: Client, writer: number, isOver: () => boolean): Promise<number> {
   let written = 0;
   for (let step = 1; !isOver(); step += 1) {
@@ -23,7 +23,7 @@ async function write(db: Client, writer: number, isOver: () => boolean): Promise
       () => (written += 1),
       async (error: unknown) => {
         if (!(error instanceof FulcrumError)) throw error;
-        // A call that no node can take fails at once, and whoever tries again at once lets nothing else happen.
+        // Calls fail immediately while all nodes are down. Yield so that retries do not starve the event loop.
         await setImmediate();
       },
     );
@@ -31,7 +31,7 @@ async function write(db: Client, writer: number, isOver: () => boolean): Promise
   return written;
 }
 
-/** What changes have told, and what was wrong with their order. */
+/** Rebuilds the data from watch events and records events that arrive out of order. */
 class Mirror {
   readonly values = new Map<string, number>();
   readonly problems: string[] = [];
@@ -43,7 +43,7 @@ class Mirror {
   async keep(cluster: ChaosCluster, end: AbortSignal): Promise<void> {
     while (!end.aborted) {
       this.lives += 1;
-      // At times no node is there.
+      // Connecting fails while all nodes are down.
       await using db = await cluster.connect().catch(() => undefined);
       if (db === undefined) continue;
       let left = CHANGES_A_LIFE;
@@ -76,7 +76,7 @@ async function isSame(db: Client, { values }: Mirror): Promise<boolean> {
   return keys === values.size;
 }
 
-test.serial('partitions, kills of one and of all nodes, and crashes of the watcher leave no gap', async (t) => {
+test.serial('a watch misses no change across partitions, node crashes and watcher restarts', async (t) => {
   t.timeout(300_000);
   const cluster = await sharedChaosCluster();
   await using db = await cluster.connect();
@@ -89,21 +89,21 @@ test.serial('partitions, kills of one and of all nodes, and crashes of the watch
     const before = mirror.lives;
     t.true(await waitUntil(() => Promise.resolve(mirror.lives > before), WAIT_MS), what);
   };
-  await goesOn('at first');
+  await goesOn('before any fault');
   await cluster.partition('n1 | n2 n3');
   await goesOn('while a node is cut off');
   await cluster.heal();
   await cluster.kill('n2');
   await goesOn('while a node is down');
   await cluster.restart('n2');
-  await goesOn('after that');
-  // What changed meanwhile is in nobody's memory.
+  await goesOn('after the node restarts');
+  // Killing all nodes discards every in-memory change history.
   await Promise.all(['n1', 'n2', 'n3'].map((node) => cluster.kill(node)));
   await Promise.all(['n1', 'n2', 'n3'].map((node) => cluster.restart(node)));
   await goesOn('after all were killed');
   isOver = true;
   const written = await Promise.all(writing);
-  t.true(await waitUntil(() => isSame(db, mirror), WAIT_MS), 'the copy is what the cluster holds');
+  t.true(await waitUntil(() => isSame(db, mirror), WAIT_MS), 'the mirror matches the cluster');
   end.abort();
   await mirroring;
   t.deepEqual(mirror.problems, []);

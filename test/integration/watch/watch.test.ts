@@ -6,7 +6,7 @@ import { sharedCluster } from '../shared-cluster.js';
 
 type Told = readonly [key: string, value: unknown];
 
-/** The next changes, until so many have come. */
+/** Returns the next `count` changes, or fewer if the watch ends. */
 async function take(watch: Watcher, count: number): Promise<WatchedChange[]> {
   const taken: WatchedChange[] = [];
   while (taken.length < count) {
@@ -26,7 +26,7 @@ async function client(t: { teardown: (run: () => Promise<void>) => void }): Prom
   return connected;
 }
 
-test.serial('whoever watches a prefix is told of each put, delete and expiry there, and of nothing else', async (t) => {
+test.serial('a watch reports each put, delete and expiry under its prefix only', async (t) => {
   const db = await client(t);
   const watch = db.watch({ prefix: 'watch/a/' });
   await watch.begun;
@@ -46,7 +46,7 @@ test.serial('whoever watches a prefix is told of each put, delete and expiry the
   t.deepEqual(await watch.next(), { value: undefined, done: true });
 });
 
-test.serial('a watch goes on from the cursor of a change, in another client', async (t) => {
+test.serial('a watch resumes from a cursor on another client', async (t) => {
   const db = await client(t);
   const watch = db.watch({ prefix: 'cursor/' });
   await watch.begun;
@@ -67,11 +67,11 @@ test.serial('a watch goes on from the cursor of a change, in another client', as
   t.throws(() => other.watch({ cursor: 'mine' }), { message: /watch cursor is invalid/ });
 });
 
-test.serial('with a snapshot a watch begins with what there is, and what changes meanwhile follows', async (t) => {
+test.serial('a snapshot watch delivers existing values and concurrent changes', async (t) => {
   const db = await client(t);
   const keys = Array.from({ length: 250 }, (_, index) => `snapshot/${index}`);
   await db.putMany(keys.map((key) => ({ key, value: 'old' })));
-  // At ALL, since a replica that logged it after the watch began would have it told.
+  // Delete at ALL, or a lagging replica could report the delete after the watch starts.
   await db.delete('snapshot/7', { level: 'ALL' });
   const watch = db.watch({ prefix: 'snapshot/', snapshot: true });
   const mirror = new Map<string, unknown>();
@@ -86,7 +86,7 @@ test.serial('with a snapshot a watch begins with what there is, and what changes
   t.false(mirror.has('snapshot/7'));
 });
 
-test.serial('a watch says when it has told all there was, from the beginning and from a cursor', async (t) => {
+test.serial('caughtUp resolves after the backlog is delivered, from a snapshot or a cursor', async (t) => {
   const db = await client(t);
   await db.putMany(
     [1, 2, 3].map((n) => ({ key: `caught/${n}`, value: n })),
@@ -119,7 +119,7 @@ test.serial('a watch says when it has told all there was, from the beginning and
   await cluster.restart('n3');
 });
 
-test.serial('a signal, and closing the client, end a watch that waits', async (t) => {
+test.serial('an abort signal or closing the client ends a waiting watch', async (t) => {
   const db = await client(t);
   const end = new AbortController();
   const watches = [db.watch({ signal: end.signal }), db.watch()];
