@@ -1,39 +1,17 @@
 import { availableParallelism } from 'node:os';
 
-/** What takes longest, below test/: begun last, it would keep the others waiting. Those that wait for processes come first. */
-const longest = [
-  'integration/cli',
-  'integration/faults',
-  'integration/calls',
-  'sim/timing',
-  'sim/micro-step',
-  'bench',
-  'docs/programs',
-  'integration/edge',
-  'chaos',
-  'sim/mutants/mutants',
-  'sim/scan',
-  'adapters',
-  'client',
-  'client/calls/memory',
-].map((name) => `/test/${name}.test.js`);
-
-/** With many processors the files of a folder share several processes: cli, cli-2, … @param {string} file */
-function turn(file) {
-  const whole = file.replace(/-\d+(?=\.test\.js$)/, '');
-  const place = longest.findIndex((ending) => whole.endsWith(ending));
-  return place < 0 ? longest.length : place;
-}
+/** @param {string} file */
+const isSlow = (file) => /[\\/]test[\\/](integration|sim)[\\/]/.test(file);
 
 export default {
-  // dist-* are private builds beside dist; `npm test` selects dist alone.
+  // dist-* folders are additional local builds. `npm test` uses only dist.
   files: ['dist{,-*}/test/**/*.test.js'],
-  // Tests start clusters of several processes each, and wait for them: others use the processors meanwhile.
+  // More files than cores, because cluster tests spend much of their time waiting.
   concurrency: Math.ceil(1.5 * availableParallelism()),
-  /** @param {string} a @param {string} b */
-  sortTestFiles: (a, b) => turn(a) - turn(b),
-  // Without a word from any test: some compute for half a minute, and on a busy machine for several.
+  /** Starts slow files first, so that no core is idle at the end. @param {string} a @param {string} b */
+  sortTestFiles: (a, b) => Number(isSlow(b)) - Number(isSlow(a)) || a.localeCompare(b),
+  // The longest time without any test result. A simulation can take minutes on a busy machine.
   timeout: '5m',
-  // Processes, not threads: native addons, signals and process.exit belong to the process under test.
+  // Each file needs its own process, because tests use native addons, signals and process.exit.
   workerThreads: false,
 };

@@ -15,7 +15,10 @@ export async function runAva(selection) {
   const ava = spawn(process.execPath, [cli, ...selection], { cwd: root, env, stdio: ['ignore', 'pipe', 'inherit'] });
   const finished = new Promise((resolve, reject) => ava.once('error', reject).once('close', resolve));
   let wasInterrupted = false;
-  /** The terminal has sent a Ctrl-C to AVA too. @param {NodeJS.Signals} signal */
+  /**
+   * Forwards only SIGTERM, because the terminal sends SIGINT to AVA directly.
+   * @param {NodeJS.Signals} signal
+   */
   const interrupt = (signal) => {
     wasInterrupted = true;
     if (signal === 'SIGTERM') ava.kill(signal);
@@ -32,8 +35,8 @@ export async function runAva(selection) {
 }
 
 /**
- * AVA marks each test on its own line, indented by two, and sums up below a rule. Its summary leaves out the number
- * of passed tests as soon as one failed, hence the marks; where it does give the number, the two must agree.
+ * Counts results from AVA's per-test lines, because AVA's summary omits the number of passed tests after a failure. A
+ * count that disagrees with the summary or the exit code is reported as a failure.
  */
 export class AvaTally {
   passed = 0;
@@ -59,7 +62,7 @@ export class AvaTally {
   result(avaSucceeded) {
     const { passed, skipped, passedBySummary, failedTitles } = this;
     const failed = failedTitles.length;
-    // Where all are skipped, the summary does not speak of passed ones.
+    // The summary has no "passed" line if every test was skipped.
     const agreed = avaSucceeded ? failed === 0 && (passedBySummary ?? 0) === passed : failed > 0;
     return { passed, failed: agreed ? failed : Math.max(1, failed), skipped, failedTitles };
   }

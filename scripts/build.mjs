@@ -6,7 +6,7 @@ import { root } from './root.mjs';
 
 const out = join(root, 'dist');
 const stamp = join(out, '.stamp');
-/** The console's page runs in browsers: other built-ins, hence a project of its own. */
+/** The console page is a separate TypeScript project because it uses browser globals. */
 const projects = ['tsconfig.json', 'src/console/page/tsconfig.json'];
 const compilerStates = ['.tsbuildinfo', '.tsbuildinfo-page'].map((name) => join(out, name));
 const bundled = [join(out, 'src', 'bin', 'quick.cjs'), join(out, 'portable', '.stamp')];
@@ -20,21 +20,23 @@ export function buildIsStale() {
   return !isStamped || !bundled.every(existsSync) || outputsMissing(sources);
 }
 
-/** Compiles what changed and removes the outputs of deleted sources. False when the type check failed. */
+/** Compiles changed sources and removes the outputs of deleted ones. Returns false if compiling or bundling failed. */
 export function build() {
   const sources = sourceFiles();
   const built = fingerprint(sources);
   mkdirSync(out, { recursive: true });
   rmSync(stamp, { force: true });
   if (outputsMissing(sources)) for (const state of compilerStates) rmSync(state, { force: true });
-  // In any case: the compiler may have left a node's program as it was, with what it is made of changed.
+  // Always run the bundlers: an entry point can be unchanged although a module that it imports has changed.
   const passed = [...projects.map(tsc), ...bundlers.map(runBundler)].every(Boolean);
   removeOrphans(sources);
   if (passed) writeFileSync(stamp, built);
   return passed;
 }
 
-/** False when the bundler found errors. It is a process of its own: this module runs before anything is installed.
+/**
+ * Runs a bundler script and returns whether it succeeded. The script runs in a child process because this module is
+ * loaded before esbuild is installed.
  * @param {string} name
  */
 function runBundler(name) {
@@ -42,8 +44,9 @@ function runBundler(name) {
   return spawnSync(process.execPath, [script], { cwd: root, stdio: ['ignore', 2, 2] }).status === 0;
 }
 
-/** Runs the compiler on one project file, its messages on standard error. False when it found errors. The native one takes
- * a sixth of the time of the one written in JavaScript, which lint and tests use as a library.
+/**
+ * Compiles one project and returns whether it succeeded. Errors go to stderr. Uses the native compiler, which is about
+ * six times faster than the `typescript` package that the tests use as a library.
  * @param {string} project
  */
 export function tsc(project) {

@@ -1,6 +1,6 @@
 /**
- * Makes one file each of four programs and of most that they load. To find and load some hundred modules takes a node
- * half of the processor time of its start, and a command longer than to ask the cluster.
+ * Bundles each of the four executables into one file to speed up startup. Unbundled, loading hundreds of modules takes
+ * half of a node's startup CPU time and most of a short command's run time.
  */
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -16,7 +16,7 @@ for (const old of readdirSync(folder)) if (/\.cjs\b/.test(old)) rmSync(join(fold
 
 /** @type {import('esbuild').BuildOptions} */
 const withNode = {
-  // They bring native code, or are rarely asked for.
+  // These packages contain native code or are rarely loaded.
   external: ['level', 'msgpackr', '@grpc/proto-loader', '@grpc/reflection', 'grpc-health-check'],
 };
 await bundle('node-process/main', 'node-process', withNode, importedAtOnce);
@@ -24,19 +24,19 @@ await bundle('node-command', 'node-command', withNode, importedAtOnce);
 await bundle('whole', 'whole', withNode);
 
 const inputs = await bundle('quick', 'quick', {
-  // Packages look for these while they run, and do without them. Native decoding is for many values a second: it takes
-  // longer to load than a command takes in all to read one.
+  // Optional dependencies. The native MessagePack decoder takes longer to load than it saves in a short command.
   external: ['@grpc/proto-loader', 'msgpackr-extract'],
   define: { 'process.env.MSGPACKR_NATIVE_ACCELERATION_DISABLED': '"true"' },
 });
 listParts(inputs.filter((path) => !path.startsWith('node_modules/')));
 await writeCompletion();
 
-/** Bundles src/bin/ENTRY.ts as NAME.cjs, which src/bin/compiled-program.ts runs; gives the paths of all files that went in.
+/**
+ * Bundles src/bin/ENTRY.ts as NAME.cjs, which src/bin/compiled-program.ts runs. Returns the input paths.
  * @param {string} entry
  * @param {string} name
  * @param {import('esbuild').BuildOptions} options
- * @param {(source: string) => string} [rewrite] of each module of the project
+ * @param {(source: string) => string} [rewrite] applied to each of the project's modules
  */
 async function bundle(entry, name, options, rewrite = (source) => source) {
   const { metafile } = await build({
@@ -47,12 +47,12 @@ async function bundle(entry, name, options, rewrite = (source) => source) {
     platform: 'node',
     format: 'cjs',
     target: 'node20.19',
-    // V8 forgets who loads modules for code that it has kept: `require` does it.
+    // import() does not work in code restored from V8's code cache, so it is compiled to `require`.
     supported: { 'dynamic-import': false },
     sourcemap: true,
     logLevel: 'warning',
     ...options,
-    // Whoever needs it has installed it beside this package.
+    // The Cassandra driver is an optional peer dependency.
     external: [...(options.external ?? []), 'cassandra-driver'],
     define: { 'import.meta.url': '__filename', ...options.define },
     banner: { js: `${URL_OF} ${options.banner?.js ?? ''}` },
@@ -63,8 +63,9 @@ async function bundle(entry, name, options, rewrite = (source) => source) {
   return Object.keys(metafile.inputs);
 }
 
-/** The bundler puts off a module that is imported on demand, and all that this imports, by making variables of their constants
- * and classes; V8 then looks each of them up whenever it is used. A node runs for long, so it loads its own at its start.
+/**
+ * Turns dynamic imports of project modules into static imports. esbuild compiles the constants and classes of a lazily
+ * loaded module into variables, which V8 must look up on every use. That would slow down a long-running node.
  * @param {string} source
  */
 function importedAtOnce(source) {
@@ -78,7 +79,8 @@ function importedAtOnce(source) {
   return rest + imports.join('');
 }
 
-/** Files that are named by their place beside a module are found from where that module is by itself.
+/**
+ * Loads project modules with `import.meta.url` set to their unbundled location, so that relative paths still resolve.
  * @param {import('esbuild').PluginBuild} build
  * @param {(source: string) => string} rewrite
  */
@@ -90,8 +92,9 @@ function loadOwn({ onLoad }, rewrite) {
   });
 }
 
-/** The checkout's files in the command, each with its size and time of change: by these src/bin/quick-program.mjs sees
- * whether it is still current.
+/**
+ * Records the size and modification time of each input of the quick bundle. src/bin/quick-program.mjs uses the list to
+ * detect a stale bundle.
  * @param {readonly string[]} parts
  */
 function listParts(parts) {
@@ -99,12 +102,12 @@ function listParts(parts) {
     const { size, mtimeMs } = statSync(join(root, path));
     return /** @type {const} */ ([path, size, mtimeMs]);
   });
-  // One that was changed meanwhile may have gone in as it was before: without a list, the next command builds again.
+  // A file edited during bundling may be stale in the bundle. Omitting the list makes the next command rebuild.
   if (seen.some(([, , changedMs]) => changedMs >= performance.timeOrigin)) return;
   writeFileSync(join(folder, 'quick.cjs.parts.json'), JSON.stringify(seen));
 }
 
-/** Writes down what Tab completes, for the command `completion`. */
+/** Writes the word list that `fulcrum completion` uses for shell completion. */
 async function writeCompletion() {
   /** @param {string} file */
   const built = (file) => import(pathToFileURL(join(folder, file)).href);

@@ -1,4 +1,4 @@
-/** `npm run example session-store`: runs one of the programs of examples/, after preparing the checkout. */
+/** `npm run example NAME`: installs and builds if needed, then runs a program from examples/. */
 import { readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { pathToFileURL } from 'node:url';

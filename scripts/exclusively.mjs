@@ -31,7 +31,7 @@ function take(lockFile) {
   const own = `${lockFile}.${process.pid}`;
   writeFileSync(own, String(process.pid));
   try {
-    linkSync(own, lockFile); // atomic, and never seen without its content
+    linkSync(own, lockFile); // Linking is atomic, so the lock file always contains a PID.
     return true;
   } catch (error) {
     if (hasCode(error, 'EEXIST')) return false;
@@ -41,7 +41,8 @@ function take(lockFile) {
   }
 }
 
-/** The process that holds the lock; undefined when it has just let go.
+/**
+ * Returns the PID of the lock holder, or undefined if the lock was just released.
  * @param {string} lockFile
  */
 function holderOf(lockFile) {

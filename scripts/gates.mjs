@@ -4,24 +4,25 @@ import { tsc } from './build.mjs';
 import { prepareBuild } from './prepare.mjs';
 import { root } from './root.mjs';
 
-/** Type check and build of the sources, then the type check of the scripts. */
+/** Builds the sources and type-checks the scripts. Throws on errors. */
 export const compiles = () => {
   const built = prepareBuild();
   if (!tsc('tsconfig.scripts.json') || !built) throw new Error('the type check failed');
 };
 
-/** Every rule of .oxlintrc.json holds, those that go by types, too. */
+/** Runs the linter, including its type-aware rules. Throws on violations. */
 export const lints = () => runs('oxlint');
 
-/** The formatter would leave every file as it is. */
+/** Throws if any file needs formatting. */
 export const isFormatted = () => runs('oxfmt', '--check');
 
-/** Runs a program of node_modules on the checkout; throws when it finds something, which it prints itself.
+/**
+ * Runs a tool from node_modules on the checkout, and throws if the tool exits with an error.
  * @param {string} program
  * @param {string[]} options
  */
 function runs(program, ...options) {
   const script = join(root, 'node_modules', program, 'bin', program);
   const { status } = spawnSync(process.execPath, [script, ...options], { cwd: root, stdio: ['ignore', 2, 2] });
-  if (status !== 0) throw new Error(`${program} found something to mend`);
+  if (status !== 0) throw new Error(`${program} reported problems: see the messages above`);
 }

@@ -5,7 +5,7 @@ import { root } from './root.mjs';
 
 /** @typedef {Record<string, { version?: string, link?: boolean, optional?: boolean, peer?: boolean }>} Packages */
 
-/** Whether node_modules lacks, or holds another version of, something that package-lock.json names. */
+/** Whether a package in package-lock.json is missing from node_modules or installed at another version. */
 export function installIsStale() {
   const wanted = packagesOf(join(root, 'package-lock.json'));
   const installed = packagesOf(join(root, 'node_modules', '.package-lock.json'));

@@ -2,7 +2,8 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './root.mjs';
 
-/** Writes down the licenses of the packages that went into a bundle: they ask to go along.
+/**
+ * Writes the licenses of all bundled packages to `file`, which must be distributed with the bundle.
  * @param {import('esbuild').Metafile} metafile
  * @param {string} file
  */

@@ -1,7 +1,6 @@
 /**
- * Packs `fulcrum-client`: the SDK alone, from the same build, for programs that only connect. What it needs of other
- * packages is within it, so that nothing else is installed and nothing compiled. After a build:
- * `node scripts/pack-client.mjs [FOLDER]`
+ * Packs `fulcrum-client`, the SDK-only package. Its dependencies are bundled, so installing it downloads and compiles
+ * nothing else. Run after a build: `node scripts/pack-client.mjs [FOLDER]`
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,7 +12,7 @@ import { root } from './root.mjs';
 const NAME = 'fulcrum-client';
 const PAGE_LINK = /\[([^\]]+)\]\((?!https?:|#)([^)#]*)[^)]*\)/g;
 
-/** npm says where to, to `npm pack --pack-destination`, and runs this from there. */
+/** The output folder. As a postpack hook, this script follows `npm pack --pack-destination`. */
 const folder = process.argv[2] ?? process.env['npm_config_pack_destination'] ?? '.';
 await pack(resolve(process.env['INIT_CWD'] ?? '.', folder));
 
@@ -99,7 +98,8 @@ function readPage(name) {
   return readFileSync(join(root, 'docs', name), 'utf8');
 }
 
-/** Names itself instead of the whole package, but for what only that one has.
+/**
+ * Replaces `fulcrum-kv` with this package's name, except in entry points that only `fulcrum-kv` has.
  * @param {string} text
  */
 function renamed(text) {

@@ -1,4 +1,4 @@
-/** Makes a checkout ready to run: installs and builds what is missing or stale. Runs before anything is installed. */
+/** Installs dependencies and builds the checkout if needed. Runs before `npm ci`, so it cannot import packages. */
 import { join } from 'node:path';
 import { build, buildIsStale } from './build.mjs';
 import { exclusively } from './exclusively.mjs';
@@ -17,7 +17,7 @@ export function prepareDependencies() {
   });
 }
 
-/** Builds when needed. False when the type check failed. */
+/** Builds if the output is stale. Returns false if the build failed. */
 export function prepareBuild() {
   if (!buildIsStale()) return true;
   return exclusively(lockFile, () => {

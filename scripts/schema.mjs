@@ -1,4 +1,4 @@
-/** `npm run schema`: writes cluster.schema.json, which editors read, from the schema that the parser goes by. */
+/** `npm run schema`: generates cluster.schema.json, for editors, from the cluster file parser's schema. */
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,52 +1,43 @@
-/** `npm test`: type check and build, format check, lint and tests, then one line with the result. */
-import { existsSync, statSync } from 'node:fs';
+/** `npm test` and `npm run test:extended`: builds, runs the static checks and the tests, and prints a summary line. */
 import { relative, resolve } from 'node:path';
 import { runAva } from './ava-run.mjs';
 import { compiles, isFormatted, lints } from './gates.mjs';
 import { prepareDependencies } from './prepare.mjs';
 import { root } from './root.mjs';
-import { everyTest, inRuns } from './test-groups.mjs';
+import { covers, isHeavy, splitIntoSuites, testFiles } from './test-suites.mjs';
 
-const chosen = process.argv.slice(2).map(toSelection);
-const choosesFiles = chosen.some((argument) => !argument.startsWith('-'));
-const choosesTitles = chosen.some((argument) => /^(-m|--match)/.test(argument));
+const AVA_OPTION_WITH_VALUE = /^(-[mcT]|--(match|concurrency|timeout|node-arguments))$/;
+
+const isExtended = process.argv.includes('--extended');
+const args = process.argv.slice(2).filter((argument) => argument !== '--extended');
+const avaOptions = args.filter(isOption);
+const paths = args.filter((argument, index) => !isOption(argument, index));
+const matchesTitles = avaOptions.some((option) => /^(-m|--match)/.test(option));
 
 const results = { passed: 0, failed: 0, skipped: 0 };
 /** @type {string[]} */
 const failedTitles = [];
-await gate('Dependencies', prepareDependencies);
+await runStep('Dependencies', prepareDependencies);
 if (results.failed === 0) {
-  await gate('Type check and build', compiles);
-  if (!choosesFiles && !choosesTitles) {
-    await gate('Format', isFormatted);
-    await gate('Lint', lints);
+  await runStep('Type check and build', compiles);
+  if (!isExtended && paths.length === 0 && !matchesTitles) {
+    await runStep('Format', isFormatted);
+    await runStep('Lint', lints);
   }
-  await gate('Tests', async () => {
-    const files = choosesFiles ? [] : everyTest({ share: !choosesTitles });
-    let failures = 0;
-    for (const run of choosesFiles || choosesTitles ? [files] : inRuns(files)) {
-      const tests = await runAva([...run, ...chosen]);
-      results.passed += tests.passed;
-      results.skipped += tests.skipped;
-      failures += tests.failed;
-      failedTitles.push(...tests.failedTitles);
-      if (tests.wasInterrupted) break;
-    }
-    return failures;
-  });
+  await runStep('Tests', runTests);
 }
 
-// Once more, since what AVA says of one failure can be longer than a terminal remembers.
+// Repeat the titles, because AVA's failure details can push them out of the terminal's scrollback.
 for (const title of failedTitles) console.log(title);
 const { passed, failed, skipped } = results;
 console.log(`\n${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`);
 process.exitCode = failed === 0 ? 0 : 1;
 
-/** One step under a heading. It gives the number of its failures; an exception is one.
+/** Runs one step under a heading and adds its failures to the results.
  * @param {string} name
- * @param {() => unknown} step
+ * @param {() => unknown} step may return a number of failures; an exception counts as one
  */
-async function gate(name, step) {
+async function runStep(name, step) {
   console.log(`\n== ${name} ==`);
   const started = performance.now();
   let failures = 1;
@@ -60,13 +51,45 @@ async function gate(name, step) {
   console.log(`${name}: ${failures === 0 ? 'ok' : 'FAILED'} in ${seconds} s`);
 }
 
-/** A test file or folder as named in the sources becomes what AVA finds in dist; options stay as they are.
+/** Runs the selected test files and returns the number of failures. */
+async function runTests() {
+  const selected = selectFiles();
+  // --match needs a single run, because AVA fails a run in which no title matches.
+  const heavy = matchesTitles ? [] : selected.filter(isHeavy);
+  const runs = [
+    { files: selected.filter((file) => !heavy.includes(file)), options: [] },
+    { files: heavy, options: ['--serial', '--timeout=20m'] },
+  ];
+  let failures = 0;
+  for (const { files, options } of runs) {
+    if (files.length === 0) continue;
+    const compiled = files.map((file) => `dist/${file.replace(/\.ts$/, '.js')}`);
+    const tests = await runAva([...compiled, ...options, ...avaOptions]);
+    results.passed += tests.passed;
+    results.skipped += tests.skipped;
+    failures += tests.failed;
+    failedTitles.push(...tests.failedTitles);
+    if (tests.wasInterrupted) break;
+  }
+  return failures;
+}
+
+/** Returns the test files named on the command line, or the whole suite if none are named. */
+function selectFiles() {
+  const files = testFiles();
+  if (paths.length === 0) return splitIntoSuites(files)[isExtended ? 'extended' : 'quick'];
+  return paths.flatMap((path) => {
+    const entry = relative(root, resolve(root, path)).replaceAll('\\', '/');
+    const found = files.filter((file) => covers([entry], file));
+    if (found.length === 0) throw new Error(`No test file matches ${path}. Name a folder or a .test.ts file in test/.`);
+    return found;
+  });
+}
+
+/** Whether a command-line argument is an AVA option or an option's value.
  * @param {string} argument
+ * @param {number} index
  */
-function toSelection(argument) {
-  const source = resolve(root, argument);
-  if (argument.startsWith('-') || !existsSync(source)) return argument;
-  const path = relative(root, source).replaceAll('\\', '/');
-  if (statSync(source).isDirectory()) return `dist/${path}/**/*.test.js`;
-  return `dist/${path.replace(/\.ts$/, '.js')}`;
+function isOption(argument, index) {
+  return argument.startsWith('-') || AVA_OPTION_WITH_VALUE.test(args[index - 1] ?? '');
 }

@@ -40,7 +40,7 @@ function only(sources: Sources, matches: (path: string) => boolean): Sources {
   return new Map([...sources].filter(([path]) => matches(path)));
 }
 
-test('the checks look at the real sources', (t) => {
+test('the architecture checks read the real source files', (t) => {
   for (const path of ['src/core/ring.ts', 'test/architecture.test.ts']) t.true(everything.has(path), path);
 });
 
@@ -48,13 +48,13 @@ test('files import only what their layer allows', (t) => {
   t.deepEqual(layerFaults(product), []);
 });
 
-test('no files import each other, directly or through others', (t) => {
+test('there are no import cycles between files', (t) => {
   t.deepEqual(importCycles(everything), []);
 });
 
 const layers = ['core', 'ports', 'node', 'client', 'adapters', 'edge', 'console', 'bin'].map((name) => `src/${name}`);
 
-test('the rooms of a layer import each other one way', (t) => {
+test('there are no import cycles between the folders of a layer', (t) => {
   t.deepEqual(roomCycles(product, [...layers, 'cluster', 'chaos', 'bench']), []);
   t.deepEqual(
     roomCycles(product, ['src/edge/gateway', 'src/edge/redis', 'src/adapters/grpc', 'src/adapters/wire']),
@@ -62,14 +62,14 @@ test('the rooms of a layer import each other one way', (t) => {
   );
 });
 
-test('nothing but its room, who chooses by the address, and its command knows the name of another store', (t) => {
+test('only the Cassandra adapter, the SDK entry point and the cassandra command mention Cassandra', (t) => {
   const knows = [...product].filter(([path, text]) => /^(src|cluster)\//.test(path) && /cassandra/i.test(text));
   const allowed = ['src/index.ts', 'src/bin/commands.ts', 'src/bin/commands/cassandra.ts'];
   const others = knows.map(([path]) => path).filter((path) => !path.startsWith('src/adapters/cassandra/'));
   t.deepEqual(others.sort(), allowed.sort());
 });
 
-test('what a file exports is used by another one', (t) => {
+test('every export is imported by another file', (t) => {
   t.deepEqual(
     idleExports(everything, (path) => isProgram(path) || path.startsWith('test/')),
     [],
@@ -88,11 +88,11 @@ test('every file of the chaos harness and the benchmarks is reached from a progr
   t.deepEqual(dead.filter(isHarness), []);
 });
 
-test('no note in the sources says that work is left', (t) => {
+test('no comment marks unfinished work', (t) => {
   t.deepEqual(leftovers(everything), []);
 });
 
-test('no test is switched off, and none switches others off', (t) => {
+test('no test is unconditionally skipped or marked as exclusive', (t) => {
   t.deepEqual(narrowedTests(tests), []);
 });
 
@@ -113,7 +113,7 @@ test('the layer check reports every form of import', (t) => {
   for (const form of forms) t.is(layerFaults(sourcesOf({ 'src/client/a.ts': form })).length, 1, form);
 });
 
-test('the layer check reports built-ins where everything is passed in, and nowhere else', (t) => {
+test('the layer check forbids Node built-ins only in the pure layers', (t) => {
   const text = `import { readFile } from 'node:fs/promises';`;
   for (const layer of ['core', 'ports', 'node', 'client']) {
     t.is(layerFaults(sourcesOf({ [`src/${layer}/a.ts`]: text })).length, 1, layer);
@@ -121,7 +121,7 @@ test('the layer check reports built-ins where everything is passed in, and nowhe
   t.deepEqual(layerFaults(sourcesOf({ 'src/adapters/a.ts': text, 'cluster/a.ts': text })), []);
 });
 
-test('the layer check reports a package outside the layer that may name it', (t) => {
+test('the layer check reports a package that the layer may not import', (t) => {
   const text = `import { Level } from 'level'; import { status } from '@grpc/grpc-js';`;
   t.deepEqual(layerFaults(sourcesOf({ 'src/adapters/a.ts': text, 'test/a.ts': text })), []);
   t.is(layerFaults(sourcesOf({ 'src/node/a.ts': text })).length, 2);
@@ -144,7 +144,7 @@ test('the layer check reports a file that belongs to no layer', (t) => {
   t.deepEqual(layerFaults(sourcesOf({ 'src/misc/a.ts': '' })), ['src/misc/a.ts belongs to no layer']);
 });
 
-test('the cycle check reports a cycle through several files, and none where paths only meet again', (t) => {
+test('the cycle check reports an indirect cycle, but not a diamond', (t) => {
   const chain = { 'a.ts': `import './b.js';`, 'b.ts': `import './c.js';`, 'c.ts': `import type { A } from './a.js';` };
   t.deepEqual(importCycles(sourcesOf(chain)), ['a.ts → b.ts → c.ts → a.ts']);
   const started = { 'a.ts': `import './b.js';`, 'b.ts': `new URL('./a.js', import.meta.url);` };
@@ -153,7 +153,7 @@ test('the cycle check reports a cycle through several files, and none where path
   t.deepEqual(importCycles(sourcesOf(diamond)), []);
 });
 
-test('the room check reports rooms that import each other, whichever files do', (t) => {
+test('the folder cycle check reports a cycle even if no files form one', (t) => {
   const sources = {
     'src/core/a/one.ts': `import '../b/two.js';`,
     'src/core/a/other.ts': '',
@@ -166,7 +166,7 @@ test('the room check reports rooms that import each other, whichever files do', 
   t.deepEqual(roomCycles(sourcesOf({ ...sources, 'src/core/root.ts': '' }), ['src/core']), []);
 });
 
-test('the export check reports what no other file uses, whichever way it is imported', (t) => {
+test('the export check reports unused exports and recognizes every form of import', (t) => {
   const sources = sourcesOf({
     'a.ts': 'export const one = 1, two = 2;\nexport type Three = 3;\nexport const idle = 4;',
     'b.ts': `import { one as uno } from './a.js'; export { two } from './a.js'; let x: import('./a.js').Three;`,
@@ -191,14 +191,14 @@ test('the reachability check reports files that only dead files import', (t) => 
   t.deepEqual(dead, ['dead.ts', 'deader.ts']);
 });
 
-test('the leftover check finds each word, but not inside other words', (t) => {
+test('the unfinished-work check matches whole words only', (t) => {
   for (const word of ['TO' + 'DO', 'FIX' + 'ME', 'X' + 'XX', 'HA' + 'CK']) {
     t.deepEqual(leftovers(sourcesOf({ 'a.ts': `x;\n// ${word}: later` })), [`a.ts:2 // ${word}: later`]);
   }
   t.deepEqual(leftovers(sourcesOf({ 'a.ts': 'const HACKATHON = 1;' })), []);
 });
 
-test('the narrowing check finds switched-off tests, and lets a condition choose', (t) => {
+test('the disabled-test check reports skipped and exclusive tests, but allows conditional skips', (t) => {
   for (const call of ['only', 'skip', 'serial.only', 'serial.skip', 'failing', 'todo']) {
     t.is(narrowedTests(sourcesOf({ 'a.test.ts': ['test', `${call}('x')`].join('.') })).length, 1, call);
   }

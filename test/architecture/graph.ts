@@ -1,10 +1,10 @@
 import { importGraph } from './imports.js';
 import type { Sources } from './sources.js';
 
-/** Chains of files that import each other, each as `a → b → a`. */
+/** Returns the import cycles between files, each formatted as `a → b → a`. */
 export const importCycles = (sources: Sources): string[] => cyclesIn(importGraph(sources, ['types', 'code']));
 
-/** Chains that end where they began, each as `a → b → a`. */
+/** Returns the cycles of a directed graph, each formatted as `a → b → a`. */
 export function cyclesIn(graph: ReadonlyMap<string, Iterable<string>>): string[] {
   const finished = new Set<string>();
   const chain: string[] = [];
@@ -22,7 +22,7 @@ export function cyclesIn(graph: ReadonlyMap<string, Iterable<string>>): string[]
   return cycles;
 }
 
-/** Files that no entry point reaches through imports or by starting them. */
+/** Returns the files that no entry point imports or spawns, directly or indirectly. */
 export function deadFiles(sources: Sources, isEntry: (path: string) => boolean): string[] {
   const graph = importGraph(sources, ['types', 'code', 'process']);
   const reached = new Set<string>();

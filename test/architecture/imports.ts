@@ -3,17 +3,17 @@ import ts from 'typescript';
 import type { Sources } from './sources.js';
 
 export interface Import {
-  /** As written. */
+  /** The module specifier as written in the source. */
   readonly specifier: string;
-  /** The source file meant, by its path from the root; absent for packages and built-ins. */
+  /** Path of the imported file, relative to the repository root. Absent for packages and built-ins. */
   readonly file?: string;
-  /** Types alone, code, or a program started as a process by its path: `new URL('./program.js', …)`. */
+  /** `process` is a program that is spawned by path: `new URL('./program.js', …)`. */
   readonly kind: 'types' | 'code' | 'process';
-  /** What is taken of the file, by the names that it has there; undefined: all of it. */
+  /** The imported names, before aliasing. Undefined if the whole module is imported. */
   readonly names?: readonly string[] | undefined;
 }
 
-/** By path: several checks ask for the same files, and to parse them all takes a second. */
+/** Parse results by path, cached because several checks read the same files. */
 const parsed = new Map<string, { readonly text: string; readonly imports: readonly Import[] }>();
 
 /** All imports of a file: static, re-exported, dynamic, in types, and programs named by a relative URL. */
@@ -50,7 +50,7 @@ function importsIn(path: string, text: string): Import[] {
   return found;
 }
 
-/** The files among the sources that each file imports, by imports of the given kinds. */
+/** Maps each source file to the source files that it imports, counting only the given kinds of import. */
 export function importGraph(sources: Sources, kinds: readonly Import['kind'][]): Map<string, string[]> {
   const known = (file: string | undefined): file is string => file !== undefined && sources.has(file);
   const targets = (path: string, text: string): string[] =>

@@ -8,7 +8,7 @@ interface Layer {
   readonly types?: readonly string[];
   /** Layers whose programs may be started as processes. */
   readonly starts?: readonly string[];
-  /** npm packages that may be named, by name or scope. */
+  /** npm packages or scopes that may be imported. */
   readonly packages?: readonly string[];
   /** Whether Node's built-in modules may be imported. */
   readonly builtins: boolean;
@@ -31,7 +31,7 @@ const wire = [
 ];
 const terminal = ['commander', 'cli-progress', 'cli-table3'];
 
-/** ARCHITECTURE's list of layers. What is not in it (chaos, bench, test) may import anything. */
+/** The layers of docs/architecture.md. chaos/, bench/ and test/ may import anything. */
 const layers: Readonly<Record<string, Layer>> = {
   'src/core': { layers: [], builtins: false },
   'src/ports': { layers: ['src/core'], builtins: false },
@@ -42,8 +42,7 @@ const layers: Readonly<Record<string, Layer>> = {
   'src/console': { layers: [...foundation, 'src/edge'], packages: ['uplot'], builtins: true },
   'src/bin': { layers: [...composed, 'cluster', 'chaos'], packages: terminal, builtins: true },
   'src/index.ts': { layers: composed, builtins: true },
-  // As whoever installs the package writes them.
-  // What a shop that was written for Redis has is in one of them.
+  // Examples import Fulcrum by its package name, as users do. The other packages are for the Express example.
   examples: {
     layers: [],
     packages: ['fulcrum-kv', 'connect-redis', 'express', 'express-session', 'redis'],

@@ -3,8 +3,8 @@ import { importGraph } from './imports.js';
 import type { Sources } from './sources.js';
 
 /**
- * Rooms of the same layer that import each other, directly or through others. A room is a folder of a layer with all that is
- * below it; a file at the root of a layer stands for itself: it may put rooms together, or hold words that they share.
+ * Returns the import cycles between the modules of the given layers. Each direct subfolder of a layer is one module,
+ * and so is each file at the layer's root.
  */
 export function roomCycles(sources: Sources, layers: readonly string[]): string[] {
   const roomOf = (path: string): string => {

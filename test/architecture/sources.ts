@@ -1,13 +1,15 @@
-/** The texts that the architecture checks look at. A check is a function of them, so examples can be given in memory. */
+/**
+ * The input of the architecture checks. Sources are an in-memory map, so the checks can be tested on small examples.
+ */
 import { existsSync, readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Path from the checkout's root, with forward slashes, to the file's text. */
+/** File contents by path. Paths are relative to the repository root and use forward slashes. */
 export type Sources = ReadonlyMap<string, string>;
 
 export const sourcesOf = (texts: Readonly<Record<string, string>>): Sources => new Map(Object.entries(texts));
 
-/** Every TypeScript file below those of the given folders that the checkout has. */
+/** Reads every TypeScript file in the given folders. Missing folders are ignored. */
 export function readSources(root: string, folders: readonly string[]): Sources {
   const present = folders.filter((folder) => existsSync(join(root, folder)));
   const paths = present.flatMap((folder) =>

@@ -3,12 +3,12 @@ import type { Sources } from './sources.js';
 const leftover = /\b(?:TODO|FIXME|XXX|HACK)\b/; // tidy: names the words
 const narrowed = /\btest(?:\.\w+)*\.(?:only|skip|todo|failing)(?:\.\w+)*\(/;
 
-/** Lines with a note that work is left. */
+/** Returns the lines that contain a marker for unfinished work. */
 export const leftovers = (sources: Sources): string[] => linesThat(sources, (line) => leftover.test(line));
 
 /**
- * Tests that are switched off or that switch others off. Choosing `test.skip` by a condition, as where a program is
- * not installed, is no call of it and is allowed: the test is then reported as skipped, by name.
+ * Returns the lines that disable a test or make it exclusive. Selecting `test.skip` conditionally, for example if a
+ * program is not installed, is allowed.
  */
 export const narrowedTests = (sources: Sources): string[] => linesThat(sources, (line) => narrowed.test(line));
 

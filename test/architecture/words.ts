@@ -2,7 +2,7 @@ import ts from 'typescript';
 import { importsOf } from './imports.js';
 import type { Sources } from './sources.js';
 
-/** What a file offers to others under a name of its own: not what it only passes on. */
+/** Returns the names that a file declares and exports. Re-exports are excluded. */
 function exportsOf(path: string, text: string): string[] {
   const isExported = (node: ts.Node): boolean =>
     ts.canHaveModifiers(node) &&
@@ -18,7 +18,7 @@ function exportsOf(path: string, text: string): string[] {
     .map(({ text: name }) => name);
 }
 
-/** What files offer and no other one takes. `isOffered`: what others than these sources take. */
+/** Returns the exports that no other file imports. Files that match `isOffered`, such as entry points, are exempt. */
 export function idleExports(sources: Sources, isOffered: (path: string) => boolean): string[] {
   const taken = new Map<string, Set<string>>();
   for (const [path, text] of sources)

@@ -1,15 +1,15 @@
-/** What README.md and the pages in docs/ show to be pasted: programs, and lines for a shell. */
+/** Extracts code samples and shell commands from README.md, CONTRIBUTING.md and docs/. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** The checkout: what the compiler wrote runs from three folders below it. */
+/** The repository root, resolved from this file's compiled location in dist/test/docs/. */
 export const CHECKOUT = fileURLToPath(new URL('../../../', import.meta.url));
 
 export interface CodeBlock {
-  /** Where it begins, as `docs/sdk.md:3`. */
+  /** The page and first line of the block, such as `docs/sdk.md:3`. */
   readonly place: string;
-  /** What the block calls itself: `ts`, `sh`, or nothing for what a terminal shows. */
+  /** The code fence's language, such as `ts` or `sh`. Empty for a terminal transcript. */
   readonly language: string;
   readonly text: string;
 }
@@ -23,7 +23,7 @@ export interface Page {
 
 export function pages(): Page[] {
   const names = readdirSync(join(CHECKOUT, 'docs')).filter((file) => file.endsWith('.md'));
-  return ['README.md', ...names.map((name) => `docs/${name}`)].map((name) => ({
+  return ['README.md', 'CONTRIBUTING.md', ...names.map((name) => `docs/${name}`)].map((name) => ({
     name,
     content: readFileSync(join(CHECKOUT, name), 'utf8'),
   }));
@@ -40,14 +40,11 @@ export function codeBlocks(): CodeBlock[] {
 
 export interface ShellCommand {
   readonly place: string;
-  /** As the shell would hand them over, without `npx fulcrum` or `npm`. */
+  /** The unquoted arguments that follow `npx fulcrum` or `npm`. */
   readonly words: readonly string[];
 }
 
-/**
- * Every `npx fulcrum …` (or `npm …`) that a reader is told to type, each once: in `sh` blocks, behind a `$` in what a
- * terminal shows, and within sentences.
- */
+/** Returns each distinct documented invocation of `program`, from `sh` blocks, `$` prompts and inline code. */
 export function shellCommands(program: 'npx fulcrum' | 'npm'): ShellCommand[] {
   const found = new Map<string, ShellCommand>();
   for (const { place, text } of [...codeBlocks().flatMap(typedLines), ...pages().flatMap(quotedLines)]) {
@@ -68,7 +65,7 @@ function typedLines({ place, language, text }: CodeBlock): Line[] {
   const isScript = language === 'sh' || language === 'bash';
   if (!isScript && language !== '') return [];
   const lines = text.split('\n').filter((line) => isScript || line.startsWith('$ '));
-  // Where its completion is loaded, `fulcrum` is a command of the shell.
+  // A bare `fulcrum` is checked like `npx fulcrum`.
   return lines.map((line) => ({ place, text: line.replace(/^(\$ )?(?=fulcrum )/, 'npx ').replace(/^\$ /, '') }));
 }
 
@@ -79,7 +76,7 @@ function quotedLines({ name, content }: Page): Line[] {
 
 const QUOTED_OR_PLAIN = /"([^"]*)"|'([^']*)'|([^\s"']+)/g;
 
-/** Of one line: what `&&`, `;` and `|` join, without the comment behind. */
+/** Splits a shell line at `&&`, `;` and `|`, and drops a trailing comment. */
 function commandsOf(line: string): string[] {
   const parts = line.match(/"[^"]*"|'[^']*'|&&|[;|]|(?:^|\s)#.*|[^"';|&#]+|[&#]/g) ?? [];
   const commands = [''];

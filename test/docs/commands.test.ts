@@ -1,4 +1,4 @@
-/** Every command line in README.md and docs/ names what exists, with options that exist. */
+/** Checks that every documented command line uses commands and options that exist. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,13 +12,13 @@ const BUILT = fileURLToPath(new URL('../../', import.meta.url));
 const { scripts } = JSON.parse(readFileSync(join(CHECKOUT, 'package.json'), 'utf8')) as {
   scripts: Readonly<Record<string, string>>;
 };
-/** What npm does by itself. */
-const OF_NPM = ['install', 'pack'];
+/** Built-in npm commands, which need no script in package.json. */
+const OF_NPM = ['ci', 'install', 'pack', 'version'];
 const NO_OPTION = '--no-program-has-this';
 const fulcrum = shellCommands('npx fulcrum');
 const npm = shellCommands('npm');
 
-/** Takes a command line as the real one does, and does nothing. */
+/** Parses arguments with the real CLI definition, without running the command. */
 async function parse(words: readonly string[]): Promise<void> {
   const program = await wholeProgram(COMMANDS);
   for (const command of [...program.commands, ...program.commands.flatMap((one) => one.commands)])
@@ -26,13 +26,13 @@ async function parse(words: readonly string[]): Promise<void> {
   await program.parseAsync([...words], { from: 'user' });
 }
 
-test('every line with npx fulcrum names a command and options that exist', async (t) => {
+test('documented fulcrum commands and options exist', async (t) => {
   t.true(fulcrum.length > 15);
   for (const { place, words } of fulcrum) await t.notThrowsAsync(parse(words), `${place}: fulcrum ${words.join(' ')}`);
   await t.throwsAsync(parse(['get', 'greeting', '--levle', 'ONE']), { message: /unknown option/ });
 });
 
-test('what starts a node as a service, or in a container, is a command with options that exist', async (t) => {
+test('the systemd, container and Kubernetes examples start a node with valid options', async (t) => {
   const lines = ['fulcrum@.service', 'Containerfile', 'kubernetes.yaml'].map((name) => {
     const text = readFileSync(join(CHECKOUT, 'examples', 'deploy', name), 'utf8').replaceAll(/^ *#.*$/gm, '');
     return /\bnode"?,? .*--id.*$/m
@@ -43,16 +43,19 @@ test('what starts a node as a service, or in a container, is a command with opti
   for (const words of lines) await t.notThrowsAsync(parse(words.slice(0, 5)), words.join(' '));
 });
 
-/** What a script says to `words` and one option more, which no program has: it names the first that it does not know. */
+/**
+ * Runs a script with `words` followed by an invalid option, and returns its stderr. Scripts report the first unknown
+ * option, so an error about the last one shows that `words` are valid.
+ */
 function complaintOf(script: string, words: readonly string[]): string {
   const program = /^node scripts\/run\.mjs (\S+)$/.exec(script)?.[1];
   if (program === undefined) throw new Error(`"${script}" is not run by scripts/run.mjs`);
   return spawnSync(process.execPath, [join(BUILT, program), ...words, NO_OPTION], { encoding: 'utf8' }).stderr;
 }
 
-test('every line with npm names a script, an example or options that exist', async (t) => {
+test('documented npm scripts, examples and options exist', async (t) => {
   t.true(npm.length > 10);
-  /** What all lines together give to a script: it is started once. */
+  /** All documented options of each script, collected so that the script is started only once. */
   const givenTo = new Map<string, { readonly options: string[]; readonly lines: string[] }>();
   for (const { place, words } of npm) {
     const line = `${place}: npm ${words.join(' ')}`;
@@ -65,7 +68,7 @@ test('every line with npm names a script, an example or options that exist', asy
     else if (name === 'example') t.true(existsSync(join(CHECKOUT, 'examples', `${options[0]}.ts`)), line);
     else if (name === 'test')
       t.true(
-        options.every((file) => existsSync(join(CHECKOUT, file))),
+        options.every((file) => file.startsWith('--match=') || existsSync(join(CHECKOUT, file))),
         line,
       );
     else if (options.length > 0) {

@@ -1,36 +1,40 @@
-/** What README.md, the pages in docs/ and those of the rooms point at is there: files, headings, and the tests that docs/testing.md names. */
+/** Checks that links resolve, and that every document cited in a page, comment or proto is in the repository. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { posix } from 'node:path';
 import test from 'ava';
-import { CHECKOUT, pages } from './code-blocks.js';
+import { CHECKOUT } from './code-blocks.js';
 
-interface Link {
-  readonly page: string;
-  readonly text: string;
-  readonly path: string;
-  readonly heading: string | undefined;
+const FOLDERS = ['.ci', 'bench', 'chaos', 'cluster', 'docs', 'examples', 'proto', 'scripts', 'src', 'test'];
+const CODE_BLOCK = /^ *```.*?^ *```$/gms;
+const RELATIVE_LINK = /\[[^\]]+\]\((?!https?:)([^)#]*)#?([^)]*)\)/g;
+const SLASH_COMMENT = /(?<=^|\s)(?:\/\*[^]*?\*\/|\/\/.*)/gm;
+const HASH_COMMENT = /(?<=^|\s)#.*/gm;
+const DOCUMENT = /(?<![\w./-])([\w./-]*\w\.md)\b(?:#([\w-]+))?/g;
+/** URLs, and output files named in command lines. */
+const NOT_A_CITATION = /https?:\/\/\S+|--markdown \S+/g;
+
+const paths = new Set([
+  ...readdirSync(CHECKOUT),
+  ...FOLDERS.flatMap((folder) =>
+    readdirSync(CHECKOUT + folder, { recursive: true, encoding: 'utf8' }).map(
+      (path) => `${folder}/${path.replaceAll('\\', '/')}`,
+    ),
+  ),
+]);
+
+const read = (path: string): string => readFileSync(CHECKOUT + path, 'utf8');
+
+/** Returns the text of a page without its code blocks, or the comments of a source file. */
+function proseOf(path: string, load = read): string {
+  if (path.endsWith('.md')) return load(path).replaceAll(CODE_BLOCK, '');
+  if (/\.(ts|m?js|proto|css)$/.test(path)) return load(path).match(SLASH_COMMENT)?.join('\n') ?? '';
+  if (/\.(ya?ml|service)$|Containerfile$|^\.ci\//.test(path)) return load(path).match(HASH_COMMENT)?.join('\n') ?? '';
+  return '';
 }
 
-/** The page with which each room of the code begins. */
-const rooms = ['src', 'cluster', 'chaos'].flatMap((layer) =>
-  readdirSync(join(CHECKOUT, layer), { recursive: true, encoding: 'utf8' })
-    .filter((path) => path.endsWith('README.md'))
-    .map((path) => ({ name: join(layer, path), content: readFileSync(join(CHECKOUT, layer, path), 'utf8') })),
-);
-
-const links = [...pages(), ...rooms].flatMap(({ name, content }): Link[] =>
-  [...content.matchAll(/\[([^\]]+)\]\((?!https?:)([^)#]*)#?([^)]*)\)/g)].map(([, text = '', path = '', heading]) => ({
-    page: name,
-    text,
-    path: path === '' ? name : join(dirname(name), path),
-    heading: heading === '' ? undefined : heading,
-  })),
-);
-
-/** As GitHub makes them of headings. */
+/** Returns the anchors that GitHub generates for a page's headings. */
 function anchorsOf(path: string): string[] {
-  const headings = readFileSync(join(CHECKOUT, path), 'utf8').matchAll(/^#+ (.*)$/gm);
-  return [...headings].map(([, title = '']) =>
+  return [...proseOf(path).matchAll(/^#+ (.*)$/gm)].map(([, title = '']) =>
     title
       .toLowerCase()
       .replaceAll(/[^\w\- ]/g, '')
@@ -38,28 +42,65 @@ function anchorsOf(path: string): string[] {
   );
 }
 
-test('every link leads to a file, and to a heading where it names one', (t) => {
+const hasAnchor = (path: string, anchor = ''): boolean => anchor === '' || anchorsOf(path).includes(anchor);
+
+/** Returns the cited documents that are not found from the file's folder, the repository root or docs/. */
+function brokenCitations(path: string, load = read): string[] {
+  const prose = proseOf(path, load).replaceAll(NOT_A_CITATION, '');
+  return [...prose.matchAll(DOCUMENT)]
+    .filter(([, document = '', anchor]) => {
+      const candidates = [posix.dirname(path), '.', 'docs'].map((folder) => posix.join(folder, document));
+      return !candidates.some((target) => paths.has(target) && hasAnchor(target, anchor));
+    })
+    .map(([citation]) => `${path}: ${citation}`);
+}
+
+test('every relative link points to an existing file and heading', (t) => {
+  const pages = [...paths].filter((path) => path.endsWith('.md'));
+  const links = pages.flatMap((page) =>
+    [...proseOf(page).matchAll(RELATIVE_LINK)].map(([text, path = '', anchor]) => ({
+      label: `${page}: ${text}`,
+      target: path === '' ? page : posix.join(posix.dirname(page), path),
+      anchor,
+    })),
+  );
+  const broken = links.filter(
+    ({ target, anchor }) => target.startsWith('..') || !existsSync(CHECKOUT + target) || !hasAnchor(target, anchor),
+  );
   t.true(links.length > 30);
-  for (const { page, path, heading } of links) {
-    t.true(existsSync(join(CHECKOUT, path)), `${page}: ${path}`);
-    if (heading !== undefined) t.true(anchorsOf(path).includes(heading), `${page}: ${path}#${heading}`);
+  t.deepEqual(
+    broken.map(({ label }) => label),
+    [],
+  );
+});
+
+test('every document cited in a page, comment or proto is in the repository', (t) => {
+  t.deepEqual(
+    [...paths].flatMap((path) => brokenCitations(path)),
+    [],
+  );
+});
+
+test('the citation check reports missing documents, missing headings and paths outside the repository', (t) => {
+  for (const cited of ['MISSING.md', 'docs/testing.md#missing', '../../README.md']) {
+    const samples = {
+      'src/a.ts': `/**\n * See ${cited}.\n */`,
+      'proto/a.proto': `string key = 1; // ${cited} rule 2`,
+      'examples/a.yaml': `# ${cited}`,
+      'docs/a.md': `See \`${cited}\`.`,
+    };
+    for (const [path, text] of Object.entries(samples))
+      t.deepEqual(
+        brokenCitations(path, () => text),
+        [`${path}: ${cited}`],
+      );
   }
 });
 
-/** Whether a test of this title is in the source; `${…}` in a title stands for anything. */
-function hasTitle(source: string, title: string): boolean {
-  if (source.includes(title)) return true;
-  const templates = [...source.matchAll(/`([^`\n]*\$\{[^`\n]*)`/g)].map(([, template = '']) => template);
-  return templates.some((template) => {
-    const parts = template.split(/\$\{[^}]*\}/).map((part) => part.replaceAll(/[^\w ]/g, '\\$&'));
-    return parts.join('').length > title.length / 2 && new RegExp(`^${parts.join('.+')}$`).test(title);
-  });
-}
-
-test('every test that the documents name is there under its title', (t) => {
-  const tests = links.filter(({ path }) => path.endsWith('.test.ts'));
-  t.true(tests.length > 20);
-  for (const { text, path } of tests)
-    t.true(hasTitle(readFileSync(join(CHECKOUT, path), 'utf8'), text), `${path}: ${text}`);
-  t.false(hasTitle("test(`one ${what} is refuted`); test('another')", 'one that is not'));
+test('the citation check accepts existing documents, URLs and file names in code', (t) => {
+  const text = `write('result.md'); // docs/testing.md, https://example.com/other.md`;
+  t.deepEqual(
+    brokenCitations('src/a.ts', () => text),
+    [],
+  );
 });

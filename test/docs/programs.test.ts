@@ -1,4 +1,4 @@
-/** Every program in README.md and docs/ compiles under strict settings, and runs when it is pasted. */
+/** Checks that every code sample in the documentation compiles under strict settings and runs. */
 import { spawn } from 'node:child_process';
 import { copyFile, mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ interface Ended {
   readonly said: string;
 }
 
-/** As its reader would: by its test runner where it is a test. It has to end by itself. */
+/** Runs a sample with Node, or with its test runner if the sample is a test, and waits for it to exit. */
 function run({ file, text }: Program, folder: string): Promise<Ended> {
   const runner = text.includes("from 'ava'")
     ? [AVA, '--timeout=1m', file]
@@ -39,18 +39,18 @@ function run({ file, text }: Program, folder: string): Promise<Ended> {
   });
 }
 
-/** Those that only look, or write a key; the tests of each command do the rest. */
+/** Commands that are safe to run on the shared cluster. The other commands have their own tests. */
 const HARMLESS = new Set(['put', 'get', 'del', 'scan', 'status', 'conflicts']);
-/** They name what only their reader has. */
+/** Options that refer to the reader's own hosts or files. Commands that use them are not run. */
 const ELSEWHERE = ['--nodes', '--cluster', '--file'];
 
 let project: Project;
 let plain: LocalCluster;
-/** For the programs that dial with certificates. */
+/** The cluster for samples that connect with TLS. */
 let secured: LocalCluster;
 const undo: (() => Promise<void>)[] = [];
 
-/** Both clusters are where their reader's would be: in .fulcrum. */
+/** Puts the cluster file and certificates in .fulcrum/, where the samples expect them. */
 test.before(async () => {
   project = await projectOf(codeBlocks());
   undo.push(() => project.remove());
@@ -68,13 +68,13 @@ test.after.always(async () => {
   for (const step of undo.reverse()) await step();
 });
 
-test('every program in the documents compiles under strict settings, and the oldest Node can read it', async (t) => {
+test('every code sample compiles under strict settings and uses only Node 20 syntax', async (t) => {
   t.true(project.programs.length > 5);
   t.deepEqual(await typeErrors(project), []);
   t.deepEqual(syntaxErrors(project), []);
 });
 
-test.serial('every program in the documents runs, and ends by itself', async (t) => {
+test.serial('every code sample runs and exits successfully', async (t) => {
   t.timeout(5 * PATIENCE_MS);
   for (const program of project.programs) {
     const { addresses } = program.text.includes('tls:') ? secured : plain;
@@ -84,7 +84,7 @@ test.serial('every program in the documents runs, and ends by itself', async (t)
   }
 });
 
-test.serial('what a reader is told to do with keys can be done', async (t) => {
+test.serial('the documented commands that read and write keys succeed', async (t) => {
   const isHarmless = ([name = '', ...rest]: readonly string[]): boolean =>
     HARMLESS.has(name) && !ELSEWHERE.some((option) => rest.includes(option));
   const commands = shellCommands('npx fulcrum').filter(({ words }) => isHarmless(words));
@@ -95,7 +95,7 @@ test.serial('what a reader is told to do with keys can be done', async (t) => {
   }
 });
 
-test('what an older Node cannot read, or a strict compiler refuses, is reported with its place', async (t) => {
+test('syntax and type errors in a sample are reported with their page and line', async (t) => {
   const text = "import { connect } from 'fulcrum-kv';\nawait using db = await connect();\nawait db.put(1, 2);\n";
   const wrong = await projectOf([{ place: 'page.md:7', language: 'ts', text }]);
   t.teardown(() => wrong.remove());

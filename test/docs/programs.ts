@@ -1,4 +1,4 @@
-/** The programs among the code blocks, in a project of their own as a reader would have it. */
+/** Copies the documentation's code samples into a temporary project that depends on Fulcrum. */
 import { spawnSync } from 'node:child_process';
 import { mkdir, mkdtemp, realpath, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -7,7 +7,7 @@ import { parse, type Position } from 'acorn';
 import ts from 'typescript';
 import { CHECKOUT, type CodeBlock } from './code-blocks.js';
 
-/** What the oldest supported Node reads: 20.19 has no `using`. */
+/** The syntax of the oldest supported Node release. Node 20.19 has no `using`. */
 const SYNTAX = { ecmaVersion: 2023, sourceType: 'module' } as const;
 
 const COMPILER = join(CHECKOUT, 'node_modules', 'typescript-native', 'bin', 'tsc');
@@ -29,10 +29,10 @@ const PACKAGES = ['ava', '@types', '@opentelemetry', 'zod'];
 
 export interface Program {
   readonly place: string;
-  /** As the page shows it, and the file that holds it. */
+  /** The sample as documented. It is saved at the path `source`. */
   readonly text: string;
   readonly source: string;
-  /** The same without types, and where it is to be written for Node to run it. */
+  /** The sample with types removed. It is run from the path `file`. */
   readonly plain: string;
   readonly file: string;
 }
@@ -58,13 +58,13 @@ export async function projectOf(blocks: readonly CodeBlock[]): Promise<Project> 
   return { folder, programs, remove: () => rm(folder, { recursive: true, force: true }) };
 }
 
-/** Nothing else is changed: not how new its syntax is, nor its lines. */
+/** Removes type annotations without downleveling the syntax. */
 function withoutTypes(text: string): string {
   const compilerOptions = { target: ts.ScriptTarget.ESNext, module: ts.ModuleKind.ESNext };
   return ts.transpileModule(text, { compilerOptions }).outputText;
 }
 
-/** What a compiler says to a strict project of these programs, each with its page and line. */
+/** Compiles the samples under strict settings and returns the errors, each with its page and line. */
 export async function typeErrors({ folder, programs }: Project): Promise<string[]> {
   const files = programs.map(({ source }) => source);
   await writeFile(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions: STRICT, files }));
@@ -81,7 +81,7 @@ export async function typeErrors({ folder, programs }: Project): Promise<string[
   return status === 0 || found.length > 0 ? found : [`the compiler failed: ${stdout}`];
 }
 
-/** What the oldest supported Node could not read. */
+/** Returns the syntax errors that the oldest supported Node release would report. */
 export function syntaxErrors({ programs }: Project): string[] {
   return programs.flatMap(({ place, plain }) => {
     try {

@@ -1,4 +1,4 @@
-/** docs/redis.md says of every command whether it is the same, different or absent. */
+/** Checks the command tables in docs/redis.md against the Redis endpoint. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
@@ -6,7 +6,7 @@ import { ABSENT_GROUPS } from '../../src/edge/redis/commands/absent.js';
 import { REDIS_COMMANDS } from '../../src/edge/redis/commands/table.js';
 import { CHECKOUT } from './code-blocks.js';
 
-test('every command of Redis is in one of the tables, and in the right one', (t) => {
+test('docs/redis.md lists each Redis command correctly as supported or unsupported', (t) => {
   const page = readFileSync(join(CHECKOUT, 'docs', 'redis.md'), 'utf8');
   const [here = '', absent = ''] = page.slice(page.indexOf('## Supported commands')).split('## Unsupported commands');
   const namesIn = (text: string): Set<string> =>

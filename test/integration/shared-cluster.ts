@@ -1,6 +1,6 @@
 /**
- * Clusters for several tests, one after the other, also of other files in the same process: to start the nodes costs
- * more than most tests do. What was written is still there, so that each test has keys of its own.
+ * Clusters shared by the serial tests of one file, because starting nodes takes longer than most tests.
+ * Data is kept between tests, so each test must use its own keys.
  */
 import test from 'ava';
 import { startChaosCluster, type ChaosCluster, type StartChaosClusterOptions } from '../../chaos/index.js';

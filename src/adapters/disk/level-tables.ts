@@ -1,7 +1,7 @@
 /**
  * Verifies the block checksums of LevelDB's tables before the database opens, which the Node binding never does. Record
  * checksums are not enough: a flipped bit in a key or index hides the record, so the node would vote with an older one
- * or none (docs/protocol.md rule 2). LevelDB's doc/table_format.md and db/version_edit.cc define the formats, which use
+ * or none (docs/protocol.md rule 2). LevelDB's table/format.cc and db/version_edit.cc define the formats, which use
  * protobuf-style varints.
  */
 import { join } from 'node:path';

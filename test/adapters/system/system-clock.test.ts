@@ -13,7 +13,7 @@ test('the physical clock stays within the millisecond of Date.now()', (t) => {
   t.pass();
 });
 
-test('the physical clock follows Date.now() when that jumps', (t) => {
+test.serial('the physical clock follows Date.now() when that jumps', (t) => {
   const real = Date.now;
   t.teardown(() => (Date.now = real));
   for (const jumpMs of [3_600_000, -3_600_000]) {

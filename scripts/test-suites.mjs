@@ -1,0 +1,84 @@
+/**
+ * Assigns every test file to exactly one suite: quick (`npm test`) or extended (`npm run test:extended`).
+ * Each list entry is a folder or a file. A file that no entry covers is in the quick suite.
+ */
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { root } from './root.mjs';
+
+/** Tests that are slow, or that need the npm registry or a program other than Node. */
+const EXTENDED = [
+  'test/adapters/disk/data-folder.test.ts',
+  'test/bench',
+  'test/chaos/cassandra',
+  'test/chaos/faults/after-membership-changes.test.ts',
+  'test/chaos/faults/faults.test.ts',
+  'test/chaos/hygiene.test.ts',
+  'test/chaos/node-faults.test.ts',
+  'test/chaos/proxy-server/conformance.test.ts',
+  'test/client/calls/memory.test.ts',
+  'test/cluster/processes.test.ts',
+  'test/cluster/start-cluster.test.ts',
+  'test/compatibility',
+  'test/console/page.test.ts',
+  'test/docs/programs.test.ts',
+  'test/integration',
+  'test/scenarios',
+  'test/sim',
+];
+
+/** Exceptions to EXTENDED: a short simulation, and a real-process test of each main feature. */
+const QUICK = [
+  'test/integration/calls/conditional.test.ts',
+  'test/integration/calls/updates.test.ts',
+  'test/integration/calls/values.test.ts',
+  'test/integration/cli/backup.test.ts',
+  'test/integration/cli/scan-cli.test.ts',
+  'test/integration/edge/gateway.test.ts',
+  'test/integration/edge/redis.test.ts',
+  'test/integration/faults/catch-up.test.ts',
+  'test/integration/faults/partition.test.ts',
+  'test/integration/members/join.test.ts',
+  'test/integration/security/users.test.ts',
+  'test/integration/watch/lock.test.ts',
+  'test/integration/watch/watch.test.ts',
+  'test/sim/scenarios.test.ts',
+  'test/sim/seeds.test.ts',
+];
+
+/** Tests that saturate two cores. They run last and one at a time, so that they do not cause timeouts. */
+const HEAVY = [
+  'test/chaos/cassandra/run.test.ts',
+  'test/integration/engines/cassandra.test.ts',
+  'test/integration/install',
+  'test/integration/watch/connections.test.ts',
+  'test/sim/mutants/mutants.test.ts',
+];
+
+/** Returns the path of every test file, relative to the repository root. */
+export function testFiles() {
+  return readdirSync(join(root, 'test'), { recursive: true, encoding: 'utf8' })
+    .filter((path) => path.endsWith('.test.ts'))
+    .map((path) => `test/${path.replaceAll('\\', '/')}`)
+    .sort();
+}
+
+/** Splits the test files into the two suites. Throws if a list entry matches none of them.
+ * @param {readonly string[]} files
+ */
+export function splitIntoSuites(files) {
+  const stale = [...EXTENDED, ...QUICK, ...HEAVY].filter((entry) => !files.some((file) => covers([entry], file)));
+  if (stale.length > 0)
+    throw new Error(`No test file matches ${stale.join(', ')}. Update the lists in scripts/test-suites.mjs.`);
+  const extended = files.filter((file) => covers(EXTENDED, file) && !covers(QUICK, file));
+  return { quick: files.filter((file) => !extended.includes(file)), extended };
+}
+
+/** @param {string} file */
+export const isHeavy = (file) => covers(HEAVY, file);
+
+/** Whether `file` is one of the entries or is inside one of them.
+ * @param {readonly string[]} entries
+ * @param {string} file
+ */
+export const covers = (entries, file) => entries.some((entry) => file === entry || file.startsWith(`${entry}/`));
