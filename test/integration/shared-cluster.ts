@@ -14,7 +14,7 @@ interface Teardown {
 
 const USUAL: StartClusterOptions = { nodes: 3, replicas: 3, policy: 'PC/EC' };
 
-/** The last cluster of a kind: tests that want another shape come after those that share this one. */
+/** Caches the most recent cluster. Different options replace it, so keep tests with the same options together. */
 class Shared<Options extends StartClusterOptions, Cluster extends LocalCluster> {
   #current: { readonly shape: string; readonly cluster: Cluster } | undefined;
 
@@ -23,7 +23,7 @@ class Shared<Options extends StartClusterOptions, Cluster extends LocalCluster> 
     private readonly mend: (cluster: Cluster) => Promise<void>,
   ) {}
 
-  /** Mended only now: the last test leaves it as it is. */
+  /** Returns a cluster with these options. Faults left by the previous test are healed here, on reuse. */
   async like(options: Options, owner = ''): Promise<Cluster> {
     const shape = JSON.stringify({ ...USUAL, ...options, owner });
     if (this.#current?.shape === shape) await this.mend(this.#current.cluster);
@@ -50,14 +50,14 @@ const hurt = new Shared<StartChaosClusterOptions, ChaosCluster>(startChaosCluste
 test.after.always('the shared clusters are stopped', () => Promise.all([plain.stop(), hurt.stop()]));
 
 /**
- * Its nodes run and reach each other, whatever the tests before killed or paused. Where an owner is named, only tests that
- * name the same one have written to it.
+ * Returns a shared cluster with all nodes running and connected. If `owner` is set, only tests with the same owner have
+ * written to it.
  */
 export function sharedCluster(options: StartClusterOptions = {}, owner?: string): Promise<LocalCluster> {
   return plain.like(options, owner);
 }
 
-/** The same with links that can be cut. */
+/** Like {@link sharedCluster}, with support for network faults. */
 export function sharedChaosCluster(options: StartChaosClusterOptions = {}): Promise<ChaosCluster> {
   return hurt.like(options);
 }
