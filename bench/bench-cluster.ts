@@ -1,4 +1,4 @@
-/** The cluster under measurement, with a client of the SDK and one that echoes. */
+/** The cluster being benchmarked, with an SDK client and an echo client. */
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,18 +12,18 @@ import { KeySpace } from './load/key-space.js';
 import type { MeasuredProcess } from './measure.js';
 import { Values } from './load/operations.js';
 
-/** What the keys of one value size may hold together: they stay in the caches of the nodes. */
+/** Maximum size of one data set, chosen to fit in the nodes' caches. */
 const LOADED_BYTES_MAX = 128 * 1024 * 1024;
 const LOAD_BATCH_BYTES = 4 * 1024 * 1024;
 const LOAD_BATCH_KEYS = 1024;
-/** A busy machine may lose sight of a node for a while; loading is no measure and can wait. */
+/** How long loading retries failed puts. On a busy machine a node can be briefly unreachable. */
 const LOAD_PATIENCE_MS = 30_000;
 const LOAD_PAUSE_MS = 250;
 
-/** Every key of one size has a value when this exists. */
+/** The preloaded keys and values for one value size. */
 interface DataSet {
   readonly space: KeySpace;
-  /** None of these has a value but those that were taken; as many would have been loaded before them. */
+  /** A separate key space, not preloaded, for workloads that only insert. */
   readonly unused: KeySpace;
   readonly values: Values;
 }
@@ -59,7 +59,7 @@ export class BenchCluster implements AsyncDisposable {
     return dirname(this.cluster.file);
   }
 
-  /** Throws where a node has ended, with the last thing it said: what is measured without it is something else. */
+  /** Throws with the node's last log line if a node has exited, because the results would be invalid. */
   checkNodes(): void {
     const ended = this.cluster.nodes.find(({ running }) => !running);
     if (ended === undefined) return;
@@ -67,7 +67,7 @@ export class BenchCluster implements AsyncDisposable {
     throw new Error(`Node ${ended.id} ended during the run. Its log ends with: ${lastWords}`);
   }
 
-  /** Stores a value under every key of this size; the second time there is nothing to do. */
+  /** Preloads the data set for this value size. Later calls return the same data set. */
   async load(valueBytes: number, keys: number, seed: number): Promise<DataSet> {
     const known = this.#dataSets.get(valueBytes);
     if (known !== undefined) return known;
@@ -104,7 +104,7 @@ export class BenchCluster implements AsyncDisposable {
   }
 }
 
-/** Fewer where the values are large, but never none. */
+/** Limits the key count so that the values fit in `LOADED_BYTES_MAX`. Returns at least 1. */
 function keysThatFit(keys: number, valueBytes: number): number {
   return Math.max(1, Math.min(keys, Math.floor(LOADED_BYTES_MAX / valueBytes)));
 }

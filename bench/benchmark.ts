@@ -1,4 +1,6 @@
-/** A whole run: the cluster, the driver's own cost, the cases of the plan, and the verdict on the marks. */
+/**
+ * The default run: measures the load generator's overhead and the planned cases, then checks the performance targets.
+ */
 import type { BenchOptions } from './arguments.js';
 import { BenchCluster } from './bench-cluster.js';
 import { currentLoad, machineFacts, machineWarnings, othersWarning } from '../chaos/measure/machine.js';

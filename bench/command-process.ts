@@ -1,4 +1,4 @@
-/** A `fulcrum` command that serves until it is told to stop, as a process of its own. */
+/** Runs a long-lived `fulcrum` server command in a child process. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
@@ -8,13 +8,13 @@ const CLI = fileURLToPath(new URL('../src/bin/cli.js', import.meta.url));
 
 export class CommandProcess implements AsyncDisposable {
   private constructor(
-    /** Where clients reach it: what it calls `address` or `url` once it listens. */
+    /** The `address` or `url` that the command printed at startup. */
     readonly address: string,
     readonly pid: number,
     readonly child: ChildProcess,
   ) {}
 
-  /** Resolves once it listens. */
+  /** Resolves once the server is listening. */
   static async start(command: 'balance' | 'gateway' | 'redis', ...more: readonly string[]): Promise<CommandProcess> {
     const args = [CLI, command, '--port', '0', '--json', ...more];
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });

@@ -1,4 +1,4 @@
-/** Sends bytes to nodes and waits until they are back: the ceiling that the benchmark measures calls against. */
+/** Sends echo requests to nodes. Their throughput, the "echo ceiling", is the upper bound for real calls. */
 import type { ProcessId } from '../src/core/register/ballot.js';
 import type { Clock } from '../src/ports/clock.js';
 import type { Pipe, PipeEvents, PipeTransport } from '../src/ports/pipe.js';
@@ -9,7 +9,7 @@ interface EchoParts {
   readonly client: ProcessId;
 }
 
-/** Batches as calls are batched; routes in turn; no retries and no timeouts. */
+/** Batches requests as the SDK does and routes them round-robin, without retries or timeouts. */
 export class EchoClient {
   readonly #pipes: EchoPipe[];
   #next = 0;
@@ -18,7 +18,7 @@ export class EchoClient {
     this.#pipes = pipes;
   }
 
-  /** Rejects where one of the addresses cannot be reached. */
+  /** Rejects if any address is unreachable. */
   static async open(addresses: readonly string[], parts: EchoParts): Promise<EchoClient> {
     const client = new EchoClient(addresses.map((address) => new EchoPipe(address, parts)));
     try {
@@ -30,7 +30,7 @@ export class EchoClient {
     return client;
   }
 
-  /** Rejects when the pipe is lost. */
+  /** Rejects if the connection is lost. */
   echo(key: string, value: Uint8Array): Promise<void> {
     const pipe = this.#pipes[this.#next]!;
     this.#next = (this.#next + 1) % this.#pipes.length;

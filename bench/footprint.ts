@@ -1,9 +1,9 @@
-/** What a node takes of its machine. */
+/** Measures a node's memory and disk use. */
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** The memory that a process has resident. */
+/** Returns the resident set size of a process. */
 export function residentMiB(pid: number): number {
   const kiB =
     process.platform === 'linux'
@@ -12,7 +12,7 @@ export function residentMiB(pid: number): number {
   return Number(kiB) / 1_024;
 }
 
-/** Files may go while it is read. */
+/** Returns a folder's total size, ignoring files that are deleted during the scan. */
 export function folderMiB(folder: string): number {
   const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
   const sizeOf = (name: string): number => statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0;

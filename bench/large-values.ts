@@ -1,4 +1,4 @@
-/** Puts of the largest values by ever more callers: more of them must not make a healthy cluster do less. */
+/** Measures 1 MiB puts at increasing concurrency. Throughput should not drop as callers are added. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FulcrumError } from '../src/index.js';
 import type { BenchOptions } from './arguments.js';
@@ -11,13 +11,13 @@ import { share } from './text/figures.js';
 export interface LargeValuesRow {
   readonly callers: number;
   readonly putsPerSecond: number;
-  /** Share of what the best row reached. */
+  /** Throughput as a fraction of the fastest row's. */
   readonly ofBest: number;
   /** The median of the rounds. */
   readonly p50Ms: number;
   /** The worst of the rounds. */
   readonly p99Ms: number;
-  /** Failures by code. OVERLOADED: there was no time for the call, it was not sent. */
+  /** Failures by code. OVERLOADED means that the client rejected the call without sending it. */
   readonly errors: Readonly<Record<string, number>>;
 }
 
@@ -33,15 +33,15 @@ type Options = Pick<BenchOptions, 'seconds' | 'seed' | 'nodes' | 'replicas' | 'p
 interface Extent {
   readonly callers: readonly number[];
   /**
-   * All of them in turn, there and back again: what else the machine does, and what the disk has put off, then hits each
-   * of them alike.
+   * Number of rounds. The order reverses each round, so that background load and deferred disk work affect all rows
+   * equally.
    */
   readonly rounds: number;
 }
 
 const USUAL: Extent = { callers: [1, 4, 16, 64], rounds: 4 };
 const MIB = 1024 * 1024;
-/** One MiB less what the format of a value takes. */
+/** 1 MiB minus the value encoding overhead. */
 const VALUE_BYTES = MIB - 16;
 const KEYS = 64;
 
@@ -54,7 +54,7 @@ export async function measureLargeValues(options: Options, { callers, rounds } =
     try {
       return await target.client.put(`large-${(next += 1) % KEYS}`, values.next(), { level: 'QUORUM' });
     } catch (error) {
-      // The caller comes back when it was told to, as every one should.
+      // Honour `retryAfterMs`, as a well-behaved caller would.
       if (error instanceof FulcrumError) await sleep(error.retryAfterMs ?? 0);
       throw error;
     }

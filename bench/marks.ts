@@ -1,10 +1,10 @@
-/** The marks that the product has set itself, as shares of the echo ceiling of the same run. */
+/** Performance targets for `--check-marks`, as fractions of the echo throughput in the same run. */
 import type { Case } from './plan.js';
 import type { WorkloadName } from './load/workloads.js';
 
 interface Mark {
   readonly workload: WorkloadName;
-  /** Least share of the echo ceiling. */
+  /** Minimum fraction of the echo throughput. */
   readonly least: number;
 }
 
@@ -13,7 +13,7 @@ export const MARKS: readonly Mark[] = [
   { workload: 'get-quorum', least: 0.35 },
   { workload: 'put-quorum', least: 0.12 },
 ];
-/** Where the marks are set. */
+/** The targets apply only to this case and this cluster configuration. */
 export const MARK_CASE = { distribution: 'uniform', valueBytes: 100, concurrency: 256 } as const;
 export const MARK_CLUSTER = { nodes: 3, replicas: 3, policy: 'PC/EC' } as const;
 
@@ -24,7 +24,7 @@ export interface MarkOutcome extends Mark {
   readonly verdict: Verdict;
 }
 
-/** The part of a case's result that the marks look at. */
+/** The fields of a result that are needed to check a target. */
 export interface Judged extends Case {
   readonly ratio: number | null;
   readonly measure: { readonly errors: Readonly<Record<string, number>> };
@@ -36,7 +36,7 @@ export interface Shape {
   readonly policy: string;
 }
 
-/** A workload with errors misses its mark, however fast it was. */
+/** Checks each target. A workload with errors misses its target regardless of its throughput. */
 export function judgeMarks(results: readonly Judged[], shape: Shape): MarkOutcome[] {
   return MARKS.map((mark) => {
     const found = isMarkCluster(shape) ? results.find((result) => isAt(mark, result)) : undefined;

@@ -1,9 +1,9 @@
-/** One measure: operations in a closed loop, warmed up first, and what they cost the processes that took part. */
+/** Runs one closed-loop measurement after a warm-up, and reports throughput, latency and CPU time. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClosedLoop, type Operations, type Tally } from './load/closed-loop.js';
 import { cpuMicrosOf } from './process-cpu.js';
 
-/** A process whose processor time counts. */
+/** A process whose CPU time is measured. */
 export interface MeasuredProcess {
   /** `client`, or a node's id. */
   readonly name: string;
@@ -15,13 +15,13 @@ export interface MeasurePlan {
   readonly warmupMs: number;
   readonly measureMs: number;
   readonly processes: readonly MeasuredProcess[];
-  /** Called when the counting begins and when it ends. */
+  /** Hooks called at the start and end of the measured interval. */
   readonly window?: { begin(): Promise<void>; end(): Promise<void> } | undefined;
 }
 
 interface ProcessCost {
   readonly name: string;
-  /** Processor time for each operation of the whole measure; null where it is not known. */
+  /** Mean CPU time per operation, or null if unavailable. */
   readonly cpuMicrosPerOperation: number | null;
 }
 
@@ -32,11 +32,11 @@ export interface Measure {
   readonly opsPerSecond: number;
   readonly latencyMs: { readonly p50: number; readonly p99: number; readonly p999: number; readonly max: number };
   readonly cpu: readonly ProcessCost[];
-  /** Failures by code, also those while warming up. */
+  /** Failures by code, including those during warm-up. */
   readonly errors: Readonly<Record<string, number>>;
 }
 
-/** Processor time of several processes together; null where it is not known of one. */
+/** Returns the total CPU time per operation, or null if it is unavailable for any process. */
 export function cpuOfAll(costs: readonly ProcessCost[]): number | null {
   const known = costs.map(({ cpuMicrosPerOperation }) => cpuMicrosPerOperation);
   return known.includes(null) ? null : (known as number[]).reduce((sum, cost) => sum + cost, 0);
@@ -48,7 +48,7 @@ export async function measure(operations: Operations, plan: MeasurePlan): Promis
   await plan.window?.begin();
   const warmup = loop.takeTally();
   const before = reading(plan.processes);
-  // On a busy machine a short time may pass without the end of any operation, and would say nothing.
+  // On a busy machine, extend the interval until at least one operation has finished.
   do await sleep(plan.measureMs);
   while (!loop.hasCounted);
   const after = reading(plan.processes);

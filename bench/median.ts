@@ -1,9 +1,9 @@
-/** The value in the middle; between two of them, where their number is even. NaN of none. */
+/** Returns the median, or NaN for an empty array. */
 export function median(values: readonly number[]): number {
   return quantile(values, 0.5);
 }
 
-/** The value that this share of the others lies below, interpolated; NaN of none. */
+/** Returns the linearly interpolated quantile (`share` is 0 to 1), or NaN for an empty array. */
 export function quantile(values: readonly number[], share: number): number {
   const sorted = [...values].sort((a, b) => a - b);
   const at = (sorted.length - 1) * share;

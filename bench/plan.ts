@@ -1,10 +1,9 @@
-/** Which cases a run measures, and in which order. */
+/** Selects and orders the cases of a benchmark run. */
 import { groupBy } from '../chaos/checkers/operation.js';
 import type { Distribution } from './load/key-picks.js';
 import {
   COUNTER_WORKLOAD_NAMES,
-  isCounterWorkload,
-  onlyInserts,
+  usesDistribution,
   STORE_WORKLOAD_NAMES,
   workloadNamed,
   type WorkloadName,
@@ -18,14 +17,14 @@ export interface Case {
   readonly concurrency: number;
 }
 
-/** Cases with the same echo: one echo run between two of them serves both. */
+/** Cases with the same value size and concurrency. Adjacent cases share the echo run between them. */
 export interface Group {
   readonly valueBytes: number;
   readonly concurrency: number;
   readonly cases: readonly Case[];
 }
 
-/** What was asked for; undefined: the usual choice. */
+/** The cases selected on the command line. Undefined fields use the defaults. */
 export interface Selection {
   readonly full: boolean;
   readonly workloads?: readonly WorkloadName[] | undefined;
@@ -36,20 +35,20 @@ export interface Selection {
 
 export interface Plan {
   readonly groups: readonly Group[];
-  /** Left out: their operations under way would exceed {@link UNDER_WAY_BYTES_MAX}. */
+  /** Cases skipped because their bytes in flight would exceed {@link UNDER_WAY_BYTES_MAX}. */
   readonly leftOut: readonly Case[];
 }
 
 export const VALUE_BYTES_USUAL = 100;
 export const CONCURRENCY_USUAL = 256;
-/** Callers that increment counters: beyond it, one key shows little but who waits. */
+/** Concurrency of the counter workloads. With more callers, the single-key case mostly measures waiting. */
 const COUNTER_CONCURRENCY = 64;
 const VALUE_BYTES_ALL = [16, 100, 1024, 16_384, 262_144];
 const CONCURRENCY_ALL = [1, 16, 64, 256, 1024];
-/** Half of what a client has under way at most; beyond it a run measures the waiting line. */
+/** Half of the client's limit on bytes in flight. Above this, a run would measure client-side queueing. */
 export const UNDER_WAY_BYTES_MAX = 64 * 1024 * 1024;
 
-/** Workloads for which the default run looks beyond the usual size and concurrency. */
+/** Workloads that the default run also measures at other value sizes and concurrencies. */
 const SWEPT: readonly WorkloadName[] = ['get-quorum', 'put-quorum'];
 const SWEEP: readonly { readonly valueBytes: number; readonly concurrency: number }[] = [
   { valueBytes: VALUE_BYTES_USUAL, concurrency: 1 },
@@ -61,7 +60,7 @@ const SWEEP: readonly { readonly valueBytes: number; readonly concurrency: numbe
   { valueBytes: 262_144, concurrency: 64 },
 ];
 
-/** What a full run compares; the newest keys only mean something where keys are inserted. */
+/** Distributions in a full run. `latest` is omitted because it is only meaningful with inserts. */
 const SKEWS = ['uniform', 'zipfian'] as const;
 
 export function planOf(selection: Selection): Plan {
@@ -70,7 +69,7 @@ export function planOf(selection: Selection): Plan {
   return { groups: grouped(cases.filter(fits)), leftOut: cases.filter((one) => !fits(one)) };
 }
 
-/** Whether this is the usual run, or all there is. */
+/** Returns true if no flag restricts the cases, as in a default or plain `--full` run. */
 export function isWhole(selection: Selection): boolean {
   return !isNarrowed(selection);
 }
@@ -83,12 +82,13 @@ function everything(selection: Selection): Case[] {
   return selection.full ? combined(selection) : usual(selection);
 }
 
-/** Counters at their own concurrency. */
 function counters(): Case[] {
   return combined({ full: false, workloads: COUNTER_WORKLOAD_NAMES, concurrency: [COUNTER_CONCURRENCY] });
 }
 
-/** Every combination of what was chosen; of all there is with --full, else of the usual values. */
+/**
+ * Returns every combination of the selected values. An unset dimension uses its default, or all values with `--full`.
+ */
 function combined({ full, workloads, distribution, valueBytes, concurrency }: Selection): Case[] {
   const cases: Case[] = [];
   for (const bytes of valueBytes ?? (full ? VALUE_BYTES_ALL : [VALUE_BYTES_USUAL])) {
@@ -104,7 +104,7 @@ function combined({ full, workloads, distribution, valueBytes, concurrency }: Se
 }
 
 function distributionsOf(workload: WorkloadName, full: boolean, chosen?: Distribution): readonly Distribution[] {
-  if (isCounterWorkload(workload) || onlyInserts(workload)) return ['uniform'];
+  if (!usesDistribution(workload)) return ['uniform'];
   if (chosen !== undefined) return [chosen];
   const own = workloadNamed(workload).distribution;
   return full && own !== 'latest' ? SKEWS : [own];

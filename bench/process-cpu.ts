@@ -1,11 +1,11 @@
-/** Processor time that other processes have used, or other machines on the same host. */
+/** Reads the CPU time of processes and the machine's CPU steal time. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 
 /** Linux reports in ticks of USER_HZ, which is 100 on every platform that Node runs on. */
 const MICROS_PER_TICK = 10_000;
 
-/** User and system time of all threads so far, in microseconds; null where it cannot be read. */
+/** Returns a process's user plus system time in microseconds, or null if it cannot be read. */
 export function cpuMicrosOf(pid: number): number | null {
   if (pid === process.pid) return ownCpuMicros();
   try {
@@ -16,25 +16,28 @@ export function cpuMicrosOf(pid: number): number | null {
   }
 }
 
-/** proc(5): fields 14 and 15, counted from behind the name, which may hold spaces and brackets. */
+/**
+ * Sums utime and stime (fields 14 and 15 in proc(5)). Parsing starts after the name, which may contain spaces and
+ * parentheses.
+ */
 export function parseProcStat(text: string): number | null {
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
   const ticks = Number(fields[11]) + Number(fields[12]);
   return Number.isFinite(ticks) ? ticks * MICROS_PER_TICK : null;
 }
 
-/** What the host of a virtual machine has given to others while this one had work, in microseconds; null: not known. */
+/** Returns the machine's total CPU steal time in microseconds, or null if unavailable. */
 export function stolenMicros(): number | null {
   return process.platform === 'linux' ? parseStolen(readFileSync('/proc/stat', 'utf8')) : null;
 }
 
-/** proc(5): the eighth number of the first line. */
+/** Parses steal time, the eighth number on the first line of /proc/stat. */
 export function parseStolen(text: string): number | null {
   const ticks = Number(text.split('\n')[0]!.split(/ +/)[8]);
   return Number.isFinite(ticks) ? ticks * MICROS_PER_TICK : null;
 }
 
-/** `[[dd-]hh:]mm:ss[.cc]` */
+/** Converts the `ps` time format `[[dd-]hh:]mm:ss[.cc]` to microseconds. */
 export function parsePsTime(text: string): number | null {
   const match = /^\s*(?:(?:(\d+)-)?(\d+):)?(\d+):(\d+(?:\.\d+)?)\s*$/.exec(text);
   if (match === null) return null;

@@ -1,4 +1,4 @@
-/** `npm run bench` */
+/** Entry point of `npm run bench`. */
 import { writeFile } from 'node:fs/promises';
 import { CommanderError } from 'commander';
 import { parseArguments, type BenchOptions } from './arguments.js';
@@ -41,7 +41,7 @@ async function main(argv: readonly string[]): Promise<number> {
   }
 }
 
-/** What each switch measures in place of the usual cases. */
+/** Modes that replace the default run, by option name. */
 const SWITCHES: readonly [name: keyof BenchOptions, run: (options: BenchOptions) => Promise<number>][] = [
   ['liveCost', (options) => printing(options, measureLiveCost(options), liveCostLines)],
   ['changes', (options) => printing(options, measureChanges(options), changesLines)],
@@ -85,7 +85,7 @@ async function balancing(options: BenchOptions): Promise<number> {
 
 async function peers(options: BenchOptions): Promise<number> {
   const measured = await measurePeers(options);
-  return compared(options, measured, peersLines(measured), 'Fulcrum beside other stores');
+  return compared(options, measured, peersLines(measured), 'Fulcrum compared with other stores');
 }
 
 async function growth(options: BenchOptions): Promise<number> {
@@ -95,7 +95,7 @@ async function growth(options: BenchOptions): Promise<number> {
 
 async function baseline(options: BenchOptions, folder: string): Promise<number> {
   const measured = await measureBaseline(folder, options);
-  return compared(options, measured, baselineLines(measured), 'Fulcrum beside an earlier version');
+  return compared(options, measured, baselineLines(measured), 'Fulcrum compared with another checkout');
 }
 
 async function compared(

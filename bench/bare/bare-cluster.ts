@@ -1,4 +1,4 @@
-/** Three processes of the bare cluster on this machine, and a client of them that does as little as they do. */
+/** Starts three I/O-only node processes (see bare-node.ts) and provides a minimal client for them. */
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -24,7 +24,7 @@ export class BareCluster implements AsyncDisposable {
     this.#pipes = addresses.map((address) => new BarePipe(address));
   }
 
-  /** `recordBytes`: what is written for each key. */
+  /** `recordBytes` is the number of bytes written to disk per put. */
   static async start(recordBytes: number): Promise<BareCluster> {
     const folder = await mkdtemp(join(tmpdir(), 'fulcrum-bare-'));
     const children = Array.from({ length: PROCESSES }, (_, index) =>
@@ -45,12 +45,12 @@ export class BareCluster implements AsyncDisposable {
     return [{ name: 'client', pid: process.pid }, ...nodes];
   }
 
-  /** Resolves when it is on the disks of two of the three. */
+  /** Resolves once two of the three nodes have synced the value to disk. */
   put(key: string, value: Uint8Array): Promise<unknown> {
     return this.#pipeOf(key).ask(KIND.puts, key, value);
   }
 
-  /** The value, once one other process has looked it up as well. */
+  /** Resolves with the value once a second node has also looked up the key. */
   read(key: string): Promise<unknown> {
     return this.#pipeOf(key).ask(KIND.reads, key, NOTHING);
   }
@@ -67,7 +67,7 @@ export class BareCluster implements AsyncDisposable {
 
 const NOTHING = new Uint8Array(0);
 
-/** Batches as the SDK's pipes do. */
+/** A connection that batches requests per event loop iteration, as the SDK does. */
 class BarePipe {
   readonly #streams: DialledStreams;
   readonly #waiters = new Map<number, { resolve(value: unknown): void; reject(error: Error): void }>();
@@ -120,7 +120,7 @@ class BarePipe {
 
 async function addressOf(child: ChildProcess): Promise<string> {
   const ended = once(child, 'exit').then(() => {
-    throw new Error('a process of the bare cluster ended before it could be reached');
+    throw new Error('a bare node exited before it started listening');
   });
   const [address] = (await Promise.race([once(child, 'message'), ended])) as [string];
   ended.catch(() => undefined);

@@ -1,9 +1,9 @@
-/** What the processes of the bare cluster say to each other: as little as can be, and nothing that is not there is checked. */
+/** Minimal wire format of the I/O-only benchmark cluster. Frames are not validated. */
 
-/** The one method that bare nodes serve. */
+/** The only gRPC method that bare nodes serve. */
 export const BARE_PATH = '/fulcrum.bench.Bare/Pipe';
 
-/** Puts from a client, the same bytes to a peer as copies; reads from a client, the same bytes to a peer to compare. */
+/** Frame types. A node forwards a client's `puts` to its peers as `copies`, and `reads` as `comparisons`. */
 export const KIND = { puts: 1, copies: 2, reads: 3, comparisons: 4, done: 5, values: 6, taken: 7 } as const;
 
 const NUMBER_AT = 1;
@@ -21,12 +21,12 @@ export function kindOf(frame: Buffer): number {
   return frame[0]!;
 }
 
-/** The frame number of copies and comparisons. */
+/** Returns the sequence number of a forwarded frame. */
 export function numberOf(frame: Buffer): number {
   return frame.readUInt32LE(NUMBER_AT);
 }
 
-/** A client's frame as a peer gets it: the same bytes under another head. */
+/** Rewrites a client frame's header in place so that the frame can be forwarded to a peer. */
 export function passedOn(frame: Buffer, kind: number, number: number): Buffer {
   frame[0] = kind;
   frame.writeUInt32LE(number, NUMBER_AT);
@@ -53,7 +53,7 @@ export function encodeItems(kind: number, items: readonly BareItem[]): Buffer {
   return frame;
 }
 
-/** Values are views of the frame. */
+/** The returned values share memory with the frame. */
 export function decodeItems(frame: Buffer): BareItem[] {
   const items: BareItem[] = [];
   for (let at = HEAD_BYTES; at < frame.length;) {
@@ -66,7 +66,7 @@ export function decodeItems(frame: Buffer): BareItem[] {
   return items;
 }
 
-/** Ids of puts that are done, or numbers of frames that were taken. */
+/** Encodes the ids of completed puts, or the sequence numbers of acknowledged frames. */
 export function encodeNumbers(kind: number, numbers: readonly number[]): Buffer {
   const frame = Buffer.allocUnsafe(1 + numbers.length * 4);
   frame[0] = kind;

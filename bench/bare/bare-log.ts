@@ -1,4 +1,4 @@
-/** Synced writes to the same kind of files as a node's log: what arrives during one write is the next one. */
+/** A minimal write-ahead log with group commit, on the same segment files as a real node uses. */
 import type { LogDisk, Segment } from '../../src/ports/log-disk.js';
 import { SEGMENT_BYTES } from '../../src/node/log/segmented-log.js';
 
@@ -19,7 +19,7 @@ export class BareLog {
     if (!this.#isWriting) this.#writeAll();
   }
 
-  /** Writes what has come meanwhile, unless a caller who was just told of the last write has begun that already. */
+  /** Writes the queued records, unless a completion callback has already started the next write. */
   #goOn(): void {
     if (this.#waiting.length > 0 && !this.#isWriting) this.#writeAll();
   }

@@ -1,9 +1,7 @@
 /**
- * One of the processes of the bare cluster: keeps what it is sent on a majority of disks, and reads with one other process,
- * over the same streams and the same log files as a node, and does nothing else. No registers, ballots, windows or
- * receipts; nothing is checked, nothing can fail. What a store adds comes on top of this.
- *
- * Started with a channel to its parent: `bare-node.js FOLDER RECORD_BYTES`.
+ * A node that does only the I/O of a real node, to show the best throughput that the transport and disk allow. It syncs
+ * writes on a majority and contacts one peer per read. It has no consensus, validation or failure handling. Forked with
+ * an IPC channel as `bare-node.js FOLDER RECORD_BYTES`.
  */
 import { Server, ServerCredentials, type ServerDuplexStream, type UntypedHandleCall } from '@grpc/grpc-js';
 import { asIs } from '../../src/adapters/grpc/frame-stream.js';
@@ -24,7 +22,7 @@ import {
 } from './bare-frames.js';
 import { BareLog } from './bare-log.js';
 
-/** A node's own disk and that of one other, of three. */
+/** This node and one of its two peers. */
 const MAJORITY = 2;
 
 type Call = ServerDuplexStream<Buffer, Buffer>;
@@ -32,7 +30,7 @@ type Call = ServerDuplexStream<Buffer, Buffer>;
 class BareNode {
   readonly #values = new Map<string, Uint8Array>();
   readonly #peers: DialledStreams[] = [];
-  /** What to do once a peer has agreed, by the number of the frame that it was sent. */
+  /** Callbacks for peer acknowledgements, by frame sequence number. */
   readonly #waiting = new Map<number, () => void>();
   readonly #answers = new Map<Call, Answers>();
   #lastNumber = 0;
@@ -97,7 +95,7 @@ class BareNode {
   #next(taken: () => void): number {
     this.#lastNumber += 1;
     this.#waiting.set(this.#lastNumber, taken);
-    // Far more than are ever under way.
+    // Bounds the map. Far fewer than 2^16 frames are ever in flight.
     this.#waiting.delete(this.#lastNumber - 2 ** 16);
     return this.#lastNumber;
   }
@@ -113,7 +111,7 @@ class BareNode {
   }
 }
 
-/** What one stream is answered in one turn of the event loop. */
+/** Batches the replies to one stream per event loop iteration. */
 class Answers {
   #done: number[] = [];
   #taken: number[] = [];

@@ -1,6 +1,6 @@
 /**
- * The nodes and the SDK of a checkout of this project, this one or another: found by the exports of its package, which
- * stay when its folders move. Nothing else of it is touched, as nodes and clients of different versions do not talk.
+ * Starts a cluster and a client from any checkout of this project. It uses only that checkout's package exports, so the
+ * comparison does not depend on its folder layout or wire version.
  */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';

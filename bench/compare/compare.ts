@@ -1,4 +1,7 @@
-/** Runs a comparison: each side in a process of its own, all of them warm, then rounds in which they take turns. */
+/**
+ * Compares several systems ("sides"). Each runs in its own process, is warmed up, and is measured in interleaved
+ * rounds.
+ */
 import { tmpdir } from 'node:os';
 import {
   currentLoad,
@@ -8,6 +11,7 @@ import {
   type MachineFacts,
 } from '../../chaos/measure/machine.js';
 import type { BenchOptions } from '../arguments.js';
+import { COMPARISON_KEYS_MAX } from '../modes.js';
 import type { Measure } from '../measure.js';
 import { Others } from '../profile/others.js';
 import { Progress } from '../text/progress.js';
@@ -15,7 +19,7 @@ import { judge, type ComparisonMark, type MarkResult } from './comparison-marks.
 import { interleaved, rowOf, type ComparedCase, type ComparedRow } from './comparison.js';
 import { Side, type SideOptions } from './side.js';
 
-/** A side that is not in the result, or not with every round. */
+/** A compared system that was skipped or failed before completing every round. */
 export interface AbsentSide {
   readonly side: string;
   readonly reason: string;
@@ -38,15 +42,14 @@ export interface Comparison {
 
 export interface PlannedSide extends Pick<SideOptions, 'peer' | 'checkout' | 'nodes'> {
   readonly name: string;
-  /** As many as the other sides have, unless told. */
+  /** Overrides the comparison's key count for this system. */
   readonly keys?: number;
   readonly cases: readonly Omit<ComparedCase, 'side'>[];
 }
 
 export type CompareOptions = Pick<BenchOptions, 'seconds' | 'rounds' | 'warmup' | 'keys' | 'seed'>;
 
-const KEYS_MAX = 10_000;
-/** Share of a measure that passes before it counts: the machine code is warm, the caches of the processor are not. */
+/** Warm-up before each round, as a fraction of its duration. The code is already compiled, but CPU caches are cold. */
 const WARM_AGAIN_SHARE = 0.25;
 
 export async function compare(
@@ -55,7 +58,7 @@ export async function compare(
   { seconds, rounds, warmup, seed, ...rest }: CompareOptions,
 ): Promise<Comparison> {
   const machine = machineFacts(tmpdir(), currentLoad());
-  const keys = Math.min(KEYS_MAX, rest.keys);
+  const keys = Math.min(COMPARISON_KEYS_MAX, rest.keys);
   const run = new ComparisonRun();
   try {
     for (const side of planned) await run.open(side.name, { keys, seed, ...side });
@@ -86,7 +89,7 @@ export async function compare(
   }
 }
 
-/** The sides that still work; one that fails is named, and does not take the others' results with it. */
+/** Tracks the running systems. If one fails, its error is recorded and the others continue. */
 class ComparisonRun {
   readonly failures: AbsentSide[] = [];
   readonly #sides = new Map<string, Side>();
@@ -99,13 +102,13 @@ class ComparisonRun {
     await this.#orFail(name, async () => this.#sides.set(name, await Side.start(options)));
   }
 
-  /** One measure, or none where the side has failed. */
+  /** Returns one measurement, or an empty array if the system has failed. */
   async measure(
     { side, call, concurrency }: ComparedCase,
     times: { readonly warmupMs: number; readonly measureMs: number },
     progress: Progress,
   ): Promise<Measure[]> {
-    const title = `${side} ${call}, ${concurrency} under way`;
+    const title = `${side} ${call}, ${concurrency} in flight`;
     const found = this.#sides.get(side);
     if (found === undefined) return [];
     progress.begins(title);

@@ -1,18 +1,18 @@
-/** A comparison as text that is Markdown as well. */
+/** Formats a comparison as Markdown that is also readable in a terminal. */
 import { alignedTable, type Column } from '../text/aligned-table.js';
 import { errorCounts, machineLine, micros, milliseconds, thousands } from '../text/figures.js';
 import type { Comparison } from './compare.js';
 import { markLine } from './comparison-marks.js';
 import type { ComparedRow } from './comparison.js';
 
-/** What one comparison says beyond what all have. */
+/** Text specific to one kind of comparison. */
 interface Words {
   readonly about: readonly string[];
-  /** One more column. */
+  /** An extra table column. */
   readonly column?: readonly [title: string, cell: (row: ComparedRow) => string];
 }
 
-const FIGURES = ['under way', 'ops/s', 'p50 ms', 'p99 ms', 'client µs/op', 'servers µs/op'];
+const FIGURES = ['in flight', 'ops/s', 'p50 ms', 'p99 ms', 'client µs/op', 'servers µs/op'];
 
 export function comparisonLines(comparison: Comparison, { about, column }: Words): string[] {
   const { machine, options, rows, failures, marks, warnings } = comparison;
@@ -48,7 +48,7 @@ export function comparisonLines(comparison: Comparison, { about, column }: Words
   return [...bullets(list), '', ...alignedTable(columns, cells), '', ...bullets(marks.map(markLine))];
 }
 
-/** Puts beside puts, and gets beside gets. */
+/** Sort key that lists puts before gets. */
 function groupOf({ call }: ComparedRow): string {
   return call.startsWith('put') ? 'a' : 'b';
 }

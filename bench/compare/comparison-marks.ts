@@ -1,4 +1,4 @@
-/** The marks of the comparisons: figures of one row as multiples of another row's. */
+/** Performance targets for comparisons, expressed as ratios between two result rows. */
 import type { Verdict } from '../marks.js';
 import { share } from '../text/figures.js';
 import type { ComparedCase, ComparedRow } from './comparison.js';
@@ -6,12 +6,12 @@ import type { ComparedCase, ComparedRow } from './comparison.js';
 const FIGURES = {
   opsPerSecond: 'at least',
   p50Ms: 'median latency at most',
-  serverMicros: 'processor time at most',
+  serverMicros: 'CPU time at most',
 } as const;
 
 export interface ComparisonMark extends ComparedCase {
   readonly against: Pick<ComparedCase, 'side' | 'call'>;
-  /** Throughput has to be at least this many times the other's, median latency and processor time at most. */
+  /** The compared metric. `bound` is a minimum ratio for throughput, and a maximum for latency and CPU time. */
   readonly figure: keyof typeof FIGURES;
   readonly bound: number;
 }
@@ -21,7 +21,7 @@ export interface MarkResult extends ComparisonMark {
   readonly verdict: Verdict;
 }
 
-/** Rows with errors, of either side, prove nothing: the mark is missed, however good the figures are. */
+/** Checks each target. An error in either row counts as a miss, regardless of the ratio. */
 export function judge(marks: readonly ComparisonMark[], rows: readonly ComparedRow[]): MarkResult[] {
   return marks.map((mark) => {
     const [own, other] = [mark, { ...mark, ...mark.against }].map((wanted) => findRow(rows, wanted));
@@ -43,7 +43,7 @@ export function findRow(rows: readonly ComparedRow[], wanted: ComparedCase): Com
 export function markLine({ side, call, concurrency, against, figure, bound, ratio, verdict }: MarkResult): string {
   const measured = ratio === null ? '' : `: ${share(ratio)}`;
   return (
-    `${verdict.toUpperCase()}: ${side} ${call}, ${concurrency} under way, ${FIGURES[figure]} ${bound} times ` +
+    `${verdict.toUpperCase()}: ${side} ${call}, ${concurrency} in flight, ${FIGURES[figure]} ${bound} times ` +
     `${against.side} ${against.call}${measured}`
   );
 }

@@ -1,4 +1,4 @@
-/** The cases of a comparison: in which order they are measured, and the medians of what came out. */
+/** Orders the cases of a comparison and reduces their rounds to medians. */
 import { cpuOfAll, type Measure } from '../measure.js';
 import { median } from '../median.js';
 
@@ -9,7 +9,7 @@ export interface ComparedCase {
   readonly concurrency: number;
 }
 
-/** Medians over the rounds; processor time is for each operation, and null where it is not known. */
+/** Medians over the rounds. CPU times are per operation, or null if unavailable. */
 export interface ComparedRow extends ComparedCase {
   readonly opsPerSecond: number;
   readonly p50Ms: number;
@@ -20,8 +20,8 @@ export interface ComparedRow extends ComparedCase {
 }
 
 /**
- * The cases of all sides in turn, A B and then B A: whatever drifts during a run meets each of them early as often as
- * late. Each list holds the cases of one side, the comparable ones at the same place.
+ * Interleaves the systems' cases and reverses their order every round (A B, then B A), so that drift in machine speed
+ * affects all equally. Each list holds one system's cases, with comparable cases at the same index.
  */
 export function interleaved(sides: readonly (readonly ComparedCase[])[], rounds: number): ComparedCase[] {
   const longest = Math.max(0, ...sides.map((cases) => cases.length));

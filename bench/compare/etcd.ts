@@ -1,4 +1,4 @@
-/** etcd with three members. */
+/** Runs a three-member etcd cluster for comparison. */
 import type { LoadPackage, Peer } from './peer.js';
 import { PeerServers, type Place } from './peer-servers.js';
 import type { Store } from './store.js';
@@ -6,7 +6,7 @@ import type { Store } from './store.js';
 /** The parts of `etcd3` that are used here. */
 interface Client {
   put(key: string): { value(value: Uint8Array): { exec(): Promise<unknown> } };
-  /** Linearizable unless told otherwise. */
+  /** Reads are linearizable by default. */
   get(key: string): { buffer(): Promise<Buffer | null> };
   close(): void;
 }

@@ -1,4 +1,4 @@
-/** Three servers of a peer on loopback, with their data in a temporary folder. */
+/** Runs three servers of a third-party store on loopback, with their data in a temporary folder. */
 import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, openSync, closeSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,13 +11,13 @@ import type { MeasuredProcess } from '../measure.js';
 const SERVERS = 3;
 const READY_MS = 60_000;
 
-/** Where one of the servers listens, and keeps what it has. */
+/** The ports and data folder of one server. */
 export interface Place {
   readonly name: string;
   readonly folder: string;
   /** The port for clients. */
   readonly port: number;
-  /** The port for the other servers, where they have one of their own for that. */
+  /** The server-to-server port, if the store uses one. */
   readonly peerPort: number;
 }
 
@@ -46,7 +46,7 @@ export class PeerServers implements AsyncDisposable {
     return new PeerServers(places, processes, janitor);
   }
 
-  /** Asks until an attempt succeeds, as the servers have to find each other first. */
+  /** Retries `attempt` while the servers form a cluster. Throws after `READY_MS`. */
   async untilReady<T>(attempt: () => Promise<T>): Promise<T> {
     let reason: unknown;
     const ready = await waitFor(async () => {
@@ -62,7 +62,7 @@ export class PeerServers implements AsyncDisposable {
     throw new Error(`its servers are not ready: ${String(reason)}; the log ends with: ${lastWords}`);
   }
 
-  /** The janitor kills them by their ids and removes their data, also when this process has been killed. */
+  /** Kills the servers and deletes their data. The janitor process also does this if the benchmark is killed. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.janitor.finish();
   }

@@ -1,4 +1,6 @@
-/** Another store to compare with: its servers come from the system, its client from npm when it is first needed. */
+/**
+ * A third-party store to compare with. Its server must be on the PATH; its client is installed from npm on first use.
+ */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -8,25 +10,25 @@ import type { Store } from './store.js';
 
 export interface Peer {
   readonly name: string;
-  /** The servers' program, on the PATH. */
+  /** Name of the server executable. */
   readonly program: string;
   readonly debianPackage: string;
-  /** The usual client, with the versions that are installed on demand: no dependencies of this package. */
+  /** Pinned client packages. They are installed on demand and are not dependencies of this package. */
   readonly clientPackages: Readonly<Record<string, string>>;
-  /** What each of its calls promises once it has answered. */
+  /** The durability or consistency guarantee of each call. */
   readonly promises: Readonly<Record<string, string>>;
   open(load: LoadPackage): Promise<Store>;
 }
 
 export type LoadPackage = (name: string) => unknown;
 
-/** The version of the servers; undefined where they are not installed. */
+/** Returns the server version, or undefined if the server is not installed. */
 export function versionOf({ program }: Peer): string | undefined {
   const { stdout, status } = spawnSync(program, ['--version'], { encoding: 'utf8' });
   return status === 0 ? /\d+\.\d+\.\d+/.exec(stdout)?.[0] : undefined;
 }
 
-/** Into a cache below node_modules, once for each choice of versions. Throws where npm fails. */
+/** Installs the client packages under node_modules/.cache, unless those versions are cached. Throws if npm fails. */
 export function installClient({ name, clientPackages }: Peer): LoadPackage {
   const folder = join(THIS_CHECKOUT, 'node_modules', '.cache', 'fulcrum-bench', name.toLowerCase());
   const wanted = JSON.stringify({ private: true, dependencies: clientPackages });

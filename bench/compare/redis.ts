@@ -1,11 +1,14 @@
-/** Redis with a primary and two replicas that sync their logs; each turn of the event loop is one batch, with one WAIT. */
+/**
+ * Runs a Redis primary and two replicas with `appendfsync always`. The writes of one event loop iteration share one
+ * pipeline and one WAIT.
+ */
 import type { LoadPackage, Peer } from './peer.js';
 import { PeerServers } from './peer-servers.js';
 import type { Store } from './store.js';
 
 /** The parts of `ioredis` that are used here. */
 interface Pipeline {
-  /** Anything but a Buffer would become text. */
+  /** ioredis converts any value other than a Buffer to a string. */
   set(key: string, value: Buffer): void;
   getBuffer(key: string): void;
   wait(replicas: number, timeoutMs: number): void;
@@ -26,7 +29,7 @@ export const redis: Peer = {
   clientPackages: { ioredis: '5.11.1' },
   promises: {
     put: 'synced by the primary, received by a replica',
-    get: 'what the primary has; a failover may lose it',
+    get: 'read from the primary; a failover may lose it',
   },
   open,
 };
@@ -39,7 +42,7 @@ async function open(load: LoadPackage): Promise<Store> {
   ]);
   const { Redis } = load('ioredis') as { Redis: new (port: number, host: string) => Redis };
   const client = new Redis(servers.places[0]!.port, '127.0.0.1');
-  // Every call that fails is counted by itself.
+  // Connection errors are already counted through the calls that they fail.
   client.on('error', () => undefined);
   const puts = new Batches(client, servers.places.length - 1);
   await servers.untilReady(() => puts.add((pipeline) => pipeline.set('ready', Buffer.alloc(1))));
@@ -61,7 +64,7 @@ async function open(load: LoadPackage): Promise<Store> {
   };
 }
 
-/** The same bytes, not copied. */
+/** Wraps the bytes in a Buffer without copying. */
 function bufferOf({ buffer, byteOffset, byteLength }: Uint8Array): Buffer {
   return Buffer.from(buffer, byteOffset, byteLength);
 }
@@ -101,7 +104,7 @@ class Batches {
       if (replicas > 0) pipeline.wait(replicas, WAIT_TIMEOUT_MS);
       const results = await pipeline.exec();
       const received = replicas > 0 ? Number(results.at(-1)![1]) : 0;
-      if (received < replicas) throw new Error('too few replicas have received it');
+      if (received < replicas) throw new Error('too few replicas acknowledged the write');
       waiters.forEach(({ resolve, reject }, index) => {
         const [error, result] = results[index]!;
         if (error === null) resolve(result);

@@ -1,6 +1,6 @@
 /**
- * One side of a comparison, as a process of its own: opens a store, gives every key a value, and measures what it is
- * told to. It ends, and takes its servers along, when the process that started it closes the channel or is gone.
+ * Child process for one compared system. It starts the store, preloads the keys and runs the measurements that its
+ * parent requests. It stops the servers and exits when the IPC channel closes.
  */
 import { once } from 'node:events';
 import type { Operations } from '../load/closed-loop.js';
@@ -52,7 +52,7 @@ async function serve(options: SideOptions): Promise<void> {
   await left;
 }
 
-// Whoever interrupts a run at the terminal interrupts this process too, which has to tidy up first.
+// Ctrl-C also reaches this process. Ignore it, and clean up when the parent disconnects.
 process.on('SIGINT', () => undefined);
 try {
   await serve(JSON.parse(process.argv[2]!) as SideOptions);
@@ -60,5 +60,5 @@ try {
   tell({ failed: error instanceof Error ? error.message : String(error) });
 }
 if (process.connected) process.disconnect();
-// What a store still had under way must not keep the process.
+// Exit even if the store's client still has requests in flight.
 process.exit();

@@ -1,4 +1,4 @@
-/** A side of a comparison, seen from the process that compares: see side-program.ts for the other end. */
+/** The parent's handle to the child process (side-program.ts) that runs one compared system. */
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
@@ -7,11 +7,11 @@ import type { Measure, MeasuredProcess, MeasurePlan } from '../measure.js';
 const PROGRAM = fileURLToPath(new URL('./side-program.js', import.meta.url));
 
 export interface SideOptions {
-  /** The name of a peer; absent: the project itself. */
+  /** Name of a third-party store. Omit it to run Fulcrum. */
   readonly peer?: string;
   /** The checkout of the project whose nodes and client are used. */
   readonly checkout: string;
-  /** Of the project's cluster; 3 unless told. */
+  /** Number of Fulcrum nodes. Default: 3. */
   readonly nodes?: number | undefined;
   readonly keys: number;
   readonly seed: number;
@@ -22,7 +22,7 @@ export interface MeasureRequest extends Pick<MeasurePlan, 'concurrency' | 'warmu
 }
 
 export interface Answer {
-  /** The store is ready: its client and its servers. */
+  /** The client and server processes, sent once the store is ready. */
   readonly processes?: readonly MeasuredProcess[];
   readonly measured?: Measure;
   readonly failed?: string;
@@ -38,7 +38,7 @@ export class Side implements AsyncDisposable {
     this.#ended = once(this.#child, 'exit');
   }
 
-  /** Resolves once every key has a value. */
+  /** Resolves once all keys are preloaded. */
   static async start(options: SideOptions): Promise<Side> {
     const side = new Side(options);
     try {
@@ -66,7 +66,7 @@ export class Side implements AsyncDisposable {
   }
 
   async #answer(): Promise<Answer> {
-    const ended = this.#ended.then(() => [{ failed: 'its client ended' }]);
+    const ended = this.#ended.then(() => [{ failed: 'the client process exited' }]);
     const [answer] = (await Promise.race([once(this.#child, 'message'), ended])) as [Answer];
     if (answer.failed !== undefined) throw new Error(answer.failed);
     return answer;

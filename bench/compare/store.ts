@@ -1,16 +1,14 @@
-/** What the comparisons need of a store: servers that run, and calls of a client in this process. */
+/** The interface of a compared store: its server processes and its client calls. */
 import type { MeasuredProcess } from '../measure.js';
 
 export interface Store extends AsyncDisposable {
   readonly servers: readonly MeasuredProcess[];
-  /**
-   * What a caller can do, by name; `put` or one that begins with it stores the value, every other one reads the key.
-   */
+  /** Client calls by name. Names that start with `put` are writes; all others are reads. */
   readonly calls: Readonly<Record<string, Call>>;
 }
 
 export interface Call {
   readonly start: (key: string, value: Uint8Array) => Promise<unknown>;
-  /** What a read has found; absent: the call is no read. */
+  /** Extracts the value from a read's result. Omitted for writes. */
   readonly foundBy?: (result: unknown) => Uint8Array | null | undefined;
 }

@@ -1,19 +1,19 @@
-/** Keeps a fixed number of operations under way: each one that ends starts the next. */
+/** Closed-loop load generator: keeps a fixed number of operations in flight. */
 import { Histogram } from '../../chaos/measure/histogram.js';
 
-/** What the loop runs, again and again. */
+/** The operation that the load generator repeats. */
 export interface Operations {
   start(): Promise<unknown>;
-  /** Whether an operation that succeeded gave what it had to. */
+  /** Returns whether a successful operation returned the expected result. */
   isRight(result: unknown): boolean;
 }
 
-/** An answer that is not what was stored. */
+/** Error code for a result that does not match the stored data. */
 export const WRONG_ANSWER = 'WRONG_ANSWER';
-/** Pause after a failure, so that one that comes at once does not keep the process from everything else. */
+/** Delay after a failure, so that immediate failures do not starve the event loop. */
 const PAUSE_AFTER_FAILURE_MS = 1;
 
-/** What was counted between two moments. */
+/** Latencies and errors recorded during one interval. */
 export interface Tally {
   readonly latency: Histogram;
   readonly errors: Map<string, number>;
@@ -34,19 +34,19 @@ export class ClosedLoop {
     for (let i = 0; i < concurrency; i += 1) new Caller(this).start(performance.now());
   }
 
-  /** Whether an operation has ended, well or not, since the last tally was taken. */
+  /** Whether any operation has succeeded or failed since the last `takeTally`. */
   get hasCounted(): boolean {
     return this.#tally.latency.count + this.#tally.errors.size > 0;
   }
 
-  /** What was counted since the last call, or the beginning. */
+  /** Returns the current counts and resets them. */
   takeTally(): Tally {
     const tally = this.#tally;
     this.#tally = emptyTally();
     return tally;
   }
 
-  /** Starts nothing more; resolves when everything under way has ended. */
+  /** Stops starting operations and resolves once those in flight have finished. */
   stop(): Promise<void> {
     this.#stopping = true;
     return this.#drained;
@@ -73,7 +73,7 @@ export class ClosedLoop {
   }
 }
 
-/** One operation at a time; its callbacks are made once, and the end of one operation is the start of the next. */
+/** Runs operations back to back, reusing its callbacks to avoid allocations. */
 class Caller {
   readonly #loop: ClosedLoop;
   #startedMs = 0;
@@ -99,7 +99,7 @@ class Caller {
   };
 }
 
-/** Also of errors of other checkouts and other clients; where there is no code, what they say. */
+/** Returns the code of any client library's error, or its message if it has no code. */
 function codeOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   return 'code' in error && typeof error.code === 'string' ? error.code : error.message;

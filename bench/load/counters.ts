@@ -1,23 +1,23 @@
 /**
- * Counters that are incremented by compare-and-set, and counted again afterwards: none may lose an increment. Each
- * caller is a client of its own, as if in a process of its own, since updates by one client take turns.
+ * Increments counters by compare-and-set, then verifies that no increment was lost. Each caller has its own client,
+ * because one client's updates to a key do not contend with each other.
  */
 import { FulcrumError } from '../../src/core/errors.js';
 import type { Client } from '../../src/index.js';
 import type { Operations } from './closed-loop.js';
 import { SeededRandom } from '../../chaos/measure/seeded-random.js';
 
-/** Acknowledged, but not in any counter. */
+/** Error code for an acknowledged increment that is missing from the counters. */
 const LOST_INCREMENT = 'LOST_INCREMENT';
 /** A counter holds an increment that was neither acknowledged nor of unknown outcome. */
 const EXTRA_INCREMENT = 'EXTRA_INCREMENT';
 
-/** On one key most attempts meet another writer: only the time limits them. */
+/** Most attempts on a single key conflict, so the timeout is the only effective retry limit. */
 const UPDATE = { attempts: 100_000, timeoutMs: 30_000 } as const;
 
-/** Which counters, and how large the value of each is: the count, and bytes that mean nothing. */
+/** Parameters of a counter workload. Each value is the count, padded to `valueBytes`. */
 interface CounterPlan {
-  /** No more may be under way at once. */
+  /** Maximum number of concurrent increments. */
   readonly callers: number;
   readonly counters: number;
   readonly valueBytes: number;
@@ -26,7 +26,7 @@ interface CounterPlan {
 
 export class Counters implements Operations {
   readonly #clients: readonly Client[];
-  /** Clients without an increment under way. */
+  /** Idle clients. */
   readonly #free: Client[];
   readonly #keys: readonly string[];
   readonly #padding: string;
@@ -43,7 +43,7 @@ export class Counters implements Operations {
     this.#random = new SeededRandom(seed);
   }
 
-  /** Counters go on from where an earlier run left them. */
+  /** Connects the clients and records the initial total, which an earlier run may have left above zero. */
   static async prepare(connect: () => Promise<Client>, plan: CounterPlan): Promise<Counters> {
     const counters = new Counters(await Promise.all(Array.from({ length: plan.callers }, connect)), plan);
     counters.#before = await counters.#sum();
@@ -69,7 +69,7 @@ export class Counters implements Operations {
     return (result as { changed: boolean }).changed;
   }
 
-  /** Errors by code, as a measure has them; empty where every increment is accounted for. */
+  /** Closes the clients and returns the number of lost and extra increments, by error code. */
   async audit(): Promise<Record<string, number>> {
     const counted = (await this.#sum()) - this.#before;
     await Promise.all(this.#clients.map((client) => client.close()));

@@ -1,13 +1,13 @@
-/** Which key each operation uses, drawn before the measure so that drawing costs the driver nothing. */
+/** Precomputes the key sequence, so that random number generation is not part of the measurement. */
 import type { KeySpace } from './key-space.js';
 import { SeededRandom } from '../../chaos/measure/seeded-random.js';
 import { ScrambledZipfian, Zipfian } from './zipfian.js';
 
-/** `latest`: YCSB's skewed latest, the newest keys the most popular. */
+/** `latest` is YCSB's skewed-latest distribution, in which the newest keys are the most popular. */
 export const DISTRIBUTIONS = ['uniform', 'zipfian', 'latest'] as const;
 export type Distribution = (typeof DISTRIBUTIONS)[number];
 
-/** Drawn once and then gone through again and again: some seconds of the fastest workload. */
+/** Length of the repeating key sequence: enough for several seconds of the fastest workload. */
 const PICKS = 2 ** 20;
 
 export class KeyPicks {

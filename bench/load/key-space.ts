@@ -1,21 +1,21 @@
-/** The keys of one value size: those that were loaded, and those that workloads have inserted since. */
+/** The preloaded and inserted keys for one value size. */
 export class KeySpace {
   readonly #names: string[] = [];
   readonly #prefix: string;
   #next: number;
   /** Every key below this index has a value. */
   #count: number;
-  /** Stored although an earlier one is not yet. */
+  /** Indexes of inserts that completed before an earlier insert. */
   readonly #early = new Set<number>();
 
-  /** The first `count` keys; the same for every run. Spaces with other first letters share none. */
+  /** Starts with `count` deterministic keys. Key spaces with different prefixes are disjoint. */
   constructor(count: number, valueBytes: number, firstLetters = 'user') {
     this.#prefix = `${firstLetters}-${valueBytes}-`;
     this.#next = count;
     this.#count = count;
   }
 
-  /** How many keys have a value, from the first one without a gap. */
+  /** Number of contiguous keys, from index 0, that have a value. */
   get count(): number {
     return this.#count;
   }
@@ -24,13 +24,13 @@ export class KeySpace {
     return (this.#names[index] ??= this.#prefix + String(index).padStart(8, '0'));
   }
 
-  /** The index of a key that nobody has used yet. */
+  /** Reserves the next unused key index. */
   take(): number {
     this.#next += 1;
     return this.#next - 1;
   }
 
-  /** A key that was taken has a value now. As in YCSB, only keys without a gap before them are picked. */
+  /** Records a completed insert. As in YCSB, the key can be picked only after all earlier inserts have completed. */
   stored(index: number): void {
     this.#early.add(index);
     while (this.#early.delete(this.#count)) this.#count += 1;

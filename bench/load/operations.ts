@@ -1,4 +1,4 @@
-/** The operations of each workload, on the SDK, on echoes, and on nothing. */
+/** Builds the operations for the load generator: SDK calls, echo requests and no-ops. */
 import type { EchoClient } from '../echo.js';
 import type { Client } from '../../src/index.js';
 import type { Operations } from './closed-loop.js';
@@ -7,10 +7,10 @@ import { SeededRandom } from '../../chaos/measure/seeded-random.js';
 import type { Workload } from './workloads.js';
 
 const VALUES = 64;
-/** YCSB's workload E: from 1 to this many, equally often. */
+/** YCSB workload E draws scan lengths uniformly from 1 to this number. */
 const SCANNED_ITEMS_MAX = 100;
 
-/** Values of one size, with content that does not compress, taken in turn. */
+/** Cycles through incompressible values of one size. */
 export class Values {
   readonly #values: readonly Uint8Array[];
   #next = 0;
@@ -30,7 +30,7 @@ export class Values {
   }
 }
 
-/** What operations draw from. */
+/** The keys, values and random seed of a workload. */
 export interface Material {
   readonly keys: KeyPicks;
   readonly values: Values;
@@ -68,7 +68,7 @@ export function clientOperations(client: Client, workload: Workload, { keys, val
 
 type Start = () => Promise<unknown>;
 
-/** One of them by its share; where one has all of it, that one. */
+/** Returns a function that starts one of the operations, chosen at random by weight. */
 function chosen(random: SeededRandom, shares: readonly (readonly [number, Start])[]): Start {
   const used = shares.filter(([share]) => share > 0);
   const last = used.at(-1)![1];
@@ -83,12 +83,12 @@ function chosen(random: SeededRandom, shares: readonly (readonly [number, Start]
   };
 }
 
-/** Keys and values as the workloads of the same size have them, there and back. */
+/** Echo requests with the same key and value sizes as the real workload. */
 export function echoOperations(echo: EchoClient, { keys, values }: Omit<Material, 'seed'>): Operations {
   return { start: () => echo.echo(keys.next(), values.next()), isRight: () => true };
 }
 
-/** Answers everything at the end of the turn of the event loop, as a pipe would: what remains is the driver. */
+/** No-ops that resolve once per event loop iteration, for measuring the load generator's own overhead. */
 export function noOperations({ keys, values }: Omit<Material, 'seed'>): Operations {
   let waiting: (() => void)[] = [];
   const answer = (): void => {
@@ -105,7 +105,7 @@ export function noOperations({ keys, values }: Omit<Material, 'seed'>): Operatio
   return { start, isRight: () => true };
 }
 
-/** The result of a put, of a get that found a value of this size, or of a page of such values. */
+/** Returns true for a put result, and for a get or page whose values have the expected size. */
 function isStored(result: unknown, valueBytes: number): boolean {
   const { found, value, items } = result as { found?: boolean; value?: Uint8Array; items?: { value: Uint8Array }[] };
   if (items !== undefined) return items.length > 0 && items.every((item) => item.value.length === valueBytes);

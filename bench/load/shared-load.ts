@@ -1,14 +1,16 @@
-/** The same calls by several clients, each with as many under way: who answered them, and how long nobody did. */
+/** Spreads a workload evenly over several clients, and records the calls per node and the longest stall. */
 import { SeededRandom } from '../../chaos/measure/seeded-random.js';
 import type { Client } from '../../src/index.js';
 import type { Operations } from './closed-loop.js';
 import type { Material } from './operations.js';
 
 export interface LoadCounts {
-  /** Calls by the node that carried them out; with more nodes than replicas, not always the one that was asked. */
+  /**
+   * Calls by coordinator. With more nodes than replicas, the coordinator may differ from the node that was contacted.
+   */
   readonly callsByNode: Readonly<Record<string, number>>;
   readonly failed: number;
-  /** The longest time for which one client was given no answer, in milliseconds. */
+  /** The longest time that any client went without a successful response. */
   readonly longestStallMs: number;
 }
 
@@ -17,11 +19,11 @@ interface Caller {
   answeredMs: number;
 }
 
-/** Half gets at ONE, half puts at QUORUM. To be run with `concurrency` under way. */
+/** Half gets at ONE, half puts at QUORUM. Run it with `concurrency` operations in flight. */
 export class SharedLoad implements Operations {
   readonly concurrency: number;
   readonly #callers: readonly Caller[];
-  /** Each as often as it may have calls under way: whoever has been answered calls next. */
+  /** Free call slots. A client appears once for each further call that it may start. */
   readonly #free: Caller[];
   readonly #material: Material;
   readonly #random: SeededRandom;
@@ -37,7 +39,7 @@ export class SharedLoad implements Operations {
     this.#random = new SeededRandom(material.seed);
   }
 
-  /** Forgets what was counted before. */
+  /** Resets the counts. */
   begin(nodes: readonly string[]): void {
     this.#callsByNode = Object.fromEntries(nodes.map((node) => [node, 0]));
     this.#failed = 0;
@@ -46,7 +48,7 @@ export class SharedLoad implements Operations {
     for (const caller of this.#callers) caller.answeredMs = nowMs;
   }
 
-  /** Since the beginning; whoever still waits has waited until now. */
+  /** Returns the counts since `begin`, including stalls that are still in progress. */
   end(): LoadCounts {
     const nowMs = performance.now();
     for (const caller of this.#callers) this.#answered(caller, nowMs);

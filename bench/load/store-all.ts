@@ -1,4 +1,4 @@
-/** Gives every key of a space its first value, so many at once that no store is overwhelmed. */
+/** Preloads every key of a key space, in batches small enough for every compared store. */
 import type { KeySpace } from './key-space.js';
 
 const AT_ONCE = 256;

@@ -1,24 +1,24 @@
-/** What the benchmark can run, by name. */
+/** The named benchmark workloads. */
 import type { Level } from '../../src/core/level.js';
 import type { Distribution } from './key-picks.js';
 
-/** Shares add up to 1. */
+/** An operation mix. The fractions add up to 1. */
 export interface Workload {
   readonly reads: number;
   readonly updates: number;
-  /** Puts of keys that nobody has used yet. */
+  /** Puts of new keys. */
   readonly inserts: number;
-  /** Pages of 1 to 100 items, from a key on. */
+  /** Scans of 1 to 100 items from a random key. */
   readonly scans: number;
   /** Read-modify-write: a get, then a put, timed and counted as one operation. */
   readonly modifies: number;
-  /** null: the default of the cluster's policy. */
+  /** null selects the default level of the cluster's policy. */
   readonly level: Level | null;
-  /** How keys are drawn where the caller names no distribution. */
+  /** The key distribution used unless `--distribution` is set. */
   readonly distribution: Distribution;
 }
 
-/** Compare-and-set increments of so many counters, timed and counted as one operation with all their attempts. */
+/** Compare-and-set increments. An increment and all its retries count as one operation. */
 interface CounterWorkload {
   readonly counters: number;
 }
@@ -46,7 +46,7 @@ const WORKLOADS = {
   'ycsb-d': mix({ reads: 0.95, inserts: 0.05 }, 'latest'),
   'ycsb-e': mix({ scans: 0.95, inserts: 0.05 }),
   'ycsb-f': mix({ reads: 0.5, modifies: 0.5 }),
-  /** Each call is the first write of its key, which nobody owns: two rounds, not the one of `put-quorum`. */
+  /** A new key has no owner, so each put takes two round trips, while `put-quorum` takes one. */
   'put-new': { ...NOTHING, inserts: 1, level: 'QUORUM', distribution: 'uniform' },
 } as const satisfies Record<string, Workload>;
 
@@ -66,9 +66,16 @@ export function workloadNamed(name: StoreWorkloadName): Workload {
   return WORKLOADS[name];
 }
 
-/** Nothing but puts of new keys: they are no keys of the other workloads, whose number stays as it was loaded. */
+/**
+ * Returns whether the workload only inserts. Such a workload uses its own key space, so the shared one does not grow.
+ */
 export function onlyInserts(name: WorkloadName): boolean {
   return !isCounterWorkload(name) && workloadNamed(name).inserts === 1;
+}
+
+/** Returns whether `--distribution` affects the workload's choice of keys. */
+export function usesDistribution(name: WorkloadName): name is Exclude<StoreWorkloadName, 'put-new'> {
+  return !isCounterWorkload(name) && !onlyInserts(name);
 }
 
 export function countersOf(name: CounterWorkloadName): number {

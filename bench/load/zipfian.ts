@@ -6,9 +6,9 @@
  */
 import type { SeededRandom } from '../../chaos/measure/seeded-random.js';
 
-/** YCSB's constant; 0 would be uniform. */
+/** YCSB's skew parameter. 0 would be uniform. */
 export const ZIPFIAN_CONSTANT = 0.99;
-/** YCSB draws ranks among this many items, however many keys there are, because it has their zeta at hand. */
+/** YCSB always draws ranks from this many items, so that it can use a precomputed zeta. */
 const SCRAMBLED_ITEMS = 10_000_000_000;
 const SCRAMBLED_ZETA = 26.46902820178302;
 
@@ -19,7 +19,7 @@ export function zeta(items: number, constant: number): number {
   return sum;
 }
 
-/** Draws ranks from 0 to items - 1; rank r has probability 1 / (r + 1)^constant / zeta, nearly so from rank 2 on. */
+/** Draws ranks from 0 to items - 1. Rank r has probability 1 / (r + 1)^constant / zeta (approximately, for r >= 2). */
 export class Zipfian {
   readonly #items: number;
   readonly #random: SeededRandom;
@@ -52,7 +52,7 @@ export class ScrambledZipfian {
   readonly #items: number;
   readonly #ranks: Zipfian;
 
-  /** `items`: below 2^26. */
+  /** `items` must be below 2^26. */
   constructor(items: number, random: SeededRandom) {
     this.#items = items;
     this.#ranks = new Zipfian(SCRAMBLED_ITEMS, random, SCRAMBLED_ZETA);

@@ -1,6 +1,6 @@
 /**
- * Two ways to spread the same clients over the nodes: whole connections through `fulcrum balance` (L4), and call by call
- * by the SDK, which knows where keys live (L7). Then both once more with a node that is paused meanwhile.
+ * Compares per-connection load balancing through `fulcrum balance` (L4) with the SDK's key-aware routing (L7), first on
+ * a healthy cluster and then with one node paused.
  */
 import { waitUntil } from '../../cluster/processes/wait.js';
 import { connect, type Client } from '../../src/index.js';
@@ -19,13 +19,13 @@ type Way = 'L4' | 'L7';
 
 interface BalancingRow extends LoadCounts {
   readonly way: Way;
-  /** The node that was paused during the measure; null: all were well. */
+  /** The node that was paused during the measurement, or null. */
   readonly paused: string | null;
   readonly opsPerSecond: number;
   readonly p99Ms: number;
-  /** Processor time of all processes together, the balancer's included; null where it is not known. */
+  /** CPU time of all processes, including the balancer, or null if unavailable. */
   readonly cpuMicrosPerCall: number | null;
-  /** Clients' connections by node, at the end of the measure. */
+  /** Client connections per node at the end of the measurement. */
   readonly connectionsByNode: Readonly<Record<string, number>>;
 }
 
@@ -41,9 +41,9 @@ type Options = Pick<BenchOptions, 'seconds' | 'keys' | 'seed' | 'nodes' | 'repli
 
 const CLIENTS = 12;
 const CALLS_EACH = 8;
-/** How many times as long as the others the measure with a paused node takes: time to notice, and to go on. */
+/** Duration multiplier for runs with a paused node, so that clients have time to fail over. */
 const PAUSED_FACTOR = 3;
-/** Warm-up before each measure; as long as the measure where that is shorter. */
+/** Maximum warm-up time. A warm-up is never longer than its measurement. */
 const WARMUP_MAX_MS = 2_000;
 const RECOVERY_MS = 30_000;
 
@@ -54,7 +54,7 @@ export async function measureBalancing(options: Options): Promise<Balancing> {
   const last = target.cluster.nodes.at(-1)!.id;
   const rows: BalancingRow[] = [];
   const progress = new Progress(5);
-  // What comes first finds everybody cold: it does not count.
+  // Discard the first run, which warms up the processes.
   await measureWay('L4', null, { target, balancer, options, progress });
   for (const paused of [null, last]) {
     for (const way of ['L4', 'L7'] as const) {
@@ -110,7 +110,7 @@ async function loadBy(clients: readonly Client[], target: BenchCluster, { keys, 
   return new SharedLoad(clients, CALLS_EACH, { keys: new KeyPicks(space, 'uniform', seed), values, seed });
 }
 
-/** One after the other, as processes that start at different times. */
+/** Connects the clients sequentially, like processes that start at different times. */
 async function connectAll(way: Way, { cluster }: BenchCluster, { address }: CommandProcess): Promise<Client[]> {
   const clients: Client[] = [];
   for (let index = 0; index < CLIENTS; index += 1) {
@@ -137,12 +137,12 @@ async function untilReady({ cluster }: BenchCluster): Promise<void> {
   if (!(await waitUntil(all, RECOVERY_MS))) throw new Error(`not every node is ready within ${RECOVERY_MS} ms`);
 }
 
-/** The calls of all nodes but the paused one, which could have none. */
+/** Removes the paused node from the call counts. */
 function ofTheOthers(byNode: Readonly<Record<string, number>>, paused: string | null): Record<string, number> {
   return Object.fromEntries(Object.entries(byNode).filter(([node]) => node !== paused));
 }
 
-/** How many times its share the busiest node got: 1 is even. */
+/** Returns the busiest node's call count divided by the mean. 1 is perfectly balanced. */
 export function unevenness(byNode: Readonly<Record<string, number>>): number {
   const counts = Object.values(byNode);
   const all = counts.reduce((sum, count) => sum + count, 0);
@@ -155,7 +155,7 @@ const FIGURES = [
 ];
 const COLUMNS: readonly Column[] = [['', false], ...FIGURES.map((title) => [title, true] as const)];
 
-/** A table in Markdown, below what was measured. */
+/** Formats the setup and the results as Markdown. */
 export function balancingLines({ clients, callsEach, seconds, pausedSeconds, rows }: Balancing): string[] {
   const cells = rows.map((row) => {
     const best = rows.find(({ way, paused }) => way === 'L7' && paused === row.paused) ?? row;
@@ -173,8 +173,8 @@ export function balancingLines({ clients, callsEach, seconds, pausedSeconds, row
     ];
   });
   return [
-    `${clients} clients with ${callsEach} calls each under way, half gets at ONE, half puts at QUORUM: ${seconds} s with all nodes well,`,
-    `then ${pausedSeconds} s with one paused throughout. L4: connections through fulcrum balance; L7: the SDK by itself.`,
+    `${clients} clients with ${callsEach} calls in flight each, half gets at ONE, half puts at QUORUM: ${seconds} s with all nodes healthy,`,
+    `then ${pausedSeconds} s with one node paused. L4: connections through fulcrum balance; L7: SDK routing.`,
     '',
     ...alignedTable(COLUMNS, cells),
   ];

@@ -1,7 +1,6 @@
 /**
- * What is left of a put and of a read at QUORUM when everything is taken away that makes a store of it: three processes
- * on the same streams and the same log files, writing as many bytes for a key as a node does. Beside it, in the same run,
- * the real thing and the echo ceiling: how far a mark, which is a share of the echo, is from what these parts can do.
+ * Compares QUORUM puts and gets with an I/O-only cluster that uses the same transport, log files and record size, and
+ * with echo requests. This separates the cost of the store's logic from the cost of its I/O.
  */
 import { encodeRecord } from '../../src/adapters/disk/record-codec.js';
 import { OP_WINDOW_SIZE, OPERATION_LIFETIME_MS } from '../../src/core/defaults.js';
@@ -22,7 +21,7 @@ import { micros, share, thousands } from '../text/figures.js';
 import { workloadNamed, type WorkloadName } from '../load/workloads.js';
 
 interface Bare {
-  /** What is written for one key: what a node writes for it in the middle of the measure. */
+  /** Bytes written per put: a real node's record size halfway through the measurement. */
   readonly recordBytes: number;
   readonly echoOpsPerSecond: number;
   readonly rows: readonly BareRow[];
@@ -30,7 +29,7 @@ interface Bare {
 
 interface BareRow {
   readonly workload: WorkloadName;
-  /** Share of the echo ceiling that is to be reached. */
+  /** Target throughput as a fraction of the echo throughput. */
   readonly mark: number;
   readonly store: Measure;
   readonly bare: Measure;
@@ -40,7 +39,7 @@ type Options = Pick<BenchOptions, 'seconds' | 'keys' | 'seed'>;
 type Compared = 'put-quorum' | 'get-quorum';
 
 const LIFETIME = OPERATION_LIFETIME_MS * 1_000;
-/** Two echoes, two workloads, and the bare cluster beside each. */
+/** Two echo runs, plus two workloads on each of the two clusters. */
 const MEASURES = 6;
 
 export async function measureBare(options: Options): Promise<Bare> {
@@ -87,13 +86,13 @@ export function bareLines({ recordBytes, echoOpsPerSecond, rows }: Bare): string
   const line = (name: string, { opsPerSecond, cpu }: Measure): string => {
     const [client, ...nodes] = cpu.map(({ cpuMicrosPerOperation }) => micros(cpuMicrosPerOperation));
     const speed = `${thousands(opsPerSecond).padStart(9)} ops/s, ${share(opsPerSecond / echoOpsPerSecond)} of the echo`;
-    return `  ${name.padEnd(6)} ${speed}; client ${client}, nodes ${nodes.join(' ')} µs of processor time`;
+    return `  ${name.padEnd(6)} ${speed}; client ${client}, nodes ${nodes.join(' ')} µs of CPU time`;
   };
   return [
     `Echo ceiling: ${thousands(echoOpsPerSecond)} ops/s. A record of ${recordBytes} bytes is written for each value of ${MARK_CASE.valueBytes}.`,
     ...rows.flatMap(({ workload, mark, store, bare }) => [
       '',
-      `${workload}, ${MARK_CASE.concurrency} under way (mark: ${mark} of the echo)`,
+      `${workload}, ${MARK_CASE.concurrency} in flight (target: ${mark} of the echo)`,
       line('store', store),
       line('bare', bare),
     ]),
@@ -113,7 +112,7 @@ function bareOperations(
   return { start, isRight };
 }
 
-/** How large the record of a key is that was put so often lately. */
+/** Returns the encoded size of a key's record after `puts` recent writes. */
 export function recordBytesAfter(puts: number, valueBytes: number): number {
   const process = { node: 'n1', incarnation: '0123456789abcdef' };
   const mutation = {

@@ -1,4 +1,4 @@
-/** This checkout beside another one of the project, each with its own nodes and its own client. */
+/** Compares this checkout with another one. Each uses its own nodes and SDK. */
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { THIS_CHECKOUT } from '../compare/checkout.js';
@@ -28,11 +28,11 @@ const MARKS: readonly ComparisonMark[] = [
   { ...ALONE, side: SELF, figure: 'p50Ms', bound: 0.6, against: { side: BASELINE, call: ALONE.call } },
 ];
 
-/** `folder`: the other checkout, which has been built. */
+/** `folder` must contain a built checkout. */
 export async function measureBaseline(folder: string, options: CompareOptions): Promise<Comparison> {
   const checkout = resolve(folder);
   if (!existsSync(join(checkout, 'dist', 'cluster', 'index.js'))) {
-    throw new Error(`${folder} holds no checkout that has been built: run npm ci and npm run build there`);
+    throw new Error(`${folder} is not a built checkout: run npm ci and npm run build there`);
   }
   const sides = [
     { name: BASELINE, checkout, cases: CASES },
@@ -43,7 +43,7 @@ export async function measureBaseline(folder: string, options: CompareOptions): 
 
 const COLUMNS: readonly Column[] = [
   ['this / baseline', false],
-  ...['under way', 'ops/s', 'p50', 'p99', 'client µs/op', 'servers µs/op'].map((title) => [title, true] as const),
+  ...['in flight', 'ops/s', 'p50', 'p99', 'client µs/op', 'servers µs/op'].map((title) => [title, true] as const),
 ];
 
 export function baselineLines(comparison: Comparison): string[] {
@@ -61,7 +61,7 @@ function ratiosOf(own: ComparedRow, other: ComparedRow): string[] {
   const figures = ['opsPerSecond', 'p50Ms', 'p99Ms', 'clientMicros', 'serverMicros'] as const;
   return figures.map((figure) => {
     const [ours, theirs] = [own[figure], other[figure]];
-    // Processor time is counted in ticks: a short round may have seen none.
+    // CPU time is counted in clock ticks, so a short round can report zero.
     return share(ours === null || theirs === null || theirs === 0 ? null : ours / theirs);
   });
 }

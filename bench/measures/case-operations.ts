@@ -1,4 +1,4 @@
-/** What a case runs in its closed loop, and what is looked at afterwards. */
+/** Builds the operations and the final correctness check for a benchmark case. */
 import type { BenchCluster } from '../bench-cluster.js';
 import type { Operations } from '../load/closed-loop.js';
 import { Counters } from '../load/counters.js';
@@ -7,7 +7,7 @@ import type { Case } from '../plan.js';
 import { countersOf, isCounterWorkload, workloadNamed } from '../load/workloads.js';
 
 interface CaseOperations extends Operations {
-  /** Once nothing is under way any more: errors that no single operation could tell, by code. */
+  /** Checks the stored data after all operations have finished. Returns error counts by code. */
   audit(): Promise<Readonly<Record<string, number>>>;
 }
 

@@ -1,4 +1,4 @@
-/** How soon whoever watches is told of a write: by one watcher, and by a thousand of the same prefix in one client. */
+/** Measures watch notification latency with 1 and 1,000 watchers of one prefix on one client. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '../../src/index.js';
 import type { BenchOptions } from '../arguments.js';
@@ -8,7 +8,7 @@ import { quantile } from '../median.js';
 const WRITES = 400;
 const PAUSE_MS = 5;
 const MANY = 1_000;
-/** Each write is one of so many keys, so that none is left out because another one follows. */
+/** One key per write, so that no notifications are coalesced. */
 const KEYS = 400;
 const PREFIX = 'bench/changes/';
 
@@ -47,7 +47,7 @@ async function tellAll(client: Client, watchers: number): Promise<Told> {
     await sleep(PAUSE_MS);
   }
   await Promise.all(heard);
-  // A watcher may be told before the writer hears of its own acknowledgement.
+  // A notification can arrive before the write's acknowledgement.
   const tookMs = [...writtenAt].map(([key, atMs]) => Math.max(0, toldAt.get(key)! - atMs));
   return { watchers, writes: WRITES, p50: quantile(tookMs, 0.5), p99: quantile(tookMs, 0.99) };
 }
@@ -55,7 +55,7 @@ async function tellAll(client: Client, watchers: number): Promise<Told> {
 export function changesLines(told: readonly Told[]): string[] {
   return told.map(
     ({ watchers, p50, p99 }) =>
-      `${watchers === 1 ? 'one watcher' : `the last of ${watchers} watchers`} has a change ${p50.toFixed(1)} ms after it was ` +
-      `acknowledged (median; 99 % within ${p99.toFixed(1)} ms)`,
+      `${watchers === 1 ? 'one watcher' : `the last of ${watchers} watchers`} receives a change ${p50.toFixed(1)} ms after it is ` +
+      `acknowledged (median; p99 ${p99.toFixed(1)} ms)`,
   );
 }

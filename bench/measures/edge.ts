@@ -1,9 +1,10 @@
 /**
- * What the gateway's cache saves: the same reads over HTTP, given from the cache, validated by version, and fetched each
- * time, beside requests that ask for nothing, which are the ceiling of HTTP itself in the same run.
+ * Measures gateway cache hits, revalidations and misses. Health check requests provide the upper bound for HTTP
+ * throughput.
  */
 import { Agent, get } from 'node:http';
 import type { BenchOptions } from '../arguments.js';
+import { GATEWAY_KEYS_MAX } from '../modes.js';
 import { BenchCluster } from '../bench-cluster.js';
 import { CommandProcess } from '../command-process.js';
 import type { Operations } from '../load/closed-loop.js';
@@ -14,7 +15,7 @@ import { micros, share, thousands } from '../text/figures.js';
 
 interface EdgeCosts {
   readonly concurrency: number;
-  /** Answers a second to GET /healthz, the mean of before and after. */
+  /** Throughput of GET /healthz, averaged over one run before and one after the reads. */
   readonly ceilingOpsPerSecond: number;
   readonly rows: readonly EdgeRow[];
 }
@@ -25,7 +26,10 @@ interface EdgeRow {
   readonly measured: Measure;
 }
 
-/** `given`: fresh, nobody is asked. `validated`: the cluster says that it is unchanged. `fetched`: it sends the value. */
+/**
+ * `given` is a cache hit, `validated` a revalidation of an unchanged value, and `fetched` a read that bypasses the
+ * cache.
+ */
 export const WAYS = ['given', 'validated', 'fetched'] as const;
 type Way = (typeof WAYS)[number];
 
@@ -33,8 +37,6 @@ type Options = Pick<BenchOptions, 'seconds' | 'keys' | 'seed'>;
 
 const SIZES = [100, 16 * 1024] as const;
 const CONCURRENCY = 64;
-/** Every key has to fit into the cache. */
-const KEYS_MAX = 1_000;
 
 const HEADERS: Readonly<Record<Way, Readonly<Record<string, string>>>> = {
   given: {},
@@ -50,7 +52,7 @@ export async function measureEdge(options: Options): Promise<EdgeCosts> {
   const processes = [...store.processes, { name: 'gateway', pid: gateway.pid }];
   const run = async (title: string, operations: Operations): Promise<Measure> => {
     progress.begins(title);
-    // The gateway closes what was idle while values were stored.
+    // Use new connections, because the gateway closes those that were idle during preloading.
     agent.destroy();
     agent = new Agent({ keepAlive: true, maxSockets: CONCURRENCY });
     const measureMs = options.seconds * 1_000;
@@ -65,7 +67,7 @@ export async function measureEdge(options: Options): Promise<EdgeCosts> {
     });
   try {
     const readAll = async (valueBytes: number, title = ''): Promise<EdgeRow[]> => {
-      const { space } = await store.load(valueBytes, Math.min(options.keys, KEYS_MAX), options.seed);
+      const { space } = await store.load(valueBytes, Math.min(options.keys, GATEWAY_KEYS_MAX), options.seed);
       const keys = new KeyPicks(space, 'zipfian', options.seed);
       const rows: EdgeRow[] = [];
       for (const way of WAYS) {
@@ -76,7 +78,7 @@ export async function measureEdge(options: Options): Promise<EdgeCosts> {
       }
       return rows;
     };
-    // The code of gateway and nodes is compiled while it runs: what is measured first would look slow.
+    // Warm up the JIT compiler, or the first measurement would be too slow.
     await readAll(SIZES[0], 'warming up: ');
     const before = await ceiling();
     const rows = [...(await readAll(SIZES[0])), ...(await readAll(SIZES[1]))];
@@ -104,7 +106,7 @@ export function edgeLines({ concurrency, ceilingOpsPerSecond, rows }: EdgeCosts)
     );
   };
   return [
-    `HTTP alone: ${thousands(ceilingOpsPerSecond)} requests/s with ${concurrency} under way.`,
+    `HTTP alone: ${thousands(ceilingOpsPerSecond)} requests/s with ${concurrency} in flight.`,
     '',
     '| read | bytes | requests/s | of HTTP alone | p50 ms | p99 ms | gateway µs | nodes µs |',
     '| --- | ---: | ---: | ---: | ---: | ---: | ---: | ---: |',
@@ -112,7 +114,7 @@ export function edgeLines({ concurrency, ceilingOpsPerSecond, rows }: EdgeCosts)
   ];
 }
 
-/** Resolves with the bytes of the body; rejects where it is no success. */
+/** Resolves with the body's length in bytes. Rejects unless the status is 200. */
 function answer(agent: Agent, url: string, headers: Readonly<Record<string, string>>): Promise<number> {
   return new Promise((resolve, reject) => {
     get(url, { agent, headers }, (response) => {
@@ -120,7 +122,7 @@ function answer(agent: Agent, url: string, headers: Readonly<Record<string, stri
       response.on('data', (part: Buffer) => (bytes += part.length));
       response.once('error', reject).once('end', () => {
         if (response.statusCode === 200) resolve(bytes);
-        else reject(new Error(`the gateway answers ${response.statusCode ?? 'nothing'}`));
+        else reject(new Error(`the gateway returned status ${response.statusCode ?? 'unknown'}`));
       });
     }).once('error', reject);
   });

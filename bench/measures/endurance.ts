@@ -1,4 +1,4 @@
-/** The same keys overwritten at full speed for a long time: whether speed, memory and disk stay as they are. */
+/** Soak test: overwrites the same keys at full speed and tracks throughput, memory and disk use. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BenchOptions } from '../arguments.js';
 import { BenchCluster } from '../bench-cluster.js';
@@ -14,21 +14,21 @@ import { errorCounts, milliseconds, thousands } from '../text/figures.js';
 import { Progress } from '../text/progress.js';
 
 const CALLERS = 256;
-/** Where the first stretches end, in seconds: short while code is being compiled. */
+/** End times of the first intervals, in seconds. They are short in order to show the JIT warm-up. */
 const FIRST_ENDS = [3, 6, 12, 30, 60, 120];
 const STRETCH_SECONDS = 300;
 const IDLE_SECONDS_MAX = 30;
 
 interface Stretch extends Measure {
   readonly untilSeconds: number;
-  /** Of the node that has the most, at its end. */
+  /** The highest memory use of any node at the end of the interval. */
   readonly memoryMiB: number;
   readonly diskMiB: number;
 }
 
 interface Endurance {
   readonly stretches: readonly Stretch[];
-  /** Of one core, what a node takes once nobody has called for a while. */
+  /** CPU use of an idle node after the run, as a fraction of one core. */
   readonly idleShare: number;
 }
 
@@ -86,10 +86,10 @@ export function enduranceLines({ stretches, idleShare }: Endurance): string[] {
     errorCounts(errors).join(', '),
   ]);
   return [
-    `${CALLERS} puts at QUORUM under way; memory and disk of the node that has the most.`,
+    `${CALLERS} QUORUM puts in flight. Memory and disk use are the maximum over all nodes.`,
     '',
     ...alignedTable(COLUMNS, cells),
     '',
-    `Idle afterwards, a node takes ${(idleShare * 100).toFixed(1)} % of a core.`,
+    `After the run, an idle node uses ${(idleShare * 100).toFixed(1)} % of a core.`,
   ];
 }

@@ -1,4 +1,4 @@
-/** What growth costs: a cluster with more keys and one with more nodes, beside the usual one. */
+/** Compares the default cluster with one that has more keys and one that has more nodes. */
 import type { BenchOptions } from '../arguments.js';
 import { THIS_CHECKOUT } from '../compare/checkout.js';
 import { compare, type CompareOptions, type Comparison } from '../compare/compare.js';
@@ -25,6 +25,6 @@ export function measureGrowth(options: CompareOptions & Pick<BenchOptions, 'node
 
 export function growthLines(comparison: Comparison): string[] {
   return comparisonLines(comparison, {
-    about: ['Three nodes and the keys of the next line, unless a row says otherwise.'],
+    about: ['Each cluster has three nodes and the key count below, unless its row states otherwise.'],
   });
 }

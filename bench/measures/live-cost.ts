@@ -1,6 +1,7 @@
 /**
- * What it costs a node to be watched live and to sample, at once, as many requests as it ever does: two clusters under
- * the same paced load at the same time, one with neither. A cost that is capped is a share of a core, whatever the load.
+ * Measures the CPU overhead of live monitoring and of counterfactual sampling at its maximum rate. Two clusters run the
+ * same fixed-rate load concurrently, one with both features and one with neither. Sampling is rate-limited, so the
+ * overhead is reported as a fraction of a core instead of per request.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterWatch } from '../../src/adapters/grpc/admin/cluster-watch.js';
@@ -15,19 +16,19 @@ import { cpuMicrosOf } from '../process-cpu.js';
 interface LiveCost {
   readonly rounds: number;
   readonly seconds: number;
-  /** Requests of the load, of each kind, on each cluster. */
+  /** Gets per second on each cluster. The put rate is the same. */
   readonly perSecond: number;
-  /** Reads and writes that the watched cluster sampled, together. */
+  /** Reads plus writes sampled per second on the monitored cluster. */
   readonly sampledPerSecond: number;
-  /** Share of one core that one node takes, the median of the rounds; null where processor time is not known. */
+  /** Median CPU use per node as a fraction of one core, or null if unavailable. */
   readonly coreShare: { readonly plain: number | null; readonly watched: number | null };
-  /** How much more of a core a watched node takes, and half the distance between the quartiles of that. */
+  /** Extra CPU use of a monitored node, as a fraction of one core. `spread` is half its interquartile range. */
   readonly cost: number | null;
   readonly spread: number | null;
 }
 
 const ROUNDS = 10;
-/** Reads, and as many writes, for each node: more than it samples. */
+/** The request rate as a multiple of the sampling limit, so that sampling reaches the limit. */
 const LOAD_FACTOR = 2;
 const TICK_MS = 20;
 const WARMUP_MS = 3_000;
@@ -64,7 +65,7 @@ export async function measureLiveCost(options: Options, rounds = ROUNDS): Promis
   }
 }
 
-/** Gets and puts at QUORUM, spread evenly over time; what fails is as good as what does not. */
+/** Sends QUORUM gets and puts at a fixed rate and ignores failures. */
 class PacedLoad {
   readonly #under = new Set<Promise<unknown>>();
   readonly #timer: NodeJS.Timeout;
@@ -98,7 +99,7 @@ class PacedLoad {
   }
 }
 
-/** What the nodes of each cluster use of one core, one node on average, in the same stretch of time. */
+/** Returns each cluster's mean CPU use per node over the same interval, as a fraction of one core. */
 async function coreShares(targets: readonly BenchCluster[], seconds: number): Promise<(number | null)[]> {
   const read = (): (number | null)[] => targets.map(nodeMicros);
   const [before, sinceMs] = [read(), performance.now()];
@@ -126,12 +127,12 @@ export function liveCostLines({
 }: LiveCost): string[] {
   const known = coreShare.plain !== null && coreShare.watched !== null && cost !== null && spread !== null;
   return [
-    `${perSecond} gets and ${perSecond} puts a second at QUORUM, on two clusters at once, ${rounds} rounds of ${seconds} s;`,
-    `one is watched at every node and samples as much as it may: ${Math.round(sampledPerSecond)} requests a second.`,
+    `${perSecond} gets and ${perSecond} puts per second at QUORUM, on two clusters concurrently, ${rounds} rounds of ${seconds} s;`,
+    `one cluster is monitored and samples at its maximum rate: ${Math.round(sampledPerSecond)} requests per second.`,
     known
-      ? `A node takes ${percent(coreShare.plain)} of a core, a watched one ${percent(coreShare.watched)}: ` +
+      ? `A node uses ${percent(coreShare.plain)} of a core, a monitored one ${percent(coreShare.watched)}: ` +
         `${percent(cost)} of a core more (± ${percent(spread)}).`
-      : 'Processor time is not known here.',
+      : 'CPU time is unavailable on this system.',
   ];
 }
 

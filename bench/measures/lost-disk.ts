@@ -1,4 +1,4 @@
-/** How soon a node that has lost its disk is whole again where nobody calls, and in how much memory. */
+/** Measures the time and memory that an idle cluster needs to recover a node that lost its disk. */
 import type { BenchOptions } from '../arguments.js';
 import { BenchCluster } from '../bench-cluster.js';
 import { residentMiB } from '../footprint.js';
@@ -7,9 +7,9 @@ import { thousands } from '../text/figures.js';
 
 interface LostDisk {
   readonly keys: number;
-  /** From the end of the old process until the new one votes. */
+  /** Time from stopping the old process until its replacement is a voter. */
   readonly seconds: number;
-  /** Of each node by then; the last one is new. */
+  /** Memory use of each node after recovery. The replaced node is last. */
   readonly memoryMiB: readonly number[];
 }
 
@@ -24,7 +24,7 @@ export async function measureLostDisk({ keys, seed }: Pick<BenchOptions, 'keys' 
 
 export function lostDiskLines({ keys, seconds, memoryMiB }: LostDisk): string[] {
   return [
-    `A node that lost ${thousands(keys)} keys voted again after ${seconds.toFixed(0)} s.`,
-    `Memory of the nodes by then, the new one last: ${memoryMiB.map(thousands).join(', ')} MiB.`,
+    `A node that lost ${thousands(keys)} keys recovered in ${seconds.toFixed(0)} s.`,
+    `Memory per node after recovery (replaced node last): ${memoryMiB.map(thousands).join(', ')} MiB.`,
   ];
 }

@@ -1,4 +1,4 @@
-/** What others lose while keys move: the same closed loop before, during and after a change of the members. */
+/** Measures the cost of a rebalance: client throughput before, during and after a membership change. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LocalCluster } from '../../cluster/index.js';
 import type { BenchOptions } from '../arguments.js';
@@ -16,17 +16,17 @@ import { Progress } from '../text/progress.js';
 
 const CALLERS = 64;
 const LOOK_MS = 100;
-/** By then a new node has started, and keys are moving. */
+/** Long enough for a new node to start and for rebalancing to begin. */
 const KILL_AFTER_MS = 10_000;
 
 interface Change {
-  /** Nodes that the cluster has before it, beyond those asked for. */
+  /** Number of nodes in addition to `--nodes` before the change. */
   readonly more: number;
   title(nodes: number): string;
   make(cluster: LocalCluster, last: string): Promise<unknown>;
 }
 
-/** Changes that one cluster goes through, one after the other. */
+/** A sequence of membership changes applied to one cluster. */
 type Course = readonly Change[];
 
 const ADD: Omit<Change, 'more'> = {
@@ -45,11 +45,13 @@ const THERE_AND_BACK: readonly Change[] = [
   { ...REMOVE, more: 1 },
 ];
 
-/** Each on a new cluster, whose processes have compiled nothing for a change yet: the dearest case. */
+/**
+ * Each of these runs on a new cluster. That is the worst case, because the rebalancing code is not yet JIT-compiled.
+ */
 const FIRST_CHANGES: readonly Change[] = [
   ...THERE_AND_BACK,
   { more: 0, title: () => 'a new disk', make: (cluster, last) => cluster.replace(last) },
-  // To compare with: what a new process costs that has its keys already.
+  // Control case: the cost of a restart without rebalancing.
   { more: 0, title: () => 'only a restart', make: killAndRestart },
   ...THERE_AND_BACK.map(withKill),
 ];
@@ -59,7 +61,7 @@ export const COURSES: readonly Course[] = [
   THERE_AND_BACK.map(withKill).map((change) => ({ ...change, title: (nodes) => `in a row: ${change.title(nodes)}` })),
 ];
 
-/** A node that stays is killed on the way. */
+/** Also kills and restarts one of the remaining nodes during the change. */
 function withKill(change: Change): Change {
   return {
     more: change.more,
@@ -78,9 +80,9 @@ interface MovingRow {
   readonly change: string;
   readonly before: Span;
   readonly during: Span;
-  /** Right after it: the new node does not own the keys yet whose writes come to it. */
+  /** Immediately after the change, when a new node does not yet own the keys that it coordinates. */
   readonly after: Span;
-  /** Later, when all is done: more nodes on the same cores do less. */
+  /** The steady state after the change. More nodes on the same cores have lower throughput. */
   readonly atRest: Span;
 }
 
@@ -98,13 +100,13 @@ export async function measureMoving(options: Options, courses = chosenBy(options
   return rows;
 }
 
-/** A course is chosen as a whole, by the title of its first change. */
+/** Returns the scenarios whose first change has the `--moving` text in its title. */
 function chosenBy({ moving, nodes }: Options): readonly Course[] {
   if (typeof moving !== 'string') return COURSES;
   const titles = COURSES.map(([first]) => first!.title(nodes + first!.more));
   const chosen = COURSES.filter((_, at) => titles[at]!.includes(moving));
   if (chosen.length > 0) return chosen;
-  throw new Error(`No row of --moving has "${moving}" in its title. There are: ${titles.join('; ')}.`);
+  throw new Error(`No row of --moving has "${moving}" in its title. Available rows: ${titles.join('; ')}.`);
 }
 
 async function* measureCourse(course: Course, options: Options): AsyncGenerator<MovingRow> {
@@ -115,9 +117,10 @@ async function* measureCourse(course: Course, options: Options): AsyncGenerator<
   const load = new Seconds(operations, () => bench.processes);
   const [steadyMs, warmupMs] = [options.seconds * 1_000, options.warmup * 1_000];
   for (const [done, change] of course.entries()) {
-    // What an earlier change leaves behind would make this one look cheap: its slow start, and the time after that.
+    // Wait longer after an earlier change. Its slowdown would lower the reference throughput and hide this change's
+    // cost.
     await sleep(done === 0 ? warmupMs : 2 * warmupMs);
-    // A change takes minutes, and a few seconds of this machine may be a fifth faster or slower than the next.
+    // Use a long reference interval, because throughput over a few seconds can vary by 20 %.
     const before = await load.whileIt(() => sleep(Math.max(steadyMs, warmupMs)));
     const during = await load.whileIt(() => change.make(bench.cluster, bench.cluster.nodes.at(-1)!.id));
     const after = await load.whileIt(() => sleep(steadyMs));
@@ -130,18 +133,18 @@ async function* measureCourse(course: Course, options: Options): AsyncGenerator<
 
 interface Span {
   readonly seconds: number;
-  /** Calls. */
+  /** Successful calls per second. */
   readonly perSecond: number;
-  /** In the second with the fewest of them. */
+  /** Throughput in the slowest second. */
   readonly slowest: number;
   readonly failed: number;
-  /** Processor time that all processes took for each call, the client's among them: other work on the machine hardly counts. */
+  /** CPU time per call, summed over the client and nodes. Background load has little effect on it. */
   readonly micros: number;
-  /** Cores that the host gave to other machines meanwhile: spans that differ in this cannot be compared. */
+  /** CPU steal time, in cores. Intervals with different steal times are not comparable. */
   readonly stolen: number | null;
 }
 
-/** A closed loop whose answers are counted second by second. */
+/** A closed-loop load that records its throughput every second. */
 class Seconds {
   readonly #loop: ClosedLoop;
 
@@ -171,15 +174,15 @@ class Seconds {
     const [usedBefore, stolenBefore] = [this.#used(), stolenMicros()];
     const timer = setInterval(count, 1_000);
     await run().finally(() => clearInterval(timer));
-    // On a busy machine a short time may pass without the end of any call, and would say nothing.
+    // On a busy machine, extend the interval until at least one call has finished.
     while (!this.#loop.hasCounted && counts.every(({ done }) => done === 0)) await sleep(LOOK_MS);
-    // The last part of a second says little by itself.
+    // Exclude the final partial second, which is too short to be representative.
     const slowest = Math.min(...counts.map(({ done, ms }) => (done * 1_000) / ms));
     count();
     const ms = counts.reduce((sum, one) => sum + one.ms, 0);
     const done = counts.reduce((sum, one) => sum + one.done, 0);
     const perSecond = (done * 1_000) / ms;
-    // A process that began meanwhile had used nothing before; what one used that has ended is not known.
+    // New processes count from zero. The CPU time of processes that have exited is not included.
     const micros = [...this.#used()].reduce((sum, [pid, used]) => sum + used - (usedBefore.get(pid) ?? 0), 0) / done;
     const stolen = stolenBefore === null ? null : (stolenMicros()! - stolenBefore) / (ms * 1_000);
     return { seconds: ms / 1_000, perSecond, slowest: Math.min(slowest, perSecond), failed, micros, stolen };
@@ -192,9 +195,17 @@ class Seconds {
 
 const COLUMNS: readonly Column[] = [
   ['', false],
-  ...['took s', 'ops/s before', 'during', 'after', 'at rest', 'slowest second', 'failed', 'µs a call', 'stolen'].map(
-    (title) => [title, true] as const,
-  ),
+  ...[
+    'duration s',
+    'ops/s before',
+    'during',
+    'after',
+    'steady state',
+    'slowest second',
+    'failed',
+    'CPU µs/call',
+    'stolen',
+  ].map((title) => [title, true] as const),
 ];
 
 export function movingLines(rows: readonly MovingRow[]): string[] {
@@ -210,7 +221,7 @@ export function movingLines(rows: readonly MovingRow[]): string[] {
     [before, during].map(({ stolen }) => share(stolen)).join(', '),
   ]);
   return [
-    `${CALLERS} calls under way, half gets and half puts at QUORUM; shares are of the throughput before. Processor time a call: before, during, after, at rest. Stolen: cores that the host gave to other machines, before and during.`,
+    `${CALLERS} calls in flight, half gets and half puts at QUORUM. Ratios are relative to the throughput before the change. CPU µs/call: before, during, after, steady state. Stolen: CPU steal time in cores, before and during.`,
     '',
     ...alignedTable(COLUMNS, cells),
   ];

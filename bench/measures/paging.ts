@@ -1,18 +1,19 @@
-/** What a page costs by its depth, and what it misses while others write: by offset beside by cursor. */
+/**
+ * Compares offset and cursor pagination: latency by page depth, and keys skipped or repeated under concurrent writes.
+ */
 import type { Client, PageOptions } from '../../src/index.js';
 
-/** One way to get at a page. */
 export type Paging = 'offset' | 'cursor';
 export const PAGINGS: readonly Paging[] = ['offset', 'cursor'];
 
 interface DepthCost {
   /** Items before the page. */
   readonly depth: number;
-  /** The median of some runs, for one page of 50 items. */
+  /** Median time to read one page of 50 items. */
   readonly medianMs: Readonly<Record<Paging, number>>;
 }
 
-/** What became of the keys that were there throughout, when all pages were read while others were put and deleted. */
+/** Counts of unmodified keys that a full scan repeated or skipped while other keys were inserted and deleted. */
 interface Churned {
   readonly keys: number;
   readonly seenTwice: number;
@@ -28,7 +29,7 @@ export interface PagingResult {
 
 interface PagingPlan {
   readonly items: number;
-  /** Depths at which a page is measured, spread over the items. */
+  /** Number of evenly spaced page depths to measure. */
   readonly depths: number;
   readonly runs: number;
 }
@@ -38,7 +39,7 @@ export const PAGING_USUAL: PagingPlan = { items: 10_000, depths: 11, runs: 7 };
 const PAGE_ITEMS = 50;
 const COST_PREFIX = 'paging/cost/';
 const CHURN_PREFIX = 'paging/churn/';
-/** Keys of the run under writes; every fifth is deleted meanwhile. */
+/** Key count of the concurrent-write run, as a fraction of `items`. */
 const CHURN_SHARE = 0.1;
 const DELETED_EACH = 5;
 const PATIENCE = { timeoutMs: 30_000 } as const;
@@ -75,12 +76,14 @@ async function medianMs(client: Client, options: PageOptions, runs: number): Pro
     const sinceMs = performance.now();
     const { items } = await client.page(options);
     times.push(performance.now() - sinceMs);
-    if (items.length !== PAGE_ITEMS) throw new Error(`a page of ${items.length} items where there are ${PAGE_ITEMS}`);
+    if (items.length !== PAGE_ITEMS) throw new Error(`expected a page of ${PAGE_ITEMS} items, got ${items.length}`);
   }
   return times.sort((a, b) => a - b)[Math.floor(runs / 2)]!;
 }
 
-/** Between any two pages a key is put before all others, or one that was read is deleted, now this, now that. */
+/**
+ * Reads all pages. Between pages, it inserts a key at the start of the range or deletes keys that were already read.
+ */
 async function readUnderWrites(client: Client, paging: Paging, count: number): Promise<Churned> {
   const prefix = `${CHURN_PREFIX}${paging}/`;
   const keys = await fill(client, prefix, count);
@@ -93,7 +96,7 @@ async function readUnderWrites(client: Client, paging: Paging, count: number): P
     const { nextCursor, nextOffset } = page.pagination;
     if (nextCursor === undefined) break;
     options = paging === 'cursor' ? { cursor: nextCursor } : { offset: nextOffset ?? 0 };
-    // Two deletes for each put in the second half: offsets first see keys again, then miss some.
+    // Inserts in the first half make offsets repeat keys. Deletes in the second half make them skip keys.
     const isFirstHalf = round < count / PAGE_ITEMS / 2;
     if (isFirstHalf) await client.put(`${prefix}!${String(999_999 - round)}`, round, PATIENCE);
     else for (const at of [2 * round, 2 * round + 1]) await client.delete(keys[at * DELETED_EACH]!, PATIENCE);

@@ -1,4 +1,4 @@
-/** Fulcrum beside the stores that it is compared with: each on three processes, driven by its usual client. */
+/** Compares Fulcrum with Redis, etcd and NATS. Each store runs three servers and uses its standard Node.js client. */
 import { THIS_CHECKOUT } from '../compare/checkout.js';
 import {
   compare,
@@ -16,13 +16,13 @@ import { PEERS } from '../compare/peers.js';
 interface PeerComparison extends Comparison {
   /** Versions of the servers, by name. */
   readonly versions: Readonly<Record<string, string>>;
-  /** What is not installed. */
+  /** Stores whose server or client is not installed. */
   readonly skipped: readonly AbsentSide[];
 }
 
 const SELF = 'Fulcrum';
 const CONCURRENCY = [64, 256];
-/** What Fulcrum's own calls promise once they have answered. */
+/** The durability or consistency guarantee of each Fulcrum call. */
 const PROMISES = {
   'put-quorum': 'synced by two of three, linearizable',
   'get-quorum': 'linearizable',
@@ -88,6 +88,6 @@ export function peersLines(comparison: PeerComparison): string[] {
       'Each store has three processes on loopback, and one client process with the same closed loop.',
       ...skipped.map(({ side, reason }) => `SKIPPED: ${side}: ${reason}`),
     ],
-    column: ['promised by an answer', ({ side, call }) => (promises.get(side) ?? PROMISES)[call as 'put-quorum']],
+    column: ['guarantee', ({ side, call }) => (promises.get(side) ?? PROMISES)[call as 'put-quorum']],
   });
 }

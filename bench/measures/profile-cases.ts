@@ -1,4 +1,4 @@
-/** Runs cases with a profiler in every process, and says where the time went. */
+/** Runs benchmark cases with a CPU profiler in every process and summarizes the profiles. */
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { waitFor } from '../../cluster/processes/wait.js';
@@ -14,23 +14,20 @@ import { summarize, summaryText, type ProfileSummary } from '../profile/profile-
 import type { WorkloadName } from '../load/workloads.js';
 
 interface CaseProfile extends Case {
-  /** Slower than without profilers. */
+  /** Throughput including the profiler's overhead. */
   readonly opsPerSecond: number;
   readonly errors: Readonly<Record<string, number>>;
   readonly processes: readonly (ProfileSummary & { readonly name: string; readonly file: string })[];
-  /** The same as text; also in the folder. */
+  /** The text summary, which is also written to the output folder. */
   readonly summary: string;
 }
 
-/** Workloads that are profiled where none was chosen. */
+/** The workloads profiled by default. */
 const PROFILED: readonly WorkloadName[] = ['get-one', 'put-quorum'];
 const WRITE_TIMEOUT_MS = 30_000;
 const PRELOAD = new URL('../profile/node-profiler.js', import.meta.url);
 
-/**
- * Profiles each case on a cluster of its own. Writes a .cpuprofile for each process, for the tools of Chromium, and a
- * summary.
- */
+/** Profiles each case on a new cluster. Writes a summary, and one .cpuprofile per process for Chrome DevTools. */
 export async function profileCases(options: BenchOptions, folder: string): Promise<CaseProfile[]> {
   const profiles: CaseProfile[] = [];
   for (const { cases } of planOf(profiledSelection(options.selection)).groups) {
@@ -74,10 +71,10 @@ async function profileCase(one: Case, options: BenchOptions, folder: string): Pr
 }
 
 function titleOf({ workload, distribution, valueBytes, concurrency }: Case): string {
-  return `${workload}, ${distribution} keys, ${valueBytes} B, ${concurrency} under way`;
+  return `${workload}, ${distribution} keys, ${valueBytes} B, ${concurrency} in flight`;
 }
 
-/** Node processes inherit the environment of this one. */
+/** Starts a cluster whose nodes preload the profiler through the inherited NODE_OPTIONS. */
 async function startProfiled(options: BenchOptions, folder: string): Promise<BenchCluster> {
   const { NODE_OPTIONS: before } = process.env;
   process.env['NODE_OPTIONS'] = `${before ?? ''} --import ${PRELOAD.href}`.trim();
@@ -98,7 +95,7 @@ interface RecordedProfile {
   readonly profile: CpuProfile;
 }
 
-/** One recording in all processes at the same time. */
+/** Profiles the client and all nodes over the same interval. */
 class Recording {
   readonly profiles: RecordedProfile[] = [];
   readonly #nodes: readonly MeasuredProcess[];
@@ -131,7 +128,7 @@ class Recording {
   }
 }
 
-/** Written under another name first, so that it is whole once it is there. */
+/** Waits for a node's profile. The node renames the file into place, so it is never read partially written. */
 async function waitForFile(file: string): Promise<CpuProfile> {
   const text = await waitFor(() => readFile(file, 'utf8').catch(() => undefined), WRITE_TIMEOUT_MS);
   if (text !== undefined) return JSON.parse(text) as CpuProfile;

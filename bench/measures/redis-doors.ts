@@ -1,6 +1,6 @@
 /**
- * Redis' own benchmark, with 16 commands in each packet, on Redis and on both kinds of Redis door in turns: that of a node
- * that is a home replica of every key, and `fulcrum redis` as a process of its own.
+ * Runs `redis-benchmark` with 16 pipelined commands against Redis, the Redis port of a node that replicates every key,
+ * and a separate `fulcrum redis` process.
  */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
@@ -30,9 +30,9 @@ interface RedisDoorCosts {
     readonly door: DoorName;
     readonly command: CommandName;
     readonly perSecond: number;
-    /** Of what Redis gives; the median of the rounds, each beside its own. */
+    /** Median of the per-round throughput ratios to Redis. */
     readonly share: number;
-    /** Processor time of all servers for each command, without that of the benchmark. */
+    /** CPU time of all servers per command, excluding `redis-benchmark`. */
     readonly cpuMicros: number;
   }[];
 }
@@ -50,12 +50,12 @@ interface Run {
   readonly cpuMicros: number;
 }
 
-/** Its other settings are those it has by itself: 50 connections, values of 3 bytes. */
+/** Other `redis-benchmark` settings keep their defaults: 50 connections and 3-byte values. */
 const LOAD = ['-P', '16', '-r', '10000', '--csv'] as const;
 const FIRST_COMMANDS = 10_000;
 const READY_MS = 60_000;
 
-/** undefined: Redis is not installed. */
+/** Returns undefined if Redis is not installed. */
 export async function measureRedisDoors(options: Options): Promise<RedisDoorCosts | undefined> {
   if (versionOf(redis) === undefined) return undefined;
   await using servers = await PeerServers.start(redis.program, ({ port, folder }) => [
@@ -78,7 +78,7 @@ export async function measureRedisDoors(options: Options): Promise<RedisDoorCost
   return await measured(targets, options);
 }
 
-/** The first of its three nodes speaks Redis at this port, at ONE where nobody names a level. */
+/** Starts three nodes with default level ONE. The first node serves the Redis protocol on `port`. */
 export async function clusterWithDoor(port: number): Promise<LocalCluster> {
   const rewire = ({ topology }: { readonly topology: Topology }): Promise<Topology> => {
     const [first, ...others] = topology.nodes;
@@ -96,11 +96,11 @@ async function untilOpen({ door, port }: Target): Promise<void> {
   if (!(await waitUntil(opens, READY_MS))) throw new Error(`${door} does not answer`);
 }
 
-/** They take turns, so that what else the machine does hits all alike. */
+/** Measures the targets in interleaved rounds, so that background load affects them equally. */
 async function measured(targets: readonly Target[], options: Options): Promise<RedisDoorCosts> {
   const cases = COMMANDS.flatMap((command) => targets.map((target) => ({ target, command, runs: [] as Run[] })));
   for (const one of cases) {
-    // Programs are slow until they are compiled, and how much fits into the time is not known before.
+    // Warm up, and estimate how many commands fit in one round.
     let last = await load(one.target, one.command, FIRST_COMMANDS);
     const turn = async (seconds: number): Promise<void> => {
       last = await load(one.target, one.command, Math.ceil(last.perSecond * seconds));
@@ -131,17 +131,17 @@ async function load({ port, processes }: Target, command: CommandName, commands:
   const args = [...LOAD, '-p', String(port), '-t', command.toLowerCase(), '-n', String(commands)];
   const { stdout } = await promisify(execFile)('redis-benchmark', args);
   const perSecond = Number(new RegExp(`^"${command}","([0-9.]+)"`, 'm').exec(stdout)?.[1]);
-  if (!(perSecond > 0)) throw new Error(`redis-benchmark said nothing of ${command}: ${stdout}`);
+  if (!(perSecond > 0)) throw new Error(`redis-benchmark printed no result for ${command}: ${stdout}`);
   return { perSecond, cpuMicros: (used() - before) / commands };
 }
 
 export function redisDoorLines(costs: RedisDoorCosts | undefined): string[] {
   if (costs === undefined) return [`SKIPPED: ${redis.program} is not installed (Debian: ${redis.debianPackage})`];
   return [
-    `redis-benchmark ${LOAD.join(' ')}, ${costs.rounds} rounds in turns; three nodes, level ONE`,
+    `redis-benchmark ${LOAD.join(' ')}, ${costs.rounds} interleaved rounds; three nodes, level ONE`,
     ...costs.rows.map(
       ({ door, command, perSecond, share, cpuMicros }) =>
-        `${command} ${door.padEnd(14)} ${thousands(perSecond).padStart(9)}/s  ${share.toFixed(3)} of Redis   ${cpuMicros.toFixed(2)} µs of processor time each`,
+        `${command} ${door.padEnd(14)} ${thousands(perSecond).padStart(9)}/s  ${share.toFixed(3)} of Redis   ${cpuMicros.toFixed(2)} µs of CPU time each`,
     ),
   ];
 }

@@ -1,6 +1,6 @@
 /**
- * What it costs to know who asks, and that nobody reads along: the same load on a cluster without users, on one where a user
- * with rights on prefixes asks, and on one with TLS. They take turns, so that what else the machine does hits all alike.
+ * Runs the same load on an unsecured cluster, one with per-prefix permissions, and one with TLS. Rounds are
+ * interleaved, so that background load affects all three equally.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -24,9 +24,9 @@ interface SecurityCosts {
   readonly rows: readonly {
     readonly guard: Guard;
     readonly opsPerSecond: number;
-    /** Share of what is reached without any guard; the median of the rounds, each beside its own. */
+    /** Median of the per-round throughput ratios to the unsecured cluster. */
     readonly share: number;
-    /** Processor time of client and nodes for each operation: what else the machine does changes it little. */
+    /** CPU time per operation, summed over the client and nodes. Background load has little effect on it. */
     readonly cpuMicros: number;
   }[];
 }
@@ -49,7 +49,7 @@ export async function measureSecurity(options: Options, rounds = ROUNDS): Promis
   const targets: Target[] = [];
   try {
     for (const guard of GUARDS) targets.push(await start(guard, options, folder));
-    // Keys are new, and programs slow until they are compiled.
+    // Create the keys and warm up the JIT compiler.
     for (const target of targets) await load(target, options.warmup);
     const measured: Record<Guard, Measure[]> = { none: [], rights: [], TLS: [] };
     for (let round = 0; round < rounds; round += 1)
@@ -107,10 +107,10 @@ function load({ client, cluster }: Target, seconds: number): Promise<Measure> {
 
 export function securityLines({ rounds, seconds, rows }: SecurityCosts): string[] {
   return [
-    `${CONCURRENCY} gets and puts of 100 B at QUORUM under way, ${rounds} rounds of ${seconds} s, in turns`,
+    `${CONCURRENCY} QUORUM gets and puts of 100 B in flight, ${rounds} interleaved rounds of ${seconds} s`,
     ...rows.map(
       ({ guard, opsPerSecond, share, cpuMicros }) =>
-        `${guard.padEnd(8)} ${thousands(opsPerSecond).padStart(8)} ops/s   ${(share * 100).toFixed(1)} %   ${cpuMicros.toFixed(0)} µs of processor time each`,
+        `${guard.padEnd(8)} ${thousands(opsPerSecond).padStart(8)} ops/s   ${(share * 100).toFixed(1)} %   ${cpuMicros.toFixed(0)} µs of CPU time each`,
     ),
   ];
 }

@@ -1,4 +1,4 @@
-/** How soon a node that holds many keys serves again after it was killed, and how soon it can compare with its peers. */
+/** Measures how long a killed node takes to serve requests again and to rebuild its Merkle trees. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BenchOptions } from '../arguments.js';
 import { BenchCluster } from '../bench-cluster.js';
@@ -10,11 +10,11 @@ interface Startup {
 }
 
 interface StartupRun {
-  /** Time from before the process is started until it says that it is ready. */
+  /** Time from starting the process until it reports ready. */
   readonly readyMs: number;
-  /** Duration of the first read of a client that connects then. */
+  /** Time for a new client to connect and complete its first read. */
   readonly firstReadMs: number;
-  /** Time until every key has been read for the Merkle trees; the node serves meanwhile. */
+  /** Time until the Merkle trees are built. The node serves requests during the build. */
   readonly treesMs: number;
 }
 
@@ -22,7 +22,7 @@ const RUNS = 3;
 const TREES_TIMEOUT_MS = 120_000;
 const LOOK_EVERY_MS = 100;
 
-/** One node, so that all of it is this node's; the policy that loads it soonest. */
+/** Uses a single node, so that it holds every key, and the policy that preloads fastest. */
 export async function measureStartup(
   { keys, seed }: Pick<BenchOptions, 'keys' | 'seed'>,
   runs = RUNS,
@@ -37,7 +37,7 @@ export async function measureStartup(
 export function startupLines({ keys, runs }: Startup): string[] {
   const rows = runs.map(
     ({ readyMs, firstReadMs, treesMs }) =>
-      `ready after ${seconds(readyMs)}, first read ${firstReadMs.toFixed(0)} ms, keys read for repair after ${seconds(treesMs)}`,
+      `ready after ${seconds(readyMs)}, first read ${firstReadMs.toFixed(0)} ms, Merkle trees built after ${seconds(treesMs)}`,
   );
   return [`A node with ${keys} keys, killed and started again:`, '', ...rows];
 }

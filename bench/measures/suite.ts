@@ -15,16 +15,16 @@ import { onlyInserts } from '../load/workloads.js';
 export interface CaseResult extends Case {
   readonly measure: Measure;
   readonly echo: {
-    /** The mean of the two echo runs around the measure. */
+    /** Mean of the echo runs before and after the measurement. */
     readonly opsPerSecond: number;
     readonly before: Measure;
     readonly after: Measure;
   };
-  /** Operations per second as a share of the echo ceiling; null where nothing was echoed. */
+  /** Throughput as a fraction of the echo throughput, or null if no echo succeeded. */
   readonly ratio: number | null;
   /**
-   * Processor time of an echo as a share of that of an operation, client and nodes together: the ratio of a machine
-   * with nothing else to do and no disk to wait for. Null where it is not known.
+   * Total CPU time per echo divided by that per operation, or null if unavailable. It estimates `ratio` for a machine
+   * with no background load or disk waits.
    */
   readonly cpuRatio: number | null;
 }
@@ -41,7 +41,7 @@ interface SuiteResult {
 
 type SuiteOptions = Pick<BenchOptions, 'seconds' | 'keys' | 'seed'>;
 
-/** The machine code of a workload that has run before needs only to get warm again. */
+/** Warm-up for a workload that is already JIT-compiled, as a fraction of the measurement's duration. */
 const WARM_AGAIN_SHARE = 0.25;
 
 export class Suite {
@@ -56,7 +56,7 @@ export class Suite {
     this.#watcher = watcher;
   }
 
-  /** A group that cannot be measured does not take the others' results with it. */
+  /** If a group fails, its error is recorded and the remaining groups still run. */
   async run(plan: Plan): Promise<SuiteResult> {
     const results: CaseResult[] = [];
     const failures: GroupFailure[] = [];
@@ -98,7 +98,7 @@ export class Suite {
   }
 
   async #measure(name: string, valueBytes: number, concurrency: number, operations: Operations): Promise<Measure> {
-    const title = `${name}, ${valueBytes} B, ${concurrency} under way`;
+    const title = `${name}, ${valueBytes} B, ${concurrency} in flight`;
     this.#watcher.begins(title);
     const measureMs = this.#options.seconds * 1_000;
     const warmupMs = this.#warm.has(name) ? measureMs * WARM_AGAIN_SHARE : measureMs;
@@ -110,12 +110,12 @@ export class Suite {
   }
 }
 
-/** How many measures a plan takes. */
+/** Returns the number of measurements in a plan, including echo runs. */
 export function measuresOf(plan: Plan): number {
   return plan.groups.reduce((sum, { cases }) => sum + 2 * cases.length + 1, 0);
 }
 
-/** What the driver itself costs: operations that are answered without being sent. */
+/** Measures the load generator's own overhead, using no-op operations. */
 export async function measureDriver({ seconds, keys, seed }: SuiteOptions): Promise<Measure> {
   const operations = noOperations({
     keys: new KeyPicks(new KeySpace(keys, VALUE_BYTES_USUAL), 'uniform', seed),
@@ -134,7 +134,7 @@ function caseResult(one: Case, measured: Measure, before: Measure, after: Measur
   return { ...one, measure: measured, echo: { opsPerSecond, before, after }, ratio, cpuRatio };
 }
 
-/** Processor time of all processes together. */
+/** Returns the CPU time per operation, summed over all processes. */
 function cpuMicrosPerOperation({ cpu }: Measure): number | null {
   return cpu.reduce<number | null>((sum, cost) => {
     return sum === null || cost.cpuMicrosPerOperation === null ? null : sum + cost.cpuMicrosPerOperation;

@@ -1,4 +1,4 @@
-/** What it costs a client to be watched: the same calls with its counters, a hook and a listener, and with none. */
+/** Measures the overhead of client instrumentation: metrics, a call hook and an event listener. */
 import type { CallHook, Client } from '../../src/index.js';
 import type { BenchCluster } from '../bench-cluster.js';
 import { KeyPicks } from '../load/key-picks.js';
@@ -9,7 +9,7 @@ import { CONCURRENCY_USUAL, VALUE_BYTES_USUAL } from '../plan.js';
 import { workloadNamed } from '../load/workloads.js';
 
 interface WatchingPlan {
-  /** Pairs of slices, one unwatched and one watched, in an order that changes with each. */
+  /** Number of measurement pairs, with and without instrumentation. The order alternates between pairs. */
   readonly pairs: number;
   readonly sliceMs: number;
   readonly keys: number;
@@ -18,19 +18,19 @@ interface WatchingPlan {
 
 export interface WatchingResult {
   readonly pairs: number;
-  /** Medians over the slices. */
+  /** Median throughput with (`watched`) and without instrumentation. */
   readonly opsPerSecond: { readonly unwatched: number; readonly watched: number };
-  /** Processor time for each call, client and nodes together, medians over the slices; null where it is not known. */
+  /** Median CPU time per call, summed over the client and nodes, or null if unavailable. */
   readonly cpuMicros: { readonly unwatched: number; readonly watched: number } | null;
-  /** The median over the pairs of what watching takes from the throughput, as a share. */
+  /** Median fraction of throughput lost to instrumentation. */
   readonly cost: number;
-  /** The same by processor time: what it takes where the processors are what limits. Null where it is not known. */
+  /** Median fraction of CPU time spent on instrumentation, or null if unavailable. */
   readonly costByCpu: number | null;
 }
 
 export const WATCHING_USUAL = { pairs: 12, sliceMs: 1_000 };
 
-/** The cheapest call there is: whatever comes on top of it shows most. */
+/** The cheapest call, on which any overhead is most visible. */
 const WORKLOAD = 'get-one';
 
 export async function measureWatching(target: BenchCluster, plan: WatchingPlan): Promise<WatchingResult> {
@@ -41,14 +41,14 @@ export async function measureWatching(target: BenchCluster, plan: WatchingPlan):
   const watched = await target.cluster.connect({ name: 'bench-watched', onCall: counting(tally) });
   watched.onEvent(() => (tally.events += 1));
   const pairs: Pair[] = [];
-  // The first pair only warms both up.
+  // The first pair is a warm-up.
   for (let pair = 0; pair <= plan.pairs; pair += 1) {
     const measured = await measurePair([unwatched, watched], pair % 2 === 0, material, plan.sliceMs, target.processes);
-    // A machine that stood still during a slice has measured nothing.
+    // Discard a pair if the machine stalled and no call completed.
     if (pair > 0 && measured.unwatched.operations > 0 && measured.watched.operations > 0) pairs.push(measured);
   }
   await Promise.all([unwatched.close(), watched.close()]);
-  if (pairs.length === 0) throw new Error('no call was answered while watching a client was to be measured');
+  if (pairs.length === 0) throw new Error('no call succeeded while measuring the instrumentation overhead');
   return resultOf(pairs);
 }
 
@@ -76,7 +76,7 @@ async function measurePair(
   return isStraight ? { unwatched: first, watched: second } : { unwatched: second, watched: first };
 }
 
-/** What a meter does at least: counts, sums, and looks at the attributes. */
+/** A minimal metrics hook that reads an attribute, counts calls and sums their durations. */
 function counting(tally: { calls: number; failed: number; totalMs: number }): CallHook {
   return ({ attributes }) => {
     const isRead = attributes['db.operation.name'] === 'get';
@@ -112,13 +112,13 @@ export function watchingLines({ pairs, opsPerSecond, cpuMicros, cost, costByCpu 
   const percent = (share: number): string => `${(share * 100).toFixed(1)} %`;
   const { unwatched, watched } = opsPerSecond;
   const lines = [
-    `Watching a client (${WORKLOAD}, counters, a hook around every call and a listener; ${pairs} pairs of slices):`,
-    `  ${perSecond(unwatched)} ops/s unwatched, ${perSecond(watched)} watched: ${percent(cost)} less`,
+    `Client instrumentation (${WORKLOAD} with metrics, a call hook and a listener; ${pairs} pairs of runs):`,
+    `  ${perSecond(unwatched)} ops/s plain, ${perSecond(watched)} instrumented: ${percent(cost)} less`,
   ];
   if (cpuMicros === null || costByCpu === null) return lines;
   const [before, after] = [cpuMicros.unwatched.toFixed(2), cpuMicros.watched.toFixed(2)];
   return [
     ...lines,
-    `  ${before} µs of processor a call, client and nodes together, and ${after} watched: ${percent(costByCpu)} of it`,
+    `  ${before} µs of CPU time per call (client and nodes), ${after} instrumented: ${percent(costByCpu)} overhead`,
   ];
 }

@@ -1,4 +1,4 @@
-/** Records where this process spends its time, through the inspector's own profiler. */
+/** Records a CPU profile of this process through the V8 inspector. */
 import { Session, type Profiler } from 'node:inspector';
 
 export type CpuProfile = Profiler.Profile;

@@ -1,7 +1,6 @@
 /**
- * Loaded into a node process before its program (NODE_OPTIONS=--import): SIGUSR2 begins a recording, and again SIGUSR2
- * ends it and writes PID.cpuprofile into the folder that the environment names. (--cpu-prof would record the start of
- * the process too, and Node 20 does not take it from NODE_OPTIONS.)
+ * Preloaded into node processes with NODE_OPTIONS=--import. The first SIGUSR2 starts profiling; the second stops it and
+ * writes PID.cpuprofile. `--cpu-prof` is unsuitable because it includes startup and Node 20 rejects it in NODE_OPTIONS.
  */
 import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

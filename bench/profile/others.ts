@@ -1,4 +1,4 @@
-/** Cores that processes other than the measured ones use, from its making on. */
+/** Measures background load: the mean number of cores that unrelated processes have used since construction. */
 import { busyMs } from '../../chaos/measure/machine.js';
 import type { MeasuredProcess } from '../measure.js';
 import { cpuMicrosOf } from '../process-cpu.js';

@@ -1,4 +1,4 @@
-/** What the benchmark and the profiler in a node have agreed on. */
+/** Names shared by the benchmark and the profiler that it preloads into nodes. */
 export const PROFILE_FOLDER_VARIABLE = 'FULCRUM_BENCH_PROFILE_FOLDER';
 export const PROFILE_SIGNAL = 'SIGUSR2';
 

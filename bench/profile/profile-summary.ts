@@ -1,21 +1,21 @@
-/** A processor profile as a short table: which functions and files took the time themselves. */
+/** Summarizes a CPU profile as self time by function and by file. */
 import { existsSync, readFileSync } from 'node:fs';
 import { SourceMap, type SourceMapPayload } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import type { CpuProfile } from './cpu-profiler.js';
 
-/** What spent a share of the time that the process was busy. */
+/** The self time of a function or file, as a fraction of the process's busy time. */
 interface SelfTime {
   readonly name: string;
   readonly share: number;
 }
 
 export interface ProfileSummary {
-  /** Share of the recording in which the process was busy; the rest it slept. */
+  /** Fraction of the recording during which the process was not idle. */
   readonly busyShare: number;
   readonly functions: readonly SelfTime[];
   readonly files: readonly SelfTime[];
-  /** What makes receipts, sends, reads and hands them out, as a share like the others. */
+  /** Fraction of busy time spent creating, encoding and decoding receipts. */
   readonly receipts: number;
 }
 
@@ -23,10 +23,7 @@ const FUNCTIONS_SHOWN = 20;
 const FILES_SHOWN = 12;
 const IDLE = '(idle)';
 const RECEIPT_FILES = ['src/core/receipt.ts', 'src/adapters/wire/columns/reply-parts.ts'];
-/**
- * Functions of other files that make the receipt's columns of a frame of replies, and the receipt that a caller is
- * given.
- */
+/** Functions outside `RECEIPT_FILES` that encode or decode receipts. */
 const RECEIPT_FUNCTIONS = ['gatherReceipt', 'receiptBits', '#receiptAt', 'toReceipt', 'serverMicros'];
 
 type Frame = CpuProfile['nodes'][number]['callFrame'];
@@ -70,12 +67,12 @@ export function summaryText(title: string, { busyShare, functions, files, receip
     ...lines(functions),
     'by file:',
     ...lines(files),
-    `receipts in all: ${percent(receipts).trim()}`,
+    `total for receipts: ${percent(receipts).trim()}`,
     '',
   ].join('\n');
 }
 
-/** The function with its place, and its file alone. */
+/** Returns a frame's display name, including its source location, and its file. */
 function named(frame: Frame, caller: Frame | undefined, places: Places): { name: string; file: string } {
   const own = frame.functionName || (frame.url === '' ? '(native)' : '(anonymous)');
   const isCalled = caller !== undefined && isNative(frame);
@@ -84,17 +81,17 @@ function named(frame: Frame, caller: Frame | undefined, places: Places): { name:
   return file === '' ? { name, file: own } : { name: `${name} ${file}:${line}`, file };
 }
 
-/** Native code has no file: its caller says more. `(program)` and the like have no caller worth naming. */
+/** Detects native functions, which are attributed to their caller. Pseudo-frames such as `(program)` are excluded. */
 function isNative({ url, functionName }: Frame): boolean {
   return url === '' && !functionName.startsWith('(');
 }
 
-/** The frame that called each node. */
+/** Maps each profile node's id to its caller's frame. */
 function callersOf({ nodes }: CpuProfile): Map<number, Frame> {
   return new Map(nodes.flatMap(({ callFrame, children = [] }) => children.map((child) => [child, callFrame] as const)));
 }
 
-/** The time from each sample to the next belongs to the function that the sample saw. */
+/** Attributes the time between two samples to the function in the first sample. */
 function selfMicros({ samples = [], timeDeltas = [] }: CpuProfile): Map<number, number> {
   const micros = new Map<number, number>();
   for (const [index, id] of samples.entries()) {
@@ -115,12 +112,12 @@ function largest(sums: Map<string, number>, total: number, count: number): SelfT
 }
 
 interface Place {
-  /** Short; '' for what has no file. */
+  /** The shortened path, or '' if the frame has no file. */
   readonly file: string;
   readonly line: number;
 }
 
-/** Leads our own compiled code back to its sources. */
+/** Resolves frames in this project's code to source locations, using source maps. */
 class Places {
   readonly #maps = new Map<string, SourceMap | undefined>();
 
@@ -145,7 +142,7 @@ function readMap(path: string): SourceMap | undefined {
   return new SourceMap(JSON.parse(readFileSync(path, 'utf8')) as SourceMapPayload);
 }
 
-/** The file's path from the package, or from the last of the project's own folders. */
+/** Returns the path relative to node_modules or to the project root. */
 function shortened(url: string): string {
   const inPackage = url.lastIndexOf('node_modules/');
   if (inPackage >= 0) return url.slice(inPackage + 'node_modules/'.length);

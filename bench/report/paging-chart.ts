@@ -1,10 +1,10 @@
-/** Pages by offset and by cursor: lines for the report, and a drawing. */
+/** Formats pagination results as text and as an SVG chart. */
 import { PAGINGS, type Paging, type PagingResult } from '../measures/paging.js';
 
 const BAR_WIDTH = 40;
 const MARKS: Readonly<Record<Paging, string>> = { offset: '#', cursor: '=' };
 
-/** The cost against the depth as bars, and what each way missed. */
+/** Returns a bar chart of latency by page depth, followed by the counts of repeated and skipped keys. */
 export function pagingLines({ items, pageItems, costs, underWrites }: PagingResult): string[] {
   const most = mostMs(costs);
   const bars = costs.flatMap(({ depth, medianMs }) =>
@@ -16,12 +16,12 @@ export function pagingLines({ items, pageItems, costs, underWrites }: PagingResu
   );
   const missed = PAGINGS.map((paging) => {
     const { keys, seenTwice, neverSeen } = underWrites[paging];
-    return `${paging}: of ${keys} keys that were there throughout, ${seenTwice} seen twice, ${neverSeen} never`;
+    return `${paging}: of ${keys} unmodified keys, ${seenTwice} repeated, ${neverSeen} skipped`;
   });
   return [
-    `Pages of ${pageItems} of ${items} items, median time by the items before the page:`,
+    `Median time to read a page of ${pageItems} out of ${items} items, by page depth:`,
     ...bars,
-    'All pages, while keys are put and deleted before them:',
+    'Full scan while earlier keys are inserted and deleted:',
     ...missed,
   ];
 }
@@ -35,7 +35,7 @@ const RIGHT = 90;
 const COLOURS: Readonly<Record<Paging, string>> = { offset: '#c2410c', cursor: '#1d4ed8' };
 const TICKS = 4;
 
-/** The same as an SVG. */
+/** Returns an SVG line chart of latency by page depth. */
 export function pagingSvg({ pageItems, costs }: PagingResult): string {
   const most = mostMs(costs);
   const deepest = Math.max(1, costs.at(-1)?.depth ?? 1);

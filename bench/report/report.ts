@@ -1,4 +1,4 @@
-/** The result of a run as one document; what the tables show is drawn from it. */
+/** The JSON report of the default run, and the table rows derived from it. */
 import type { MachineFacts } from '../../chaos/measure/machine.js';
 import type { Column } from '../text/aligned-table.js';
 import { errorCounts, machineLine, micros, milliseconds, share, thousands } from '../text/figures.js';
@@ -13,18 +13,18 @@ export interface Report {
   readonly machine: MachineFacts;
   readonly cluster: Shape;
   readonly options: { readonly seconds: number; readonly keys: number; readonly seed: number };
-  /** The closed loop on operations that are answered without being sent. */
+  /** The load generator's own overhead, measured with no-op operations. */
   readonly driver: Measure;
   readonly results: readonly CaseResult[];
-  /** What was to be measured and could not be. */
+  /** Groups of cases that could not be measured. */
   readonly failures: readonly GroupFailure[];
-  /** null where it was not asked for. */
+  /** null if pagination was not measured. */
   readonly paging: PagingResult | null;
-  /** null where it was not asked for. */
+  /** null if instrumentation overhead was not measured. */
   readonly watching: WatchingResult | null;
   readonly leftOut: readonly Case[];
   readonly marks: readonly MarkOutcome[];
-  /** Cores that other programs used during the run; null where it is not known. */
+  /** Cores used by unrelated processes during the run, or null if unavailable. */
   readonly othersCores: number | null;
   readonly warnings: readonly string[];
 }
@@ -33,7 +33,7 @@ export const COLUMNS: readonly Column[] = [
   ['workload', false],
   ['keys', false],
   ['bytes', true],
-  ['under way', true],
+  ['in flight', true],
   ['ops/s', true],
   ['p50 ms', true],
   ['p99 ms', true],
@@ -69,9 +69,9 @@ export function headingOf({ machine, cluster, options, driver }: Report): string
   const driverMicros = driver.cpu[0]?.cpuMicrosPerOperation ?? null;
   return [
     machineLine(machine),
-    `Cluster: ${cluster.nodes} node processes and the client on this machine, ${cluster.replicas} home replicas, policy ${cluster.policy}; ` +
-      `${thousands(options.keys)} keys, ${options.seconds} s a measure, seed ${options.seed}.`,
-    `The driver alone: ${micros(driverMicros)} µs an operation, which is part of every "client µs/op".`,
+    `Cluster: ${cluster.nodes} node processes and the client on this machine, ${cluster.replicas} replicas, policy ${cluster.policy}; ` +
+      `${thousands(options.keys)} keys, ${options.seconds} s per measurement, seed ${options.seed}.`,
+    `Load generator overhead: ${micros(driverMicros)} µs per operation, included in "client µs/op".`,
   ];
 }
 
@@ -82,7 +82,7 @@ export function markLines(marks: readonly MarkOutcome[]): string[] {
   });
 }
 
-/** `WRONG_ANSWER 3`, for the workload and for the echoes around it; empty where nothing failed. */
+/** Formats the errors of a workload and its echo runs, such as `! WRONG_ANSWER 3`. Returns '' if there are none. */
 function describeErrors({ measure, echo }: Pick<CaseResult, 'measure' | 'echo'>): string {
   const own = errorCounts(measure.errors);
   const echoed = [...errorCounts(echo.before.errors), ...errorCounts(echo.after.errors)].map((text) => `echo: ${text}`);
@@ -90,7 +90,7 @@ function describeErrors({ measure, echo }: Pick<CaseResult, 'measure' | 'echo'>)
   return all.length === 0 ? '' : `! ${all.join(', ')}`;
 }
 
-/** The client's, and that of each node in their order. */
+/** Returns the CPU time cells for the client and for the nodes. */
 function costs({ cpu }: Measure): [string, string] {
   const [client, ...nodes] = cpu.map(({ cpuMicrosPerOperation }) => micros(cpuMicrosPerOperation));
   return [client ?? '-', nodes.join(' ')];

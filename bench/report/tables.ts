@@ -34,10 +34,10 @@ function pages({ paging, watching }: Report): string[] {
 
 function notes({ warnings, failures, leftOut, results }: Report): string[] {
   const lines = failures.map(
-    ({ valueBytes, concurrency, reason }) => `FAILED  ${valueBytes} B, ${concurrency} under way: ${reason}`,
+    ({ valueBytes, concurrency, reason }) => `FAILED  ${valueBytes} B, ${concurrency} in flight: ${reason}`,
   );
   lines.push(...warnings);
-  if (leftOut.length > 0) lines.push(`Left out, too many bytes under way at once: ${leftOut.length} cases.`);
+  if (leftOut.length > 0) lines.push(`Skipped ${leftOut.length} cases that would have too many bytes in flight.`);
   if (results.some(({ workload }) => workload === 'ycsb-f')) {
     lines.push('ycsb-f: half of its operations are a get and then a put, each pair counted once.');
   }

@@ -1,7 +1,7 @@
 /** A title, and whether the column holds numbers. */
 export type Column = readonly [title: string, isNumber: boolean];
 
-/** A table in Markdown whose source reads as well, so that it serves a terminal and a page. */
+/** Formats a Markdown table with padded columns, so that it is also readable in a terminal. */
 export function alignedTable(columns: readonly Column[], rows: readonly (readonly string[])[]): string[] {
   const cells = rows.map((row) => row.map((cell) => cell.replaceAll('|', '\\|')));
   const widths = columns.map(([title], at) => Math.max(3, title.length, ...cells.map((row) => row[at]!.length)));

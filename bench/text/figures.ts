@@ -1,4 +1,4 @@
-/** Figures as people read them. */
+/** Number formatting for benchmark reports. */
 import type { MachineFacts } from '../../chaos/measure/machine.js';
 
 export function machineLine({ cores, cpu, memoryBytes, platform, node, loadAverage, syncMs }: MachineFacts): string {

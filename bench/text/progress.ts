@@ -1,8 +1,8 @@
-/** Tells whoever waits how far the run has come: a moving bar on a terminal, else a line for each measure. */
+/** Shows a progress bar on a terminal, and otherwise prints one line per measurement. */
 import cliProgress from 'cli-progress';
 import type { Measure } from '../measure.js';
 
-/** Who wants to know how far a run has come. */
+/** Receives an event when each measurement starts and ends. */
 export interface RunWatcher {
   begins(title: string): void;
   ended(title: string, measured: Measure): void;

@@ -6,7 +6,7 @@ function parsed(...argv: string[]): ReturnType<typeof parseArguments> {
   return parseArguments(argv, () => undefined);
 }
 
-test('without arguments there is the usual run', (t) => {
+test('no arguments select the default run', (t) => {
   const { selection, ...options } = parsed();
   t.deepEqual(options, {
     seconds: 2,
@@ -22,26 +22,27 @@ test('without arguments there is the usual run', (t) => {
   t.true(Object.values({ ...selection, full: undefined }).every((choice) => choice === undefined));
 });
 
-test('lists are separated by commas, and what is given twice counts once', (t) => {
+test('list options are split at commas and deduplicated', (t) => {
   const { selection } = parsed('--only', 'get-one, ycsb-a', '--concurrency', '1,16,16', '--value-bytes', '16');
   t.deepEqual(selection.workloads, ['get-one', 'ycsb-a']);
   t.deepEqual(selection.concurrency, [1, 16]);
   t.deepEqual(selection.valueBytes, [16]);
 });
 
-test('every other option is taken over', (t) => {
+test('cluster, workload and output options are parsed', (t) => {
   const options = parsed(
     ...['--seconds', '0.5', '--keys', '10', '--nodes', '5', '--replicas', '2', '--policy', 'pa/el', '--seed', '9'],
-    ...['--json', '--check-marks', '--full', '--distribution', 'zipfian', '--markdown', 'a.md', '--profile', 'b'],
+    ...['--json', '--check-marks', '--full', '--distribution', 'zipfian', '--markdown', 'a.md', '--chart', 'b'],
   );
   t.like(options, { seconds: 0.5, keys: 10, nodes: 5, replicas: 2, policy: 'PA/EL', seed: 9 });
-  t.like(options, { json: true, checkMarks: true, markdown: 'a.md', profile: 'b' });
+  t.like(options, { json: true, checkMarks: true, markdown: 'a.md', chart: 'b' });
+  t.is(parsed('--profile', 'c').profile, 'c');
   t.like(options.selection, { full: true, distribution: 'zipfian' });
 });
 
-test('what makes no sense is refused with a reason', (t) => {
+test('invalid arguments are rejected with a reason', (t) => {
   const refusals: [string[], RegExp][] = [
-    [['--only', 'get-two'], /"get-two" is none of/],
+    [['--only', 'get-two'], /"get-two" is not one of/],
     [['--seconds', '0'], /from 0.1/],
     [['--concurrency', '1,x'], /whole number from 1/],
     [['--value-bytes', '1048577'], /to 1048576/],
@@ -58,7 +59,7 @@ test('what makes no sense is refused with a reason', (t) => {
   }
 });
 
-test('the help names every workload and shows how to use it', (t) => {
+test('the help lists workloads, examples and exit codes', (t) => {
   let said = '';
   const error = t.throws(() => parseArguments(['--help'], (text) => (said += text)), { instanceOf: CommanderError });
   t.is(error.exitCode, 0);

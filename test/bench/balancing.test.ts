@@ -1,7 +1,7 @@
 import test from 'ava';
 import { balancingLines, measureBalancing, unevenness } from '../../bench/measures/balancing.js';
 
-test('both ways are measured with all nodes well and with one paused, and every node but the paused one has its calls', async (t) => {
+test('L4 and L7 balancing reach the running nodes, with and without a paused node', async (t) => {
   const options = { seconds: 0.5, keys: 50, seed: 1, nodes: 3, replicas: 3, policy: undefined };
   const { rows, clients } = await measureBalancing(options);
   t.deepEqual(
@@ -20,11 +20,11 @@ test('both ways are measured with all nodes well and with one paused, and every 
   const [l4, l7] = rows.map(({ connectionsByNode }) =>
     Object.values(connectionsByNode).reduce((sum, count) => sum + count, 0),
   );
-  t.true(l4! > 0 && l4! <= clients, 'each client knows the way to one node');
-  t.true(l7! > clients, 'each client knows the way to several');
+  t.true(l4! > 0 && l4! <= clients, 'each L4 client connects to one node');
+  t.true(l7! > clients, 'L7 clients connect to several nodes');
 });
 
-test('the table has each way beside the other under the same circumstances', (t) => {
+test('the table compares each L4 row with the L7 row for the same cluster state', (t) => {
   const row = { p99Ms: 2.5, cpuMicrosPerCall: 40, failed: 0, longestStallMs: 12, connectionsByNode: { n1: 4, n2: 4 } };
   const lines = balancingLines({
     clients: 8,
@@ -42,7 +42,7 @@ test('the table has each way beside the other under the same circumstances', (t)
   t.regex(lines[7]!, /^\| L4, n2 paused \| +100 \| +0\.20 .* \| +1\.00 \| +4 4 \| +7 \| +12 \|$/);
 });
 
-test('unevenness is 1 where all nodes have as much, and the number of nodes where one has everything', (t) => {
+test('unevenness is 1 for equal load, and the node count if one node gets every call', (t) => {
   t.is(unevenness({ a: 5, b: 5, c: 5 }), 1);
   t.is(unevenness({ a: 9, b: 0, c: 0 }), 3);
   t.is(unevenness({ a: 0, b: 0 }), 1);

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { bareLines, measureBare, recordBytesAfter } from '../../bench/measures/bare.js';
 
-test('the bare cluster is measured beside the store, and nothing fails or is wrong on either', async (t) => {
+test('the I/O-only cluster and the real cluster are both measured without errors', async (t) => {
   const figures = await measureBare({ keys: 50, seconds: 0.5, seed: 1 });
   t.true(figures.echoOpsPerSecond > 0);
   t.deepEqual(
@@ -15,10 +15,10 @@ test('the bare cluster is measured beside the store, and nothing fails or is wro
       t.is(measured.cpu.length, 4);
     }
   }
-  t.regex(bareLines(figures).join('\n'), /put-quorum, 256 under way \(mark: 0\.12 .*\n {2}store .*\n {2}bare /);
+  t.regex(bareLines(figures).join('\n'), /put-quorum, 256 in flight \(target: 0\.12 .*\n {2}store .*\n {2}bare /);
 });
 
-test('the bare cluster writes what a node writes: a record grows with its operation window until that is full', (t) => {
+test('the simulated record size grows with each put until the operation window is full', (t) => {
   const sizes = [1, 2, 32, 33].map((puts) => recordBytesAfter(puts, 100));
   t.true(sizes[0]! > 100);
   t.true(sizes[1]! > sizes[0]!);

@@ -7,7 +7,7 @@ import type { Measure } from '../../bench/measure.js';
 const put = { call: 'put', concurrency: 64 };
 const get = { call: 'get', concurrency: 64 };
 
-test('sides take turns case by case, and every other round in the opposite order', (t) => {
+test('compared systems alternate case by case, in reverse order every other round', (t) => {
   const sides = [
     [put, get].map((one) => ({ ...one, side: 'a' })),
     [put, get].map((one) => ({ ...one, side: 'b' })),
@@ -22,7 +22,7 @@ test('sides take turns case by case, and every other round in the opposite order
   t.deepEqual(interleaved([], 3), []);
 });
 
-test('a median is the value in the middle, or between the two there', (t) => {
+test('the median is the middle value, or the mean of the two middle values', (t) => {
   t.is(median([9, 1, 2]), 2);
   t.is(median([4, 1, 2, 100]), 3);
   t.is(quantile([1, 2, 3, 4, 5], 0.25), 2);
@@ -35,7 +35,7 @@ function measured(opsPerSecond: number, changes: Partial<Measure> = {}): Measure
   return { operations: 1, seconds: 1, opsPerSecond, latencyMs, cpu, errors: {}, ...changes };
 }
 
-test('a row has the medians of its rounds, the servers’ processor time together, and every error', (t) => {
+test('a result row has the medians of its rounds, total server CPU time and all errors', (t) => {
   const failed = measured(900, { errors: { TIMEOUT: 2 } });
   const row = rowOf({ side: 'a', ...put }, [measured(10), failed, measured(30), failed]);
   t.deepEqual(row, {
@@ -53,7 +53,7 @@ const row = (side: string, opsPerSecond: number, changes: Partial<ComparedRow> =
   ...changes,
 });
 
-test('throughput reaches its mark from so many times the other’s on, latency up to so many times', (t) => {
+test('a throughput target is a minimum ratio, and a latency target is a maximum ratio', (t) => {
   const verdictOn = (one: ComparisonMark, rows: readonly ComparedRow[]): string => judge([one], rows)[0]!.verdict;
   t.is(verdictOn(mark, [row('a', 20), row('b', 10)]), 'pass');
   t.is(verdictOn(mark, [row('a', 19), row('b', 10)]), 'miss');
@@ -62,10 +62,10 @@ test('throughput reaches its mark from so many times the other’s on, latency u
   t.is(verdictOn(latency, [row('a', 1, { p50Ms: 3 }), row('b', 1, { p50Ms: 4 })]), 'miss');
 });
 
-test('errors on either side miss a mark, and a side that is not there leaves it unmeasured', (t) => {
+test('a target is missed if either system had errors, and not measured if one is absent', (t) => {
   const errors = { TIMEOUT: 1 };
   t.is(judge([mark], [row('a', 99, { errors }), row('b', 10)])[0]!.verdict, 'miss');
   t.is(judge([mark], [row('a', 99), row('b', 10, { errors })])[0]!.verdict, 'miss');
   const [alone] = judge([mark], [row('a', 99)]);
-  t.is(markLine(alone!), 'NOT MEASURED: a put, 64 under way, at least 2 times b put');
+  t.is(markLine(alone!), 'NOT MEASURED: a put, 64 in flight, at least 2 times b put');
 });

@@ -4,7 +4,7 @@ import { world } from '../client/connected.js';
 
 const CLIENT = { node: 'bench', incarnation: '00000000000000cc' };
 
-test('echoes of a turn travel as one batch to each node and come back', async (t) => {
+test('echo requests from one event loop iteration are sent as one batch per node', async (t) => {
   const { clock, cluster } = world();
   const opening = EchoClient.open(['n1:7401', 'n2:7401'], { transport: cluster, clock, client: CLIENT });
   await clock.turn();
@@ -23,7 +23,7 @@ test('echoes of a turn travel as one batch to each node and come back', async (t
   t.true(cluster.pipes.every(({ isClosed }) => isClosed));
 });
 
-test('echoes that are out when their pipe is lost fail, and so do later ones', async (t) => {
+test('a lost connection fails in-flight and later echo requests', async (t) => {
   const { clock, cluster } = world();
   const opening = EchoClient.open(['n1:7401'], { transport: cluster, clock, client: CLIENT });
   await clock.turn();
@@ -35,7 +35,7 @@ test('echoes that are out when their pipe is lost fail, and so do later ones', a
   await t.throwsAsync(client.echo('k', new Uint8Array(4)), { message: 'killed' });
 });
 
-test('opening fails where an address cannot be reached', async (t) => {
+test('opening an echo client fails if any address is unreachable', async (t) => {
   const { clock, cluster } = world();
   cluster.down.add('n2');
   const opening = EchoClient.open(['n1:7401', 'n2:7401'], { transport: cluster, clock, client: CLIENT });

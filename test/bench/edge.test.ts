@@ -1,7 +1,7 @@
 import test from 'ava';
 import { edgeLines, measureEdge, WAYS } from '../../bench/measures/edge.js';
 
-test('reads over HTTP are measured each way, and nothing fails or is wrong', async (t) => {
+test('gateway cache hits, revalidations and misses are measured without errors', async (t) => {
   const costs = await measureEdge({ keys: 50, seconds: 0.5, seed: 1 });
   t.true(costs.ceilingOpsPerSecond > 0);
   t.deepEqual(

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { enduranceLines, measureEndurance } from '../../bench/measures/endurance.js';
 
-test('each stretch of a long run tells its speed, and the memory and disk of the nodes', async (t) => {
+test('an endurance run reports throughput, memory and disk use per interval', async (t) => {
   const measured = await measureEndurance(0.01, { keys: 100, seed: 1, nodes: 1, replicas: 1, policy: undefined });
   const { untilSeconds, operations, memoryMiB, diskMiB } = measured.stretches.at(-1)!;
   t.is(untilSeconds, 0.6);

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { largeValuesLines, measureLargeValues, type LargeValuesRow } from '../../bench/large-values.js';
 
-test('more callers with large values are measured beside fewer, and no outcome is unknown', async (t) => {
+test('large puts are measured at each concurrency with no errors other than OVERLOADED', async (t) => {
   const measured = await measureLargeValues(
     { seconds: 0.3, seed: 1, nodes: 1, replicas: undefined, policy: undefined },
     { callers: [1, 8], rounds: 1 },
@@ -17,7 +17,7 @@ test('more callers with large values are measured beside fewer, and no outcome i
     );
 });
 
-test('each row is told as a share of the best', (t) => {
+test('each row shows its throughput as a fraction of the fastest row', (t) => {
   const rows: LargeValuesRow[] = [
     { callers: 4, putsPerSecond: 10, ofBest: 1, p50Ms: 300.4, p99Ms: 900, errors: {} },
     { callers: 64, putsPerSecond: 9.04, ofBest: 0.904, p50Ms: 2_000, p99Ms: 3_100, errors: { OVERLOADED: 12 } },

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { liveCostLines, measureLiveCost } from '../../bench/measures/live-cost.js';
 
-test('a cluster that is watched and samples is measured beside one that is not', async (t) => {
+test('a cluster with live monitoring and sampling is compared with one without', async (t) => {
   const options = { seconds: 1.5, keys: 50, seed: 1, nodes: 1, replicas: undefined, policy: undefined };
   const { perSecond, sampledPerSecond, coreShare, cost } = await measureLiveCost(options, 2);
   t.true(perSecond > 0);
@@ -10,7 +10,7 @@ test('a cluster that is watched and samples is measured beside one that is not',
   if (plain !== null && watched !== null) t.true(plain >= 0 && watched >= 0 && Math.abs(cost!) < 1);
 });
 
-test('the cost is told with what chance does', (t) => {
+test('the monitoring overhead is reported with its spread', (t) => {
   const lines = liveCostLines({
     rounds: 10,
     seconds: 2,
@@ -20,6 +20,6 @@ test('the cost is told with what chance does', (t) => {
     cost: 0.0111,
     spread: 0.002,
   });
-  t.is(lines.at(-1), 'A node takes 5.00 % of a core, a watched one 6.12 %: 1.11 % of a core more (± 0.20 %).');
-  t.regex(lines.join('\n'), /samples as much as it may: 120 requests a second/);
+  t.is(lines.at(-1), 'A node uses 5.00 % of a core, a monitored one 6.12 %: 1.11 % of a core more (± 0.20 %).');
+  t.regex(lines.join('\n'), /samples at its maximum rate: 120 requests per second/);
 });

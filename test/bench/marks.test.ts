@@ -9,12 +9,12 @@ function verdictOn(results: readonly Judged[], shape = MARK_CLUSTER as Parameter
   return judgeMarks(results, shape).find(({ workload }) => workload === 'get-one')!.verdict;
 }
 
-test('a mark is passed from its share of the echo ceiling on', (t) => {
+test('a target passes at exactly its fraction of the echo throughput and misses below it', (t) => {
   t.is(verdictOn([result({ ratio: 0.6 })]), 'pass');
   t.is(verdictOn([result({ ratio: 0.5999 })]), 'miss');
 });
 
-test('each workload is judged by its own mark', (t) => {
+test('each workload is checked against its own target', (t) => {
   const results = (['get-one', 'get-quorum', 'put-quorum'] as const).map((workload) =>
     result({ workload, ratio: 0.2 }),
   );
@@ -24,12 +24,12 @@ test('each workload is judged by its own mark', (t) => {
   );
 });
 
-test('a workload with errors, or without an echo to compare it to, misses its mark', (t) => {
+test('a workload misses its target if it has errors or no echo result', (t) => {
   t.is(verdictOn([result({ measure: { errors: { TIMEOUT: 1 } } })]), 'miss');
   t.is(verdictOn([result({ ratio: null })]), 'miss');
 });
 
-test('marks are not judged by other cases or on other clusters', (t) => {
+test('targets are reported as not measured for other cases and cluster configurations', (t) => {
   t.is(verdictOn([]), 'not measured');
   for (const other of [{ valueBytes: 16 }, { concurrency: 64 }, { distribution: 'zipfian' }] as const) {
     t.is(verdictOn([result(other)]), 'not measured');

@@ -3,7 +3,7 @@ import { COURSES, measureMoving, movingLines } from '../../bench/measures/moving
 
 const OPTIONS = { warmup: 1, seconds: 0.5, keys: 500, seed: 1, nodes: 3, replicas: undefined, policy: undefined };
 
-test('calls are counted before, during and after a node comes, goes, or gets a new disk', async (t) => {
+test('throughput is measured before, during and after a join, a decommission and a disk replacement', async (t) => {
   t.timeout(270_000);
   const rows = await measureMoving(OPTIONS, [[...COURSES[0]!, ...COURSES[3]!], COURSES[4]!]);
   t.deepEqual(
@@ -17,7 +17,7 @@ test('calls are counted before, during and after a node comes, goes, or gets a n
   t.regex(movingLines(rows).join('\n'), /3 nodes to 4 .*\n.*4 nodes to 3/);
 });
 
-test('a text that is in no title is refused with the titles', async (t) => {
+test('a --moving filter that matches no row is rejected with the list of rows', async (t) => {
   await t.throwsAsync(measureMoving({ ...OPTIONS, moving: 'to 9' }), {
     message: /"to 9" in its title.*3 nodes to 4; .*; 4 nodes to 5, with a kill; /,
   });

@@ -8,7 +8,7 @@ import { planOf } from '../../bench/plan.js';
 import { Suite } from '../../bench/measures/suite.js';
 import { workloadNamed } from '../../bench/load/workloads.js';
 
-test('put-new puts every key once, and none that was loaded, at QUORUM', async (t) => {
+test('put-new writes each key once at QUORUM and never writes a preloaded key', async (t) => {
   const put: { key: string; options: unknown }[] = [];
   const client = {
     put: (key: string, _value: Uint8Array, options: unknown) => {
@@ -26,7 +26,7 @@ test('put-new puts every key once, and none that was loaded, at QUORUM', async (
   }
 });
 
-test('a second run of put-new finds keys that are new, and the other workloads keep theirs', async (t) => {
+test('a second put-new run uses new keys and does not grow the shared key space', async (t) => {
   await using target = await BenchCluster.start({ nodes: 1 });
   const watcher = { begins: () => undefined, ended: () => undefined };
   const suite = new Suite(target, { seconds: 0.2, keys: 20, seed: 1 }, watcher);
@@ -39,6 +39,6 @@ test('a second run of put-new finds keys that are new, and the other workloads k
   }
   const { space, unused } = await target.load(100, 20, 1);
   t.is(space.count, 20);
-  // Every put was of a key of its own: at least the counted ones of both runs were taken.
+  // Each put used a new key, so the key space grew by at least the puts counted in both runs.
   t.true(unused.count - 20 >= results[0]!.measure.operations + results[1]!.measure.operations);
 });

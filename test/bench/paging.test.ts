@@ -16,7 +16,7 @@ const RESULT: PagingResult = {
   },
 };
 
-test('pages are measured at every depth; cursors miss nothing under writes, offsets do', async (t) => {
+test('under concurrent writes, offset pagination repeats and skips keys but cursor pagination does not', async (t) => {
   await using cluster = await startCluster({ nodes: 1 });
   const { costs, underWrites } = await measurePaging(await cluster.connect(), { items: 4_000, depths: 3, runs: 1 });
   t.deepEqual(
@@ -29,11 +29,11 @@ test('pages are measured at every depth; cursors miss nothing under writes, offs
   t.true(underWrites.offset.neverSeen > 0);
 });
 
-test('the cost is drawn against the depth, as text and as SVG', (t) => {
+test('latency by page depth is charted as text and as SVG', (t) => {
   const lines = pagingLines(RESULT);
   t.regex(lines.join('\n'), /^ {4}950 {2}offset {2}#{40} 40\.0 ms$/m);
   t.regex(lines.join('\n'), /^ {4}950 {2}cursor {2}={2} 2\.0 ms$/m);
-  t.regex(lines.join('\n'), /offset: of 80 keys that were there throughout, 3 seen twice, 5 never/);
+  t.regex(lines.join('\n'), /offset: of 80 unmodified keys, 3 repeated, 5 skipped/);
   const svg = pagingSvg(RESULT);
   t.is(svg.match(/<polyline/g)?.length, 2);
   t.regex(svg, /points="60\.0,305\.0 550\.0,20\.0"/);

@@ -7,7 +7,7 @@ const OPTIONS = { seconds: 0.1, rounds: 1, warmup: 0, keys: 20, seed: 1 };
 const missing = PEERS.filter((peer) => versionOf(peer) === undefined).map(({ program }) => program);
 const withPeers = missing.length === 0 ? test : test.skip;
 
-withPeers('every peer is measured beside this store, and nothing fails or is wrong on any', async (t) => {
+withPeers('Fulcrum, Redis, etcd and NATS are all measured without errors', async (t) => {
   const compared = await measurePeers(OPTIONS);
   t.deepEqual([...compared.skipped, ...compared.failures], []);
   t.deepEqual(Object.keys(compared.versions), ['Redis', 'etcd', 'NATS']);
@@ -19,7 +19,7 @@ withPeers('every peer is measured beside this store, and nothing fails or is wro
   t.true(compared.marks.every(({ ratio }) => ratio !== null));
 });
 
-test('a peer that is not installed is named, and its marks are not measured', async (t) => {
+test('a store that is not installed is reported as skipped, and its targets as not measured', async (t) => {
   const compared = await measurePeers(OPTIONS, [{ ...PEERS[0]!, program: 'no-such-server' }]);
   t.true(compared.marks.every(({ verdict }) => verdict === 'not measured'));
   t.regex(peersLines(compared).join('\n'), /^- SKIPPED: Redis: no-such-server is not installed/m);

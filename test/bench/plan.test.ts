@@ -2,7 +2,7 @@ import test from 'ava';
 import { planOf, UNDER_WAY_BYTES_MAX } from '../../bench/plan.js';
 import { STORE_WORKLOAD_NAMES } from '../../bench/load/workloads.js';
 
-test('the usual run has every workload at the usual size, and looks at other sizes and concurrencies', (t) => {
+test('the default plan has every workload at the default size, plus other sizes and concurrencies', (t) => {
   const { groups, leftOut } = planOf({ full: false });
   t.deepEqual(
     groups[0]!.cases.map(({ workload }) => workload),
@@ -17,7 +17,7 @@ test('the usual run has every workload at the usual size, and looks at other siz
   t.deepEqual(leftOut, []);
 });
 
-test('a choice is combined with the usual of everything else', (t) => {
+test('dimensions that are not selected use their defaults', (t) => {
   const { groups } = planOf({ full: false, workloads: ['ycsb-a', 'get-one'], concurrency: [4, 8] });
   t.deepEqual(groups, [
     {
@@ -39,16 +39,17 @@ test('a choice is combined with the usual of everything else', (t) => {
   ]);
 });
 
-test('a full run combines everything with everything, but for what does not fit', (t) => {
+test('a full plan has every combination except those with too many bytes in flight', (t) => {
   const { groups, leftOut } = planOf({ full: true });
   const cases = groups.flatMap((group) => group.cases);
-  // Two distributions each, but for the mix that reads the latest keys and the puts of new ones; and the counters.
+  // Two distributions per workload (one for ycsb-d and put-new), five sizes, five concurrencies, plus two counter
+  // cases.
   t.is(cases.length + leftOut.length, (STORE_WORKLOAD_NAMES.length * 2 - 2) * 5 * 5 + 2);
   t.true(cases.every(({ valueBytes, concurrency }) => valueBytes * concurrency <= UNDER_WAY_BYTES_MAX));
   t.deepEqual([...new Set(leftOut.map((one) => `${one.valueBytes} ${one.concurrency}`))], ['262144 1024']);
 });
 
-test('counters are incremented by 64 callers, in the usual run and in a full one, and as asked for otherwise', (t) => {
+test('counter workloads use 64 callers in default and full runs, and honour --concurrency', (t) => {
   for (const full of [false, true]) {
     const cases = planOf({ full }).groups.flatMap((group) => group.cases);
     t.deepEqual(

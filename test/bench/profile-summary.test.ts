@@ -23,7 +23,7 @@ const profile: CpuProfile = {
   timeDeltas: [5, 500, 200, 100, 100, 100],
 };
 
-test('shares are of the time that the process was busy', (t) => {
+test('profile percentages exclude idle time', (t) => {
   t.deepEqual(summarize(profile), {
     busyShare: 0.5,
     functions: [
@@ -39,14 +39,14 @@ test('shares are of the time that the process was busy', (t) => {
   });
 });
 
-test('what receipts cost is told in all, wherever it is spent', (t) => {
+test('the receipt total includes receipt functions in any file', (t) => {
   const nodes = profile.nodes.map((node) =>
     node.id === 3 ? { ...node, callFrame: frame('toReceipt', 'file:///a/results.js') } : node,
   );
   t.is(summarize({ ...profile, nodes }).receipts, 0.2);
 });
 
-test('native code is named with its caller', (t) => {
+test('native code is attributed to its caller', (t) => {
   const called: CpuProfile = {
     ...profile,
     nodes: [

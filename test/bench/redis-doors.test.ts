@@ -5,7 +5,7 @@ import { COMMANDS, DOORS, measureRedisDoors, redisDoorLines } from '../../bench/
 
 const withRedis = versionOf(redis) === undefined ? test.skip : test;
 
-withRedis("Redis' own benchmark is answered by both kinds of door, and measured beside Redis", async (t) => {
+withRedis("redis-benchmark runs against Redis, a node's Redis port and fulcrum redis", async (t) => {
   t.timeout(120_000);
   const measured = (await measureRedisDoors({ seconds: 0.1, warmup: 0.1, rounds: 1 }))!;
   t.deepEqual(
@@ -16,6 +16,6 @@ withRedis("Redis' own benchmark is answered by both kinds of door, and measured 
   t.is(redisDoorLines(measured).length, 1 + measured.rows.length);
 });
 
-test('where Redis is not installed, that is said', (t) => {
+test('the Redis benchmark is reported as skipped if Redis is not installed', (t) => {
   t.regex(redisDoorLines(undefined).join('\n'), /^SKIPPED: redis-server is not installed/);
 });

@@ -22,7 +22,7 @@ async function run(...args: string[]): Promise<{ code: number | null; out: strin
   return { code, out, err };
 }
 
-test('a short run on one node gives every figure as JSON and a table as Markdown', async (t) => {
+test('a short single-node run prints a JSON report and writes a Markdown table', async (t) => {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-bench-'));
   t.teardown(() => rm(folder, { recursive: true }));
   const markdown = join(folder, 'result.md');
@@ -57,13 +57,13 @@ test('a short run on one node gives every figure as JSON and a table as Markdown
   }
   t.deepEqual(report.failures, []);
   t.true(report.marks.every(({ verdict }) => verdict === 'not measured'));
-  t.regex(err, /5\/5 echo, 100 B, 4 under way: \d+ ops\/s/);
+  t.regex(err, /5\/5 echo, 100 B, 4 in flight: \d+ ops\/s/);
   const table = await readFile(markdown, 'utf8');
   t.regex(table, /^\| workload +\| keys +\| bytes \|/m);
   t.regex(table, /^\| ycsb-f +\| zipfian +\| +100 \| +4 \|/m);
 });
 
-test('a node that ends during the run is named, and nothing is measured without it', async (t) => {
+test('a node that exits during the run is reported, and no results are recorded', async (t) => {
   await using target = await BenchCluster.start({ nodes: 2 });
   await target.cluster.kill('n2');
   const watcher = { begins: () => undefined, ended: () => undefined };
@@ -74,7 +74,7 @@ test('a node that ends during the run is named, and nothing is measured without 
   t.regex(failures[0]!.reason, /Node n2 ended during the run/);
 });
 
-test('with --check-marks, marks that were not measured are not passed', async (t) => {
+test('--check-marks exits with 1 if a target was not measured', async (t) => {
   const { code, out } = await run(
     ...['--only', 'get-one', '--nodes', '1', '--concurrency', '1', '--seconds', '0.1', '--keys', '5', '--check-marks'],
   );
@@ -96,7 +96,7 @@ test('a profile shows functions of the client and of the node', async (t) => {
   t.is(await readFile(join(folder, 'get-one-uniform-100-4.txt'), 'utf8'), out.trimEnd() + '\n');
 });
 
-test('a wrong option is a usage error', async (t) => {
+test('an invalid option exits with code 2', async (t) => {
   const { code, err } = await run('--only', 'get-two');
   t.is(code, 2);
   t.regex(err, /get-two/);

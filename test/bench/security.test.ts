@@ -1,7 +1,7 @@
 import test from 'ava';
 import { GUARDS, measureSecurity, securityLines } from '../../bench/measures/security.js';
 
-test('a cluster with rights and one with TLS are measured beside one without either', async (t) => {
+test('clusters with permissions and with TLS are compared with an unsecured cluster', async (t) => {
   const measured = await measureSecurity(
     { seconds: 0.5, warmup: 0.5, nodes: 1, replicas: undefined, policy: undefined },
     1,

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { measureStartup, startupLines } from '../../bench/measures/startup.js';
 
-test('a node with its keys is killed and started again, and all it needs until it serves is measured', async (t) => {
+test('the startup benchmark times readiness, the first read and the Merkle tree build', async (t) => {
   const measured = await measureStartup({ keys: 200, seed: 1 }, 1);
   t.is(measured.keys, 200);
   const [run] = measured.runs;

@@ -2,7 +2,7 @@ import test from 'ava';
 import { BenchCluster } from '../../bench/bench-cluster.js';
 import { measureWatching, watchingLines } from '../../bench/measures/watching.js';
 
-test('watched and unwatched slices are measured in turn, and compared pair by pair', async (t) => {
+test('instrumented and plain clients are measured alternately and compared in pairs', async (t) => {
   await using target = await BenchCluster.start({ nodes: 1 });
   const result = await measureWatching(target, { pairs: 3, sliceMs: 400, keys: 50, seed: 1 });
   t.true(result.pairs >= 1 && result.pairs <= 3);
@@ -11,7 +11,7 @@ test('watched and unwatched slices are measured in turn, and compared pair by pa
   t.true(result.cpuMicros === null || result.cpuMicros.watched > 0);
 });
 
-test('the cost is told as a share of the throughput', (t) => {
+test('instrumentation overhead is reported as a percentage of throughput and CPU time', (t) => {
   const lines = watchingLines({
     pairs: 12,
     opsPerSecond: { unwatched: 200_000, watched: 196_000 },
@@ -19,6 +19,6 @@ test('the cost is told as a share of the throughput', (t) => {
     cost: 0.02,
     costByCpu: 0.0196,
   });
-  t.regex(lines.join('\n'), /200,000 ops\/s unwatched, 196,000 watched: 2\.0 % less/);
-  t.regex(lines.join('\n'), /4\.00 µs .* 4\.08 watched: 2\.0 % of it/);
+  t.regex(lines.join('\n'), /200,000 ops\/s plain, 196,000 instrumented: 2\.0 % less/);
+  t.regex(lines.join('\n'), /4\.00 µs .* 4\.08 instrumented: 2\.0 % overhead/);
 });

@@ -5,7 +5,7 @@ import { FulcrumError } from '../../../src/core/errors.js';
 
 const WAIT_MS = 30_000;
 
-/** Answers each operation in a later turn, as `answer` says; counts how many are under way. */
+/** Fake operations that resolve asynchronously with `answer(index)` and record the peak concurrency. */
 function operations(answer: (index: number) => unknown): Operations & { started: number; most: number } {
   let underWay = 0;
   const counted = {
@@ -25,7 +25,7 @@ function operations(answer: (index: number) => unknown): Operations & { started:
   return counted;
 }
 
-test('as many operations are under way as were asked for, and all of them end', async (t) => {
+test('the loop keeps the requested number of operations in flight and drains them on stop', async (t) => {
   const counted = operations(() => 'right');
   const loop = new ClosedLoop(counted, 5);
   t.true(await waitUntil(() => counted.started > 100, WAIT_MS));
@@ -48,7 +48,7 @@ test('failures and wrong answers are counted by code and not as operations', asy
   t.is(latency.count, counted.started - 2);
 });
 
-test('each tally begins where the one before was taken', async (t) => {
+test('takeTally resets the counts without losing an operation', async (t) => {
   const counted = operations(() => 'right');
   const loop = new ClosedLoop(counted, 1);
   t.true(await waitUntil(() => counted.started > 10, WAIT_MS));

@@ -16,7 +16,7 @@ function sum(values: Iterable<number>): number {
   return [...values].reduce((total, value) => total + value, 0);
 }
 
-/** FNV as YCSB writes it, on 64-bit integers. */
+/** Reference implementation of YCSB's FNV hash, using BigInt. */
 function reference(value: number, items: number): number {
   let hash = 0xcbf29ce484222325n;
   for (let i = 0n; i < 8n; i += 1n) {
@@ -27,7 +27,7 @@ function reference(value: number, items: number): number {
   return Number((signed < 0n ? -signed : signed) % BigInt(items));
 }
 
-test('ranks are drawn as often as the formula says', (t) => {
+test('rank frequencies match the Zipf formula', (t) => {
   const items = 1000;
   const ranks = new Zipfian(items, new SeededRandom(7));
   const seen = frequencies(items, () => ranks.next());
@@ -41,7 +41,7 @@ test('ranks are drawn as often as the formula says', (t) => {
   }
 });
 
-test('few items are drawn in range', (t) => {
+test('ranks stay in range with one, two or three items', (t) => {
   for (const items of [1, 2, 3]) {
     const ranks = new Zipfian(items, new SeededRandom(1));
     const seen = new Set(Array.from({ length: 1000 }, () => ranks.next()));
@@ -55,7 +55,7 @@ test('the hash is the one that YCSB computes', (t) => {
   }
 });
 
-test('scrambled, the popular items are where YCSB has them and as popular', (t) => {
+test('the most popular scrambled items have the same index and frequency as in YCSB', (t) => {
   const items = 1000;
   const scrambled = new ScrambledZipfian(items, new SeededRandom(3));
   const seen = frequencies(items, () => scrambled.next());
@@ -76,7 +76,7 @@ test('uniform keys are equally frequent', (t) => {
   for (const share of seen) t.true(Math.abs(share - 0.01) < 0.001, `${share}`);
 });
 
-test('a seed repeats its picks, and another one does not', (t) => {
+test('the same seed repeats the key sequence, and a different seed changes it', (t) => {
   const space = new KeySpace(1000, 16);
   const first = (seed: number): string[] => {
     const picks = new KeyPicks(space, 'zipfian', seed);
@@ -86,7 +86,7 @@ test('a seed repeats its picks, and another one does not', (t) => {
   t.notDeepEqual(first(1), first(2));
 });
 
-test('of the latest keys the newest is the most popular, also once keys were inserted', (t) => {
+test('the latest distribution favours the newest key, including after inserts', (t) => {
   const space = new KeySpace(100, 16);
   const picks = new KeyPicks(space, 'latest', 7);
   const most = (): string => {

@@ -1,0 +1,60 @@
+/** Lists the flags that each benchmark mode uses, and detects flags that conflict or would be ignored. */
+
+/** Maximum key count in a comparison between stores or checkouts. */
+export const COMPARISON_KEYS_MAX = 10_000;
+/** Maximum key count in the gateway benchmark, in which every key must fit in the cache. */
+export const GATEWAY_KEYS_MAX = 1_000;
+
+interface Mode {
+  /** Accepted flags, in addition to `--json`. */
+  readonly flags: readonly string[];
+  readonly keysMax?: number;
+}
+
+const CLUSTER = ['--nodes', '--replicas', '--policy'];
+const DATA = ['--keys', '--seed'];
+const LOAD = ['--seconds', ...DATA];
+const CASES = ['--full', '--only', '--concurrency', '--value-bytes', '--distribution'];
+const COMPARISON = [...LOAD, '--rounds', '--warmup', '--check-marks', '--markdown'];
+
+const DEFAULT_MODE: Mode = { flags: [...CASES, ...LOAD, ...CLUSTER, '--check-marks', '--markdown', '--chart'] };
+
+/** Modes by the flag that selects them. */
+const MODES: Readonly<Record<string, Mode>> = {
+  // These two share one cluster and one report, so they can be combined. The first matching entry applies.
+  '--watching': { flags: ['--paging', ...DATA, ...CLUSTER, '--markdown', '--chart'] },
+  '--paging': { flags: [...CLUSTER, '--markdown', '--chart'] },
+  '--live-cost': { flags: [...LOAD, ...CLUSTER] },
+  '--changes': { flags: CLUSTER },
+  '--security': { flags: ['--seconds', '--warmup', ...CLUSTER] },
+  '--edge': { flags: LOAD, keysMax: GATEWAY_KEYS_MAX },
+  '--moving': { flags: [...LOAD, '--warmup', ...CLUSTER] },
+  '--lost-disk': { flags: DATA },
+  '--growth': { flags: [...COMPARISON, '--nodes'] },
+  '--endurance': { flags: [...DATA, ...CLUSTER] },
+  '--redis': { flags: ['--seconds', '--rounds', '--warmup'] },
+  '--bare': { flags: LOAD },
+  '--startup': { flags: DATA },
+  '--balancing': { flags: [...LOAD, ...CLUSTER, '--markdown'] },
+  '--large-values': { flags: ['--seconds', '--seed', ...CLUSTER] },
+  '--peers': { flags: COMPARISON, keysMax: COMPARISON_KEYS_MAX },
+  '--baseline': { flags: COMPARISON, keysMax: COMPARISON_KEYS_MAX },
+  '--profile': { flags: [...CASES, ...LOAD, ...CLUSTER] },
+};
+
+/** Returns a usage error for the flags on the command line, or undefined if the selected mode uses all of them. */
+export function modeError(flags: readonly string[], keys: number): string | undefined {
+  const [name, mode] = Object.entries(MODES).find(([flag]) => flags.includes(flag)) ?? [
+    'the default run',
+    DEFAULT_MODE,
+  ];
+  const accepted = [...mode.flags, '--json'];
+  const unused = flags.filter((flag) => flag !== name && !accepted.includes(flag));
+  const otherMode = unused.find((flag) => flag in MODES);
+  if (otherMode !== undefined) return `${name} cannot be combined with ${otherMode}. Run them separately.`;
+  if (unused.length > 0) return `${name} does not use ${unused.join(', ')}. It accepts ${accepted.join(', ')}.`;
+  if (flags.includes('--keys') && mode.keysMax !== undefined && keys > mode.keysMax) {
+    return `--keys must be at most ${mode.keysMax} with ${name}.`;
+  }
+  return undefined;
+}

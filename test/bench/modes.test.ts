@@ -1,0 +1,66 @@
+import test from 'ava';
+import { CommanderError } from 'commander';
+import { parseArguments } from '../../bench/arguments.js';
+
+const WITH_MARKDOWN = ['--paging', '--watching', '--growth', '--balancing', '--peers', '--baseline ../other'];
+const WITHOUT_MARKDOWN = [
+  ...['--live-cost', '--changes', '--security', '--edge', '--moving', '--lost-disk', '--endurance 1', '--redis'],
+  ...['--bare', '--startup', '--large-values', '--profile out'],
+];
+const MODES = [...WITH_MARKDOWN, ...WITHOUT_MARKDOWN];
+
+/** Returns the text that the parser prints before exiting, or '' if it accepts the command line. */
+function exitMessage(commandLine: string): string {
+  let output = '';
+  try {
+    parseArguments(commandLine.match(/"[^"]*"|\S+/g) ?? [], (text) => (output += text));
+    return '';
+  } catch (error) {
+    if (!(error instanceof CommanderError)) throw error;
+    return output;
+  }
+}
+
+test('any two modes conflict, except --paging and --watching', (t) => {
+  const pairs = MODES.flatMap((first, index) => MODES.slice(index + 1).map((second) => `${first} ${second}`));
+  for (const pair of pairs) {
+    if (pair === '--paging --watching') t.is(exitMessage(pair), '');
+    else t.regex(exitMessage(pair), /^error: --\S+ cannot be combined with --\S+ Run them separately/, pair);
+  }
+});
+
+test('--markdown is rejected by the modes that do not write Markdown', (t) => {
+  for (const mode of WITH_MARKDOWN) t.is(exitMessage(`${mode} --markdown a.md`), '', mode);
+  for (const mode of WITHOUT_MARKDOWN) t.regex(exitMessage(`${mode} --markdown a.md`), /does not use --markdown/, mode);
+});
+
+test('every mode accepts --json', (t) => {
+  for (const mode of MODES) t.is(exitMessage(`${mode} --json`), '', mode);
+});
+
+test('unused flags are rejected with the list of accepted flags, even at their default values', (t) => {
+  t.is(
+    exitMessage('--lost-disk --seconds 2 --nodes 3'),
+    'error: --lost-disk does not use --seconds, --nodes. It accepts --keys, --seed, --json.\n',
+  );
+  t.regex(exitMessage('--rounds 3'), /the default run does not use --rounds/);
+  t.regex(exitMessage('--paging --only get-one'), /does not use --only/);
+  t.regex(exitMessage('--bare --check-marks'), /does not use --check-marks/);
+});
+
+test("a key count above the mode's limit is rejected", (t) => {
+  t.is(exitMessage('--peers --keys 10000'), '');
+  t.regex(exitMessage('--peers --keys 10001'), /at most 10000 with --peers/);
+  t.regex(exitMessage('--edge --keys 1001'), /at most 1000 with --edge/);
+});
+
+test('--distribution is rejected if no selected workload uses it', (t) => {
+  t.regex(exitMessage('--only put-new,cas-one-key --distribution zipfian'), /--distribution has no effect/);
+  t.is(exitMessage('--only put-new,get-one --distribution zipfian'), '');
+});
+
+test('every example in the help is accepted', (t) => {
+  const examples = [...exitMessage('--help').matchAll(/^ {2}npm run bench -- ([^>\n]+)/gm)];
+  t.true(examples.length > 0);
+  for (const [, example] of examples) t.is(exitMessage(example!), '', example);
+});
