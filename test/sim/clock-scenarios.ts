@@ -10,7 +10,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
       clock n3 +60s
       f: put x fast via n3                  => CLOCK_SKEW
       cut n2>n1
-      a: put x 1 via n1                     => waiting        # n3 names its own promise, a minute ahead
+      a: put x 1 via n1                     => waiting        # n3 rejects with its promise, a minute ahead
       run 1s
       mend
       run 1s
@@ -52,11 +52,11 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
       f: put x fast via n3                  => CLOCK_SKEW
       clock n2 +480ms
       cut prepare:n2>n1 prepare:n2>n3
-      g: put x 9 within 90ms via n2         => waiting        # leaves a promise at n2 that n1 goes above
+      g: put x 9 within 90ms via n2         => waiting        # leaves a promise at n2 that n1 must exceed
       mend
       b: put x 1 via n1                     => ok linearizable replayed
       run 500ms
-      w: put x 2 at ONE via n1              => ok eventual    # ballots are still where the clocks are
+      w: put x 2 at ONE via n1              => ok eventual    # ballots have not run ahead of the clocks
     `,
   },
   {
@@ -70,7 +70,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
       clock n1 -60s
       clock n2 -50s
       clock n3 -60s
-      a: put x 1 via n2                     => ok linearizable # above z, which all of them hold
+      a: put x 1 via n2                     => ok linearizable # ordered above z, which every replica holds
     `,
   },
   {
@@ -80,7 +80,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
       clock n2 +60s
       clock n3 +60s
       cut accept:n3>n1 follow:n3>n1
-      z: put x 0 in session via n3          => ok linearizable # a minute ahead, and not at n1
+      z: put x 0 in session via n3          => ok linearizable # the ballot is a minute ahead; n1 misses the write
       clock n2 -60s
       clock n3 -60s
       cut n1>n2 n1>n3 n2>n1 n3>n1
@@ -96,7 +96,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
     text: `
       a: put x 1 ttl 600s at ALL via n1     => ok linearizable
       clock n1 +3600s
-      run 2s                                                  # n1 is the first to sweep it, and owns it
+      run 2s                                                  # n1 owns x and runs the first expiry sweep
       r: get x via n1                       => 1 linearizable
       b: put x 2 if a via n1                => ok linearizable
       clock n1 -3600s
@@ -116,7 +116,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
       a: put x 1 via n1                     => ok linearizable replayed
       r: get x via n3                       => 1 linearizable
       start n2
-      b: put x 2 via n1                     => ok linearizable # the owner names its own record to n2
+      b: put x 2 via n1                     => ok linearizable # the owner's record justifies the future ballot to n2
       disks                                 => n1 2, n2 2, n3 2, one ballot
     `,
   },
@@ -160,7 +160,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
       clock n2 +60s
       clock n3 +60s
       cut n1>n2 n1>n3 n2>n1 n3>n1
-      z: put x 0 via n3                     => ok linearizable # a minute ahead, and not at n1
+      z: put x 0 via n3                     => ok linearizable # the ballot is a minute ahead; n1 misses the write
       clock n2 -60s
       clock n3 -60s
       w: put x 1 at ONE via n1              => ok eventual

@@ -1,4 +1,6 @@
-/** Carries out a plan: the run, the heal, the last reads, and the judgement. */
+/**
+ * Runs a plan: executes the workload under faults, heals the cluster, reads the final values and checks the history.
+ */
 import type { HistoryEvent } from '../../chaos/history.js';
 import type { MutateRequest, Reply } from '../../src/core/request.js';
 import { makeOperation, type Expectation } from '../../src/core/register/operation.js';
@@ -31,26 +33,26 @@ export interface RunResult {
   readonly violation: Violation | undefined;
   readonly operations: number;
   readonly steps: number;
-  /** That went through to the end. */
+  /** The number of completed scans. */
   readonly scans: number;
-  /** Steps of changes of the members that the nodes agreed on while clients were at work. */
+  /** The number of membership epochs committed while clients were running. */
   readonly memberSteps: number;
   readonly transcript: readonly string[];
-  /** What clients asked and were told. */
+  /** All client requests and replies. */
   readonly history: readonly HistoryEvent[];
 }
 
 const LINKS_UP_MS = 3_000;
-/** Longer than several nodes need that come and go one after the other. */
+/** Long enough for several consecutive joins and removals. */
 const MOVED_MS = 60_000;
 const CLIENTS_MS = 30_000;
-/** Longer than the last copies of a request are kept back, and than heartbeats take. */
+/** Exceeds both the delay of duplicate requests and the heartbeat interval. */
 const SETTLE_LEAST_MS = 400;
-/** Longer than any request of a run, and than a silent link is borne. */
+/** Exceeds every request timeout and the timeout of a silent link. */
 const SETTLE_MOST_MS = 9_000;
-/** Longer than any frame travels, and than a slow disk takes. */
+/** Exceeds the delay of any frame or slow disk write. */
 const LAST_REPAIRS_MS = 2_000;
-/** Longer than a node waits for lost answers and before it tries again. */
+/** Long enough for hinted handoff to time out on lost replies and retry. */
 const HAND_OVER_MS = 3 * TOTAL_TIMEOUT_MS + HINT_SWEEP_PERIOD_MS;
 const FINAL_TIMEOUT_MS = 1_500;
 
@@ -78,7 +80,7 @@ class PlanRun {
   readonly #unanswered: AttemptsOptions['unanswered'] = new Map();
   readonly transcript: string[] = [];
   memberSteps = 0;
-  /** At the end. */
+  /** The policy in effect at the end of the run. */
   #policy: Policy;
   readonly #say: (line: string) => void;
 
@@ -95,7 +97,7 @@ class PlanRun {
     this.#watch.use((node) => this.#cluster.node(node).disk, {
       nodes: plan.nodes,
       keys: plan.keys,
-      // Of a key that moves, everybody may have been a home replica when it was answered.
+      // With membership changes, any node may have been a replica of the key at the time of a reply.
       of: (key) => (plan.keepers === undefined ? this.#ring.homeReplicas(key) : plan.nodes),
       keeps: (node, key) => plan.keepers === undefined || this.#cluster.node(node).keeps(key),
       reaches: (node, peer) => this.#cluster.node(node).reaches(peer),
@@ -186,7 +188,7 @@ class PlanRun {
     this.memberSteps = cluster.seating.epoch - before;
   }
 
-  /** Until every request is answered, and everybody takes everybody for reachable. */
+  /** Runs until every request is answered and all nodes consider each other reachable. */
   #settle(): void {
     const cluster = this.#cluster;
     const start = cluster.scheduler.nowMs;
@@ -197,12 +199,12 @@ class PlanRun {
     if (name !== undefined) throw new Violation('every request is answered', name);
   }
 
-  /** Keys come to rest where operators wanted them. */
+  /** Waits for rebalancing to finish and checks the final membership. */
   #settleMembers(): void {
     const cluster = this.#cluster;
     const { scheduler } = cluster;
     cluster.runToRest(scheduler.nowMs + MOVED_MS);
-    if (!cluster.isAtRest) throw new Violation('keys move where they are wanted', JSON.stringify(cluster.layout));
+    if (!cluster.isAtRest) throw new Violation('rebalancing finishes', JSON.stringify(cluster.layout));
     cluster.wishes.judge(cluster.layout);
     this.#ring.become(cluster.layout);
     cluster.run(scheduler.nowMs + SETTLE_MOST_MS, () => cluster.allReachEachOther());
@@ -214,7 +216,7 @@ class PlanRun {
     return undefined;
   }
 
-  /** Clocks are set right, and to a time at which no ballot of the run lies in the future, and no operation. */
+  /** Synchronizes all clocks to a time later than every ballot and operation of the run. */
   #alignClocks(): void {
     const { scheduler, nodes } = this.#cluster;
     const operated = nodes.flatMap(({ disk }) => this.#plan.keys.map((key) => disk.synced(key)?.maxOpTime ?? 0));
@@ -222,7 +224,7 @@ class PlanRun {
     const latest = Math.max(highest - EPOCH - scheduler.nowMs * 1_000, ...nodes.map(({ clock }) => clock.offset), 0);
     for (const { clock } of nodes) clock.set(latest + 1_000);
     this.#cluster.run(scheduler.nowMs + 3 * HEARTBEAT_MS);
-    // A node that has lost its disk may have had to wait for clocks that agree.
+    // Clock skew may have blocked the recovery of a node that lost its disk.
     this.#cluster.run(scheduler.nowMs + LINKS_UP_MS, () => this.#cluster.allReachEachOther());
   }
 
@@ -234,16 +236,16 @@ class PlanRun {
     this.#alignClocks();
   }
 
-  /** Every hint reaches the replica it is kept for. */
+  /** Checks that hinted handoff delivers every hint. */
   #handOver(): void {
     const { scheduler, nodes } = this.#cluster;
     const kept = (): string[] => nodes.flatMap(({ disk }) => disk.notes('hint', 1).map(({ name }) => name));
     this.#cluster.run(scheduler.nowMs + HAND_OVER_MS, () => kept().length === 0);
     const left = kept();
-    if (left.length > 0) throw new Violation('every hint is handed over', JSON.stringify(left));
+    if (left.length > 0) throw new Violation('every hint is delivered', JSON.stringify(left));
   }
 
-  /** Invariant 8: read at ALL until it goes through; then all home replicas hold the same. */
+  /** Checks that the replicas are identical after a successful read at ALL (invariant 8). */
   #converge(key: string): void {
     const cluster = this.#cluster;
     const nodes = this.#ring.homeReplicas(key).map((name) => cluster.node(name));
@@ -252,19 +254,19 @@ class PlanRun {
     this.#finalRead(key, nodes);
     const { scheduler } = cluster;
     cluster.run(scheduler.nowMs + 200);
-    // Somebody else's repair may have come in between, and be on its way to the last of them.
+    // A concurrent repair may still be in flight to the last replica.
     cluster.run(scheduler.nowMs + LAST_REPAIRS_MS, () => differing(key, nodes) === undefined);
     const left = differing(key, nodes);
     if (left !== undefined) throw new Violation('convergence', `${key} after a read at ALL: ${left}`);
   }
 
   #forget(key: string): void {
-    this.#say(`forget ${key}`);
+    this.#say(`purge ${key}`);
     forgetDeletion(this.#cluster, {
       key,
       graceMs: this.#plan.graceMs,
       homes: this.#ring.homeReplicas(key).map((name) => this.#cluster.node(name)),
-      // What was acknowledged on one disk alone, and lost with it, is as new when it comes again.
+      // Resend nothing after a disk loss: a write whose only copy was lost would legitimately apply again.
       acknowledged: this.#watch.hasLost ? [] : this.#acknowledged.filter((request) => request.key === key),
       ask: (node, request) => this.#ask(node, request),
     });
@@ -287,7 +289,7 @@ class PlanRun {
     throw new Violation('a healed cluster answers', `read of ${key} at ALL: ${JSON.stringify(last)}`);
   }
 
-  /** Where reads repair nothing: a condition that fails, by consensus and at ALL, leaves all replicas alike. */
+  /** Synchronizes the replicas under policies whose reads do not, by sending a failing conditional delete at ALL. */
   #touchAll(key: string, nodes: readonly SimNode[]): void {
     const expect = parseVersion('1.0.0.00000000000000ff')!;
     for (let attempt = 0; attempt < 6; attempt += 1) {
@@ -307,7 +309,7 @@ class PlanRun {
       if (reply?.kind === 'error' && reply.error.code === 'CONDITION_FAILED' && differing(key, nodes) === undefined)
         return;
     }
-    throw new Violation('a healed cluster answers', `no conditional delete of ${key} at ALL went through`);
+    throw new Violation('a healed cluster answers', `no conditional delete of ${key} at ALL synchronized the replicas`);
   }
 
   #ask(node: SimNode, request: Parameters<SimNode['execute']>[0]): Reply | undefined {

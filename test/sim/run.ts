@@ -1,17 +1,27 @@
-/** `npm run sim`: whole clusters from seeds. */
+/** `npm run sim`: runs deterministic cluster simulations from consecutive seeds. */
 import { parseArgs } from 'node:util';
 import { drawMemberPlan, drawPlan, type SchedulerKind } from './plan/draw-plan.js';
 import { reportFailure, replay } from './judge/report.js';
 import { runPlan } from './run-plan.js';
 
-const HELP = `Runs seeds until one breaks an invariant, or the seeds, the operations or the time are used up.
+const HELP = `Simulates a cluster under random faults, one run per seed, until an invariant is violated or a limit is reached.
 
-  npm run sim -- [--seeds 1000000] [--operations N] [--seconds 60] [--seed 1] [--scheduler timing|micro-step] [--members]
-  npm run sim -- --seed 47003675 --replay [--whole]
+Options:
+  --seed N          first seed (default: 1)
+  --seeds N         stop after N seeds (default: 1000000)
+  --seconds N       stop after N seconds (default: 60)
+  --operations N    stop after N client operations (default: no limit)
+  --scheduler NAME  timing or micro-step (default: chosen by the seed)
+  --members         add or remove nodes in every run; count a run's operations only if
+                    the membership changed while its clients were running
+  --replay          run one seed and print its transcript, shrinking the run first if it fails
+  --whole           with --replay, do not shrink the run
 
---members lets nodes come and go in every run, and counts only runs in which the members changed under the clients.
---replay runs one seed, makes it smaller if it fails (not with --whole), and prints its transcript.
-Exit code 1: an invariant was broken.`;
+Examples:
+  npm run sim -- --seconds 300 --members
+  npm run sim -- --seed 47003675 --replay
+
+Exits with code 1 if an invariant is violated.`;
 
 const PROGRESS_EVERY_MS = 2_000;
 
@@ -48,7 +58,7 @@ function explore(): boolean {
   const endsAt = started + number('seconds', values.seconds) * 1_000;
   const last = first + number('seeds', values.seeds);
   const wanted = values.operations === undefined ? Infinity : number('operations', values.operations);
-  const counted = values.members ? 'across changes of members' : 'checked';
+  const counted = values.members ? 'checked in runs with membership changes' : 'checked';
   let operations = 0;
   let steps = 0;
   let nextProgress = started + PROGRESS_EVERY_MS;
@@ -83,5 +93,5 @@ function number(name: string, text: string): number {
 
 function schedulerOf(text: string | undefined): SchedulerKind | undefined {
   if (text === undefined || text === 'timing' || text === 'micro-step') return text;
-  throw new Error(`--scheduler is timing or micro-step, not ${text}`);
+  throw new Error(`--scheduler must be timing or micro-step, not ${text}`);
 }

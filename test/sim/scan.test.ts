@@ -5,7 +5,7 @@ import { runPlan } from './run-plan.js';
 const SEEDS = 15;
 
 for (const scheduler of ['timing', 'micro-step'] as const) {
-  test(`scans under writes, deletes, collection and lost nodes show every lasting key once: ${SEEDS} runs, ${scheduler}`, (t) => {
+  test(`scans return every permanent key once despite writes, deletes, tombstone collection and node failures (${SEEDS} runs, ${scheduler})`, (t) => {
     t.timeout(600_000);
     let completed = 0;
     for (let seed = 1; seed <= SEEDS; seed += 1) {

@@ -9,10 +9,10 @@ for (const { name, title, text } of SCENARIOS) {
   });
 }
 
-test('D10: two processes of one node never mint one ballot', (t) => {
+test('D10: two processes with the same node id never generate the same ballot', (t) => {
   t.is(twoProcessesOfOneNode(), undefined);
 });
 
-test('D10: a clock that is set back makes no ballot again', (t) => {
+test('D10: no ballot is reused after the clock moves backwards', (t) => {
   t.is(clockSetBack(), undefined);
 });

@@ -1,4 +1,6 @@
-/** A fixed stretch of seeds for each scheduler, as a net for every change; `npm run sim` goes on from there. */
+/**
+ * Regression tests: a fixed range of seeds for each scheduler, and seeds that exposed bugs. `npm run sim` runs more.
+ */
 import test from 'ava';
 import { drawMemberPlan, drawPlan } from './plan/draw-plan.js';
 import { runPlan } from './run-plan.js';
@@ -17,129 +19,129 @@ for (const { scheduler, first } of [
     t.true(operations > SEEDS * 20, `${operations} operations`);
   });
 
-  test(`a run of the ${scheduler} scheduler is the same every time, to the bit`, (t) => {
+  test(`the ${scheduler} scheduler is deterministic`, (t) => {
     const [one, other] = [1, 2].map(() => runPlan(drawPlan(first + 17, scheduler), { trace: true }));
     t.deepEqual(one, other);
     t.true(one!.transcript.length > 50);
   });
 }
 
-test('a home replica that took a degraded write itself is not counted as a hinted copy too', (t) => {
+test('a replica that stored a degraded write is not also counted as a hinted copy', (t) => {
   t.is(runPlan(drawPlan(700_589)).violation, undefined);
 });
 
-test('a disk that was copied while its node was learning, and is brought back later, does not make it vote', (t) => {
+test('restoring a disk copy taken from a learner does not make the node a voter', (t) => {
   t.is(runPlan(drawPlan(700_797)).violation, undefined);
 });
 
-test('a disk that was copied while its node was learning is not written to before the node has asked', (t) => {
+test("a node restored from a learner's disk copy writes nothing before checking its WAL position", (t) => {
   t.is(runPlan(drawPlan(631_000_187)).violation, undefined);
 });
 
-test('a node that does not take part yet, and may have forgotten which policy holds, changes none', (t) => {
+test('a recovering node, whose policy may be stale, does not change the policy', (t) => {
   t.is(runPlan(drawPlan(61_000_178)).violation, undefined);
 });
 
-test('newer members that are being written are not overwritten by those that a node begins to vote with', (t) => {
+test('becoming a voter does not overwrite a newer membership configuration that is being persisted', (t) => {
   t.is(runPlan(drawPlan(811_000_447)).violation, undefined);
 });
 
-test('an earlier process of a node that asks late to learn keeps no other node from learning', (t) => {
+test('a delayed learner request from a dead process does not block other learners', (t) => {
   t.is(runPlan(drawPlan(921_005_880)).violation, undefined);
 });
 
-test('a session that deleted a key, and read what was put in the same round, does not take a missing record for the deletion', (t) => {
+test('a session does not mistake a missing record for its own delete after reading a put from the same round', (t) => {
   t.is(runPlan(drawPlan(821_006_445)).violation, undefined);
 });
 
-test('a node that leaves, and has lost its disk on the way, does not hold up the others for good', (t) => {
+test('a leaving node that loses its disk does not block rebalancing', (t) => {
   t.is(runPlan(drawPlan(831_006_049)).violation, undefined);
 });
 
-test('a write that its key forgets in the round that replaces it is not taken for lost', (t) => {
+test('the checker does not report a write as lost if one round both replaces and evicts it', (t) => {
   t.is(runPlan(drawPlan(931_004_287)).violation, undefined);
 });
 
-test('writes from before and after their key moved share no round, whose replicas one of them would misname', (t) => {
+test('writes from before and after a rebalance use separate rounds, so receipts list the correct replicas', (t) => {
   t.is(runPlan(drawPlan(651_000_080)).violation, undefined);
 });
 
-test('late frames of a process whose disk was lost do not put the new log of its node in doubt', (t) => {
+test("delayed frames from before a disk loss do not mark the node's new WAL as incomplete", (t) => {
   t.is(runPlan(drawPlan(641_009_320)).violation, undefined);
 });
 
-test('a node that is added only after the faults have ended is waited for before replicas are compared', (t) => {
+test('the convergence check waits for a node that joins after the faults end', (t) => {
   t.is(runPlan(drawPlan(661_000_483)).violation, undefined);
 });
 
-test('a latency write that a majority has found superseded is not said to have copies there', (t) => {
+test('the receipt of a superseded LWW write does not count replicas that rejected it', (t) => {
   t.is(runPlan(drawPlan(661_002_063)).violation, undefined);
 });
 
-test('a node that does not vote yet forgets no deletion, also when it is told to', (t) => {
+test('a non-voter does not purge tombstones, even on request', (t) => {
   t.is(runPlan(drawPlan(661_002_365)).violation, undefined);
 });
 
-test('a node that loses its disk while it waits for its turn to join learns once, and holds up nobody', (t) => {
+test('a node that loses its disk while queued to join catches up once and blocks no other node', (t) => {
   t.is(runPlan(drawPlan(691_004_012)).violation, undefined);
 });
 
-test('a node that is added again just after it was removed, and has ended for that, is started and joins', (t) => {
+test('a node that exited on removal and is immediately added again restarts and joins', (t) => {
   t.is(runPlan(drawPlan(681_007_392)).violation, undefined);
 });
 
-test('a hint counts that its keeper had when it said so, and has lost with its disk since', (t) => {
+test('the receipt checker counts a hint that was stored and later lost with its disk', (t) => {
   t.is(runPlan(drawPlan(681_011_045)).violation, undefined);
 });
 
-test('a write that a replica had taken before its key moved is not answered as failed afterwards', (t) => {
+test('a write that a replica accepted before a rebalance is not reported as failed', (t) => {
   t.is(runPlan(drawPlan(711_004_413)).violation, undefined);
 });
 
-test('a write at ONE whose only copy is lost while its answer is passed on is not looked for', (t) => {
+test('the checker exempts a write at ONE whose only copy is lost while the reply is forwarded', (t) => {
   t.is(runPlan(drawPlan(761_004_454)).violation, undefined);
 });
 
-test('a node that was removed during its pause is woken, and answers the operator who had asked it', (t) => {
+test('a node removed while paused resumes and answers its pending membership request', (t) => {
   t.is(runPlan(drawPlan(1_011_000_287)).violation, undefined);
 });
 
-test('a node that is added again while its keys move away stays', (t) => {
+test('a node that is added again during its decommission remains a member', (t) => {
   t.is(runPlan(drawMemberPlan(1_041_008_046)).violation, undefined);
 });
 
-test('an answer that has waited for ALL may name a replica that has handed its key over since', (t) => {
+test('a delayed reply at ALL may list a replica that has since handed over the key', (t) => {
   t.is(runPlan(drawMemberPlan(1_051_011_032)).violation, undefined);
 });
 
-test('a node that is removed while it learns keeps no other node from learning', (t) => {
+test('removing a learner does not block other learners', (t) => {
   t.is(runPlan(drawMemberPlan(1_071_006_008)).violation, undefined);
 });
 
-test('a node that learns while it waits for its turn to join finds out when the others vote again', (t) => {
+test('a learner queued to join detects when the other nodes become voters again', (t) => {
   t.is(runPlan(drawMemberPlan(1_061_016_647)).violation, undefined);
 });
 
-test('a node that falls silent only while its removal is decided does not go before the one that comes', (t) => {
+test('a node that becomes unreachable while its removal is being committed does not leave before a pending join', (t) => {
   t.is(runPlan(drawMemberPlan(1_091_002_076)).violation, undefined);
 });
 
-test('a latency write knows the write of its owner that it was made on, also where it leaves before that', (t) => {
+test('the checker treats an owner write as an ancestor of an LWW write based on it, even if the LWW write is sent first', (t) => {
   t.is(runPlan(drawPlan(551_000_271)).violation, undefined);
 });
 
-test('where reads are not consistent, those of the seats are: nobody goes by a change that was never chosen', (t) => {
+test('membership reads are consistent under EL policies, so no node adopts an uncommitted change', (t) => {
   t.is(runPlan(drawMemberPlan(1_231_006_255)).violation, undefined);
 });
 
-test('seats whose writer died before it told anybody are gone by once they are read: no learner waits for ever', (t) => {
+test('a membership change whose writer crashed before announcing it is adopted on read, unblocking learners', (t) => {
   t.is(runPlan(drawMemberPlan(1_411_001_618)).violation, undefined);
 });
 
-test('a node that leaves may agree to a write whose record it drops in the same commit', (t) => {
+test('a leaving node may acknowledge a write whose record it drops in the same commit', (t) => {
   t.is(runPlan(drawMemberPlan(1_431_000_345)).violation, undefined);
 });
 
-test('a write at ONE whose only copy is cut off while its node is removed is not looked for', (t) => {
+test('the checker exempts a write at ONE whose only copy is on a node removed while unreachable', (t) => {
   t.is(runPlan(drawMemberPlan(1_441_008_504)).violation, undefined);
 });

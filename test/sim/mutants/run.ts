@@ -4,10 +4,18 @@ import type { Caught } from './catch.js';
 import { MUTANTS } from './mutants.js';
 import { prove } from './prove.js';
 
-const HELP = `Plants each bug, and prints by what and how fast it was caught. Exit code 1: one was not.
+const HELP = `Plants one bug at a time and reports which scenarios and which seed catch it.
 
-  npm run sim:mutants -- [--seeds 20000] [--seconds 120] [--only TEXT] [--json]
-  npm run sim:mutants -- --only floor`;
+Options:
+  --seeds N    maximum seeds per bug (default: 20000)
+  --seconds N  maximum seconds spent on seeds per bug (default: 120)
+  --only TEXT  plant only bugs whose name contains TEXT
+  --json       print one JSON object per bug
+
+Example:
+  npm run sim:mutants -- --only floor
+
+Exits with code 1 if any bug is not caught.`;
 
 const { values } = parseArgs({
   options: {

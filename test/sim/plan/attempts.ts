@@ -1,6 +1,6 @@
 /**
- * One logical operation as an SDK carries it out: the same operation through several coordinators, at once or
- * later, its outcomes combined by PROTOCOL.md rule 21.
+ * Runs one operation as the SDK does: sends hedges and retries to several coordinators, and combines their outcomes
+ * according to docs/protocol.md rule 21.
  */
 import type { Reply, Request, ValueReply } from '../../../src/core/request.js';
 import { formatVersion } from '../../../src/core/register/version.js';
@@ -15,18 +15,18 @@ import { Violation } from '../judge/violation.js';
 
 export interface AttemptsOptions {
   readonly cluster: SimCluster;
-  /** That may be asked. */
+  /** The nodes that the client may contact. */
   readonly nodes: readonly SimNode[];
   readonly random: Prng;
   readonly clock: ClusterClock;
   readonly workload: Workload;
   readonly request: Request;
-  /** An answer that shows less than its session has seen is none: others are asked. */
+  /** Whether a read is recent enough for the session. A stale reply counts as a failed attempt. */
   readonly shows: (reply: ValueReply) => boolean;
-  /** Named in violations. */
+  /** The operation's label in transcripts and violation messages. */
   readonly name: string;
   readonly say: (line: string) => void;
-  /** Requests that arrived at a process and that it has not answered yet. */
+  /** Requests that a process has received but not yet answered. */
   readonly unanswered: Map<object, { readonly host: Host | undefined; readonly name: string }>;
   readonly onEnd: (end: End) => void;
 }
@@ -69,7 +69,7 @@ export class Attempts {
     if (this.#ended === undefined) this.#attempt();
   }
 
-  /** A copy that the network kept for long: after success or an unknown end it must change nothing. */
+  /** Sends a delayed duplicate, which must not apply the operation a second time. */
   #lateCopy(): void {
     if (this.#sent > 0 && this.#ended !== 'fail') this.#attempt();
   }
@@ -122,7 +122,7 @@ export class Attempts {
     } else if (reply.kind === 'error') this.#failed(reply);
   }
 
-  /** Rule 7b: every attempt that is answered ok is answered alike, where the receipt vouches for order at all. */
+  /** Checks that all linearizable acknowledgements of a write report the same version (rule 7b). */
   #oneOutcome(reply: Extract<Reply, { kind: 'value' | 'mutated' }>): void {
     if (reply.kind === 'value' || reply.receipt.guarantee !== 'linearizable') return;
     const version = formatVersion(reply.version);

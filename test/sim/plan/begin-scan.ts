@@ -1,4 +1,4 @@
-/** Writes the keys that are to last, and lets somebody scan. */
+/** Writes the keys that every scan must return, then starts the scanning client. */
 import { makeOperation } from '../../../src/core/register/operation.js';
 import type { Reply, Request } from '../../../src/core/request.js';
 import type { Ring } from '../../../src/core/ring.js';
@@ -18,7 +18,7 @@ export interface ScanParts {
   readonly say: (line: string) => void;
 }
 
-/** undefined: the plan has no scan. */
+/** Returns undefined if the plan has no scan. */
 export function beginScan(parts: ScanParts): SimScan | undefined {
   const { cluster, ring, plan, say } = parts;
   if (plan.scan === undefined) return undefined;
@@ -29,7 +29,7 @@ export function beginScan(parts: ScanParts): SimScan | undefined {
   return scan;
 }
 
-/** Before a node that does not take part yet is asked again. */
+/** The delay before retrying a write on a node that is not ready. */
 const PAUSE_MS = 50;
 
 function writeLasting(key: string, { cluster, ring, recorder, ask }: ScanParts): void {

@@ -1,4 +1,4 @@
-/** What goes wrong in a run, and what else is done to the cluster, and when. */
+/** Generates the random schedule of faults and administrative operations for a run. */
 import { POLICIES } from '../../../src/core/policy.js';
 import type { Fault, Plan } from './plan.js';
 import type { Prng } from './prng.js';
@@ -8,7 +8,7 @@ export function drawFaults(nodes: readonly string[], operations: number, random:
   return Array.from({ length: count }, () => drawFault(nodes, random.below(operations), random));
 }
 
-/** Deletions that are to be forgotten, and changes of the policy. */
+/** Generates tombstone collections and policy changes. */
 export function drawUpkeep(
   nodes: readonly string[],
   keys: readonly string[],
@@ -29,17 +29,20 @@ export function drawUpkeep(
   ];
 }
 
-/** All machines, and those that are members at first. */
+/** All machines and the initial members. */
 type Machines = Required<Pick<Plan, 'nodes' | 'keepers'>>;
 
-/** Nodes that come and go, as far as that can be: whoever is asked may be no member, and three nodes stay. */
+/**
+ * Generates arbitrary joins and removals. Some have no effect, because they go to a non-member or would leave fewer
+ * than three nodes.
+ */
 export function drawMembers({ nodes }: Machines, operations: number, random: Prng): Fault[] {
   return Array.from({ length: random.pick([1, 2, 4]) }, (): Fault => {
     return { kind: 'member', node: random.pick(nodes), via: random.pick(nodes), after: random.below(operations) };
   });
 }
 
-/** Changes that can be made one after the other, each asked of a member, the last one with a third of the run left. */
+/** Generates a valid sequence of joins and removals, each sent to a member during the first two thirds of the run. */
 export function drawPossibleMembers({ nodes, keepers }: Machines, operations: number, random: Prng): Fault[] {
   const moments = Array.from({ length: random.pick([1, 2, 4]) }, () => random.below(Math.ceil((operations * 2) / 3)));
   let members = keepers;
@@ -53,7 +56,7 @@ export function drawPossibleMembers({ nodes, keepers }: Machines, operations: nu
     });
 }
 
-/** Disks that are lost, or set back to what they were. */
+/** Generates faults that wipe a disk or restore it from an old snapshot. */
 export function drawLostDisks(nodes: readonly string[], operations: number, random: Prng): Fault[] {
   const count = random.pick([0, 0, 0, 1, 2, 4]);
   return Array.from({ length: count }, (): Fault => {
@@ -99,14 +102,14 @@ function drawPartition(nodes: readonly string[], random: Prng): { name: string; 
         cut: apart(half, order.slice(half.length)),
       };
     case 'one-way':
-      return { name: `${first} unheard`, cut: order.slice(1).map((other) => `${first}>${other}`) };
+      return { name: `${first} cannot send`, cut: order.slice(1).map((other) => `${first}>${other}`) };
     case 'bridge': {
       const sides = order.slice(1);
       const left = sides.slice(0, Math.ceil(sides.length / 2));
-      return { name: `${first} a bridge`, cut: apart(left, sides.slice(left.length)) };
+      return { name: `bridged by ${first}`, cut: apart(left, sides.slice(left.length)) };
     }
     case 'ring': {
-      // Each node hears its two neighbours only; of three nodes, each is heard by one and hears the other.
+      // Each node reaches only its two neighbours. With three nodes that would cut nothing, so the ring is one-way.
       const heard = (a: number, b: number): boolean =>
         order.length === 3
           ? (b - a + 3) % 3 === 1

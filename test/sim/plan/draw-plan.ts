@@ -1,4 +1,4 @@
-/** A plan from a seed: each part of it is drawn from its own stream. */
+/** Generates a simulation plan from a seed, using independent random streams for its parts. */
 import { POLICIES, type Policy } from '../../../src/core/policy.js';
 import { drawFaults, drawLostDisks, drawMembers, drawPossibleMembers, drawUpkeep } from './draw-faults.js';
 import type { Plan, Workload } from './plan.js';
@@ -7,13 +7,13 @@ import { withWrongTime } from './wrong-time.js';
 
 export type SchedulerKind = Plan['scheduler']['kind'];
 
-/** `scheduler`: for a run that uses one of the two throughout. */
+/** @param scheduler - overrides the random choice of scheduler */
 export function drawPlan(seed: number, scheduler?: SchedulerKind): Plan {
   const [plan, random] = [drawUsualPlan(seed, scheduler), new Prng(seed, 'members')];
   return withTimeSource(random.chance(0.25) ? withMembers(plan, random, drawMembers) : plan);
 }
 
-/** Nodes always come and go, and the clients are slow enough to be at work while the keys move. */
+/** Generates a plan that always has membership changes, with clients slow enough to overlap the rebalancing. */
 export function drawMemberPlan(seed: number, scheduler?: SchedulerKind): Plan {
   const [plan, random] = [drawUsualPlan(seed, scheduler), new Prng(seed, 'members')];
   const workload = { ...plan.workload, thinkMs: random.pick([10, 40, 150]) };
@@ -25,7 +25,7 @@ function withTimeSource(plan: Plan): Plan {
   return random.chance(0.2) ? withWrongTime(plan, random) : plan;
 }
 
-/** The policy stays where nodes come and go: keys that move hold it up. */
+/** Adds membership changes to a plan. Removes policy changes, because rebalancing blocks them. */
 function withMembers(plan: Plan, random: Prng, drawChanges: typeof drawMembers): Plan {
   const nodes = ['n1', 'n2', 'n3', 'n4', 'n5'];
   const operations = plan.clients.reduce((sum, client) => sum + client.operations, 0);
@@ -48,7 +48,7 @@ function drawUsualPlan(seed: number, scheduler: SchedulerKind | undefined): Plan
   const offsets = drawClocks(nodes, random);
   const operations = random.pick([6, 12, 20]);
   const usualKeys = random.chance(0.7) ? ['x'] : ['x', 'y'];
-  // Records drop out of the cache while others wait for them only where several keys crowd a tiny one.
+  // Evicting a record that requests are waiting for takes several keys and a tiny cache.
   const crowd = new Prng(seed, 'crowd');
   const isCrowded = crowd.chance(0.12);
   const keys = isCrowded ? ['x', 'y', 'z'] : usualKeys;

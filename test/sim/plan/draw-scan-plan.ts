@@ -1,4 +1,4 @@
-/** A plan in which somebody scans while keys come and go around those that stay. */
+/** Generates a plan in which a client scans while keys are created and deleted between permanent keys. */
 import { drawPlan, type SchedulerKind } from './draw-plan.js';
 import type { Plan } from './plan.js';
 import { Prng } from './prng.js';
@@ -21,7 +21,7 @@ export function drawScanPlan(seed: number, scheduler: SchedulerKind): Plan {
       expiring: 0,
       thinkMs: Math.max(10, plan.workload.thinkMs),
     },
-    // Clocks that refuse each other's ballots let nothing be written.
+    // Large clock skew would make nodes reject each other's ballots and block all writes.
     clockOffsetMs: {},
     faults: plan.faults.filter(({ kind }) => !['policy', 'jump', 'drift'].includes(kind)),
   };

@@ -1,4 +1,4 @@
-/** Makes a plan's faults happen, each after its number of operations. */
+/** Injects each of a plan's faults after the specified number of client operations. */
 import type { MemberChange } from '../../../src/core/members/layout.js';
 import { addressesOf } from '../../node/test-cluster.js';
 import type { Fault } from './plan.js';
@@ -35,7 +35,7 @@ export class Faults {
     }
   }
 
-  /** One at a time: what two of three have forgotten, nobody can bring back. */
+  /** Replaces a disk, unless a member is still recovering: losing two of three replicas is unrecoverable. */
   #loseDisk(fault: Extract<Fault, { kind: 'lose disk' }>): void {
     const node = this.#cluster.node(fault.node);
     if (this.#cluster.nodes.some((one) => !one.hasVoted) || !this.#cluster.nodes.includes(node)) return;
@@ -46,14 +46,14 @@ export class Faults {
     this.#cluster.scheduler.atTime(fault.forMs, undefined, () => node.start());
   }
 
-  /** Ends all of them; none comes back when its time is up. */
+  /** Ends all faults and disables their pending undo timers. */
   heal(): void {
     this.#isHealed = true;
     heal(this.#cluster);
   }
 }
 
-/** Everything whole again: no cuts, all nodes running, disks and links as fast as they can be. */
+/** Heals all partitions, restarts the nodes, and makes disks and links fast and reliable. */
 export function heal(cluster: SimCluster): void {
   cluster.network.mendAll();
   cluster.scheduler.calm();
@@ -62,7 +62,7 @@ export function heal(cluster: SimCluster): void {
     duplicate: 0,
     delayMs: Math.min(cluster.network.options.delayMs, 5),
   });
-  // One that was removed during its pause wakes up, too, and may owe an operator an answer.
+  // Also resume nodes that were removed while paused, because they may have a membership request to answer.
   for (const node of cluster.machines) node.resume();
   for (const node of cluster.wanted) {
     node.start();
@@ -130,19 +130,19 @@ function begin(
   }
 }
 
-/** With three nodes or more: two could not do without one of them. */
+/** Adds or removes a node. Keeps at least three members, because two cannot tolerate a failure. */
 function changeMember(cluster: SimCluster, { node, via }: Extract<Fault, { kind: 'member' }>, say: Say): void {
   const { layout } = cluster;
   const { nodes } = layout.goal ?? layout;
   const isThere = nodes.includes(node);
   const areFew = (those: readonly string[]): boolean => those.filter((one) => !cluster.leaving.has(one)).length <= 3;
-  // A node that does not answer goes before others have come.
+  // An unreachable node is removed before pending joins complete.
   const goesFirst = layout.nodes.includes(node) && !cluster.node(via).reaches(node);
   if (isThere && (areFew(nodes) || (goesFirst && areFew(layout.nodes)))) return;
   const change: MemberChange = isThere
     ? { kind: 'remove', node }
     : { kind: 'add', node, at: addressesOf([node])[node]! };
-  say(`${via} is told to ${change.kind} ${node}`);
+  say(`request to ${via}: ${change.kind} ${node}`);
   if (isThere) {
     cluster.leaving.add(node);
     cluster.coming.delete(node);
@@ -153,7 +153,7 @@ function changeMember(cluster: SimCluster, { node, via }: Extract<Fault, { kind:
   }
   const takenOn = cluster.wishes.asked(node, !isThere);
   cluster.node(via).changeMembers(change, (refused) => {
-    say(`${change.kind} ${node}: ${refused?.reason ?? 'taken on'}`);
+    say(`${change.kind} ${node}: ${refused?.reason ?? 'accepted'}`);
     if (refused === undefined) takenOn();
   });
 }
@@ -174,11 +174,11 @@ function keepUp(cluster: SimCluster, fault: Extract<Fault, { kind: 'member' | 'c
   const node = cluster.node(fault.node);
   if (fault.kind === 'collect') {
     node.collect(fault.key, (collected) => {
-      say(`${fault.node} ${collected ? 'had' : 'could not have'} ${fault.key} forgotten`);
+      say(`${fault.node} ${collected ? 'purged' : 'could not purge'} ${fault.key}`);
     });
     return;
   }
-  say(`${fault.node} is told to change to ${fault.policy}`);
+  say(`request to ${fault.node}: change the policy to ${fault.policy}`);
   node.changePolicy(fault.policy, ({ phase, reason }) => {
     say(`${fault.node} changes to ${fault.policy}: ${phase}${reason === '' ? '' : `, ${reason}`}`);
   });

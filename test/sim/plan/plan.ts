@@ -1,10 +1,10 @@
-/** Everything that is decided about a run before it starts. A plan and its seed determine the run to the bit. */
+/** The complete input of a simulation run. The same plan always produces the same run. */
 import type { Level } from '../../../src/core/level.js';
 import type { Policy } from '../../../src/core/policy.js';
 
 export type ClientKind = 'get' | 'put' | 'cas' | 'create' | 'delete';
 
-/** `after`: how many operations have been invoked when it happens. */
+/** A fault or administrative operation. It starts once `after` client operations have been invoked. */
 export type Fault =
   | {
       readonly kind: 'partition';
@@ -16,7 +16,7 @@ export type Fault =
     }
   | { readonly kind: 'crash'; readonly nodes: readonly string[]; readonly after: number; readonly forMs: number }
   | { readonly kind: 'pause'; readonly node: string; readonly after: number; readonly forMs: number }
-  /** The machine gets an empty disk, or the one that it had after `copied` operations. */
+  /** Restores the disk snapshot taken after `copied` operations, or wipes the disk if `copied` is null. */
   | {
       readonly kind: 'lose disk';
       readonly node: string;
@@ -34,47 +34,47 @@ export type Fault =
   | { readonly kind: 'lose link'; readonly from: string; readonly to: string; readonly after: number }
   | { readonly kind: 'jump'; readonly node: string; readonly byMs: number; readonly after: number }
   | { readonly kind: 'drift'; readonly node: string; readonly ppm: number; readonly after: number }
-  /** No faults, but as disturbing: a deletion is to be forgotten, the policy is to be changed. */
+  /** Tries to purge the key's tombstone. */
   | { readonly kind: 'collect'; readonly node: string; readonly key: string; readonly after: number }
-  /** A node joins the cluster, or leaves it if it is there. */
+  /** Adds the node to the cluster, or removes it if it is already a member. */
   | { readonly kind: 'member'; readonly node: string; readonly via: string; readonly after: number }
   | { readonly kind: 'policy'; readonly node: string; readonly policy: Policy; readonly after: number };
 
 export interface Workload {
-  /** Weights. */
+  /** The relative frequency of each operation kind. */
   readonly kinds: Readonly<Record<ClientKind, number>>;
   readonly levels: Readonly<Record<Level, number>>;
-  /** How often what is written expires. */
+  /** The probability that a put has a TTL. */
   readonly expiring: number;
   readonly thinkMs: number;
   readonly timeoutMs: { readonly low: number; readonly high: number };
-  /** How often one operation is sent to a second coordinator at once, or again some time later. */
+  /** The probability that an operation is hedged. `retries` and `lateCopies` are also probabilities. */
   readonly hedges: number;
   readonly retries: number;
   readonly lateCopies: number;
-  /** How many of the clients go through a session of their own; none unless told. */
+  /** The probability that a client uses a session. Default: 0. */
   readonly sessions?: number;
-  /** How many of the clients know one node only, and its clock; none unless told. */
+  /** The probability that a client talks to only one node and follows its clock. Default: 0. */
   readonly pinned?: number;
-  /** Each client has the key of its own name, so that nothing but its own operations decides what it is answered. */
+  /** Assigns each client a private key, so that its replies depend only on its own operations. */
   readonly ownKeys?: boolean;
-  /** Between a client and a node. */
+  /** The mean one-way delay between a client and a node. */
   readonly clientDelayMs: number;
   readonly clientDrop: number;
 }
 
 export interface Plan {
   readonly seed: number;
-  /** The machines there are. */
+  /** All machines, including any that join later. */
   readonly nodes: readonly string[];
-  /** Those that keep keys at first; all unless told. */
+  /** The initial members. Default: all machines. */
   readonly keepers?: readonly string[] | undefined;
   readonly replicas: number;
   readonly policy: Policy;
-  /** How old deletions must be before they are forgotten. */
+  /** The minimum age of a tombstone before it can be purged. */
   readonly graceMs: number;
   readonly keys: readonly string[];
-  /** Somebody scans meanwhile; the lasting keys are written before anything else, and never deleted. */
+  /** Runs scans alongside the workload. The `lasting` keys are written first and never deleted. */
   readonly scan?: { readonly lasting: readonly string[]; readonly pageRecords: number };
   readonly clients: readonly { readonly name: string; readonly operations: number }[];
   readonly workload: Workload;
@@ -85,15 +85,15 @@ export interface Plan {
     readonly duplicate: number;
     readonly lostWithLink: number;
     readonly ordered: boolean;
-    /** No frame is agreed to as a whole: every key takes the path by itself. */
+    /** Disables batch acknowledgements, so that every key takes the per-key fallback path. */
     readonly byKey: boolean;
   };
-  /** Frames and records pass through the codecs of production, or as objects. */
+  /** Whether frames pass through the production codecs instead of being passed as objects. */
   readonly codecs: boolean;
-  /** `segmentBytes`: after so many a file of the log is full. */
+  /** Mean disk latencies and the size of a write-ahead log segment. */
   readonly disk: { readonly writeMs: number; readonly readMs: number; readonly segmentBytes: number };
   readonly cacheBytesMax: number;
-  /** How far each node's clock is off at the beginning. */
+  /** The initial offset of each node's clock from true time. */
   readonly clockOffsetMs: Readonly<Record<string, number>>;
   readonly faults: readonly Fault[];
 }

@@ -8,7 +8,7 @@ export class Prng implements Random {
   #c: number;
   #counter = 1;
 
-  /** Streams of one seed with different names have nothing in common, so that leaving one out changes no other. */
+  /** Streams with different names are independent, so using one more or less often does not affect the others. */
   constructor(seed: number, stream: string) {
     this.#a = seed >>> 0;
     this.#b = Math.floor(seed / 2 ** 32) >>> 0;
@@ -16,7 +16,7 @@ export class Prng implements Random {
     for (let i = 0; i < 15; i += 1) this.#next();
   }
 
-  /** 32 random bits. */
+  /** Returns 32 random bits. */
   #next(): number {
     const result = (((this.#a + this.#b) | 0) + this.#counter) | 0;
     this.#counter = (this.#counter + 1) | 0;
@@ -34,7 +34,7 @@ export class Prng implements Random {
     return this.#next().toString(16).padStart(8, '0') + this.#next().toString(16).padStart(8, '0');
   }
 
-  /** Uniform in 0 … below - 1. */
+  /** Returns a uniform integer in [0, below). */
   below(below: number): number {
     return Math.floor(this.unit() * below);
   }
@@ -51,7 +51,7 @@ export class Prng implements Random {
     return items[this.below(items.length)]!;
   }
 
-  /** Mostly near `mean`, now and then several times that. */
+  /** Samples an exponential distribution with this mean. */
   around(mean: number): number {
     return -Math.log(1 - this.unit()) * mean;
   }

@@ -1,11 +1,11 @@
-/** A fixed stretch of seeds, for the tests: the report of the first one that breaks an invariant. */
+/** Runs a fixed range of seeds for the test suite and reports the first failure. */
 import { drawPlan, type SchedulerKind } from './draw-plan.js';
 import { reportFailure } from '../judge/report.js';
 import { runPlan } from '../run-plan.js';
 
 export interface SeedsRun {
   readonly operations: number;
-  /** Seed, invariant, transcript and how to replay it; undefined: all held. */
+  /** The failure report (seed, invariant, transcript and replay command), or undefined if all seeds passed. */
   readonly failure: string | undefined;
 }
 

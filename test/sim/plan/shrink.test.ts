@@ -4,15 +4,15 @@ import { runPlan } from '../run-plan.js';
 import { shrink } from './shrink.js';
 import { Violation } from '../judge/violation.js';
 
-test('a plan that does not break the invariant is left as it is', (t) => {
+test('shrink returns the original plan if the violation does not reproduce', (t) => {
   const plan = drawPlan(5);
   const shrunk = shrink(plan, new Violation('made up', 'never'), 12);
   t.is(shrunk.plan, plan);
   t.true(shrunk.runs >= 12);
 });
 
-test('what was made smaller breaks the same invariant', (t) => {
-  // Every disk is so slow, and every deadline so short, that a healed cluster cannot answer either.
+test('a shrunk plan violates the same invariant', (t) => {
+  // Disk reads are so slow that requests time out even after faults are healed.
   const plan = { ...drawPlan(7, 'timing'), disk: { writeMs: 2, readMs: 1e7, segmentBytes: 1_000 }, cacheBytesMax: 0 };
   const { violation } = runPlan(plan);
   t.truthy(violation);

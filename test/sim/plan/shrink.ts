@@ -1,9 +1,9 @@
-/** Makes a failing plan as small as it gets while it still breaks the same invariant. */
+/** Shrinks a failing plan for as long as it still violates the same invariant. */
 import type { Plan } from './plan.js';
 import { runPlan } from '../run-plan.js';
 import type { Violation } from '../judge/violation.js';
 
-/** Seeds tried for every smaller plan. */
+/** The number of seeds tried for each candidate plan. */
 const DICE = 6;
 
 export interface Shrunk {
@@ -12,10 +12,10 @@ export interface Shrunk {
   readonly runs: number;
 }
 
-/** A minute's worth of events, however long the runs are. */
+/** Limits the total events across all runs, to about a minute of CPU time. */
 const STEPS_MAX = 20_000_000;
 
-/** At most `runsMax` runs. */
+/** Returns the smallest failing plan found. Tries no further candidates after `runsMax` runs. */
 export function shrink(plan: Plan, violation: Violation, runsMax = 3_000): Shrunk {
   let best: Shrunk = { plan, violation, runs: 0 };
   let runs = 0;
@@ -36,7 +36,7 @@ export function shrink(plan: Plan, violation: Violation, runsMax = 3_000): Shrun
   return { ...best, runs };
 }
 
-/** A smaller plan takes another course: the same seed, or another one, may still lead to the same end. */
+/** Tries a candidate with several seeds, because shrinking changes the schedule and can hide the failure. */
 function tryDice(plan: Plan, invariant: string): Throws {
   let steps = 0;
   for (let dice = 0; dice < DICE; dice += 1) {
@@ -56,7 +56,7 @@ interface Throws {
   readonly steps: number;
 }
 
-/** Candidates, the boldest first. */
+/** Yields candidate plans, largest reductions first. */
 function* smallerPlans(plan: Plan): Generator<Plan> {
   yield* fewerClients(plan);
   yield* fewerFaults(plan);
@@ -87,7 +87,7 @@ function* fewerOperations(plan: Plan): Generator<Plan> {
   }
 }
 
-/** The same run without one of the things that disturb it. */
+/** Yields plans that each disable one source of complexity, such as message loss or clock skew. */
 function* quieter(plan: Plan): Generator<Plan> {
   const { network, workload, clockOffsetMs } = plan;
   if (network.drop > 0) yield { ...plan, network: { ...network, drop: 0 } };

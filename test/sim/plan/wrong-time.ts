@@ -1,6 +1,6 @@
 /**
- * Most nodes go by a time source that is ahead. It is put right in the middle of the run, while they are cut off from the
- * others: what was written by it is ahead of every clock from then on, and not everywhere.
+ * Starts a majority of the nodes with fast clocks, then corrects the clocks mid-run and partitions those nodes from the
+ * rest. This leaves future ballots on only some replicas.
  */
 import { majority } from '../../../src/core/level.js';
 import type { Fault, Plan } from './plan.js';
@@ -17,7 +17,7 @@ export function withWrongTime(plan: Plan, random: Prng): Plan {
   const forMs = 300 + random.around(1_500);
   return {
     ...plan,
-    // Nobody knows better than a session what a write at ONE must not be lost below.
+    // Sessions expose writes at ONE that lose to a future ballot, because they track the versions they have seen.
     workload: { ...workload, levels: { ONE: 3, QUORUM: 2, ALL: 1 }, sessions: 1 },
     clockOffsetMs: Object.fromEntries(
       nodes.map((node) => [node, random.between(-5, 5) + (ahead.includes(node) ? byMs : 0)]),

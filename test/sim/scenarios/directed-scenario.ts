@@ -1,4 +1,4 @@
-/** A protocol conversation as text (see scenario.ts), and what it shows. */
+/** A scripted protocol test. See scenario.ts for the syntax of `text`. */
 export interface DirectedScenario {
   readonly name: string;
   readonly title: string;

@@ -1,16 +1,19 @@
-/** Directed scenarios of nodes that die while keys move: whoever gives a seat up may have to take it again (rule 18f). */
+/**
+ * Scenarios for crashes during rebalancing, when an outgoing replica may have to vote again (docs/protocol.md rule
+ * 18f).
+ */
 import type { DirectedScenario } from './directed-scenario.js';
 
 export const HANDOVER_SCENARIOS: readonly DirectedScenario[] = [
   {
     name: 'done and dead',
-    title: 'no seat is given up on the word of a node that has died since',
+    title: 'an outgoing replica keeps voting if another replica crashes after reporting that it is ready',
     text: `
       nodes 4
       z: put x 0 at ALL via n1              => ok linearizable
       cut repair:n4>n1 repair:n4>n2 repair:n4>n3
       m: remove n3 via n1                   => taken on
-      run 3s                                                  # n2 has said that it is done
+      run 3s                                                  # n2 has reported that it is ready
       crash n2
       run 100ms
       mend
@@ -23,13 +26,13 @@ export const HANDOVER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'seat back',
-    title: 'a node that has given its seat up votes again when another one dies, and callers wait for that',
+    title: 'an outgoing replica votes again when another voter crashes, and pending requests then succeed',
     text: `
       nodes 4
       z: put x 0 at ALL via n1              => ok linearizable
       m: remove n3 via n1                   => taken on
       run until epoch 4
-      cut repair:n4>n1 repair:n4>n2                           # n4 cannot learn the rest
+      cut repair:n4>n1 repair:n4>n2                           # n4 cannot finish catching up
       run 300ms
       a: put x 1 via n1                     => ok linearizable
       disks                                 => n1 1, n2 1, n3 0
@@ -48,14 +51,13 @@ export const HANDOVER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'ALL waits',
-    title:
-      'a call at ALL waits while a seat of its key changes hands, and is refused for certain before its time is up',
+    title: 'a request at ALL waits for a replica handover, or fails definitely before its deadline',
     text: `
       nodes 4
       z: put x 0 at ALL via n1              => ok linearizable
       m: remove n3 via n1                   => taken on
       run until epoch 4
-      hold repair:n4>n1 repair:n4>n2                          # n4 cannot learn the rest
+      hold repair:n4>n1 repair:n4>n2                          # n4 cannot finish catching up
       run 300ms
       a: put x 1 at ALL within 400ms via n1 => waiting
       b: put x 2 at ALL via n1              => waiting
@@ -69,7 +71,7 @@ export const HANDOVER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D17 leaving',
-    title: 'a node that starts catches up with the keys that it is giving up: it may have to vote for them again',
+    title: 'a restarted node catches up on keys that it is handing over, because it may vote for them again',
     text: `
       nodes 4
       cut prepare:n3>n1                                       # n3 will own x
@@ -79,13 +81,13 @@ export const HANDOVER_SCENARIOS: readonly DirectedScenario[] = [
       copy-disk n3
       cut accept:n3>n2 repair:n1>n2 repair:n3>n2 repair:n2>n1 repair:n2>n3
       cut heartbeat:n3>n1 heartbeat:n3>n2 heartbeat:n3>n4
-      a: put x 1 via n3                     => ok linearizable # n1 took part, and has heard of nothing later
+      a: put x 1 via n3                     => ok linearizable # n1 has the write but not n3's new WAL position
       crash n3
       old-disk n3 unnoticed
       mend
       m: remove n3 via n1                   => taken on
       run until epoch 4
-      cut repair:n4>n1 repair:n4>n2                           # n4 cannot learn the rest
+      cut repair:n4>n1 repair:n4>n2                           # n4 cannot finish catching up
       disks                                 => n1 1, n2 0, n3 0
       run 1s
       start n3

@@ -1,10 +1,10 @@
-/** Directed scenarios of disks that are lost for good, where too few are left for a majority (rule 18i). */
+/** Scenarios in which a majority of the replicas permanently lose their data (docs/protocol.md rule 18i). */
 import type { DirectedScenario } from './directed-scenario.js';
 
 export const LOSS_SCENARIOS: readonly DirectedScenario[] = [
   {
     name: 'two lost',
-    title: 'with two of three disks lost, the third one is all there is once an operator says so, and no sooner',
+    title: 'after two of three disks are lost, the survivor serves requests only once an operator accepts the loss',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       cut accept:n1>n2 repair:n1>n2 repair:n3>n2 repair:n2>n1 repair:n2>n3
@@ -29,7 +29,7 @@ export const LOSS_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'three of five lost',
-    title: 'of those that are left all have to agree, so that what only one of them remembers is found',
+    title: 'after three of five disks are lost, a write held by only one survivor is recovered',
     text: `
       nodes 5
       replicas 5
@@ -54,7 +54,7 @@ export const LOSS_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'no copy left',
-    title: 'keys of which no copy is left are served again, empty',
+    title: 'a key that lost every copy is absent and writable after the loss is accepted',
     text: `
       nodes 5
       z: put x 0 at ALL via n1              => ok linearizable
@@ -74,7 +74,7 @@ export const LOSS_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'all in doubt',
-    title: 'where no node can prove what it remembers, the one that is kept counts as it is',
+    title: 'if every node may have lost data, the node that is not declared lost becomes authoritative',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       copy-disk n1
@@ -99,7 +99,7 @@ export const LOSS_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'not lost',
-    title: 'nodes that were given up and come back whole learn first, and what only they have is not thrown away',
+    title: 'nodes declared lost that return intact catch up and keep the writes that only they hold',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       l: accept-loss n2,n3 via n1           => cannot declare a live voter lost: n2, n3
@@ -111,7 +111,7 @@ export const LOSS_SCENARIOS: readonly DirectedScenario[] = [
       a: put x 1 via n2                     => ok linearizable
       run 6s
       n: accept-loss n2,n3 via n1           => taken on
-      r: get x via n1                       => 0 linearizable # stale: this is what is risked
+      r: get x via n1                       => 0 linearizable # accepting a loss risks this stale read
       mend
       run 5s
       members                               => n1 voting, n2 voting, n3 voting
@@ -120,7 +120,7 @@ export const LOSS_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'dead for good',
-    title: 'nodes that never come back can be removed once their loss is accepted',
+    title: 'permanently dead nodes can be removed once their loss is accepted',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       crash n2 n3

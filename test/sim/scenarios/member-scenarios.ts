@@ -1,7 +1,7 @@
-/** Directed scenarios of nodes that have forgotten something, and of those that take their place (rules 2 and 18). */
+/** Scenarios for nodes that restart with missing data (docs/protocol.md rules 2 and 18). */
 import type { DirectedScenario } from './directed-scenario.js';
 
-/** Acknowledged by n1 and n3; n2 has missed it. */
+/** Setup: n1 and n3 acknowledge a write that n2 misses, then n3 crashes. */
 const WRITTEN_AT_TWO = `
       z: put x 0 at ALL via n1              => ok linearizable
       run 200ms
@@ -15,7 +15,7 @@ const WRITTEN_AT_TWO = `
 export const MEMBER_SCENARIOS: readonly DirectedScenario[] = [
   {
     name: 'empty disk',
-    title: 'a node with an empty disk does not vote before it has learnt, whoever else is down',
+    title: 'a node with an empty disk does not vote until it has caught up, even if another node is down',
     text: `${WRITTEN_AT_TWO}
       empty-disk n3
       crash n1
@@ -33,7 +33,7 @@ export const MEMBER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'old copy',
-    title: 'a node whose disk was set back does not vote before it has learnt, whoever else is down',
+    title: 'a node restored from an old disk copy does not vote until it has caught up, even if another node is down',
     text: `${WRITTEN_AT_TWO}
       old-disk n3
       crash n1
@@ -51,7 +51,7 @@ export const MEMBER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'repair in doubt',
-    title: 'a node whose disk was set back repairs nothing: its own vote would settle what it has forgotten',
+    title: 'a node restored from an old disk copy runs no repair, which could commit its stale value',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       cut accept:n1>n2 prepare:n2>n1 repair:n1>n2 repair:n3>n2 repair:n2>n1 repair:n2>n3
@@ -74,14 +74,14 @@ export const MEMBER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D17',
-    title: 'a commit that nobody has heard of, lost after it was counted, is learnt from those who took part',
+    title: 'a node that loses a commit before reporting its WAL position recovers the write from its peers',
     text: `
       z: put x 0 at ALL via n3              => ok linearizable
       run 200ms
       copy-disk n3
       cut accept:n3>n2 repair:n1>n2 repair:n3>n2 repair:n2>n1 repair:n2>n3
       cut heartbeat:n3>n1 heartbeat:n3>n2
-      a: put x 1 via n3                     => ok linearizable # n1 took part, and has heard of nothing later
+      a: put x 1 via n3                     => ok linearizable # n1 has the write but not n3's new WAL position
       crash n3
       old-disk n3 unnoticed
       mend
@@ -95,13 +95,13 @@ export const MEMBER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D18',
-    title: 'a node that starts asks everybody who may have heard of its log, and waits for those that are silent',
+    title: 'a starting node waits for every peer that may know its last WAL position',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       run 200ms
       copy-disk n3
       cut accept:n1>n2 repair:n1>n2 repair:n3>n2 repair:n2>n1 repair:n2>n3
-      a: put x 1 via n1                     => ok linearizable # n1 has heard of it, n2 has not
+      a: put x 1 via n1                     => ok linearizable # only n1 knows n3's new WAL position
       run 300ms
       crash n3
       old-disk n3 unnoticed
@@ -118,7 +118,7 @@ export const MEMBER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D19',
-    title: 'a promise from before a disk was set back does not count once its node has started again',
+    title: 'a delayed promise is ignored after its sender restarts from an old disk copy',
     text: `
       nodes 5
       replicas 5
@@ -127,14 +127,14 @@ export const MEMBER_SCENARIOS: readonly DirectedScenario[] = [
       copy-disk n5
       cut prepare:n2>n1 prepare:n2>n3 heartbeat:n5>n1 heartbeat:n5>n2 heartbeat:n5>n3 heartbeat:n5>n4
       hold reply:n5>n2
-      a: put x 1 if z via n2                => waiting        # promised by n4, and by n5, as n2 does not know yet
+      a: put x 1 if z via n2                => waiting        # n4 and n5 promise, but n5's reply is delayed
       crash n5
-      old-disk n5 unnoticed                                   # without that promise, of which nobody has heard
+      old-disk n5 unnoticed                                   # loses the promise before any peer sees it
       mend heartbeat:n5>n1 heartbeat:n5>n3 heartbeat:n5>n4
       start n5 meanwhile
       run 450ms
       members                               => n1 voting, n2 voting, n3 voting, n4 voting, n5 voting
-      b: put x 2 if z via n1                => ok linearizable # by n1, n3 and n5
+      b: put x 2 if z via n1                => ok linearizable # accepted by n1, n3 and n5
       mend
       run 3s
       a                                     => CONDITION_FAILED
@@ -143,13 +143,13 @@ export const MEMBER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'left alone',
-    title: 'a node whose peers fall silent while it catches up does not vote at once, as if it had learnt from them',
+    title: 'a node does not treat its catch-up as complete when its peers crash',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       crash n3
       a: put x 1 via n1                     => ok linearizable
       stuck-disk n1 n2
-      b: put x 2 via n1                     => waiting        # nobody can tell of x before it is on a disk
+      b: put x 2 via n1                     => waiting        # peers cannot send x until this write is durable
       start n3
       run 3s
       members                               => n1 voting, n2 voting, n3 catching up
@@ -160,7 +160,7 @@ export const MEMBER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D29',
-    title: 'a promise that somebody has counted, and whose node has lost it, is missed when that node starts',
+    title: 'a restarted node detects that it lost a promise that a proposer has counted',
     text: `
       nodes 5
       replicas 5
@@ -171,21 +171,21 @@ export const MEMBER_SCENARIOS: readonly DirectedScenario[] = [
       hold reply:n4>n2
       a: put x 1 if z within 20s via n2     => waiting        # n2 has counted the promise of n5
       crash n5
-      old-disk n5 unnoticed                                   # without it
+      old-disk n5 unnoticed                                   # loses that promise
       start n5 meanwhile
       run 450ms
-      b: put x 2 if z within 20s meanwhile via n1 => waiting  # by n1, n3 and n5, if that had begun to vote
+      b: put x 2 if z within 20s meanwhile via n1 => waiting  # would commit on n1, n3 and n5 if n5 were a voter
       run 100ms
       mend
       run 9s
-      a                                     => CONDITION_FAILED # either may win; with the promise forgotten, both do
+      a                                     => CONDITION_FAILED # only one of a and b may succeed
       b                                     => ok linearizable replayed
       r: get x via n3                       => 2 linearizable
     `,
   },
   {
     name: 'told position',
-    title: 'what a node has not made durable nobody misses when it starts',
+    title: 'losing unsynced writes in a crash is not mistaken for data loss',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       stuck-disk n3

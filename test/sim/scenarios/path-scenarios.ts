@@ -1,10 +1,10 @@
-/** Directed scenarios of what a coordinator must not do on its way: bugs that random schedules meet late. */
+/** Scenarios for coordinator bugs that random schedules are slow to find. */
 import type { DirectedScenario } from './directed-scenario.js';
 
 export const PATH_SCENARIOS: readonly DirectedScenario[] = [
   {
     name: 'same turn',
-    title: 'two operations of an owner in one turn have a ballot each',
+    title: 'two owner writes in the same event loop iteration get different ballots',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       a: put x 1 meanwhile via n1           => waiting
@@ -16,7 +16,7 @@ export const PATH_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'replay',
-    title: 'an operation found in the window is committed before it is answered',
+    title: 'a retry found in the deduplication window is committed before it is acknowledged',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       cut accept:n1>n2 accept:n1>n3
@@ -50,7 +50,7 @@ export const PATH_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'catch-up',
-    title: 'the identity round that brings the last replica up keeps the window',
+    title: 'the identity round that updates a lagging replica preserves the deduplication window',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       clock n3 +400ms
@@ -64,7 +64,7 @@ export const PATH_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'slow start',
-    title: 'reads ask a node that has just started anew only where nobody else can tell',
+    title: 'reads avoid a recently restarted node unless the quorum needs it',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       crash n3

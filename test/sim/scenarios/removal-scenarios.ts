@@ -1,10 +1,10 @@
-/** Directed scenarios of nodes that are removed: one that runs ends, and whatever waits for a dead one goes on. */
+/** Scenarios for decommissioning live and dead nodes. */
 import type { DirectedScenario } from './directed-scenario.js';
 
 export const REMOVAL_SCENARIOS: readonly DirectedScenario[] = [
   {
     name: 'left',
-    title: 'a node that has left ends by itself, although the others tell it nothing any more',
+    title: 'a decommissioned node exits although its peers no longer contact it',
     text: `
       nodes 4
       z: put x 0 at ALL via n1              => ok linearizable
@@ -15,7 +15,7 @@ export const REMOVAL_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'dead learner',
-    title: 'a node that dies for good while it learns can be removed',
+    title: 'a learner that dies permanently can be removed',
     text: `
       nodes 4
       z: put x 0 at ALL via n1              => ok linearizable
@@ -32,7 +32,7 @@ export const REMOVAL_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'dead first',
-    title: 'a dead node that is removed goes before the one whose leaving waits for it',
+    title: 'removing a dead node unblocks an earlier decommission that was waiting for it',
     text: `
       nodes 5
       z: put x 0 at ALL via n1              => ok linearizable

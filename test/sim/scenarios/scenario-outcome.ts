@@ -1,4 +1,4 @@
-/** Answers and records in the few words of a scenario. */
+/** Formats replies and records as they appear after `=>` in a scenario. */
 import { sameBallot } from '../../../src/core/register/ballot.js';
 import type { Reply } from '../../../src/core/request.js';
 import type { State } from '../../../src/core/register/state.js';
@@ -20,7 +20,7 @@ export function describeOutcome(reply: Reply): string {
   }
 }
 
-/** What each of these nodes holds of a key. */
+/** Describes each node's durable value for the key. */
 export function describeDisks(homes: readonly SimNode[], key: string): string {
   const held = homes.map(({ name, disk }) => `${name} ${describe(disk.synced(key)?.state ?? null)}`);
   const accepted = homes.map(({ disk }) => disk.synced(key)?.accepted);

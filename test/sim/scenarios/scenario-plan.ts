@@ -1,11 +1,11 @@
-/** The cluster of a scenario: nothing is slow, nothing is lost, and deletions are old enough to be forgotten soon. */
+/** The cluster settings for scenarios: fast disks, a reliable network and a short tombstone grace period. */
 import type { Policy } from '../../../src/core/policy.js';
 import { Ring } from '../../../src/core/ring.js';
 import type { Plan } from '../plan/plan.js';
 
 const GRACE_MS = 100;
 
-/** The key that the texts call x: its home replicas are n1, n2 and n3 in this order, and others after them. */
+/** Returns the key that scenarios call `x`. Its first three replicas are n1, n2 and n3, in that order. */
 export function keyOfScenario(nodes: readonly string[], replicas: number): string {
   const ring = new Ring({ nodes, replicas });
   for (let number = 0; ; number += 1) {
@@ -38,7 +38,7 @@ export function planOfScenario(policy: Policy, nodes: readonly string[], replica
     scheduler: { kind: 'timing' },
     network: { delayMs: 0.1, drop: 0, duplicate: 0, lostWithLink: 0, ordered: true, byKey: false },
     codecs: false,
-    // Every entry of the log begins another file.
+    // Every WAL entry starts a new segment.
     disk: { writeMs: 0.1, readMs: 0.1, segmentBytes: 1 },
     cacheBytesMax: 1 << 20,
     clockOffsetMs: {},

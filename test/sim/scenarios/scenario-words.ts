@@ -1,4 +1,4 @@
-/** What the words of a scenario say (see scenario.ts). */
+/** Parses the settings and arguments in a scenario script (see scenario.ts). */
 import { isLevel, type Level } from '../../../src/core/level.js';
 import type { MemberChange } from '../../../src/core/members/layout.js';
 import { isPolicy, POLICY_DEFAULT, type Policy } from '../../../src/core/policy.js';
@@ -26,10 +26,10 @@ function settingOf(name: string, lines: readonly string[]): string | undefined {
 }
 
 export function checkKey(name: string): void {
-  if (name !== 'x') throw new Error(`a scenario has one key, x, and none named ${name}`);
+  if (name !== 'x') throw new Error(`unknown key ${name}: scenarios support only the key x`);
 }
 
-/** undefined: the words are about something else. */
+/** Returns undefined if the verb is not a membership command. */
 export function memberChangeOf(verb: string, subject: string): MemberChange | undefined {
   if (verb === 'accept-loss') return { kind: 'accept-loss', lost: subject.split(',') };
   if (verb === 'remove') return { kind: 'remove', node: subject };
@@ -39,7 +39,7 @@ export function memberChangeOf(verb: string, subject: string): MemberChange | un
 
 export function levelOf(words: readonly string[]): Level {
   const level = after('at', words) ?? 'QUORUM';
-  if (!isLevel(level)) throw new Error(`no level is named ${level}`);
+  if (!isLevel(level)) throw new Error(`unknown consistency level ${level}`);
   return level;
 }
 
@@ -48,10 +48,10 @@ export function after(name: string, words: readonly string[]): string | undefine
   return at < 0 ? undefined : words[at + 1];
 }
 
-/** `+60s`, `-20ms`, `500ms`. */
+/** Parses a duration such as `+60s`, `-20ms` or `500us`. */
 export function milliseconds(text: string | undefined): number {
   const match = /^([+-]?\d+)(ms|s|us)$/.exec(text ?? '');
-  if (match === null) throw new Error(`${text ?? 'nothing'} is not a time`);
+  if (match === null) throw new Error(`expected a duration such as 500ms, got ${text ?? 'nothing'}`);
   const unit = { ms: 1, s: 1_000, us: 0.001 }[match[2] as 'ms' | 's' | 'us'];
   return Number(match[1]) * unit;
 }

@@ -1,27 +1,32 @@
 /**
- * Short protocol conversations as text, carried out on the real nodes of a simulated cluster.
+ * Runs scenario scripts against real nodes in a simulated cluster. Each line has one command, optionally followed by
+ * `=> expected outcome` and a `# comment`.
  *
- *     a: put x 1 via n1            => ok linearizable      an operation named a; by default at QUORUM
- *     b: put x 2 if a at ALL via n2                        a condition, a level; `minted +400ms`, `ttl 1s`, `within 90ms`
- *     b: put x 2 in session via n2                         all that say so belong to one session
- *     a again via n3               => waiting              the same operation once more
- *     b: put x 2 meanwhile via n2  => waiting              the next line happens in the same turn
- *     a                            => ok linearizable      what its last request was answered
- *     cut n1>n2  hold accept:n1>n2  mend n1>n2  mend       frames lost, or kept back until mended; of one kind only
- *     crash n1  start n1  run 2s  clock n3 +60s
- *     stuck-disk n1  working-disk n1                     what a stuck disk was given is lost at a crash
- *     stuck-store n1  working-store n1                   of the store behind the log alone
- *     copy-disk n3  old-disk n3  empty-disk n3           brought back as it was, or lost, while n3 is down
- *     members                      => n1 voting, n2 learning      `machines`: those that have left, too
- *     fill 40                                            so many further puts via n1
- *     disks                        => n1 1, n2 1, n3 none
- *     k: collect x via n1          => collected            the deletion is forgotten, or `kept` somewhere
- *     k: change PC/EC via n1       => done                 of the policy, which is `policy PC/EL` in the first line
- *     m: remove n1 via n2          => taken on             or `add n4`, `replicas 3`, `accept-loss n2,n3`
- *     run until epoch 3                                    of the seats, which some node goes by then; rather than `run 2s`
- *     nodes 5  replicas 5                                  in the first lines; three each unless told
+ *     nodes 5, replicas 5, policy PC/EL      cluster settings (default: 3 nodes, 3 replicas)
+ *     a: put x 1 via n1 => ok linearizable   send operation `a` at QUORUM; also `get x` and `delete x`
+ *     b: put x 2 if a at ALL via n2          add a condition (the version of `a`, or `absent`) and a level
+ *     ... ttl 1s within 90ms minted +400ms   set the TTL, the timeout and the timestamp offset
+ *     ... in session                         use the scenario's shared session
+ *     ... meanwhile                          run the next line in the same event loop iteration
+ *     a again via n3                         resend operation `a`
+ *     a => waiting                           check the outcome of the latest attempt of `a`
+ *     fill 40                                send 40 puts through n1
+ *     cut n1>n2, cut accept:n1>n2            drop all frames, or frames of one kind, in one direction
+ *     hold n1>n2                             buffer frames until the link is healed
+ *     mend n1>n2, mend                       heal one direction, or all links
+ *     crash n1, start n1, clock n3 +60s      crash a node, start it, or shift its clock
+ *     run 2s, run until epoch 3              run for a duration, or until a node has this membership epoch
+ *     stuck-disk n1, working-disk n1         stall or restore the disk; a crash loses stalled writes
+ *     stuck-store n1, working-store n1       stall or restore only the record store, not the WAL
+ *     copy-disk n3                           take a disk snapshot
+ *     old-disk n3, empty-disk n3             restore the snapshot, or wipe the disk, while the node is down
+ *     members => n1 voting, n2 learning      check each member's status; `machines` includes removed nodes
+ *     disks => n1 1, n2 1, n3 none           check each replica's durable value
+ *     k: collect x via n1 => collected       purge the tombstone; the outcome is `kept` if any replica keeps it
+ *     k: change PC/EC via n1 => done         change the policy
+ *     m: remove n1 via n2 => taken on        change the membership; also `add n4`, `replicas 3`, `accept-loss n2,n3`
  *
- * After each line the cluster runs until the line's request is answered, and for a moment longer.
+ * After a request, the cluster runs until the reply arrives or `MOMENT_MS` passes, and then for another 10 ms.
  */
 import { makeOperation, type Expectation, type Mutation } from '../../../src/core/register/operation.js';
 import { isPolicy, formOf, type Policy } from '../../../src/core/policy.js';
@@ -52,11 +57,13 @@ const STUCK_MS = 1e9;
 interface Asked {
   readonly request?: Request;
   reply?: Reply;
-  /** What became of it, of what is no request. */
+  /** The outcome of an administrative command. */
   said?: string;
 }
 
-/** The text with what really happened behind each arrow; a broken invariant as its last line. */
+/**
+ * Runs a script and returns it with the actual outcome after each `=>`. An invariant violation becomes the last line.
+ */
 export function runScenario(text: string): string {
   const lines = text.split('\n').filter((line) => line.trim() !== '');
   const scenario = new Scenario(policyOf(lines), nodesOf(lines), replicasOf(lines));
@@ -70,7 +77,7 @@ export function runScenario(text: string): string {
   return happened.join('\n');
 }
 
-/** As {@link runScenario} gives it back where everything happens as written. */
+/** Returns the output that {@link runScenario} produces if every expectation holds. */
 export function expectedOf(text: string): string {
   return text
     .split('\n')
@@ -114,7 +121,7 @@ class Scenario {
     watch.use((node) => this.#cluster.node(node).disk, {
       nodes,
       keys: [this.#key],
-      // Of a key that moves, everybody may have been a home replica when it was answered.
+      // During rebalancing, any node may have been a replica of the key at the time of a reply.
       of: () => (this.#isMoving ? nodes : nodes.slice(0, replicas)),
       keeps: (node, key) => this.#cluster.node(node).keeps(key),
     });
@@ -151,7 +158,7 @@ class Scenario {
         node.changeMembers(change, (refused) => said(refused?.reason ?? 'taken on'));
       });
     if (verb !== 'change') return this.#ask(label, this.#request(label, words), words);
-    if (!isPolicy(subject)) throw new Error(`no policy is named ${subject}`);
+    if (!isPolicy(subject)) throw new Error(`unknown policy ${subject}`);
     return this.#upkeep(label, words, (node, said) => {
       node.changePolicy(subject, ({ phase }) => {
         said(phase);
@@ -159,7 +166,7 @@ class Scenario {
     });
   }
 
-  /** What a node is told to do that is no request. */
+  /** Runs an administrative command: tombstone collection, a membership change or a policy change. */
   #upkeep(label: string, words: readonly string[], run: (node: SimNode, said: (what: string) => void) => void): string {
     const asked: Asked = {};
     this.#asked.set(label, asked);
@@ -173,7 +180,7 @@ class Scenario {
   #disturb(command: string, words: readonly string[]): void {
     const isKnown =
       this.#disturbNetwork(command, words) || this.#disturbNodes(command, words) || this.#disturbDisks(command, words);
-    if (!isKnown) throw new Error(`a scenario knows no "${command}"`);
+    if (!isKnown) throw new Error(`unknown scenario command "${command}"`);
     if (words[0] !== 'until') this.#run(1);
   }
 
@@ -241,14 +248,14 @@ class Scenario {
     }
   }
 
-  /** What a stuck disk was given is lost at a crash. */
+  /** Stalls or restores a disk. A crash loses the pending writes of a stalled disk. */
   #setDisk(name: string, stuck: boolean): void {
     const { disk } = this.#cluster.node(name);
     disk.speed.writeMs = stuck ? STUCK_MS : 0.1;
     disk.keepsUnsynced = stuck ? false : undefined;
   }
 
-  /** `unnoticed`: the disk has lost synced writes, and nothing else tells that it is not the same. */
+  /** Wipes or restores a disk. With `unnoticed`, the node cannot detect the replacement locally. */
   #replaceDisk([name = '', how]: readonly string[], isCopy: boolean): void {
     const { disk } = this.#cluster.node(name);
     disk.replace(isCopy ? this.#copies.get(name) : undefined);
@@ -307,13 +314,13 @@ class Scenario {
 
   #known(label: string): Asked {
     const asked = this.#asked.get(label);
-    if (asked === undefined) throw new Error(`no operation is named ${label}`);
+    if (asked === undefined) throw new Error(`unknown operation ${label}`);
     return asked;
   }
 
   #requestOf(label: string): Request {
     const { request } = this.#known(label);
-    if (request === undefined) throw new Error(`${label} is no request`);
+    if (request === undefined) throw new Error(`${label} is not a client request`);
     return request;
   }
 
@@ -323,7 +330,7 @@ class Scenario {
 
   #run(forMs: number, done?: () => boolean): void {
     const { scheduler } = this.#cluster;
-    // Time moves from one event to the next: without one at that moment it would go beyond.
+    // Time jumps from event to event, so schedule an empty event to avoid overshooting.
     scheduler.atTime(forMs, undefined, () => undefined);
     this.#cluster.run(scheduler.nowMs + forMs, done);
   }

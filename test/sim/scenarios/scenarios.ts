@@ -1,7 +1,4 @@
-/**
- * The directed scenarios of PROTOCOL.md that apply to what is built.
- * Each fails if its rule is removed.
- */
+/** All directed scenarios. Each fails if the docs/protocol.md rule that it covers is removed. */
 import { CLOCK_SCENARIOS } from '../clock-scenarios.js';
 import type { DirectedScenario } from './directed-scenario.js';
 import { HANDOVER_SCENARIOS } from './handover-scenarios.js';
@@ -16,7 +13,7 @@ import { UPKEEP_SCENARIOS } from './upkeep-scenarios.js';
 const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
   {
     name: 'D1',
-    title: 'a nacked first proposer looks its operation up before it tries again',
+    title: 'a rejected proposer checks whether its operation was applied before it retries',
     text: `
       cut accept:n2>n1 accept:n2>n3
       a: put x 1 via n2                     => waiting        # accepted at n2 alone
@@ -54,7 +51,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D6',
-    title: 'superseded is no acknowledgement of a consistent write',
+    title: 'a "superseded" reply does not count as an acknowledgement of a consensus write',
     text: `
       cut prepare:n3>n1                                       # n3 will own x
       z: put x 0 at ALL via n3              => ok linearizable
@@ -62,13 +59,13 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
       cut accept:n2>n3
       w: put x fast at ONE minted +400ms via n2 => ok eventual
       mend
-      b: put x 1 via n3                     => OUTCOME_UNKNOWN (unknown) # never ok: it is not what is read
+      b: put x 1 via n3                     => OUTCOME_UNKNOWN (unknown) # must not succeed, because reads return w
       r: get x via n1                       => fast quorum
     `,
   },
   {
     name: 'D7',
-    title: 'a ONE write from a fast clock is labelled when it comes back after a compare-and-set',
+    title: 'a read is not labelled linearizable if a future-dated write at ONE overrides a compare-and-set',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       cut n3>n1 n3>n2
@@ -81,7 +78,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D9',
-    title: 'a failed create stays failed when its delayed copy arrives',
+    title: 'a failed create stays failed when its delayed duplicate arrives',
     text: `
       z: put x 0 via n1                     => ok linearizable
       c: put x 1 if absent via n1           => CONDITION_FAILED
@@ -103,7 +100,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D13',
-    title: 'an operation sent by two coordinators is one state, whatever their clocks say',
+    title: 'two coordinators produce the same state for one operation despite clock skew',
     text: `
       policy PA/EC
       clock n3 +300ms
@@ -119,7 +116,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D16',
-    title: 'an operation minted just before a blind write is refused for certain, not lost in doubt',
+    title: 'an operation timestamped just before a blind write fails definitely with TOO_OLD',
     text: `
       w: put x blind at ONE via n1          => ok eventual
       a: put x 1 minted -30ms via n2        => TOO_OLD
@@ -137,7 +134,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
       run 100ms
       mend
       cut n1>n2 n2>n1 n1>n3 n3>n1
-      c: put x 9 if absent via n3           => CONDITION_FAILED # 3 again, with c remembered, at n2 and n3
+      c: put x 9 if absent via n3           => CONDITION_FAILED # n2 and n3 accept 3 again and record c's failure
       mend
       d: delete x via n1                    => ok linearizable
       c again via n2                        => CONDITION_FAILED
@@ -145,21 +142,21 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'blind floor',
-    title: 'what a blind write buried is too old, not new',
+    title: 'retrying an operation that a blind write overwrote fails with TOO_OLD',
     text: `
       cut prepare:n3>n1                                       # n3 will own x
       z: put x 0 at ALL via n3              => ok linearizable
       mend
       run 100ms
       a: put x 1 at ALL via n3              => ok linearizable # the owner's ballot is older than a
-      w: put x w at ONE minted -90ms via n1 => ok eventual     # and w lies in between
+      w: put x w at ONE minted -90ms via n1 => ok eventual     # w is between that ballot and a
       a again via n2                        => TOO_OLD
       r: get x via n1                       => w quorum
     `,
   },
   {
     name: 'incarnation',
-    title: 'an owner that was restarted does not go on from its old ballot',
+    title: 'a restarted owner does not continue from its old ballot',
     text: `
       z: put x 0 at ALL via n3              => ok linearizable
       y: put x 0 at ALL via n3              => ok linearizable
@@ -171,8 +168,8 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
       cut n3>n2 n2>n3
       start n3
       run 1s
-      b: put x 2 via n3                     => waiting        # prepared: its accept is under way
-      mend accept:n3>n2                                      # n2 has not met the next process yet
+      b: put x 2 via n3                     => waiting        # prepared; the accept is in flight
+      mend accept:n3>n2                                      # n2 has not seen n3's restart yet
       run 20ms
       mend
       run 100ms
@@ -182,7 +179,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'promise',
-    title: 'a promise is not told before it is synced',
+    title: 'a promise is not sent before it is synced',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       stuck-disk n2
@@ -194,7 +191,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'evicted',
-    title: 'an operation that the window had to forget is too old, not new',
+    title: 'retrying an operation evicted from the deduplication window fails with TOO_OLD',
     text: `
       a: put x 1 via n1                     => ok linearizable
       fill 40
@@ -204,7 +201,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 're-minted',
-    title: 'a latency write that is sent again does not come back over a newer one',
+    title: 'a resent LWW write does not overwrite a newer one',
     text: `
       w: put x 1 at ONE via n1              => ok eventual
       run 20ms
@@ -216,7 +213,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'above the operation',
-    title: 'a ballot lies above the time of its operation, or a degraded copy would come back over later writes',
+    title: "a ballot exceeds its operation's timestamp, so a degraded duplicate cannot overwrite later writes",
     text: `
       policy PA/EC
       z: put x 0 at ALL via n3              => ok linearizable
@@ -232,7 +229,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'batch',
-    title: 'operations that share a round apply one after the other, each with a version of its own',
+    title: 'operations that share a round apply in order and get distinct versions',
     text: `
       hold prepare:n2>n1
       cut prepare:n2>n3                                       # only n1 answers, and will own x: n2 has to prepare

@@ -1,14 +1,14 @@
 /**
- * Directed scenarios of keys that change hands (rule 18). Where two rules guard the same, the planted bug takes out both:
- * D23 needs the tombstone and the comparison with F, D24 the settling and what a leaving node hands over, D27 the epochs and
- * the promises.
+ * Scenarios for rebalancing and replica replacement (docs/protocol.md rule 18). If two safeguards overlap, the planted
+ * bug disables both: the tombstone and the floor comparison for D23, replica synchronization and the leaving node's
+ * handover for D24, and the epoch check and promise resolution for D27.
  */
 import type { DirectedScenario } from './directed-scenario.js';
 
 export const SEAT_SCENARIOS: readonly DirectedScenario[] = [
   {
     name: 'D8',
-    title: 'a node does not vote for keys that it gets before it has learnt them',
+    title: 'a new replica does not vote for keys until it has copied them',
     text: `
       nodes 4
       cut prepare:n2>n1 accept:n2>n1 repair:n1>n2 repair:n2>n1 repair:n1>n3 repair:n3>n1
@@ -16,7 +16,7 @@ export const SEAT_SCENARIOS: readonly DirectedScenario[] = [
       run 300ms
       disks                                 => n1 none, n2 1, n3 1
       mend
-      cut repair:n4>n1 repair:n4>n2 repair:n4>n3 accept:n2>n1 accept:n3>n1 # n4 cannot learn
+      cut repair:n4>n1 repair:n4>n2 repair:n4>n3 accept:n2>n1 accept:n3>n1 # n4 cannot catch up
       m: remove n3 via n1                   => taken on
       run 2s
       crash n2
@@ -31,7 +31,7 @@ export const SEAT_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D20',
-    title: 'a vote from before a disk was lost and one from after the copy are no majority',
+    title: 'votes from before and after a disk replacement do not combine into a majority',
     text: `
       policy PC/EL
       nodes 5
@@ -57,7 +57,7 @@ export const SEAT_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D21',
-    title: 'what a minority holds does not become a majority by being copied',
+    title: 'copying to a learner does not turn a minority value into a majority',
     text: `
       nodes 5
       replicas 5
@@ -68,7 +68,7 @@ export const SEAT_SCENARIOS: readonly DirectedScenario[] = [
       run 100ms
       mend
       cut prepare:n4>n2 prepare:n4>n3 accept:n4>n1 accept:n4>n2 accept:n4>n3 accept:n4>n5
-      a: put x 1 if z within 90ms via n4    => waiting        # above b, which it does not know; accepted by n4 alone
+      a: put x 1 if z within 90ms via n4    => waiting        # outranks b without seeing it; only n4 accepts
       run 100ms
       cut repair:n4>n5 repair:n5>n4 prepare:n1>n4 prepare:n2>n4 prepare:n3>n4
       crash n5
@@ -83,7 +83,7 @@ export const SEAT_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D22',
-    title: 'a promise that the learner has forgotten is settled by those who remember it',
+    title: 'the other replicas resolve a promise that a learner lost with its disk',
     text: `
       nodes 5
       replicas 5
@@ -106,7 +106,7 @@ export const SEAT_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D23',
-    title: 'an old copy of a disk brings no forgotten key back',
+    title: 'restoring an old disk copy does not resurrect a purged key',
     text: `
       z: put x 1 at ALL via n1              => ok linearizable
       run 200ms
@@ -125,7 +125,7 @@ export const SEAT_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D24',
-    title: 'from five copies to three, those who stay are brought to agree before others go',
+    title: 'reducing five replicas to three synchronizes the remaining replicas first',
     text: `
       nodes 5
       replicas 5
@@ -144,7 +144,7 @@ export const SEAT_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D25',
-    title: 'a node whose disk is lost learns from a majority: one node may have missed what it had',
+    title: 'a node that lost its disk recovers from a majority, because a single peer may have missed a write',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       run 200ms
@@ -170,7 +170,7 @@ export const SEAT_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D27',
-    title: 'a late write of an earlier epoch is refused, however far ahead its ballot is',
+    title: 'a delayed write from an earlier epoch is rejected regardless of its ballot',
     text: `
       nodes 5
       replicas 5
@@ -180,7 +180,7 @@ export const SEAT_SCENARIOS: readonly DirectedScenario[] = [
       hold reply:n4>n2 accept:n2>n1 accept:n2>n3 accept:n2>n4
       a: put x 1 if z within 20s via n2     => waiting        # promised by n2 and n5
       stuck-disk n2
-      mend reply:n4>n2                                        # and by n4: now it is accepted, which n2 loses
+      mend reply:n4>n2                                        # n4's promise arrives; n2 accepts but cannot sync
       run 10ms
       crash n2 n5
       empty-disk n5
@@ -197,12 +197,12 @@ export const SEAT_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D28',
-    title: 'the time of the latest operation is learnt, or one that is sent again applies twice',
+    title: 'a learner copies maxOpTime, so a resent operation does not apply twice',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       run 400ms
       cut accept:n1>n2
-      a: put x 1 via n1                     => ok linearizable # under a ballot of z's time
+      a: put x 1 via n1                     => ok linearizable # the ballot keeps z's timestamp
       mend
       w: put x 2 at ONE minted -200ms via n1 => ok eventual    # later than that ballot, earlier than a
       disks                                 => n1 2, n2 2, n3 2, one ballot
@@ -218,14 +218,14 @@ export const SEAT_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D30',
-    title: 'two nodes that go by different epochs are no majority, though both were home replicas once',
+    title: 'two replicas on different membership epochs do not form a majority',
     text: `
       nodes 5
       z: put x 0 at ALL via n2              => ok linearizable
       cut n1>n2 n1>n3 n1>n4 n1>n5 n2>n1 n3>n1 n4>n1 n5>n1
       run 1500ms
       m: remove n1 via n2                   => taken on
-      run until epoch 5                                       # n3 does not know of it, and n1 of none since the first
+      run until epoch 5                                       # n3 misses this epoch; n1 missed every change
       cut repair:n2>n3 repair:n4>n3 repair:n5>n3 repair:n3>n2 repair:n3>n4 repair:n3>n5 repair:n1>n3 repair:n3>n1
       cut accept:n2>n3 accept:n5>n3
       a: put x 1 via n2                     => ok linearizable
@@ -238,7 +238,7 @@ export const SEAT_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'only copy',
-    title: 'a node that leaves hands over what it alone has acknowledged',
+    title: 'a leaving node hands over writes that only it holds',
     text: `
       policy PA/EL
       nodes 4
@@ -256,7 +256,7 @@ export const SEAT_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'hung disk',
-    title: 'a node whose disk hangs keeps no other one from voting again',
+    title: 'a hung disk on one node does not block the recovery of another',
     text: `
       nodes 5
       replicas 5
@@ -272,7 +272,7 @@ export const SEAT_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'given up',
-    title: 'what a node has given up goes from its disk, and comes back with its seat',
+    title: 'a node drops a key when it stops being a replica and copies it back when it becomes one again',
     text: `
       nodes 4
       z: put x 0 at ALL via n1              => ok linearizable

@@ -1,7 +1,7 @@
-/** Directed scenarios of what a cluster does to itself: tombstone collection, hints, repair, changes of the policy. */
+/** Scenarios for tombstone collection, hinted handoff, repair and policy changes. */
 import type { DirectedScenario } from './directed-scenario.js';
 
-/** The deletion is forgotten at n1 and n2; n3 could not be told. */
+/** Setup: n1 and n2 purge a tombstone, but n3 misses the purge. */
 const COLLECTED_AT_TWO = `
       z: put x 1 at ALL via n1              => ok linearizable
       d: delete x at ALL via n1             => ok linearizable
@@ -16,12 +16,12 @@ const COLLECTED_AT_TWO = `
 export const UPKEEP_SCENARIOS: readonly DirectedScenario[] = [
   {
     name: 'D3',
-    title: 'a key is created anew above the tombstone that is left at one replica',
+    title: 'a recreated key is ordered above the tombstone left on one replica',
     text: `${COLLECTED_AT_TWO}
       cut n2>n3 n3>n2
       run 500ms
       clock n2 -1300ms
-      c: put x 2 if absent minted -1300ms via n2 => TOO_OLD    # below what n1 and n2 have forgotten
+      c: put x 2 if absent minted -1300ms via n2 => TOO_OLD    # below the ballot floor of n1 and n2
       e: put x 3 if absent minted -850ms via n2 => ok linearizable
       clock n2 +1300ms
       mend
@@ -31,14 +31,14 @@ export const UPKEEP_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D4',
-    title: 'of two creates after a collection, one of them prepared before it, one succeeds',
+    title: 'only one of two creates succeeds if one was prepared before a tombstone purge',
     text: `
       z: put x 1 at ALL via n1              => ok linearizable
       d: delete x at ALL via n1             => ok linearizable
       run 200ms
       stuck-disk n3
       hold accept:n3>n1 accept:n3>n2
-      a: put x 2 if absent within 900ms via n3 => waiting     # prepared at n1 and n2, its accepts are under way
+      a: put x 2 if absent within 900ms via n3 => waiting     # prepared at n1 and n2; the accepts are in flight
       crash n3
       working-disk n3
       start n3
@@ -56,13 +56,13 @@ export const UPKEEP_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D5',
-    title: 'a hint that is older than a forgotten deletion brings nothing back',
+    title: 'a hint older than a purged tombstone does not resurrect the key',
     text: `
       policy PA/EC
       nodes 5
       cut n1>n2 n2>n1 n1>n3 n3>n1 n4>n2 n2>n4 n4>n3 n3>n4 n5>n2 n2>n5 n5>n3 n3>n5
       run 1500ms
-      w: put x 1 via n1                     => ok eventual    # with copies at n4 and n5 for n2 and n3
+      w: put x 1 via n1                     => ok eventual    # n4 and n5 store hints for n2 and n3
       mend n1>n2 n2>n1 n1>n3 n3>n1
       run 3s
       r: get x at ALL via n2                => 1 quorum
@@ -77,7 +77,7 @@ export const UPKEEP_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D12',
-    title: 'what was forgotten stays forgotten under a mere promise',
+    title: 'the ballot floor still applies to a purged key whose record holds only a promise',
     text: `
       z: put x 1 via n1                     => ok linearizable
       d: delete x at ALL via n1             => ok linearizable
@@ -96,7 +96,7 @@ export const UPKEEP_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D15',
-    title: 'a late accept at the one replica that kept its tombstone: repair converges',
+    title: 'repair converges after a delayed accept reaches the only replica that kept its tombstone',
     text: `
       z: put x 1 at ALL via n1              => ok linearizable
       d: delete x at ALL via n1             => ok linearizable
@@ -107,7 +107,7 @@ export const UPKEEP_SCENARIOS: readonly DirectedScenario[] = [
       a: put x 2 within 500ms via n2        => waiting        # prepared at n1 and n3
       crash n2
       working-disk n2
-      cut n2>n3 n3>n2                                        # n3 has not met the next process yet
+      cut n2>n3 n3>n2                                        # n3 will not see n2's restart yet
       start n2
       run 3s
       hold reply:n3>n1
@@ -126,11 +126,11 @@ export const UPKEEP_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'operations forgotten',
-    title: 'the floor covers the operations of an owner, whose ballots are older than they are',
+    title: 'the ballot floor covers owner writes whose timestamps are later than their ballots',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       run 200ms
-      b: put x 1 at ALL via n1              => ok linearizable # one round trip, under a ballot of z's time
+      b: put x 1 at ALL via n1              => ok linearizable # owner path: the ballot keeps z's timestamp
       d: delete x at ALL via n1             => ok linearizable
       run 300ms
       k: collect x via n1                   => collected
@@ -140,7 +140,7 @@ export const UPKEEP_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'promises forgotten',
-    title: 'a key with nothing but promises is collected like a deleted one',
+    title: 'a promise-only record is not purged if one replica has no record',
     text: `
       stuck-disk n3
       cut accept:n3>n1 accept:n3>n2
@@ -150,13 +150,13 @@ export const UPKEEP_SCENARIOS: readonly DirectedScenario[] = [
       mend
       start n3
       run 1s
-      k: collect x via n1                   => kept           # n3 has not even a promise
+      k: collect x via n1                   => kept           # n3 has no record of x
       q: put x 2 if absent minted -1400ms via n2 => ok linearizable
     `,
   },
   {
     name: 'too young',
-    title: 'a deletion within its grace, or held by fewer than all, is kept',
+    title: 'a tombstone is kept during its grace period or while any replica lacks it',
     text: `
       z: put x 1 at ALL via n1              => ok linearizable
       cut n1>n3 n3>n1
@@ -173,7 +173,7 @@ export const UPKEEP_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'barrier',
-    title: 'a stronger policy is in force once what differed is settled',
+    title: 'a stronger policy takes effect after divergent replicas are repaired',
     text: `
       policy PC/EL
       z: put x 0 at ALL via n1              => ok quorum
@@ -190,7 +190,7 @@ export const UPKEEP_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'weaker',
-    title: 'a weaker policy holds at once, and a node that was away learns it',
+    title: 'a weaker policy takes effect immediately, and a partitioned node adopts it on reconnecting',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       cut n1>n3 n3>n1 n2>n3 n3>n2
@@ -198,7 +198,7 @@ export const UPKEEP_SCENARIOS: readonly DirectedScenario[] = [
       k: change PA/EC via n1                => done
       mend
       run 2s
-      r: get x via n3                       => 0 linearizable # refused by n1, which tells n3 of its policy
+      r: get x via n3                       => 0 linearizable # n1 rejects the old epoch and sends n3 the policy
       cut n1>n3 n3>n1 n2>n3 n3>n2
       run 1200ms
       w: put x 1 via n3                     => ok eventual
@@ -206,7 +206,7 @@ export const UPKEEP_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'policy while asking',
-    title: 'a node that starts goes by the policy that it hears of, and writes it down only once it votes',
+    title: 'a starting node adopts the policy of its peers but persists it only after becoming a voter',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       crash n3
