@@ -9,6 +9,9 @@ import { root } from './root.mjs';
 /** Tests that are slow, or that need the npm registry or a program other than Node. */
 const EXTENDED = [
   'test/adapters/disk/data-folder.test.ts',
+  'test/adapters/disk/level-store.test.ts',
+  'test/adapters/disk/level-tables.test.ts',
+  'test/adapters/grpc/fairness.test.ts',
   'test/bench',
   'test/chaos/cassandra',
   'test/chaos/faults/after-membership-changes.test.ts',
@@ -21,6 +24,8 @@ const EXTENDED = [
   'test/cluster/start-cluster.test.ts',
   'test/compatibility',
   'test/console/page.test.ts',
+  'test/core/repair/conflicts.test.ts',
+  'test/core/repair/merkle-comparison.test.ts',
   'test/docs/programs.test.ts',
   'test/integration',
   'test/scenarios',

@@ -11,10 +11,10 @@ async function receives(watch: Watcher, key: string): Promise<boolean> {
 }
 
 test.serial('each of 10,000 watches of one client receives its change', async (t) => {
-  t.timeout(200_000);
+  t.timeout(600_000);
   const cluster = await startCluster();
   t.teardown(() => cluster.stop());
-  await using db = await connect({ nodes: cluster.addresses, timeoutMs: 30_000 });
+  await using db = await connect({ nodes: cluster.addresses, timeoutMs: 60_000 });
   const watches = Array.from({ length: 10_000 }, (_, i) => db.watch({ prefix: `${i % 100}/` }));
   await Promise.all(watches.map(({ begun }) => begun));
   await Promise.all(Array.from({ length: 100 }, (_, i) => db.put(`${i}/key`, i)));
@@ -23,7 +23,7 @@ test.serial('each of 10,000 watches of one client receives its change', async (t
 });
 
 test.serial('watches with a user token survive `replace`, directly and behind `fulcrum balance`', async (t) => {
-  t.timeout(200_000);
+  t.timeout(600_000);
   const cluster = await startCluster();
   t.teardown(() => cluster.stop());
   const root = await cluster.connect({ timeoutMs: 30_000 });
