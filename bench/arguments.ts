@@ -125,27 +125,19 @@ function bench(): Command {
     .option('--full', 'every workload, distribution, value size and concurrency (about an hour)', false)
     .option('--only <names>', 'comma-separated workloads to run', listOf(workloadName))
     .option('--seconds <seconds>', 'duration of each measurement', number(0.1, SECONDS_MAX), 2)
-    .option(
-      '--concurrency <numbers>',
-      'comma-separated numbers of operations in flight',
-      listOf(whole(1, CONCURRENCY_MAX)),
-    )
+    .option('--concurrency <numbers>', 'operations in flight, comma-separated', listOf(whole(1, CONCURRENCY_MAX)))
     .option('--value-bytes <numbers>', 'comma-separated value sizes', listOf(whole(1, VALUE_BYTES_MAX)))
     .addOption(new Option('--distribution <name>', 'how keys are chosen').choices(DISTRIBUTIONS))
-    .option('--keys <number>', 'number of keys per value size (reduced for large values)', whole(1, KEYS_MAX), 20_000)
+    .option('--keys <number>', 'keys per value size (fewer for large values)', whole(1, KEYS_MAX), 20_000)
     .option('--nodes <number>', 'number of nodes', whole(1, NODES_MAX), 3)
-    .option(
-      '--replicas <number>',
-      'replication factor (default: 3, or the number of nodes if lower)',
-      whole(1, NODES_MAX),
-    )
+    .option('--replicas <number>', 'replication factor (default: 3, at most --nodes)', whole(1, NODES_MAX))
     .option('--policy <policy>', `${POLICIES.join(', ')} (default: PC/EC)`, policy)
     .option('--seed <number>', 'random seed for keys and values', whole(0, 2 ** 32 - 1), 1)
     .option('--check-marks', 'exit with 1 unless every performance target is met', false)
     .option('--json', 'print one JSON document on standard output', false)
     .option('--markdown <file>', 'also write the result as Markdown')
-    .option('--paging', 'mode: offset and cursor pagination by page depth (included in the default run)')
-    .option('--watching', 'mode: overhead of client metrics, hooks and listeners (included in the default run)')
+    .option('--paging', 'mode: offset and cursor pagination by page depth (in the default run)')
+    .option('--watching', 'mode: overhead of client metrics, hooks and listeners (in the default run)')
     .option('--chart <file>', 'also write the pagination chart as SVG')
     .option('--live-cost', 'mode: node CPU overhead of live monitoring and counterfactual sampling')
     .option('--changes', 'mode: latency from a write to its watch notification')
@@ -165,7 +157,7 @@ function bench(): Command {
     .option('--redis', "mode: redis-benchmark against a node's Redis port, fulcrum redis and Redis")
     .option('--bare', 'mode: comparison with a minimal cluster that does only network and disk I/O')
     .option('--startup', 'mode: restart time of a killed node with --keys keys')
-    .option('--balancing', 'mode: fulcrum balance (L4) against SDK routing (L7), with and without a paused node')
+    .option('--balancing', 'mode: fulcrum balance (L4) against SDK routing (L7), also with a paused node')
     .option('--large-values', 'mode: 1 MiB puts from 1 to 64 callers')
     .option('--peers', 'mode: comparison with Redis, etcd and NATS JetStream, if installed')
     .option('--baseline <folder>', 'mode: comparison with another built checkout of this project')
