@@ -1,4 +1,4 @@
-/** A cluster whose every link runs through a proxy of its own, held by the process that started it. */
+/** A local cluster with a fault-injection proxy on every link. */
 import type { Topology } from '../src/core/cluster-file/topology.js';
 import { launchCluster, START_CLUSTER, type StartClusterOptions } from '../cluster/start-cluster.js';
 import { LocalCluster, type Launched } from '../cluster/local-cluster.js';
@@ -13,8 +13,8 @@ import type { ToxiproxyKind } from './toxiproxy/toxiproxy-choice.js';
 
 export interface StartChaosClusterOptions extends StartClusterOptions {
   /**
-   * Which Toxiproxy carries the links. By default the one at the environment variable TOXIPROXY_URL, else
-   * `toxiproxy-server` where it is on the PATH, else the embedded server, which speaks the same HTTP API.
+   * The Toxiproxy server to use. Defaults to the first available of: the server at TOXIPROXY_URL, `toxiproxy-server` on
+   * the PATH, and an embedded server with the same HTTP API.
    */
   readonly toxiproxy?: 'installed' | 'embedded' | undefined;
 }
@@ -22,10 +22,20 @@ export interface StartChaosClusterOptions extends StartClusterOptions {
 const START_CHAOS_CLUSTER: OptionNames<StartChaosClusterOptions> = { ...START_CLUSTER, toxiproxy: true };
 
 /**
- * Starts a cluster of node processes on loopback as `startCluster` of fulcrum-kv/cluster does, with a proxy in every
- * link between two nodes and in every client's way to a node, so that any side can be cut from any other.
+ * Starts a local cluster like `startCluster` from fulcrum-kv/cluster (three nodes by default), with a proxy on every
+ * node-to-node and client-to-node link.
  *
- * Proxies and nodes end with this process, however it ends. Several clusters may run side by side.
+ * Proxies and nodes exit with this process, even if it is killed. Several clusters can run concurrently.
+ *
+ * @throws INVALID_ARGUMENT if an option is invalid; UNAVAILABLE if a node or Toxiproxy fails to start.
+ * @example
+ * ```ts
+ * await using cluster = await startChaosCluster({ policy: 'PC/EC' });
+ * const db = await cluster.connect();
+ * await cluster.partition('n1 | n2 n3');
+ * await db.put('stock', 9); // served by the majority
+ * await cluster.heal();
+ * ```
  */
 export async function startChaosCluster(options: StartChaosClusterOptions = {}): Promise<ChaosCluster> {
   checkOptions('startChaosCluster', options, START_CHAOS_CLUSTER);
@@ -42,7 +52,7 @@ export async function startChaosCluster(options: StartChaosClusterOptions = {}):
   }
 }
 
-/** Faults put together: what each call asks for is there, confirmed by looking, when it resolves. */
+/** A cluster with fault injection. Each fault method resolves once a probe has confirmed the fault's effect. */
 export class ChaosCluster extends LocalCluster implements ChaosTarget {
   readonly processes: Processes;
   readonly #links: ProxiedLinks;
@@ -50,7 +60,7 @@ export class ChaosCluster extends LocalCluster implements ChaosTarget {
   readonly #faults = new Set<Fault>();
   #closed: Promise<void> | undefined;
 
-  /** Made by {@link startChaosCluster}. */
+  /** Use {@link startChaosCluster} to create a cluster. */
   constructor(launched: Launched, links: ProxiedLinks) {
     super(launched);
     this.#links = links;
@@ -67,57 +77,72 @@ export class ChaosCluster extends LocalCluster implements ChaosTarget {
     return this.#links.network;
   }
 
-  /** Which Toxiproxy this is, and where its HTTP API is. */
+  /** The kind of Toxiproxy server in use and the URL of its HTTP API. */
   get toxiproxy(): { readonly kind: ToxiproxyKind; readonly url: string } {
     const { kind, url } = this.#links.toxiproxy;
     return { kind, url };
   }
 
-  /** The nodes with the addresses of their own servers, which no proxy is in front of. */
+  /** The nodes with their direct addresses, which bypass the proxies. */
   get targets(): readonly TargetNode[] {
     return this.topology.nodes;
   }
 
-  /** Toxics in force, by the direction of the data that they hurt. */
+  /** Returns the active network faults (Toxiproxy toxics), each with the direction that it affects. */
   toxics(): Promise<readonly PlacedToxic[]> {
     return this.network.toxics();
   }
 
   /**
-   * Cuts the network as the expression says, instead of as it was cut before: `n1 | n2 n3`, `n1 > n2` (one way),
-   * `isolate n2`, `bridge n3`, `ring`; several with commas between them. `clients` stands for all clients.
+   * Partitions the network, replacing the previous partition.
    *
-   * Throws INVALID_ARGUMENT for an expression that makes no sense, naming what is wrong.
+   * @param expression - Comma-separated clauses: `n1 | n2 n3`, `n1 > n2` (one way), `isolate n2`, `bridge n3` or
+   * `ring`. The name `clients` means all clients.
+   * @throws INVALID_ARGUMENT if the expression is malformed; TIMEOUT if the partition is not confirmed within 15 s.
    */
   partition(expression: string): Promise<void> {
     return this.#controls.partition(expression);
   }
 
-  /** Delays data from one to the other, instead of as it was delayed before; 0: not at all. `*`: every node. */
+  /**
+   * Sets the added latency of one direction of a link; 0 removes it. `jitterMs` defaults to 0. `from` and `to` are a
+   * node id, `clients`, or `*` for every node.
+   *
+   * @throws INVALID_ARGUMENT for an unknown node, a negative or fractional time, or a jitter above `ms`.
+   */
   latency(from: string, to: string, ms: number, jitterMs = 0): Promise<void> {
     return this.#controls.latency({ from, to, ms, jitterMs });
   }
 
-  /** Limits data from one to the other to this rate for each connection, in KB/s; Infinity: not at all. */
+  /** Limits each connection in one direction of a link to `kbPerSecond` KB/s. Infinity removes the limit. */
   bandwidth(from: string, to: string, kbPerSecond: number): Promise<void> {
     return this.#controls.bandwidth({ from, to, kbPerSecond });
   }
 
-  /** Breaks every connection that carries data from one to the other, until healed. */
+  /** Resets every connection that carries data in one direction of a link, until the cluster is healed. */
   resets(from: string, to: string, options: Omit<ResetOptions, 'from' | 'to' | 'label'> = {}): Promise<void> {
     return this.#controls.resets({ from, to, ...options });
   }
 
-  /** Injects any fault and waits until its probe confirms it. {@link heal} takes it back, or its own `heal`. */
+  /**
+   * Injects a fault and waits until its probe confirms it. Undo it with {@link heal} or `fault.heal()`.
+   *
+   * @throws TIMEOUT if the fault is not confirmed within 15 s. The fault is then undone.
+   * @example
+   * ```ts
+   * await cluster.inject(clockSkew(cluster, 'n2', { offsetMs: 200 }));
+   * ```
+   */
   async inject(fault: Fault): Promise<void> {
     await confirmed(fault);
     this.#faults.add(fault);
   }
 
   /**
-   * Takes everything back: no toxic is left, paused nodes go on, those that are down are started with their data,
-   * clocks are right and disks healthy.
-   * Resolves once every node reaches every other one.
+   * Removes all network, clock and disk faults, resumes paused nodes and restarts stopped nodes with their data.
+   * Resolves once all nodes can reach each other.
+   *
+   * @throws TIMEOUT if the nodes do not reconnect within 60 s.
    */
   async heal(): Promise<void> {
     const faults = [...this.#faults];
@@ -130,20 +155,20 @@ export class ChaosCluster extends LocalCluster implements ChaosTarget {
     return this.#links.extend(topology);
   }
 
-  /** Starts the node again with its data; while the network is hurt, resolves once it listens. */
+  /** Restarts a node with its data. If network faults are active, waits only until the node is listening. */
   override async restart(id: string): Promise<void> {
     if ((await this.network.toxics()).length === 0) return super.restart(id);
     await this.startAgain(id, 'listening');
   }
 
-  /** Closes the clients, stops every node and every proxy, and removes the temporary folder. May be called again. */
+  /** Closes the clients, stops all nodes and proxies, and deletes the temporary directory. Idempotent. */
   override stop(): Promise<void> {
     this.#closed ??= this.#close();
     return this.#closed;
   }
 
   async #close(): Promise<void> {
-    // Nodes that stop wait for each other's answers: not through a network that loses them.
+    // Remove network faults first, because nodes wait for their peers' replies during shutdown.
     await this.network.remove().catch(() => undefined);
     await super.stop();
     await this.#links.close();

@@ -1,4 +1,4 @@
-/** The hurt network of a running cluster as one state: each call says how something is to be from now on. */
+/** Sets the network faults of a running cluster. A new setting replaces the previous one of the same kind. */
 import { confirmed, type ChaosTarget, type Fault } from './faults/fault.js';
 import {
   bandwidth,
@@ -14,13 +14,13 @@ import { isSamePair, type Pair, type PlacedToxic } from './network.js';
 import { makeWhole } from './whole.js';
 
 const PARTITION = 'partition';
-/** What toxics of each type are called. */
+/** The label for each toxic type. */
 const LABELS = { latency: 'latency', bandwidth: 'bandwidth', reset_peer: 'resets' } as const;
 
 export class ChaosControls {
   constructor(private readonly target: ChaosTarget) {}
 
-  /** Cuts the network as the expression says; what was cut before and is not any more is joined again. */
+  /** Applies the partition and restores all links that the expression does not cut. */
   async partition(expression: string): Promise<void> {
     const fault = partition(this.target, expression, PARTITION);
     const cuts = cutsOf(this.target, expression);
@@ -28,37 +28,37 @@ export class ChaosControls {
     await confirmed(fault);
   }
 
-  /** Takes every cut back; what is slow stays slow. */
+  /** Removes all partitions and leaves other faults in place. */
   join(): Promise<void> {
     return this.#clear('timeout', () => true);
   }
 
-  /** Cuts one direction more. */
+  /** Cuts one direction of a link, keeping existing cuts. */
   async cut(from: string, to: string): Promise<void> {
     await confirmed(partition(this.target, `${from} > ${to}`, PARTITION));
   }
 
-  /** Takes back all that hurts data from one to the other. */
+  /** Removes all faults from one direction of a link. */
   async mend(from: string, to: string): Promise<void> {
     await this.target.network.remove(undefined, from, to);
   }
 
-  /** Delays data from one to the other; 0: not any more. */
+  /** Sets the added latency of one direction of a link; 0 removes it. */
   latency(options: Omit<LatencyOptions, 'label'>): Promise<void> {
     return this.#instead('latency', options, options.ms === 0 ? undefined : latency);
   }
 
-  /** Limits the rate of data from one to the other; Infinity: not any more. */
+  /** Sets the bandwidth limit of one direction of a link; Infinity removes it. */
   bandwidth(options: Omit<BandwidthOptions, 'label'>): Promise<void> {
     return this.#instead('bandwidth', options, options.kbPerSecond === Infinity ? undefined : bandwidth);
   }
 
-  /** Breaks the connections that carry data from one to the other. */
+  /** Resets the connections that carry data in one direction of a link. */
   resets(options: Omit<ResetOptions, 'label'>): Promise<void> {
     return this.#instead('reset_peer', options, resets);
   }
 
-  /** Takes everything back; see {@link makeWhole}. */
+  /** Removes all faults; see {@link makeWhole}. */
   heal(): Promise<void> {
     return makeWhole(this.target);
   }
@@ -68,14 +68,14 @@ export class ChaosControls {
     options: T,
     make: ((target: ChaosTarget, options: T & { readonly label: string }) => Fault) | undefined,
   ): Promise<void> {
-    // What makes no sense is refused before anything changes.
+    // Build the fault first, so that invalid options throw before anything changes.
     const fault = make?.(this.target, { ...options, label: LABELS[type] });
     const pairs = pairsOf(options.from, options.to, this.target.network.nodes);
     await this.#clear(type, (way) => pairs.some((pair) => isSamePair(pair, way)));
     if (fault !== undefined) await confirmed(fault);
   }
 
-  /** Whoever put the toxics there, and by which name. */
+  /** Removes the toxics of this type from the matching links, regardless of their label. */
   async #clear(type: PlacedToxic['type'], isMeant: (way: Pair) => boolean): Promise<void> {
     const { network } = this.target;
     const doomed = (await network.toxics()).filter((toxic) => toxic.type === type && isMeant(toxic));

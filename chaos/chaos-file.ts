@@ -1,4 +1,4 @@
-/** chaos.json beside the cluster file: which Toxiproxy carries the links of a cluster started with `up --chaos`. */
+/** Reads and writes chaos.json, which identifies the Toxiproxy server of a cluster started with `up --chaos`. */
 import { readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -13,7 +13,7 @@ export interface ChaosFile {
   readonly kind: ToxiproxyKind;
   /** http://host:port of the API. */
   readonly url: string;
-  /** The process of the server, where it was started for this cluster. */
+  /** The server process, if it was started for this cluster. */
   readonly process?: FoundProcess | undefined;
 }
 
@@ -22,7 +22,7 @@ export async function writeChaosFile(cluster: ClusterFile, { kind, url, process 
   await writeFileAtomic(fileOf(cluster), `${JSON.stringify({ kind, url, ...started })}\n`);
 }
 
-/** undefined where the links of this cluster run directly. */
+/** Returns undefined if the cluster has no proxies. */
 export function readChaosFile(cluster: ClusterFile): ChaosFile | undefined {
   // The file may be left over from an earlier start of the same cluster.
   if (cluster.topology.nodes.every(({ dial }) => dial === undefined)) return undefined;
@@ -33,7 +33,7 @@ export function readChaosFile(cluster: ClusterFile): ChaosFile | undefined {
   }
 }
 
-/** Ends what carries the links of a cluster whose nodes have ended. */
+/** Cleans up after a stopped cluster: stops its Toxiproxy server, or removes its proxies from a shared one. */
 export async function endProxies(cluster: ClusterFile): Promise<void> {
   const file = readChaosFile(cluster);
   if (file === undefined) return;

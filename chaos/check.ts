@@ -17,17 +17,17 @@ import type { HistoryEvent } from './history.js';
 export type { Counterexample, Outcome, Verdict, Violation } from './checkers/verdict.js';
 
 export interface CheckOptions {
-  /** Configurations searched for each key before it is left undecided; 300,000 by default. */
+  /** Maximum number of search states per key before the key is reported as undecided. Default: 300,000. */
   readonly budget?: number;
-  /** Home replicas of a key, to judge receipts by; without it they are not judged. */
+  /** The replication factor. If omitted, receipts are not checked. */
   readonly replicas?: number;
-  /** What was durable when receipts were issued. */
+  /** The replicas that had each version on disk when its receipt was issued. */
   readonly copies?: readonly DurableCopies[];
-  /** What the conflict ledgers of the nodes list: those writes were discarded, not lost. */
+  /** Writes listed in the conflict ledger. These do not count as lost. */
   readonly discarded?: readonly DiscardedWrite[];
-  /** What the nodes held after heal and repair; without it convergence is not judged. */
+  /** Each node's records after healing and repair. If omitted, convergence is not checked. */
   readonly dumps?: readonly ReplicaDump[];
-  /** The home replicas of a key, by name; without it every node that was dumped. */
+  /** Returns the node ids of a key's replicas. Default: every node in `dumps`. */
   readonly homes?: (key: string) => readonly string[];
 }
 
@@ -41,7 +41,7 @@ const CHECK: OptionNames<CheckOptions> = {
 };
 
 export interface CheckResult {
-  /** `invalid` if any checker says so; otherwise `undecided` if any says so or if nothing could be checked. */
+  /** `invalid` if any checker found a violation; otherwise `undecided` if a checker gave up or nothing was checked. */
   readonly verdict: Outcome;
   /** Why the verdict is `undecided` although every checker finished. */
   readonly reason?: string;
@@ -51,7 +51,17 @@ export interface CheckResult {
   readonly verdicts: readonly Verdict[];
 }
 
-/** Pure: the same history, the same result. Throws INVALID_ARGUMENT where events do not pair. */
+/**
+ * Checks a history against the guarantees that its receipts claim. The result is deterministic. Assert that the verdict
+ * is `valid`, because `undecided` proves nothing.
+ *
+ * @throws INVALID_ARGUMENT if an option is unknown or the invocations and completions cannot be paired.
+ * @example
+ * ```ts
+ * const result = check(db.history, { replicas: 3 });
+ * assert.equal(result.verdict, 'valid', renderVerdicts(result));
+ * ```
+ */
 export function check(history: readonly HistoryEvent[], options: CheckOptions = {}): CheckResult {
   checkOptions('check', options, CHECK);
   const operations = pairOperations(history);
@@ -86,7 +96,7 @@ export function undecidedIf(result: CheckResult, reason: string | undefined): Ch
   return reason === undefined || result.verdict !== 'valid' ? result : { ...result, verdict: 'undecided', reason };
 }
 
-/** The same judgement with one more checker's. */
+/** Returns the result with one more checker's verdict included. */
 export function withVerdict({ reason, ...result }: CheckResult, verdict: Verdict): CheckResult {
   const verdicts = [...result.verdicts, verdict];
   return undecidedIf({ ...result, verdict: overall(verdicts), verdicts }, reason);
@@ -101,7 +111,7 @@ function count(operations: readonly Operation[], outcome: Operation['outcome']):
   return operations.filter((one) => one.outcome === outcome).length;
 }
 
-/** A table for a terminal: one line a checker, and the first violation of each that has any. */
+/** Formats a result as a text table with one row per checker, followed by each checker's first violation. */
 export function renderVerdicts(result: CheckResult): string {
   const { ok, fail, unknown } = result.outcomes;
   const rows = [['checker', 'verdict', 'checked', 'violations'], ...result.verdicts.map(rowOf)];
@@ -112,7 +122,9 @@ export function renderVerdicts(result: CheckResult): string {
   const reasons = result.verdicts.flatMap(({ checker, violations, undecidedKeys }) => [
     ...violations.slice(0, 1).map(({ key, explanation }) => `${checker}: key ${JSON.stringify(key)}: ${explanation}`),
     ...(undecidedKeys.length > 0
-      ? [`${checker}: ${undecidedKeys.length} keys too hard for the budget, first ${JSON.stringify(undecidedKeys[0])}`]
+      ? [
+          `${checker}: ${undecidedKeys.length} keys exceeded the search budget, first ${JSON.stringify(undecidedKeys[0])}`,
+        ]
       : []),
   ]);
   if (result.reason !== undefined) reasons.push(result.reason);

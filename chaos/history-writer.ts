@@ -1,11 +1,11 @@
-/** Writes down what callers of a client asked and were told, as events of a history. */
+/** Records a client's requests and results as history events. */
 import { createHash } from 'node:crypto';
 import { MsgpackValueCodec } from '../src/adapters/wire/value-codec.js';
 import type { GetResult, MutateResult } from '../src/client/results.js';
 import { FulcrumError } from '../src/core/errors.js';
 import type { HistoryEvent, HistoryKind, HistoryReceipt } from './history.js';
 
-/** What is known when an operation begins. */
+/** The request fields of an invoke event. */
 export interface Asked extends Pick<HistoryEvent, 'value' | 'expect' | 'op' | 'named' | 'ttlMs' | 'final'> {
   /** The write inherits the expiry of the value that it replaces. */
   readonly keepExpiry?: boolean;
@@ -19,13 +19,13 @@ interface ReadResult extends Pick<GetResult, 'found' | 'value' | 'version'> {
 /** For each history, the last TTL that was written to each key. */
 const ttlsOf = new WeakMap<HistoryEvent[], Map<string, number>>();
 
-/** An operation that has begun; one of its ends is called once. */
+/** An operation in flight. Call exactly one of its callbacks, once. */
 export interface Begun {
   readonly succeeded: (result: ReadResult | MutateResult) => void;
   readonly failed: (error: unknown) => void;
 }
 
-/** Milliseconds of the machine's monotonic clock, the same for all processes on it. */
+/** Offset from `performance.now()` to the system's monotonic clock, which all local processes share. */
 const BASE_MS = Number(process.hrtime.bigint()) / 1e6 - performance.now();
 
 export function historyTimeMs(): number {
@@ -33,8 +33,8 @@ export function historyTimeMs(): number {
 }
 
 /**
- * One caller. Operations that it has under way at the same time are written as several processes, `c1`, `c1/2`, …,
- * because a process of a history has one open at a time.
+ * Records the operations of one caller. Concurrent operations get separate process names (`c1`, `c1/2`, …), because a
+ * history allows only one operation in flight per process.
  */
 export class HistoryWriter {
   readonly #free: string[] = [];
@@ -94,14 +94,14 @@ export class HistoryWriter {
 function read({ found, value, version, unchanged = false, receipt }: ReadResult): Partial<HistoryEvent> {
   if (found && unchanged && value === undefined) return { ...named(version), receipt: recorded(receipt) };
   if (found) return { value: labelOf(value), ...named(version), receipt: recorded(receipt) };
-  // Judged by one node's clock, what has expired is absent under the version of its value.
+  // A non-linearizable read reports an expired value as absent but with the value's version, so omit the version.
   if (receipt.guarantee !== 'linearizable') return { value: null, receipt: withoutVersion(receipt) };
   return { value: null, ...named(version), receipt: recorded(receipt) };
 }
 
 /**
- * A latency write has the version of its own ballot where it was accepted under that, and another one where it had
- * to be prepared: only what was vouched for, to anybody or to a session, has one version.
+ * Returns the fields of a write's `ok` event. Only linearizable and session writes record their version, because a
+ * last-writer-wins write gets a second version if it falls back to a prepare round.
  */
 function written({ existed, version, receipt }: MutateResult, inSession: boolean): Partial<HistoryEvent> {
   const before = existed === undefined ? {} : { existed };
@@ -118,7 +118,7 @@ function refused(error: unknown): Partial<HistoryEvent> {
   return { code, ...named(found), receipt: recorded(receipt) };
 }
 
-/** A read that fails changed nothing, whatever became of it. */
+/** Returns whether the operation certainly had no effect, which is always true of a read. */
 function isDefinite(error: unknown, kind: HistoryKind): boolean {
   return kind === 'get' || (error instanceof FulcrumError && error.definite);
 }
@@ -139,14 +139,14 @@ function withoutVersion({ version: _, ...rest }: HistoryReceipt): HistoryReceipt
 const LABEL_LENGTH_MAX = 64;
 const codec = new MsgpackValueCodec();
 
-/** A value as histories compare it: a short text as it is, numbers and the like in brackets, a digest of the rest. */
+/** Converts a value for a history: short strings stay unchanged, other scalars get parentheses, the rest is hashed. */
 export function labelOf(value: unknown): string {
   if (typeof value === 'string' && value.length <= LABEL_LENGTH_MAX) return value;
   if (value === null || ['number', 'boolean', 'bigint'].includes(typeof value)) return `(${String(value)})`;
   try {
     return `#${createHash('sha256').update(codec.encode(value).bytes).digest('hex').slice(0, 16)}`;
   } catch {
-    // Such a value cannot be stored, which the call will say.
+    // The value cannot be encoded. The client call will report the error.
     return '#';
   }
 }

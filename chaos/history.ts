@@ -1,21 +1,18 @@
 /**
- * The record of a run, which the checkers judge: NDJSON, one event a line, in any text editor.
+ * The history format that the checkers read: NDJSON with one {@link HistoryEvent} per line. Unknown fields are errors.
  *
  *     {"type":"invoke","process":"c1","time":12.5,"key":"k","kind":"put","value":"a","op":"17@c1"}
- *     {"type":"ok","process":"c1","time":13.1,"key":"k","kind":"put","version":"v1","receipt":{"guarantee":"linearizable"}}
+ *     {"type":"ok","process":"c1","time":13.1,"key":"k","kind":"put","receipt":{"guarantee":"linearizable"}}
  *
- * Every operation is an `invoke` and at most one end by the same process with the same key and kind:
- * - `ok`: it was answered. What the answer vouches for is in its receipt; without one it binds nothing.
- * - `fail`: it certainly did not take effect. With `code` CONDITION_FAILED and a receipt it is also a look at
- *   the register: the condition did not hold, and `version`, if given, is what was there instead.
- * - `unknown`: it may have taken effect, may do so later, or never. A missing end means the same.
+ * An operation is an `invoke` event and at most one completion with the same process, key and kind:
+ * - `ok`: the operation succeeded. Its receipt states the guarantee; without a receipt, none is assumed.
+ * - `fail`: the operation was definitely not applied. With `code` CONDITION_FAILED and a receipt, it also counts
+ *   as a read, and the optional `version` is the version that it found.
+ * - `unknown`, or no completion: the operation may apply at any time, or never.
  *
- * A process has one operation open at a time (a pipelining client records one process for each slot) and may
- * go on after `unknown`. `time` is monotonic, in milliseconds with a fraction, comparable between all processes
- * of the file. Events are ordered by time, and at equal times by their place in the file: whoever merges files
- * puts invokes first there, so that operations which may have overlapped do overlap.
- *
- * Which fields an event may have is said at {@link HistoryEvent}; a field not named there is refused.
+ * A process has one operation in flight at a time, and may continue after `unknown`. `time` is in milliseconds on a
+ * monotonic clock that all processes share. Events are ordered by time, then by line. When merging files, put
+ * invocations first among events with equal times, so that possibly concurrent operations overlap.
  */
 import { invalidArgument, messageOf } from '../src/core/errors.js';
 import { GUARANTEES, type Guarantee, type Receipt } from '../src/core/receipt.js';
@@ -26,7 +23,7 @@ export type EventType = (typeof EVENT_TYPES)[number];
 const HISTORY_KINDS = ['get', 'put', 'cas', 'create', 'delete'] as const;
 export type HistoryKind = (typeof HISTORY_KINDS)[number];
 
-/** A receipt as it was received; only the guarantee is needed, the rest is judged where it is present. */
+/** A recorded receipt. Only `guarantee` is required; other fields are checked if present. */
 export type HistoryReceipt = { readonly guarantee: Guarantee } & Partial<Omit<Receipt, 'guarantee'>>;
 
 export interface HistoryEvent {
@@ -37,31 +34,31 @@ export interface HistoryEvent {
   readonly key: string;
   readonly kind: HistoryKind;
   /**
-   * Invoke of put, cas and create: what is written. Ok of get: what was read, null for absent. The value or a
-   * digest of it: compared for equality only, so it must be made the same way throughout a history.
+   * The value written (on `invoke`) or read (on `ok`; null if absent). Values are only compared for equality, so a
+   * digest works if the whole history uses the same one.
    */
   readonly value?: string | null;
-  /** Invoke of cas and delete: the version that must be there, or `absent`. */
+  /** On the invocation of a cas or delete: the expected version, or `absent`. */
   readonly expect?: string;
-  /** The value that must be there, null for absent; instead of `expect`, in a history without versions. */
+  /** The expected value, or null for absent. Replaces `expect` in a history without versions. */
   readonly expectValue?: string | null;
-  /** The operation id of a mutation: the same for all attempts at it, by whatever process. */
+  /** A mutation's operation id, which all of its attempts share. */
   readonly op?: string;
-  /** The operation id was chosen by the caller: such a mutation takes the consensus path in every policy (rule 20). */
+  /** True if `op` is a caller's idempotency key. Such mutations always use consensus (docs/protocol.md rule 20). */
   readonly named?: boolean;
-  /** Ok: the version written or read. Fail with CONDITION_FAILED: the version found. */
+  /** The version written or read, or the current version after CONDITION_FAILED. */
   readonly version?: string;
-  /** Ok of get: the operation id of the mutation whose value was read, where the value carries it. */
+  /** On a successful get: the operation id that wrote the value, if known. */
   readonly writer?: string;
-  /** Ok of a mutation: whether the key had a value before. */
+  /** On a successful mutation: whether the key already had a value. */
   readonly existed?: boolean;
-  /** Invoke of a put, cas or create: how long the value lives. */
+  /** On the invocation of a put, cas or create: the value's time to live. */
   readonly ttlMs?: number;
-  /** Processes with the same session were promised read-your-writes and monotonic reads between them. */
+  /** Operations with the same session name are checked for read-your-writes and monotonic reads. */
   readonly session?: string;
-  /** Get: made after faults were healed and repair was done, so that it shows what lasts. */
+  /** True for a get made after healing and repair, which must return the key's final value. */
   readonly final?: boolean;
-  /** Fail and unknown: the code of the error. */
+  /** The error code of a `fail` or `unknown` event. */
   readonly code?: string;
   readonly receipt?: HistoryReceipt;
 }
@@ -76,7 +73,7 @@ type Field = readonly [is: (value: unknown) => boolean, what: string];
 const TEXT: Field = [isText, 'a string'];
 const TEXT_OR_NULL: Field = [isTextOrNull, 'a string or null'];
 const FLAG: Field = [isFlag, 'true or false'];
-const AMOUNT: Field = [isAmount, 'a number, not negative'];
+const AMOUNT: Field = [isAmount, 'a number, 0 or greater'];
 const NAMES: Field = [isNames, 'a list of names'];
 
 const REQUIRED: readonly (keyof HistoryEvent)[] = ['type', 'process', 'time', 'key', 'kind'];
@@ -122,7 +119,11 @@ const RECEIPT_FIELDS: { readonly [F in keyof Required<HistoryReceipt>]: Field } 
   serverMs: AMOUNT,
 };
 
-/** The events of a history file, given its text or its lines. Throws INVALID_ARGUMENT with the number of the first bad line and what is wrong with it. */
+/**
+ * Parses an NDJSON history from a string or an iterable of lines.
+ *
+ * @throws INVALID_ARGUMENT with the number of the first malformed line.
+ */
 export function parseHistory(text: string | Iterable<string>): HistoryEvent[] {
   const events: HistoryEvent[] = [];
   let number = 0;
@@ -136,11 +137,12 @@ export function parseHistory(text: string | Iterable<string>): HistoryEvent[] {
   return events;
 }
 
-/** A text cannot be longer than 512 MiB, its lines together can. */
+/** Returns the lines of the input. Iterables are accepted because a string is limited to 512 MiB. */
 export function linesIn(text: string | Iterable<string>): Iterable<string> {
   return typeof text === 'string' ? text.split('\n') : text;
 }
 
+/** Serializes events as NDJSON, the format that {@link parseHistory} and `fulcrum check` read. */
 export function serializeHistory(events: Iterable<HistoryEvent>): string {
   let text = '';
   for (const event of events) text += `${JSON.stringify(event)}\n`;
@@ -158,7 +160,7 @@ function parseLine(line: string): HistoryEvent | string {
   return eventProblem(event as { [field: string]: unknown }) ?? (event as HistoryEvent);
 }
 
-/** What is wrong with something that should be an event, or undefined. */
+/** Validates an event. Returns the first problem, or undefined. */
 function eventProblem(event: { readonly [field: string]: unknown }): string | undefined {
   const missing = REQUIRED.find((field) => event[field] === undefined);
   if (missing !== undefined) return `"${missing}" is missing`;

@@ -1,4 +1,4 @@
-/** The library `fulcrum-kv/chaos`: real clusters for your own tests, whose network and processes fail on demand. */
+/** Entry point of `fulcrum-kv/chaos`: test clusters with fault injection, and consistency checkers. */
 export { startChaosCluster, type ChaosCluster, type StartChaosClusterOptions } from './chaos-cluster.js';
 export { confirmed, type ChaosTarget, type Fault, type Processes } from './faults/fault.js';
 export { loseDisk, rollbackDisk } from './faults/disk-losses.js';

@@ -1,13 +1,12 @@
 /**
- * The register logs of Jepsen's etcd and knossos tests, as a history without versions: one register, values only.
+ * Converts the register logs of Jepsen's etcd and Knossos tests into a single-key history without versions.
  *
  *     INFO  jepsen.util - 0	:invoke	:cas	[3 1]
  *     INFO  jepsen.util - 0	:fail	:cas	[3 1]
  *     INFO  jepsen.util - 4	:info	:write	:timed-out
  *
- * A compare-and-set that fails with its operands saw another value, as porcupine takes it; one that fails or
- * reads with a reason such as `:timed-out` says nothing. `:info` is an unknown outcome. A process writes its next
- * operation under a new number after that, and one that does not is taken to be another process.
+ * As in Porcupine, a failed compare-and-set with operands means that the register held another value. A failure with a
+ * reason such as `:timed-out` does not constrain the register. `:info` is an unknown outcome.
  */
 import { invalidArgument } from '../src/core/errors.js';
 import { linesIn, type EventType, type HistoryEvent, type HistoryKind } from './history.js';
@@ -16,7 +15,7 @@ const KEY = 'register';
 const LINE = /^INFO\s+jepsen\.util\s+-\s+(\S+)\s+:(invoke|ok|fail|info)\s+:(read|write|cas)\s+(.*)$/;
 const VOUCHED = { receipt: { guarantee: 'linearizable' } } as const;
 
-/** Given a log's text or its lines. Lines of other kinds (the nemesis, other loggers) are skipped. Throws INVALID_ARGUMENT on operands it cannot read. */
+/** Parses a Jepsen log, skipping nemesis and other unrelated lines. Throws INVALID_ARGUMENT for malformed operands. */
 export function parseJepsenRegisterLog(text: string | Iterable<string>): HistoryEvent[] {
   return [...linesIn(text)].flatMap((line, at): HistoryEvent[] => {
     const match = LINE.exec(line.trim());

@@ -1,12 +1,12 @@
-/** The proxied network of one cluster: a proxy for each directed pair of nodes, and one for the clients of each. */
+/** Manages a cluster's proxies: one per directed pair of nodes, and one for each node's clients. */
 import { Toxiproxy, type ToxicAttributeTypes, type ToxicDirection, type ToxicType } from 'toxiproxy-node-client';
 import { nodeNamed, type NodeTopology, type Topology } from '../src/core/cluster-file/topology.js';
 import { FulcrumError, invalidArgument } from '../src/core/errors.js';
 
-/** Stands for all clients where a fault names who sends or receives. */
+/** The name that refers to all clients as the sender or receiver of a fault. */
 export const CLIENTS = 'clients';
 
-/** A direction: who sends, or dials, and who receives. */
+/** A directed link from a sender to a receiver. */
 export interface Pair {
   readonly from: string;
   readonly to: string;
@@ -16,13 +16,13 @@ export function isSamePair(one: Pair, other: Pair): boolean {
   return one.from === other.from && one.to === other.to;
 }
 
-/** One proxy: who dials whom through it. */
+/** The proxy through which `from` connects to `to`. */
 interface Path extends Pair {
   /** host:port to dial. */
   readonly address: string;
 }
 
-/** A toxic, by the direction of the data that it hurts and the fault that put it there. */
+/** An active toxic (a Toxiproxy fault), with the direction that it affects and the label of its fault. */
 export interface PlacedToxic extends Pair {
   readonly label: string;
   readonly type: ToxicType;
@@ -33,11 +33,11 @@ export interface PlacedToxic extends Pair {
 export interface NewToxic {
   readonly type: ToxicType;
   readonly attributes: ToxicAttributeTypes;
-  /** Share of the connections, 1 by default. */
+  /** Fraction of connections affected. Default: 1. */
   readonly toxicity?: number | undefined;
 }
 
-/** Where a proxy leads, host:port, by who dials through it and the node that is dialled. */
+/** Returns the upstream host:port of the proxy through which `from` connects to `to`. */
 export type Upstream = (from: string, to: NodeTopology) => string;
 
 const itsAddress: Upstream = (_, { address }) => address;
@@ -77,7 +77,7 @@ export class Network {
     this.#toxiproxy = new Toxiproxy(url);
   }
 
-  /** Makes the proxies, replacing those that a cluster of this name had before. */
+  /** Creates the proxies, replacing any left by a cluster of the same name. */
   static async create(url: string, topology: Topology, upstream?: Upstream): Promise<Network> {
     refuseReservedName(topology);
     await removeProxies(url, topology.name);
@@ -99,7 +99,7 @@ export class Network {
     return Network.attach(url, topology);
   }
 
-  /** A network that was made before. */
+  /** Connects to a cluster's existing proxies. */
   static async attach(url: string, topology: Topology): Promise<Network> {
     const listed = new Map((await proxiesOf(url, topology.name)).map((proxy) => [proxy.name, proxy.listen]));
     const paths = pathsOf(topology).map(({ from, to }) => {
@@ -117,7 +117,7 @@ export class Network {
     return path.address;
   }
 
-  /** The topology with the proxies in every way, of nodes that are started for chaos. */
+  /** Returns the topology with chaos mode enabled and all connections routed through the proxies. */
   rewire(topology: Topology): Topology {
     const nodes = topology.nodes.map((node) => ({
       ...node,
@@ -130,8 +130,8 @@ export class Network {
   }
 
   /**
-   * Hurts all data on its way from one to the other: what is sent on the connections that the sender dialled, and
-   * what is answered on those that the receiver dialled. One toxic for each label and direction.
+   * Adds a toxic to all data that `from` sends to `to`: requests on connections that `from` opened, and responses on
+   * connections that `to` opened. A label can be used once per direction.
    */
   async add(label: string, from: string, to: string, { type, attributes, toxicity = 1 }: NewToxic): Promise<void> {
     await Promise.all(
@@ -142,7 +142,7 @@ export class Network {
     );
   }
 
-  /** Takes away every toxic with this label, or all of them; those between two parties only where these are named. */
+  /** Removes toxics, optionally only those with this label or on this directed link. */
   async remove(label?: string, from?: string, to?: string): Promise<void> {
     const within = from === undefined || to === undefined ? undefined : this.#streams(from, to);
     const proxies = await proxiesOf(this.url, this.#cluster);
@@ -155,7 +155,7 @@ export class Network {
     await Promise.all(doomed.map((path) => asked(this.url, this.#toxiproxy.api.delete(path))));
   }
 
-  /** What is in the way now; each toxic once, although it sits on two streams between nodes. */
+  /** Returns the active toxics. A node-to-node toxic is listed once, although it is installed on two proxies. */
   async toxics(): Promise<PlacedToxic[]> {
     const proxies = await proxiesOf(this.url, this.#cluster);
     const placed = proxies.flatMap(({ name, toxics }) =>
@@ -170,7 +170,7 @@ export class Network {
     return [...new Map(active.map((one) => [`${one.label} ${one.from} ${one.to}`, one])).values()];
   }
 
-  /** The proxies themselves. */
+  /** Deletes the cluster's proxies. */
   close(): Promise<void> {
     return removeProxies(this.url, this.#cluster);
   }
@@ -188,7 +188,7 @@ function pathsOf({ nodes }: Topology): Pair[] {
   return ids.flatMap((to) => [...ids.filter((id) => id !== to), CLIENTS].map((from) => ({ from, to })));
 }
 
-/** Names of clusters and nodes hold no dot. */
+/** The dot is a safe separator, because cluster and node names cannot contain one. */
 function proxyName(cluster: string, from: string, to: string): string {
   return `${cluster}.${from}.${to}`;
 }
@@ -199,7 +199,7 @@ function labelOf(toxic: string): string {
 
 function refuseReservedName({ nodes }: Topology): void {
   if (nodes.every(({ id }) => id !== CLIENTS)) return;
-  const message = `A node cannot be called ${CLIENTS} here: the word stands for the clients of the cluster.`;
+  const message = `A node cannot be called ${CLIENTS} in chaos mode: the name is reserved for the cluster's clients.`;
   throw invalidArgument(message);
 }
 
@@ -222,11 +222,11 @@ async function asked<T>(url: string, answer: Promise<T>): Promise<T> {
 }
 
 function lost(url: string, why: string, cause?: unknown): FulcrumError {
-  const message = `The Toxiproxy server at ${url} did not do what it was asked: ${why}. Is it still running?`;
+  const message = `A request to the Toxiproxy server at ${url} failed: ${why}. Is it still running?`;
   return new FulcrumError({ code: 'UNAVAILABLE', message, definite: false, retryable: true }, { cause });
 }
 
-/** What a toxic does to the data that passes it, for a person: `cut`, `+20 ms ± 5 ms`, `100 KB/s`, `connections break`; with the share of the connections where it is not all. */
+/** Describes a toxic, such as `cut` or `+20 ms ± 5 ms`, with the percentage of connections if it is below 100. */
 export function toxicText({ type, attributes, toxicity }: PlacedToxic): string {
   const share = toxicity < 1 ? ` for ${Math.round(toxicity * 100)} %` : '';
   return `${effectText(type, attributes)}${share}`;

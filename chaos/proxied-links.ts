@@ -1,4 +1,4 @@
-/** The Toxiproxy of one cluster and the links that run through it, from before the nodes start until they have ended. */
+/** Manages the lifetime of one cluster's Toxiproxy server and proxies. */
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -11,12 +11,12 @@ import { chooseToxiproxy, type ChosenToxiproxy } from './toxiproxy/toxiproxy-cho
 const REAPER = fileURLToPath(new URL('./toxiproxy/proxy-reaper.js', import.meta.url));
 
 interface ProxiedLinksOptions {
-  /** Folder of the cluster file; absolute. */
+  /** Absolute path of the directory that contains the cluster file. */
   readonly folder: string;
   readonly use?: 'installed' | 'embedded' | undefined;
-  /** Ends the proxies with this process, however it ends; undefined: they live on by themselves. */
+  /** Stops the proxies when this process exits or is killed. If undefined, they outlive this process. */
   readonly janitor: Janitor | undefined;
-  /** By default everybody is led to the address of a node. */
+  /** Chooses each proxy's upstream. Default: the target node's address. */
   readonly upstream?: Upstream | undefined;
 }
 
@@ -38,11 +38,11 @@ export class ProxiedLinks {
 
   /** The proxies of the last {@link rewire}. */
   get network(): Network {
-    if (this.#network === undefined) throw new Error('the links have not been laid yet');
+    if (this.#network === undefined) throw new Error('the proxies have not been created yet');
     return this.#network;
   }
 
-  /** Lays the links, instead of those there were; the topology says where everybody is reached now. */
+  /** Creates or replaces the proxies and returns the topology with their addresses. */
   async rewire(topology: Topology): Promise<Topology> {
     await this.releasePorts();
     if (this.toxiproxy.kind === 'given' && this.janitor !== undefined) reapLater(this.toxiproxy.url, topology.name);
@@ -61,14 +61,14 @@ export class ProxiedLinks {
     return this.#network.rewire(topology);
   }
 
-  /** Ends the proxies, and the server if it was started here. */
+  /** Removes the proxies, and stops the server if this process started it. */
   async close(): Promise<void> {
     if (this.toxiproxy.process !== undefined) return endNow(this.toxiproxy.process);
     await this.#network?.close().catch(() => undefined);
   }
 }
 
-/** Removes the proxies of a cluster from a server that lives on, once this process has ended. */
+/** Starts a process that removes the cluster's proxies from an external server when this process exits. */
 function reapLater(url: string, cluster: string): void {
   const child = spawn(process.execPath, [REAPER, url, cluster], {
     detached: true,

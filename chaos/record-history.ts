@@ -1,4 +1,4 @@
-/** `recordHistory(client)`: the same client, whose calls are written down for the checkers. */
+/** Wraps a client to record its calls for the consistency checkers. */
 import type { Client } from '../src/client/client.js';
 import { Collection } from '../src/client/collections/collection.js';
 import { checkOptions, type OptionNames } from '../src/core/option-names.js';
@@ -10,17 +10,19 @@ import { recordedBatches, recordedKeyCalls } from './recording/key-calls.js';
 import { override } from './recording/override.js';
 
 export interface RecordOptions {
-  /** Events are added to this list, so that several clients make one history; a new list by default. */
+  /** The array to append events to. Share it to record several clients in one history. Default: a new array. */
   readonly into?: HistoryEvent[] | undefined;
   /** The caller's name in the history; `c1`, `c2`, … by default. */
   readonly process?: string | undefined;
-  /** Promised read-your-writes and monotonic reads between all callers that are recorded with this name. */
+  /**
+   * Clients with the same session name are checked together for read-your-writes and monotonic reads. Default: none.
+   */
   readonly session?: string | undefined;
 }
 
 const RECORD: OptionNames<RecordOptions> = { into: true, process: true, session: true };
 
-/** A client as before, and the events so far. */
+/** A client with a `history` of the events recorded so far. */
 export type RecordedClient = Client & { readonly history: HistoryEvent[] };
 
 const callersOf = new WeakMap<HistoryEvent[], number>();
@@ -29,6 +31,8 @@ const callersOf = new WeakMap<HistoryEvent[], number>();
  * Returns a client that records every value it reads or writes: single calls, batches, updates, locks, scans, pages,
  * watches, sessions, collections and the near cache. Write distinct values, so that a checker can tell writes apart.
  *
+ * @throws INVALID_ARGUMENT if an option is unknown.
+ * @example
  * ```ts
  * const client = recordHistory(await cluster.connect());
  * await client.put('k', 'a');

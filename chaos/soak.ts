@@ -1,4 +1,4 @@
-/** `npm run chaos:soak`: all scenarios under all of their policies in rotation, until the time is up, with a summary. */
+/** `npm run chaos:soak`: cycles through all scenarios and their policies for a fixed time, then prints a summary. */
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import Table from 'cli-table3';
@@ -9,18 +9,18 @@ import { runScenario } from './run/run-scenario.js';
 import { stretched, type Scenario } from './scenario/scenario.js';
 import { shippedScenarios } from './scenario/shipped.js';
 
-const HELP = `Runs every scenario under every policy that it is meant for, in rotation, until the time is up.
+const HELP = `Cycles through all built-in scenarios and their policies for a fixed time.
 
   npm run chaos:soak -- [--minutes 30] [--seed 1] [--seconds 30] [--scenario NAME]... [--report fulcrum-chaos/soak] [--json]
 
-  --minutes   no run is begun after that; 30 by default
-  --seed      of the first run; each further one has the next
-  --seconds   of each run; 30 by default
-  --scenario  only this one; may be given several times
-  --report    where runs are kept in which a promise was broken or that failed to be decided
+  --minutes   stop starting new runs after this time (default: 30)
+  --seed      seed of the first run, incremented for each later run (default: 1)
+  --seconds   duration of each run (default: 30)
+  --scenario  run only this scenario; repeatable
+  --report    directory for the reports of invalid and undecided runs
+  --json      print JSON instead of a table
 
-Exit code: 0 where every promise held in every run, 1 where one was broken, 2 for wrong usage, 3 where a run could not
-be carried out or decided.`;
+Exit codes: 0 all guarantees held, 1 a guarantee was violated, 2 usage error, 3 a run failed or was undecided.`;
 
 const { values } = parseArgs({
   options: {
@@ -67,7 +67,7 @@ async function main(): Promise<number> {
   return summarize(lines.filter(({ runs }) => runs > 0));
 }
 
-/** Policies turn slower than scenarios, so that a short soak sees many scenarios. */
+/** Schedules every scenario once before repeating any under another policy, so that a short soak covers many. */
 async function roundsOf(names: readonly string[]): Promise<Round[]> {
   const scenarios = (await shippedScenarios()).filter(({ name }) => names.length === 0 || names.includes(name));
   const most = Math.max(0, ...scenarios.map(({ policies }) => policies.length));
@@ -93,10 +93,10 @@ async function runOne({ scenario, policy }: Round, seed: number, line: Line): Pr
     if (verdict === 'valid') return;
     const folder = join(values.report, `${scenario.name}-${policy.replace('/', '').toLowerCase()}-${seed}`);
     await writeReport(folder, run);
-    process.stderr.write(`  kept in ${folder}\n`);
+    process.stderr.write(`  report saved in ${folder}\n`);
   } catch (error) {
     line.failed += 1;
-    process.stderr.write(`${title}: could not be carried out: ${messageOf(error)}\n`);
+    process.stderr.write(`${title}: failed to run: ${messageOf(error)}\n`);
   }
 }
 
@@ -116,7 +116,8 @@ function summarize(lines: readonly Line[]): number {
         ...[line.runs, line.held, line.broken, line.failed, line.operations].map(String),
       ]),
     );
-    const said = broken > 0 ? `${broken} broke a promise` : failed > 0 ? 'none broke a promise' : 'every promise held';
+    const said =
+      broken > 0 ? `${broken} violated a guarantee` : failed > 0 ? 'no violation found' : 'all guarantees held';
     process.stdout.write(`${table.toString()}\n${runs} runs, ${operations} operations: ${said}.\n`);
   }
   return broken > 0 ? 1 : failed > 0 ? 3 : 0;

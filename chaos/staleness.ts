@@ -1,7 +1,6 @@
 /**
- * How stale reads were, in hindsight: a read is stale where it shows a value although a later write of its key had been
- * acknowledged before the read began. Later means: begun after the write of the shown value had ended. What overlaps is
- * no witness, so that the figure is never too high.
+ * Measures read staleness from a history. A read is stale if a newer write was acknowledged before the read began. A
+ * write is newer only if it began after the returned value's write ended, so the result is a lower bound.
  */
 import { leastThat } from './checkers/least-that.js';
 import {
@@ -16,11 +15,11 @@ import {
 
 interface ReadAge {
   readonly read: Operation;
-  /** Since when something newer could have been shown, in milliseconds before the read began; 0: it was fresh. */
+  /** Milliseconds from the first newer write's acknowledgement to the start of the read; 0 if the read was fresh. */
   readonly staleMs: number;
 }
 
-/** One for each read that was answered and whose value can be told. */
+/** Returns the staleness of each successful read whose value can be traced to a write or to the initial state. */
 export function readAges(operations: readonly Operation[]): ReadAge[] {
   return [...byKey(operations).values()].flatMap(agesOfKey);
 }
@@ -37,14 +36,14 @@ function agesOfKey(ofKey: readonly Operation[]): ReadAge[] {
   });
 }
 
-/** The moment by which the value that a read shows had been written; undefined: nobody knows who wrote it. */
+/** Returns the latest time at which the read's value may have been written, or undefined if no write matches. */
 function lastEnd(writers: readonly Operation[], read: Operation): number | undefined {
   const before = writers.filter(({ startMs }) => startMs <= read.endMs);
   if (before.length > 0) return Math.max(...before.map(({ outcome, endMs }) => (outcome === 'ok' ? endMs : Infinity)));
   return read.value === null ? -Infinity : undefined;
 }
 
-/** Tells of all writes that began after a moment when the first one had ended. */
+/** Returns a function that finds the earliest end among the writes that started after a given time. */
 function earliestEnds(writes: readonly Operation[]): (moment: number) => number {
   const byStart = [...writes].sort((a, b) => a.startMs - b.startMs);
   const ends = byStart.map(({ endMs }) => endMs);

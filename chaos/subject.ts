@@ -1,21 +1,21 @@
-/** What is tried: a cluster of whatever store, whose network and processes fail on demand. */
+/** The system under test: a Fulcrum or Cassandra cluster with fault injection. */
 import type { Client, ConnectOptions } from '../src/index.js';
 import type { ChaosTarget } from './faults/fault.js';
 import type { ToxiproxyKind } from './toxiproxy/toxiproxy-choice.js';
 
 export interface Subject extends ChaosTarget {
   readonly toxiproxy: { readonly kind: ToxiproxyKind };
-  /** `address`: host:port at which clients reach the node. */
+  /** The nodes, each with the host:port that clients connect to. */
   readonly nodes: readonly { readonly id: string; readonly address: string }[];
-  /** A client, by default of all nodes. */
+  /** Connects a client, by default to all nodes. */
   connect(options: Pick<ConnectOptions, 'nodes' | 'discover' | 'name'>): Promise<Client>;
-  /** Cuts the network as the expression says, instead of as it was cut before: `n1 | n2 n3`. */
+  /** Applies a partition such as `n1 | n2 n3`, replacing the previous one. */
   partition(expression: string): Promise<void>;
-  /** Delays data from one to the other, instead of as it was delayed before; 0: not at all. `*`: every node. */
+  /** Sets the added latency of one direction of a link; 0 removes it. `*` means every node. */
   latency(from: string, to: string, ms: number): Promise<void>;
-  /** Starts the node again with its data, stopping it first where it still runs. */
+  /** Restarts a node with its data, stopping it first if it is running. */
   restart(id: string): Promise<void>;
-  /** Takes every fault back; resolves once every node reaches every other one. */
+  /** Removes all faults and resolves once all nodes can reach each other. */
   heal(): Promise<void>;
   /** Closes the clients and stops everything. */
   stop(): Promise<void>;

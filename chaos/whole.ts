@@ -1,4 +1,4 @@
-/** Making a cluster whole again, whatever was done to it. */
+/** Removes all faults from a cluster. */
 import { awaitLinks } from '../cluster/processes/readiness.js';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HEARTBEAT_MS } from '../src/core/defaults.js';
@@ -6,16 +6,16 @@ import { refusedForNow } from '../src/core/errors.js';
 import { credentialsOf, type ChaosTarget } from './faults/fault.js';
 import { healNode } from './faults/node-faults.js';
 
-/** Nodes dial again after 2 s at most and a restart takes a moment; the rest is for slow machines. */
+/** Nodes reconnect within 2 s; the rest is margin for restarts and slow machines. */
 const WHOLE_TIMEOUT_MS = 60_000;
 const NOTICE_MS = 2 * HEARTBEAT_MS;
 
-/** `network`: undefined where links run directly. */
+/** A cluster to heal. `network` is undefined if it has no proxies. */
 type Hurt = Omit<ChaosTarget, 'network'> & { readonly network: ChaosTarget['network'] | undefined };
 
 /**
- * Takes every toxic away, lets paused nodes go on, starts those that are down, and sets clocks and disks right. Resolves
- * once all reach each other; throws TIMEOUT where they do not in time.
+ * Removes network, clock and disk faults, resumes paused nodes and starts stopped ones. Resolves once all nodes can
+ * reach each other, or throws TIMEOUT.
  */
 export async function makeWhole(target: Hurt): Promise<void> {
   const { network, processes, targets } = target;
@@ -30,10 +30,10 @@ export async function makeWhole(target: Hurt): Promise<void> {
   );
   const wholeWithin = { timeoutMs: WHOLE_TIMEOUT_MS, all: true } as const;
   if (await awaitLinks(targets, wholeWithin)) {
-    // A node may not have noticed yet that the connections which lost data were ended.
+    // Check twice: a node may not have noticed yet that healing closed its partitioned connections.
     await sleep(NOTICE_MS);
     if (await awaitLinks(targets, wholeWithin)) return;
   }
-  const message = `All faults were taken back, but not every node reaches every other one after ${WHOLE_TIMEOUT_MS} ms. See \`fulcrum status\` and node.log in the data folders.`;
+  const message = `All faults were removed, but not every node reaches every other one after ${WHOLE_TIMEOUT_MS} ms. See \`fulcrum status\` and node.log in the data folders.`;
   throw refusedForNow('TIMEOUT', message);
 }

@@ -1,30 +1,30 @@
-/** What callers do while things go wrong. A workload is a way to choose the next call; the same seed, the same calls. */
+/** The client workloads of chaos runs. Each chooses its calls with a seeded random number generator. */
 import type { SeededRandom } from './measure/seeded-random.js';
 import type { CallOptions } from '../src/client/calls/options.js';
 import type { Level } from '../src/core/level.js';
 import type { RecordedClient } from './record-history.js';
 import type { Session } from '../src/client/session/session.js';
 
-/** One of the callers; it has one call open at a time. */
+/** A sequential caller, with one call in flight at a time. */
 interface Caller {
   readonly client: RecordedClient;
   readonly random: SeededRandom;
-  /** A new label, never the same twice in a run, so that a checker can tell writes apart. */
+  /** Returns a value that is unique within the run, so that checkers can tell writes apart. */
   readonly label: () => string;
 }
 
 interface WorkloadOptions {
-  /** Levels that calls choose between, each as often; undefined stands for the policy's own. */
+  /** Consistency levels to choose from uniformly. An undefined entry means the policy's default. */
   readonly levels: readonly (Level | undefined)[];
-  /** How long a call may take in all, in milliseconds. */
+  /** Total timeout of each call, in milliseconds. */
   readonly timeoutMs: number;
 }
 
 export interface Workload {
   readonly name: string;
-  /** All keys that the workload uses: read at the end. */
+  /** All keys that the workload uses. The run reads each of them at the end. */
   readonly keys: readonly string[];
-  /** Makes one call, or a few that belong together. What fails is in the history; it may reject. */
+  /** Makes one call or a short sequence of calls. It may reject; failures are recorded in the history. */
   step(caller: Caller): Promise<unknown>;
 }
 
@@ -36,7 +36,7 @@ function pick<T>(random: SeededRandom, from: readonly T[]): T {
   return from[random.below(from.length)]!;
 }
 
-/** Every operation on few keys, so that callers meet: what linearizability is checked on. */
+/** Mixes all operation types on a few contended keys, to test linearizability. */
 function register({ levels, timeoutMs }: WorkloadOptions): Workload {
   const keys = keysOf('register', 12);
   return {
@@ -55,7 +55,7 @@ function register({ levels, timeoutMs }: WorkloadOptions): Workload {
   };
 }
 
-/** Conditional writes are decided by a majority, whatever the level of the rest. */
+/** Reads at QUORUM and then does a compare-and-set, which needs a majority at any consistency level. */
 async function readAndSwap({ client, label }: Caller, key: string, timeoutMs: number): Promise<unknown> {
   const { found, version } = await client.get(key, { level: 'QUORUM', timeoutMs });
   const expect = found && version !== undefined ? version : 'absent';
@@ -64,10 +64,7 @@ async function readAndSwap({ client, label }: Caller, key: string, timeoutMs: nu
 
 export const COUNTER_PREFIX = 'counter';
 
-/**
- * Increments by read and compare-and-set. What the counters show in the end must be no less than the increments that
- * were acknowledged, and no more than those with the ones whose outcome is unknown: see checkers/counters.ts.
- */
+/** Increments counters by read and compare-and-set. checkers/counters.ts verifies the totals. */
 function counters({ timeoutMs }: WorkloadOptions): Workload {
   const keys = keysOf(COUNTER_PREFIX, 4);
   return {
@@ -78,7 +75,7 @@ function counters({ timeoutMs }: WorkloadOptions): Workload {
   };
 }
 
-/** Keys that come and go: what was deleted must stay away, and what was created must be there. */
+/** Creates, deletes and reads keys, to detect lost creates and deleted values that reappear. */
 function deletes({ levels, timeoutMs }: WorkloadOptions): Workload {
   const keys = keysOf('deleted', 16);
   return {
@@ -95,15 +92,15 @@ function deletes({ levels, timeoutMs }: WorkloadOptions): Workload {
   };
 }
 
-/** Reads and writes at ONE and nothing else: what the latency path does, and how stale it is. */
+/** Reads and writes only at level ONE, to measure its latency and staleness. */
 function latency({ timeoutMs }: WorkloadOptions): Workload {
   return readsAndWrites('latency', keysOf('latency', 16), 0.6, { level: 'ONE', timeoutMs });
 }
 
-/** Calls of one session. */
+/** Number of calls before a caller starts a new session. */
 const SESSION_CALLS = 60;
 
-/** Reads and writes at ONE through sessions: each must see what it wrote, and never less than it saw. */
+/** Reads and writes at level ONE through sessions, to test read-your-writes and monotonic reads. */
 function sessions({ timeoutMs }: WorkloadOptions): Workload {
   const keys = keysOf('session', 8);
   const open = new WeakMap<Caller, { readonly session: Session; left: number }>();
@@ -125,7 +122,7 @@ function sessions({ timeoutMs }: WorkloadOptions): Workload {
   };
 }
 
-/** All workloads, by the names that scenarios give them. */
+/** All workloads, by their names in scenario files. */
 export const WORKLOADS = { register, counters, deletes, latency, sessions } as const satisfies {
   readonly [name: string]: (options: WorkloadOptions) => Workload;
 };

@@ -1,4 +1,4 @@
-/** A cluster of real Cassandra nodes on loopback, held by the process that started it. */
+/** Runs a real Cassandra cluster on loopback. The nodes exit with the process that started them. */
 import { spawn } from 'node:child_process';
 import { closeSync, existsSync } from 'node:fs';
 import { mkdir, mkdtemp, realpath, rename, rm, writeFile } from 'node:fs/promises';
@@ -18,24 +18,24 @@ import { answersCql } from './cql-probe.js';
 import { cassandraInstallation, type Installation } from './installation.js';
 import { DATACENTER, javaArguments, settingsOf, type CassandraNode, type CassandraPlan } from './node-settings.js';
 
-/** A node takes some 6 s of a processor to start; the rest is for busy machines. */
+/** A node needs about 6 s of CPU time to start; the rest is margin for busy machines. */
 const START_TIMEOUT_MS = 180_000;
-/** Nodes that were given up are asked again every few seconds. */
+/** Cassandra retries a peer that it marked as down only every few seconds. */
 const WHOLE_TIMEOUT_MS = 90_000;
-/** Time to write down its classes, once. */
+/** Time allowed for the JVM to write its class data sharing (CDS) archive on exit. */
 const ARCHIVE_TIMEOUT_MS = 60_000;
 
-/** Puts something in front of the nodes before they start: the plan that comes back says what address each is to tell. */
+/** Sets up proxies before the nodes start. Returns the plan with each node's broadcast address. */
 type Rewire = (plan: CassandraPlan, janitor: Janitor) => Promise<CassandraPlan>;
 
-/** Starts so many nodes, 3 by default, and resolves once each answers and all take part. Throws UNAVAILABLE. */
+/** Starts the nodes and resolves once all of them serve queries. Throws UNAVAILABLE if a node cannot start. */
 export async function startCassandra(nodes = 3, rewire?: Rewire): Promise<CassandraCluster> {
   const installation = await cassandraInstallation();
   const folder = await realpath(await mkdtemp(join(tmpdir(), 'fulcrum-cassandra-')));
   const janitor = new Janitor(folder);
   let cluster: CassandraCluster | undefined;
   try {
-    // The ports are this process's own, so that clusters side by side may use the same addresses.
+    // Each cluster has its own ports, so concurrent clusters can share the loopback addresses.
     const [port, storagePort] = (await randomFreePorts(2)) as [number, number];
     const addresses = Array.from({ length: nodes }, (_, index): CassandraNode => {
       const host = `127.0.0.${index + 1}`;
@@ -56,36 +56,36 @@ export class CassandraCluster implements AsyncDisposable {
   readonly #children = new Map<string, OwnProcess>();
   readonly #killed = new WeakSet<OwnProcess>();
   readonly #archive: string;
-  /** Where the node that is the first on this machine leaves its classes; undefined: it is there already. */
+  /** Temporary path to which the first node writes the CDS archive; undefined if the archive already exists. */
   readonly #newArchive: string | undefined;
 
-  /** Made by {@link startCassandra}. */
+  /** Use {@link startCassandra} to create a cluster. */
   constructor(
     readonly plan: CassandraPlan,
     private readonly installation: Installation,
     private readonly janitor: Janitor,
   ) {
-    // Classes that were loaded once are mapped from there by all later nodes: they start with half of the work.
+    // A JVM class data sharing (CDS) archive halves the startup work of later nodes.
     this.#archive = join(installation.lib, 'classes.jsa');
     this.#newArchive = existsSync(this.#archive) ? undefined : join(installation.lib, `classes-${process.pid}.jsa`);
   }
 
-  /** host:port at which each node answers clients, in order. */
+  /** The client address (host:port) of each node, in node order. */
   get addresses(): readonly string[] {
     return this.plan.nodes.map(({ told }) => `${told}:${this.plan.port}`);
   }
 
-  /** Of the process that runs, or the last one. */
+  /** Returns the id of the node's current or most recent process. */
   pid(id: string): number {
     return this.#child(id).pid;
   }
 
-  /** The datacenter of all nodes, as drivers ask for it. */
+  /** The datacenter name to pass to the Cassandra driver. */
   readonly datacenter = DATACENTER;
 
   /**
-   * Starts a node that is down, with its data; resolves once it answers clients, whether or not it reaches others, or once
-   * it was killed again.
+   * Starts a stopped node with its existing data. Resolves once the node serves clients (even if it cannot reach its
+   * peers) or has been killed again.
    */
   async start(id: string): Promise<void> {
     const node = this.#node(id);
@@ -96,15 +96,15 @@ export class CassandraCluster implements AsyncDisposable {
     if ((await this.#answers(id, OWN, 1, START_TIMEOUT_MS)) || this.#killed.has(child)) return;
     const what = child.exit === undefined ? `was not ready within ${START_TIMEOUT_MS} ms` : describeExit(child.exit);
     await endNow(child);
-    throw startFailure(withTail(`Node ${id} of Cassandra ${what}.`, folder));
+    throw startFailure(withTail(`Cassandra node ${id} ${what}.`, folder));
   }
 
-  /** Resolves once every node answers a question for which it needs all others. Throws TIMEOUT. */
+  /** Resolves once every node can serve a query that needs all replicas. Throws TIMEOUT otherwise. */
   async whole(question = SHARED): Promise<void> {
     const copies = Math.min(this.plan.nodes.length, 3);
     const all = this.plan.nodes.map(({ id }) => this.#answers(id, question, copies, WHOLE_TIMEOUT_MS));
     if ((await Promise.all(all)).every(Boolean)) return;
-    const message = `The nodes of Cassandra run, but do not all reach each other after ${WHOLE_TIMEOUT_MS} ms.`;
+    const message = `The Cassandra nodes are running but cannot all reach each other after ${WHOLE_TIMEOUT_MS} ms.`;
     throw refusedForNow('TIMEOUT', message);
   }
 
@@ -135,24 +135,24 @@ export class CassandraCluster implements AsyncDisposable {
     }
   }
 
-  /** SIGKILL; resolves once the process is gone. {@link start} brings the node back with its data. */
+  /** Sends SIGKILL and waits for the process to exit. {@link start} restarts the node with its data. */
   kill(id: string): Promise<void> {
     const child = this.#child(id);
     this.#killed.add(child);
     return endNow(child);
   }
 
-  /** SIGSTOP; resolves once the process stands still. */
+  /** Sends SIGSTOP and waits until the process is suspended. */
   pause(id: string): Promise<void> {
     return pauseProcess(this.#child(id).pid);
   }
 
-  /** SIGCONT; resolves once the process runs. */
+  /** Sends SIGCONT and waits until the process is running. */
   resume(id: string): Promise<void> {
     return resumeProcess(this.#child(id).pid);
   }
 
-  /** Ends every node and removes their data. May be called again. */
+  /** Stops all nodes and deletes their data. Idempotent. */
   async stop(): Promise<void> {
     const first = this.#children.get(this.plan.nodes[0]!.id);
     await Promise.all([...this.#children.values()].filter((one) => one !== first).map(endNow));
@@ -165,10 +165,10 @@ export class CassandraCluster implements AsyncDisposable {
     return this.stop();
   }
 
-  /** Only a node that ends in order leaves its classes. */
+  /** Stops a node gracefully, because the JVM writes the CDS archive only on a clean exit. */
   async #endOrderly(node: OwnProcess, archive: string): Promise<void> {
     node.kill('SIGTERM');
-    // A paused one does not see it before it goes on.
+    // A paused process handles SIGTERM only after it is resumed.
     node.kill('SIGCONT');
     const ended = await waitUntil(() => node.exit !== undefined, ARCHIVE_TIMEOUT_MS);
     if (ended) await rename(archive, this.#archive).catch(() => undefined);
@@ -186,6 +186,6 @@ export class CassandraCluster implements AsyncDisposable {
   }
 }
 
-/** Of a node itself, and of a table that Cassandra keeps on three nodes. */
+/** Readiness queries: OWN reads a node-local table, SHARED a table that is replicated to three nodes. */
 const OWN = 'SELECT key FROM system.local';
 const SHARED = "SELECT * FROM system_distributed.view_build_status WHERE keyspace_name = 'a' AND view_name = 'a'";

@@ -1,4 +1,4 @@
-/** A cluster of Cassandra whose every link runs through a proxy of its own. */
+/** A Cassandra cluster with a fault-injection proxy on every link. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
@@ -23,13 +23,13 @@ import type { CassandraPlan } from './node-settings.js';
 const DOORS = fileURLToPath(new URL('./doors.js', import.meta.url));
 
 interface ChaosCassandraOptions {
-  /** Which promises clients ask for. */
+  /** The policy with which clients connect. */
   readonly policy: Policy;
-  /** Which Toxiproxy carries the links; see startChaosCluster. */
+  /** The Toxiproxy server to use; see `startChaosCluster`. */
   readonly toxiproxy?: 'installed' | 'embedded' | undefined;
 }
 
-/** Starts three nodes that keep every key, with a keyspace for clients. */
+/** Starts three Cassandra nodes and creates a keyspace with replication factor 3. */
 export async function startChaosCassandra({ policy, toxiproxy }: ChaosCassandraOptions): Promise<ChaosCassandra> {
   let links: ProxiedLinks | undefined;
   try {
@@ -62,7 +62,7 @@ class ChaosCassandra implements Subject {
   readonly look: Look;
   readonly #controls = new ChaosControls(this);
 
-  /** Made by {@link startChaosCassandra}. */
+  /** Use {@link startChaosCassandra} to create a cluster. */
   constructor(
     readonly cluster: CassandraCluster,
     private readonly links: ProxiedLinks,
@@ -86,7 +86,7 @@ class ChaosCassandra implements Subject {
     return this.links.toxiproxy;
   }
 
-  /** The nodes with the addresses at which they listen, which no proxy is in front of. */
+  /** The nodes with their direct addresses, which bypass the proxies. */
   get targets(): readonly TargetNode[] {
     return topologyOf(this.cluster.plan).nodes;
   }
@@ -134,7 +134,7 @@ class ChaosCassandra implements Subject {
   }
 }
 
-/** What `connect` takes. */
+/** Returns the connection string for these nodes. */
 function addressOf(nodes: readonly string[], policy: Policy): string {
   return `cassandra://${nodes.join(',')}/fulcrum?policy=${policy}`;
 }
@@ -145,7 +145,7 @@ function at(plan: CassandraPlan, id: string, port: 'port' | 'storagePort'): stri
   return `${plan.nodes.find((node) => node.id === id)!.host}:${plan[port]}`;
 }
 
-/** The nodes as those of Fulcrum are described, so that the same proxies are laid between them. */
+/** Describes the Cassandra nodes as a Fulcrum topology, so that both stores share the proxy setup. */
 function topologyOf(plan: CassandraPlan): Topology {
   const nodes = plan.nodes.map(({ id }) => {
     const address = at(plan, id, 'port');
@@ -154,7 +154,7 @@ function topologyOf(plan: CassandraPlan): Topology {
   return { name: plan.name, policy: 'PA/EL', replicas: nodes.length, nodes };
 }
 
-/** Two for each node, at the address that it tells: for clients, and for the other nodes. */
+/** Returns two listeners per node on its broadcast address: one for clients and one for peers. */
 function doorsOf(plan: CassandraPlan, wired: Topology): Door[] {
   return plan.nodes.flatMap(({ id, told }) => {
     const ways = plan.nodes.map((sender): [string, string] => {
@@ -168,7 +168,7 @@ function doorsOf(plan: CassandraPlan, wired: Topology): Door[] {
   });
 }
 
-/** They end with the nodes. */
+/** Starts the connection router process. The janitor stops it together with the nodes. */
 async function openDoors(doors: readonly Door[], janitor: Janitor): Promise<void> {
   const child = spawn(process.execPath, [DOORS, JSON.stringify(doors)], {
     detached: true,
@@ -178,5 +178,5 @@ async function openDoors(doors: readonly Door[], janitor: Janitor): Promise<void
   janitor.watch(started);
   const said = await Promise.race([once(child.stdout, 'data'), once(child, 'exit')]);
   child.stdout.destroy();
-  if (!Buffer.isBuffer(said[0])) throw startFailure('The doors in front of Cassandra could not be opened.');
+  if (!Buffer.isBuffer(said[0])) throw startFailure('The connection router in front of Cassandra failed to start.');
 }

@@ -1,4 +1,4 @@
-/** Asks a node of Cassandra one question in its own protocol (version 4), with no driver that knows other nodes. */
+/** Queries one Cassandra node over native protocol v4. The driver is not used because it fails over to other nodes. */
 import { connect } from 'node:net';
 
 const VERSION = 4;
@@ -6,7 +6,7 @@ const HEADER_BYTES = 9;
 export const OPCODE = { startup: 1, ready: 2, options: 5, query: 7, result: 8 } as const;
 const TIMEOUT_MS = 2_000;
 
-/** Whether the node at this address answers the query within 2 s, with so many replicas taking part: 1, 2 or 3. */
+/** Returns whether the node serves the query within 2 s at a consistency level of `replicas` (1, 2 or 3). */
 export async function answersCql(
   address: { readonly host: string; readonly port: number },
   cql: string,
@@ -49,7 +49,7 @@ function text(value: string): Buffer {
   return Buffer.concat([Buffer.from([bytes.length >> 8, bytes.length & 255]), bytes]);
 }
 
-/** The protocol's numbers for the consistencies ONE, TWO and THREE are 1, 2 and 3; the last byte: no parameters. */
+/** Encodes a QUERY body. Consistency ONE, TWO and THREE are coded as 1, 2 and 3; the last byte means no parameters. */
 function queryOf(cql: string, replicas: number): Buffer {
   const length = Buffer.alloc(4);
   length.writeInt32BE(Buffer.byteLength(cql));

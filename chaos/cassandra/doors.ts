@@ -1,21 +1,21 @@
 /**
- * The one address of a node that all others dial, in front of one proxy for each of them. Nodes of Cassandra are told a
- * single address of each other one; who is calling is in the first words of a connection.
+ * Routes each connection to a Cassandra node through the proxy for its sender. A Cassandra node broadcasts one address
+ * to all peers, so the router identifies the sender from the connection's handshake.
  *
- * A process of its own, so that a busy event loop elsewhere delays nobody's data. Its first argument: a list of doors.
+ * It runs as a separate process, so that a busy test does not delay traffic. Its argument is a JSON list of listeners.
  */
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { parseAddress } from '../../src/core/cluster-file/address.js';
 
 export interface Door {
-  /** host:port. */
+  /** The host:port to listen on. */
   readonly listen: string;
-  /** host:port behind it: for everybody, or by the address that callers say is theirs. */
+  /** The upstream host:port, or a map from the sender's broadcast address to the upstream. */
   readonly leadsTo: string | Readonly<Record<string, string>>;
 }
 
-/** Of the first message between nodes: two numbers, the length of the address, and the address (IPv4). */
+/** Byte range of the sender's IPv4 address in the internode handshake, after two 32-bit fields and a length byte. */
 const SENDER = { from: 9, to: 13 };
 
 async function senderOf(client: Socket): Promise<string> {
@@ -48,6 +48,6 @@ for (const door of doors) {
   await once(server.listen(parseAddress(door.listen)), 'listening');
 }
 process.stdout.write('open\n');
-// The parent holds the other end and never writes.
+// Exit with the parent process: stdin closes when the parent exits.
 for (const event of ['end', 'close', 'error']) process.stdin.on(event, () => process.exit(0));
 process.stdin.resume();

@@ -1,4 +1,4 @@
-/** What a node of Cassandra needs on this machine: Java, and its jars, which Maven fetches once. */
+/** Locates Java and the Cassandra jars, which Maven downloads on first use. */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
@@ -8,28 +8,28 @@ import { promisify } from 'node:util';
 import { refusedForGood, refusedForNow } from '../../src/core/errors.js';
 
 export interface Installation {
-  /** The program. */
+  /** The Java executable. */
   readonly java: string;
-  /** Folder of the jars. */
+  /** The directory that contains the jars. */
   readonly lib: string;
 }
 
 const VERSION = '5.0.6';
-/** What Cassandra 5 runs on; Java 18 and later have no security manager, which it insists on. */
+/** Java versions that Cassandra 5 supports. It needs the security manager, which Java 18 and later disable. */
 const JAVA = [11, 17];
-/** 100 jars of 66 MB. */
+/** The download is about 100 jars, 66 MB in total. */
 const FETCH_TIMEOUT_MS = 240_000;
-/** A repository on the way may answer too late for one of the jars; Maven keeps those that it has. */
+/** A single jar may time out. Maven caches the others, so a retry is cheap. */
 const FETCH_ATTEMPTS = 3;
 
 const run = promisify(execFile);
 
 /**
- * Finds Java at JAVA_HOME or on the PATH, and the jars in the user's cache folder, where Maven puts them the first time.
- * Throws UNAVAILABLE with what is missing.
+ * Finds Java at JAVA_HOME or on the PATH, and downloads the jars into the user's cache directory if necessary. Throws
+ * UNAVAILABLE, naming the missing prerequisite.
  */
 export async function cassandraInstallation(): Promise<Installation> {
-  // Each node has a loopback address of its own; elsewhere only 127.0.0.1 is there.
+  // Each node needs its own loopback address, and other systems provide only 127.0.0.1.
   if (process.platform !== 'linux') throw missing('Linux');
   const home = process.env['JAVA_HOME'] ?? '';
   const java = home === '' ? 'java' : join(home, 'bin', 'java');
@@ -47,7 +47,7 @@ function missing(what: string): Error {
   return refusedForGood('UNAVAILABLE', `Cassandra ${VERSION} cannot be started here: it needs ${what}.`);
 }
 
-/** The folder appears whole: others may look for it meanwhile. */
+/** Downloads into a temporary directory and renames it, so that other processes never see a partial download. */
 async function fetchJars(cache: string, lib: string): Promise<void> {
   if (!(await run('mvn', ['-version']).then(Boolean, () => false))) throw missing('Maven on the PATH, to fetch it');
   await mkdir(cache, { recursive: true });
@@ -74,7 +74,7 @@ async function fetched(args: readonly string[]): Promise<void> {
     } catch (error) {
       if (attempt < FETCH_ATTEMPTS) continue;
       const said = (error as { readonly stdout?: string }).stdout?.trim().slice(0, 500);
-      const message = `Maven could not fetch Cassandra ${VERSION}. Try again, or look at its settings. It said: ${said}`;
+      const message = `Maven could not download Cassandra ${VERSION}. Try again, or check the Maven settings. Output: ${said}`;
       throw refusedForNow('UNAVAILABLE', message, error);
     }
   }

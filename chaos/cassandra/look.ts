@@ -1,4 +1,4 @@
-/** What gets through to a node of Cassandra: a question of a client, or the first words of another node. */
+/** Probes the network path to a Cassandra node with a client request or an internode handshake. */
 import { connect } from 'node:net';
 import { crc32 } from 'node:zlib';
 import { CLIENTS } from '../network.js';
@@ -6,7 +6,7 @@ import type { Look, LookOptions, PathSight } from '../faults/fault.js';
 import { frame, OPCODE } from './cql-probe.js';
 import type { CassandraPlan } from './node-settings.js';
 
-/** Past the proxies a node is asked at the address where it listens, else at the one that it tells others. */
+/** Returns the probe function. Direct probes use a node's listen address, proxied ones its broadcast address. */
 export function lookInto({ nodes, port, storagePort }: CassandraPlan): Look {
   const named = new Map(nodes.map((node) => [node.id, node]));
   return async (from, to, { padding = 0, ...options }) => {
@@ -16,7 +16,7 @@ export function lookInto({ nodes, port, storagePort }: CassandraPlan): Look {
       const question = frame(OPCODE.options, Buffer.alloc(padding));
       return ask({ host: from === undefined ? host : told, port }, question, options);
     }
-    // Between nodes nothing is ignored.
+    // The internode handshake cannot carry padding.
     if (padding > 0) return undefined;
     return ask({ host: told, port: storagePort }, firstWords(sender, storagePort), options);
   };
@@ -46,17 +46,17 @@ async function ask(
   });
 }
 
-/** Of the protocol between nodes of release 4 and later. */
+/** Constants of the internode protocol of Cassandra 4 and later. */
 const MAGIC = 0xca552dfa;
 const MESSAGING_VERSION = 12;
 const SMALL_MESSAGES = 2;
 const CRC_SEED = crc32(Buffer.from([0xfa, 0x2d, 0x55, 0xca]));
 
-/** Says who is calling, and nothing else; the answer is the version to be spoken. */
+/** Encodes the handshake that identifies the sender. The node replies with the protocol version to use. */
 function firstWords(sender: string, port: number): Buffer {
   const words = Buffer.alloc(19);
   words.writeUInt32BE(MAGIC, 0);
-  // The highest version that is spoken, the lowest, that again for older nodes, and the kind of connection.
+  // Maximum version, minimum version, version for legacy nodes, connection type.
   words.set([MESSAGING_VERSION, MESSAGING_VERSION, MESSAGING_VERSION, SMALL_MESSAGES], 4);
   words.set([6, ...sender.split('.').map(Number)], 8);
   words.writeUInt16BE(port, 13);

@@ -1,30 +1,30 @@
-/** What a node of Cassandra is told when it starts: a small node that is there soon, and syncs before it answers. */
+/** Configures a small Cassandra node that starts quickly and syncs each write before acknowledging it. */
 import { join } from 'node:path';
 
 export interface CassandraNode {
   /** n1, n2, … */
   readonly id: string;
-  /** The loopback address at which it listens. */
+  /** The loopback address on which the node listens. */
   readonly host: string;
-  /** The address that it tells other nodes and clients; the same, unless a proxy is in front of it. */
+  /** The address broadcast to peers and clients. Equals `host` unless the node is behind a proxy. */
   readonly told: string;
 }
 
 export interface CassandraPlan {
   readonly name: string;
-  /** Absolute; each node has a folder of its name in it. */
+  /** Absolute path of the directory that contains one subdirectory per node. */
   readonly folder: string;
   readonly nodes: readonly CassandraNode[];
-  /** Where clients are answered: the same port at the address of each node. */
+  /** The client (CQL) port, which is the same for all nodes. */
   readonly port: number;
-  /** Where nodes talk to each other. */
+  /** The internode port. */
   readonly storagePort: number;
 }
 
 export const DATACENTER = 'datacenter1';
 const HEAP_MB = 512;
 
-/** The files that a node reads when it starts, by name. */
+/** Returns the contents of the node's configuration files, by file name. */
 export function settingsOf(plan: CassandraPlan, node: CassandraNode): ReadonlyMap<string, string> {
   return new Map([
     ['cassandra.yaml', yamlOf(plan, node)],
@@ -33,19 +33,19 @@ export function settingsOf(plan: CassandraPlan, node: CassandraNode): ReadonlyMa
   ]);
 }
 
-/** JSON is a part of YAML. */
+/** Returns cassandra.yaml, written as JSON (a subset of YAML). */
 function yamlOf({ name, folder, nodes, port, storagePort }: CassandraPlan, node: CassandraNode): string {
   const data = (kind: string): string => join(folder, node.id, kind);
   const seeds = nodes.map(({ told }) => told).join(',');
   const settings = {
     cluster_name: name,
-    // Every node is a seed with a token that is known before, so that all can start at the same time.
+    // Every node is a seed with a fixed token, so that all nodes can start concurrently.
     num_tokens: 1,
     initial_token: tokenOf(nodes.indexOf(node), nodes.length),
     auto_bootstrap: false,
     seed_provider: [{ class_name: 'org.apache.cassandra.locator.SimpleSeedProvider', parameters: [{ seeds }] }],
     partitioner: 'org.apache.cassandra.dht.Murmur3Partitioner',
-    // A node reads its own copy first.
+    // With this snitch, a node prefers its local replica for reads.
     endpoint_snitch: 'GossipingPropertyFileSnitch',
     listen_address: node.host,
     broadcast_address: node.told,
@@ -53,7 +53,7 @@ function yamlOf({ name, folder, nodes, port, storagePort }: CassandraPlan, node:
     broadcast_rpc_address: node.told,
     storage_port: storagePort,
     native_transport_port: port,
-    // What is acknowledged is on the disk, as with the nodes that it is compared with.
+    // Sync writes before acknowledging them, as Fulcrum does, to keep the comparison fair.
     commitlog_sync: 'group',
     commitlog_sync_group_window: '2ms',
     data_file_directories: [data('data')],
@@ -69,12 +69,12 @@ function yamlOf({ name, folder, nodes, port, storagePort }: CassandraPlan, node:
   return `${JSON.stringify(settings, null, 2)}\n`;
 }
 
-/** The start of each node's share of the ring, which goes from -2^63 to 2^63. */
+/** Returns a node's token. Tokens are evenly spaced between -2^63 and 2^63. */
 function tokenOf(index: number, count: number): string {
   return String(-(2n ** 63n) + (2n ** 64n * BigInt(index)) / BigInt(count));
 }
 
-/** Warnings, to standard output. */
+/** Logs warnings and errors to standard output. */
 const LOGBACK = `<configuration>
   <appender name="out" class="ch.qos.logback.core.ConsoleAppender">
     <encoder><pattern>%d %level %msg%n%ex</pattern></encoder>
@@ -83,7 +83,7 @@ const LOGBACK = `<configuration>
 </configuration>
 `;
 
-/** The packages of Java's modules into which Cassandra reaches. */
+/** The JDK packages whose internals Cassandra accesses, by module. */
 const OPENED = {
   'java.base': [
     ...['java.io', 'java.lang', 'java.lang.module', 'java.lang.ref', 'java.lang.reflect', 'java.math', 'java.net'],
@@ -98,7 +98,7 @@ const OPENED = {
   'jdk.management.jfr': ['jdk.management.jfr'],
 } as const;
 
-/** Arguments of `java`. `lib`: folder of the jars; `settings`: folder of the files that it reads. */
+/** Returns the JVM arguments. `lib` is the jar directory and `settings` the configuration directory. */
 export function javaArguments(lib: string, settings: string): string[] {
   const opened = Object.entries(OPENED).flatMap(([module, packages]) =>
     packages.flatMap((name) =>
@@ -114,12 +114,12 @@ export function javaArguments(lib: string, settings: string): string[] {
     'cassandra-rackdc.properties': `file://${settings}/rackdc.properties`,
     'logback.configurationFile': `file://${settings}/logback.xml`,
     'cassandra-foreground': 'yes',
-    // Nobody else is there to be waited for.
+    // All nodes start together, so there is no existing cluster to wait for.
     'cassandra.skip_wait_for_gossip_to_settle': 0,
     'cassandra.ring_delay_ms': 1_000,
     'cassandra.shutdown_announce_in_ms': 0,
-    // A node without a token that is silent for half of this, by default the ring delay, is struck from gossip. One that is
-    // merely slow to start comes back, but may never again be told of a change of the schema.
+    // Gossip evicts a tokenless node that is silent for half of this delay, which by default derives from the ring
+    // delay. A slow-starting node rejoins after eviction, but may then miss all schema changes.
     'cassandra.gossip_quarantine_delay_ms': 600_000,
   };
   return [

@@ -1,22 +1,21 @@
-/** The operations of one key as linearizability sees them: what binds, what is optional, and between which two moments. */
+/** Converts one key's operations into the required and optional calls that the linearizability search orders. */
 import { groupBy, isFailedCondition, isLinearizable, isMutation, type Operation } from './operation.js';
 
 export interface Call {
   readonly operation: Operation;
   readonly start: number;
-  /** Infinity for what is optional. */
+  /** Infinity for an optional call. */
   readonly end: number;
-  /** The call must be explained. Otherwise it may take effect at any time after its start, or never. */
+  /** True if the linearization must include the call. An optional call may apply any time after its start, or never. */
   readonly binding: boolean;
-  /** The call looks at the register and leaves it as it is. */
+  /** True if the call observes the register without changing it. */
   readonly looks: boolean;
 }
 
 /**
- * Calls of one key, by start. Binding are the answers vouched for as linearizable. Optional are mutations with
- * an unknown outcome and those acknowledged with a weaker receipt (PROTOCOL.md rule 12). Definite failures and
- * weaker reads are left out. Attempts at one operation id are one call: it took effect once, after the first
- * attempt began and before the first answer.
+ * Returns one key's calls, sorted by start. Calls with a linearizable receipt are required. Mutations with an unknown
+ * outcome or a weaker receipt are optional (docs/protocol.md rule 12). Definite failures and weaker reads are omitted.
+ * Attempts with the same operation id form one call, from the first invocation to the first response.
  */
 export function callsOf(operations: readonly Operation[]): Call[] {
   const reads = operations.filter((one) => !isMutation(one) && one.outcome === 'ok' && isLinearizable(one));
@@ -26,7 +25,7 @@ export function callsOf(operations: readonly Operation[]): Call[] {
   return calls.sort((a, b) => a.start - b.start);
 }
 
-/** The same operation id with another payload is another call (the register answers OP_MISMATCH). */
+/** Groups attempts by operation id and payload. Reusing an id with another payload is a separate call (OP_MISMATCH). */
 function attemptName({ op, kind, value, expect, expectValue }: Operation): string {
   return JSON.stringify([op, kind, value, expect, expectValue]);
 }
@@ -42,7 +41,7 @@ function merge(group: readonly Operation[]): Call {
   };
 }
 
-/** How much an attempt tells: 3 acknowledged as linearizable, 2 a condition that failed, 1 acknowledged weaker, 0 unknown. */
+/** Ranks an attempt's outcome: 3 linearizable success, 2 failed condition, 1 weaker success, 0 unknown. */
 function strength(attempt: Operation): number {
   if (isFailedCondition(attempt)) return 2;
   if (attempt.outcome !== 'ok') return 0;

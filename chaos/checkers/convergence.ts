@@ -1,9 +1,9 @@
-/** After heal and repair all home replicas of a key hold the same (PROTOCOL.md, invariant 8). Judges dumps, not a history. */
+/** Checks that all replicas of a key are identical after healing and repair (docs/protocol.md invariant 8). */
 import { verdictOf, type Verdict, type Violation } from './verdict.js';
 
-/** What one node holds of one key. */
+/** One node's record for one key. */
 export interface ReplicaRecord {
-  /** The accepted ballot, in any form that is equal for equal ballots. */
+  /** The accepted ballot as a string. It is only compared for equality. */
   readonly ballot: string;
   readonly version: string;
   /** Digest of the value; null for a tombstone. */
@@ -15,7 +15,7 @@ export interface ReplicaDump {
   readonly records: ReadonlyMap<string, ReplicaRecord>;
 }
 
-/** `homes` names the home replicas of a key; without it, every node that was dumped. */
+/** Compares the dumps. `homes` returns a key's replicas and defaults to every dumped node. */
 export function checkConvergence(dumps: readonly ReplicaDump[], homes?: (key: string) => readonly string[]): Verdict {
   const keys = new Set(dumps.flatMap(({ records }) => [...records.keys()]));
   const violations: Violation[] = [];

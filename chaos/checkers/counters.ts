@@ -1,11 +1,11 @@
 /**
- * A counter that is incremented by compare-and-set shows in the end at least the increments that were acknowledged,
- * and at most those and the ones whose outcome is unknown.
+ * Checks that a counter's final value is at least the number of acknowledged increments, and at most that number plus
+ * the increments with an unknown outcome.
  */
 import { describe, isAcknowledged, mayHaveApplied, type Operation } from './operation.js';
 import { verdictByKey, type Verdict } from './verdict.js';
 
-/** `isCounter`: whether a key is one, written in steps of one from 0 by `cas` and nothing else. */
+/** `isCounter` selects the keys that start at 0 and are only ever incremented by 1 with compare-and-set. */
 export function checkCounters(operations: readonly Operation[], isCounter: (key: string) => boolean): Verdict {
   return verdictByKey('counters', operations, (ofKey, key) => {
     const read = ofKey.findLast(({ kind, outcome, final }) => kind === 'get' && outcome === 'ok' && final);
@@ -21,7 +21,7 @@ export function checkCounters(operations: readonly Operation[], isCounter: (key:
   });
 }
 
-/** The number that recordHistory wrote in brackets. */
+/** Parses a number as `recordHistory` records it, such as `(7)`. An absent key counts as 0. */
 function countOf(value: string | null | undefined): number | undefined {
   if (value === null) return 0;
   const match = /^\((\d+)\)$/.exec(value ?? '');

@@ -1,7 +1,8 @@
 /**
- * What was answered as certainly not applied must never show up in the data. That a condition did not hold is decided by
- * a majority, for every attempt at the operation: an `eventual` read may still find an earlier attempt of it at a replica
- * that took it alone and has not heard of the decision. What was refused otherwise is nowhere.
+ * Checks that no read returns a write that was reported as definitely not applied.
+ *
+ * One exception: after CONDITION_FAILED, an `eventual` read may return an earlier attempt of the same operation from a
+ * replica that accepted it alone and has not yet learned the majority's decision.
  */
 import { describe, isMutation, type Operation } from './operation.js';
 import { verdictByKey, type Verdict } from './verdict.js';
@@ -13,7 +14,7 @@ export function checkDefiniteFailures(operations: readonly Operation[]): Verdict
     const violations = failed.flatMap((one) => {
       const read = reads.find((shown) => shows(shown, one));
       if (read === undefined || ofKey.some((other) => other !== one && mayExplain(other, one))) return [];
-      const explanation = `${describe(read)} shows what failed definitely: ${describe(one)}`;
+      const explanation = `${describe(read)} returned a write that definitely failed: ${describe(one)}`;
       return [{ explanation, operations: [one, read] }];
     });
     return { checked: failed.length, violations };
@@ -26,7 +27,7 @@ function shows(read: Operation, failed: Operation): boolean {
   return typeof failed.value === 'string' && read.value === failed.value;
 }
 
-/** Another attempt at the same operation, or another mutation with the same value, that may have applied. */
+/** Returns whether `other` may have written the value: it did not fail and has the same operation id or value. */
 function mayExplain(other: Operation, failed: Operation): boolean {
   if (!isMutation(other) || other.outcome === 'fail') return false;
   return (

@@ -1,4 +1,4 @@
-/** A value that was there before a delete vouched for as linearizable does not come back after it. */
+/** Checks that a value does not reappear after a linearizable delete. */
 import { describe, isAcknowledged, isLinearizable, type Operation } from './operation.js';
 import { verdictByKey, type Verdict } from './verdict.js';
 import { VersionOrder } from './version-order.js';

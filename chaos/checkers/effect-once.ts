@@ -1,4 +1,6 @@
-/** Every operation takes effect once: one version for each operation id, and no value comes back after it was overwritten. */
+/**
+ * Checks that each operation applies at most once: its id has one version, and an overwritten value never reappears.
+ */
 import {
   describe,
   groupBy,
@@ -17,9 +19,9 @@ export function checkEffectOnce(operations: readonly Operation[]): Verdict {
   });
 }
 
-/** What is known of one operation id: the versions it made, and whether a condition failed. */
+/** Finds operation ids that created several versions, or that both applied and reported a failed condition. */
 function severalEffects(answered: readonly Operation[]): Finding['violations'] {
-  // What is weaker may be of an attempt that was never chosen, and that another attempt at the operation replaces.
+  // A weak result may come from an uncommitted attempt that a retry later replaced.
   const strong = answered.filter((one) => !isWeak(one));
   const byId = groupBy(strong, (one) => (isMutation(one) ? one.op : one.writer));
   return [...byId].flatMap(([id, shown]) => {
@@ -36,14 +38,14 @@ function severalEffects(answered: readonly Operation[]): Finding['violations'] {
   });
 }
 
-/** A read that may show, or a write that one replica may have acknowledged, what a majority did not choose. */
+/** Returns whether the result may reflect a write that no majority committed. */
 function isWeak(one: Operation): boolean {
   if (isMutation(one))
     return one.outcome === 'ok' && one.receipt?.guarantee === 'eventual' && one.receipt.degraded === true;
   return !isLinearizable(one) && !one.final;
 }
 
-/** A value that only one operation wrote, seen, overwritten for certain, and seen again. */
+/** Finds values that were written once, observed, overwritten and then read again. */
 function comebacks(ofKey: readonly Operation[]): Finding['violations'] {
   const overwrites = ofKey.filter((one) => isAcknowledged(one) && isLinearizable(one) && one.kind !== 'delete');
   const reads = ofKey.filter(
@@ -59,12 +61,12 @@ function comebacks(ofKey: readonly Operation[]): Finding['violations'] {
     if (written.get(read.value!) !== 1) return [];
     const between = overwrites.find((one) => one.value !== read.value && first.end < one.start && one.end < read.start);
     if (between === undefined) return [];
-    const explanation = `${describe(read)}: that value was there before ${describe(between)} and came back`;
+    const explanation = `${describe(read)}: the value was overwritten by ${describe(between)} and came back`;
     return [{ explanation, operations: [first, between, read] }];
   });
 }
 
-/** How many operations wrote each value; attempts at one operation id are one. */
+/** Counts the operations that wrote each value. Attempts with the same operation id count once. */
 function writersOf(ofKey: readonly Operation[]): Map<string, number> {
   const writers = new Map<string, Set<string>>();
   for (const one of ofKey) {

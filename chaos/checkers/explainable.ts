@@ -1,4 +1,4 @@
-/** Can these calls of one key be explained, from an absent key or from whatever the key may have held? */
+/** Decides whether one key's calls are linearizable, starting from an absent key or from an arbitrary value. */
 import type { Call } from './call.js';
 import { searchLinearization, type SearchResult } from './linearization-search.js';
 import { metVersions, type VersionFacts } from './version-facts.js';
@@ -6,12 +6,12 @@ import { buildModel, type RegisterModel } from './register-model.js';
 import { IMPOSSIBLE, INITIAL_ABSENT, OTHER_PRESENT } from './register-states.js';
 import { zonesOf } from './version-zones.js';
 
-/** What the register holds before the first call. */
+/** The register's state before the first call. */
 export type Before = 'absent' | 'any value';
 
 /**
- * `invalid` is certain, `valid` too; more than `budget` configurations are `undecided`. With any value before,
- * optional calls that started before `from` may be what wrote it.
+ * Searches for a linearization, and returns `undecided` after `budget` search states. If `before` is `any value`, an
+ * optional call that started before `from` may have written the initial value.
  */
 export function explain(
   calls: readonly Call[],
@@ -37,7 +37,7 @@ export function explain(
   return { outcome, visited };
 }
 
-/** Every state worth starting from: absent, a value nobody names, and what was or may have been written before. */
+/** Returns the candidate initial states: absent, an unobserved value, and values that may have been written earlier. */
 function possibleInitials({ table, steps, pools }: RegisterModel, from: number): number[] {
   const created = new Set(table.versioned ? steps.map(({ target }) => target) : []);
   const optional = new Map<number, number>();

@@ -1,4 +1,4 @@
-/** The least number up to `last` with a property that all numbers after it have too. It is not asked about `last`. */
+/** Binary search: returns the first index below `last` at which the monotonic predicate holds, or else `last`. */
 export function leastThat(last: number, holds: (at: number) => boolean): number {
   let low = 0;
   let high = last;

@@ -1,6 +1,6 @@
 /**
- * Linearizability of each key as a register: what was vouched for as linearizable must be explained by one
- * order that respects real time; unknown outcomes and weaker writes may take part or not (PROTOCOL.md rule 12).
+ * Checks that each key is a linearizable register: all operations with a linearizable receipt must fit one order that
+ * respects real time. Weaker writes and unknown outcomes may be included or omitted (docs/protocol.md rule 12).
  */
 import { callsOf } from './call.js';
 import { explain } from './explainable.js';
@@ -10,8 +10,8 @@ import { versionFacts } from './version-facts.js';
 import { verdictOf, type Counterexample, type Verdict, type Violation } from './verdict.js';
 
 /**
- * Configurations of one key that are searched before it is left undecided: five to thirty seconds. One that has to
- * count many optional calls counts as several, so that this bounds the memory too: a few hundred megabytes.
+ * Maximum number of search states per key, which takes 5 to 30 seconds. A state that tracks many optional calls counts
+ * as several, which also limits memory to a few hundred megabytes.
  */
 const BUDGET_DEFAULT = 300_000;
 

@@ -1,13 +1,13 @@
 /**
- * Is there an order of one key's calls that a register allows and that respects real time?
+ * Searches for an order of one key's calls that is legal for a register and respects real time.
  *
- * Wing and Gong, "Testing and verifying concurrent objects", 1993, with the improvements of Lowe, "Testing for
- * linearizability", 2017: a depth-first search over which call took effect next, calls kept in a linked list,
- * every configuration (calls done, state) visited once; as in knossos and porcupine. Beyond these:
- * - looks that fit the state are taken at once: they change nothing, so taking them early loses nothing;
- * - a state that can be entered once is not left while a call still needs it;
- * - an optional call is taken only where the very next call needs what it does: otherwise it can be left out;
- * - the order that versions suggest is tried first (version-zones.ts).
+ * The algorithm is Wing and Gong's ("Testing and verifying concurrent objects", 1993) with Lowe's improvements
+ * ("Testing for linearizability", 2017), as in Knossos and Porcupine: a depth-first search over a linked list of calls
+ * that visits each configuration (linearized calls, register state) once. Additional optimizations:
+ * - Reads that match the current state are linearized immediately, which is safe because they change nothing.
+ * - A state that can occur only once is not left while a remaining call needs it.
+ * - An optional call is applied only if the next call depends on it.
+ * - The order that versions suggest is tried first (version-zones.ts).
  */
 import { LOOK, type Pool, type RegisterModel, type Step } from './register-model.js';
 import type { Need } from './register-states.js';
@@ -16,11 +16,11 @@ import { WantedPools, type PoolChoice } from './wanted-pools.js';
 
 export interface SearchResult {
   readonly outcome: Outcome;
-  /** Configurations visited, those that are long to remember as several. */
+  /** Number of search states visited, weighted by their memory use. */
   readonly visited: number;
 }
 
-/** Counts of optional calls that make a configuration cost as much again: a few kilobytes. */
+/** This many pool counters (a few kilobytes) use as much of the budget as one search state. */
 const COUNTS_OF_ONE_CONFIGURATION = 256;
 
 type Choice =
@@ -36,10 +36,10 @@ interface Frame {
   next: number;
 }
 
-/** No optional call was taken last. */
+/** Value of `#before` when the last linearized call was not optional. */
 const NOTHING = -1;
 
-/** `order` gives the states' places by versions; more than `budget` configurations are undecided. */
+/** Runs the search, trying states in ascending `order`. Returns `undecided` after `budget` search states. */
 export function searchLinearization(
   model: RegisterModel,
   initial: number,
@@ -51,7 +51,7 @@ export function searchLinearization(
 
 class LinearizationSearch {
   readonly #count: number;
-  /** Calls not done yet, by start; the last index is the head of the ring. */
+  /** Circular linked list of the remaining calls, sorted by start. The last index is the sentinel. */
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
   readonly #done: Uint8Array;
@@ -60,21 +60,21 @@ class LinearizationSearch {
   readonly #demand: number[];
   /** For each pool: how many of its calls took effect. */
   readonly #used: number[];
-  /** Pools whose count the state and the calls done do not imply. */
+  /** Pools whose usage count cannot be derived from the register state and the linearized calls. */
   readonly #counted: readonly number[];
   readonly #wanted: WantedPools;
-  /** Configurations visited, and with what counts of optional calls used: with more used, nothing more is possible. */
+  /** The pool usage counts of each visited search state. A revisit that has used at least as many calls is pruned. */
   readonly #visited = new Map<string, (readonly number[])[]>();
   #visits = 0;
-  /** What one visit counts for. */
+  /** The budget cost of one visit. */
   readonly #weight: number;
   readonly #frames: Frame[] = [];
-  /** What was done, to be undone: a step, or -1 - pool. */
+  /** Undo log. Each entry is a step index, or `-1 - pool` for an optional call. */
   readonly #trail: number[] = [];
   #state: number;
-  /** The state before the optional call that was taken last, until a call has used it. */
+  /** The register state before the latest optional call. Cleared when a required call follows. */
   #before = NOTHING;
-  /** The first place in #byEnd that is not done. */
+  /** Index in `#byEnd` of the first call that is not yet linearized. */
   #ended = 0;
   #remaining: number;
 
@@ -111,12 +111,15 @@ class LinearizationSearch {
     }
   }
 
-  /** One call, one state that must be looked at: it was used iff that state is held or nobody needs it any more. */
+  /**
+   * Returns whether a pool's usage can be derived. If its only call writes a unique state that other calls need, it was
+   * used exactly when that state is current or no longer needed.
+   */
   #isImplied({ targets, starts }: Pool): boolean {
     return targets.length === 1 && starts.length === 1 && this.#unique[targets[0]!]! && this.#demand[targets[0]!]! > 0;
   }
 
-  /** What took effect before this moment may be next: no remaining call had ended by its start. */
+  /** Returns the earliest end of a remaining call. Only calls that start before it can be linearized next. */
   #horizon(): number {
     while (this.#ended < this.#count && this.#done[this.#byEnd[this.#ended]!] === 1) this.#ended += 1;
     return this.#ended === this.#count ? Infinity : this.model.steps[this.#byEnd[this.#ended]!]!.call.end;
@@ -183,7 +186,7 @@ class LinearizationSearch {
   }
 
   #isNew(open: readonly number[]): boolean {
-    // The calls that may be next name the set of calls done.
+    // The candidate calls uniquely identify the set of linearized calls.
     const name = `${this.#ended} ${this.#state} ${this.#before} ${open.join(' ')}`;
     const used = this.#counted.map((pool) => this.#used[pool]!);
     const visits = this.#visited.get(name);
@@ -194,7 +197,7 @@ class LinearizationSearch {
     return true;
   }
 
-  /** The calls that are not done and may be next, by start: no other one had ended before they began. */
+  /** Returns the calls that can be linearized next, sorted by start. */
   #open(): number[] {
     const { steps } = this.model;
     const horizon = this.#horizon();
@@ -220,12 +223,12 @@ class LinearizationSearch {
     });
   }
 
-  /** Whether a call may be next after the optional one that was taken last, if one was. */
+  /** Returns false if the previous call was optional and this precondition already held without it. */
   #uses(need: Need): boolean {
     return this.#before === NOTHING || !this.#satisfied(need, this.#before);
   }
 
-  /** Whether the state held may be left by a call that needs `need`. */
+  /** Returns false if the current state cannot recur and another remaining call still needs it. */
   #mayLeave(need: Need, binding: boolean): boolean {
     if (!this.#unique[this.#state]) return true;
     const own = binding && need.test === 'is' && need.state === this.#state ? 1 : 0;
@@ -243,7 +246,7 @@ class LinearizationSearch {
     return choices;
   }
 
-  /** Where versions put a state; where they say nothing, when the first call that waits for it must be done. */
+  /** Returns a state's search priority: its version order, or else the earliest end of a call that needs it. */
   #placeOf(target: number, waiting: readonly Step[]): number {
     if (this.order[target]! < Infinity) return this.order[target]!;
     return Math.min(...waiting.map(({ need, call }) => (this.#satisfied(need, target) ? call.end : Infinity)));
@@ -262,7 +265,7 @@ class LinearizationSearch {
       .map((choice) => ({ ...choice, step: undefined, order: this.#placeOf(choice.target, waiting) }));
   }
 
-  /** Goes on with the next untried choice, of the latest frame that has one. */
+  /** Backtracks to the latest frame with an untried choice and applies it. Returns false if none is left. */
   #takeChoice(): boolean {
     for (let frame = this.#frames.at(-1); frame !== undefined; frame = this.#frames.at(-1)) {
       this.#undoTo(frame);

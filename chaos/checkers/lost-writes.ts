@@ -1,11 +1,10 @@
 /**
- * Acknowledged writes that the end of the run does not show. Judged are reads made after every mutation of the
- * key had ended: those vouched for as linearizable, and those marked `final` whatever they vouch for.
+ * Detects lost writes, using `final` or linearizable reads that start after a key's last acknowledged mutation.
  *
- * A final value must be one that some mutation may have left there last. A linearizable write is lost where that
- * mutation had ended before it began. A weaker one may be superseded by any other, also one that ended long
- * before (last writer wins, by ballots that a history does not show), and need not have happened yet for a read that
- * is not final (PROTOCOL.md rule 12), but it cannot vanish.
+ * Such a read must return the value of a mutation that could have been the last one. A linearizable write is lost if
+ * that mutation ended before the write began. A weaker write may be superseded by any other write, because
+ * last-writer-wins order is not visible in a history, and non-final reads need not see it (docs/protocol.md rule 12).
+ * It must not disappear without being superseded.
  */
 import {
   describe,
@@ -18,7 +17,7 @@ import {
 } from './operation.js';
 import { verdictByKey, type Finding, type Verdict } from './verdict.js';
 
-/** A write that the conflict ledger lists: discarded by a merge, but not without a trace. */
+/** A write that conflict resolution discarded and recorded in the conflict ledger. */
 export interface DiscardedWrite {
   readonly key: string;
   readonly version: string;
@@ -30,7 +29,7 @@ export function checkLostWrites(
 ): Verdict {
   return verdictByKey('lost-writes', operations, (ofKey, key) => {
     const listed = listedOf(key, ofKey, options.discarded ?? []);
-    // What a listed write may have taken the place of was superseded in order.
+    // A write is not lost if the ledger lists it, or lists a write that may have overwritten it.
     const isAccounted = (one: Operation): boolean => listed.some((other) => other === one || other.end > one.start);
     const acknowledged = ofKey.filter((one) => isAcknowledged(one) && !isAccounted(one));
     const lastEnd = Math.max(-1, ...acknowledged.map(({ end }) => end));
@@ -42,7 +41,7 @@ export function checkLostWrites(
   });
 }
 
-/** Operations that the ledger lists; what was answered without a version, or not at all, may be meant by any entry. */
+/** Returns the writes that the ledger lists. An entry with an unknown version matches every write without a version. */
 function listedOf(key: string, ofKey: readonly Operation[], discarded: readonly DiscardedWrite[]): Operation[] {
   const versions = new Set(discarded.filter((one) => one.key === key).map(({ version }) => version));
   const known = new Set(ofKey.filter(({ kind }) => kind !== 'get').map(({ version }) => version));
@@ -69,7 +68,7 @@ function lostBefore(
   return [{ explanation, operations: [...blamed.slice(-5), read] }];
 }
 
-/** Whether a mutation may be what a read shows. */
+/** Returns whether the read may have observed this mutation. */
 function mayShow(mutation: Operation, read: Operation): boolean {
   if (read.value === null) return mutation.kind === 'delete' || mutation.ttlMs > 0;
   if (mutation.version !== undefined && read.version !== undefined) return mutation.version === read.version;
@@ -79,7 +78,9 @@ function mayShow(mutation: Operation, read: Operation): boolean {
   return written === undefined || written === read.value;
 }
 
-/** Only what is vouched for as linearizable had certainly happened by its end. */
+/**
+ * Returns whether a later write certainly overwrote the mutation. Only linearizable writes are ordered by real time.
+ */
 function isMadeObsolete(mutation: Operation, acknowledged: readonly Operation[]): boolean {
   if (mutation.outcome !== 'ok' || !isLinearizable(mutation) || mutation.ttlMs > 0) return false;
   return acknowledged.some(

@@ -1,9 +1,8 @@
 /**
- * The shortest stretch of a key's history that cannot be explained whatever the key held when it began.
+ * Shrinks a non-linearizable history to the shortest time window that is invalid from any initial value.
  *
- * A stretch keeps what lies inside it; a mutation that crosses its edge may have taken effect on either side,
- * so it becomes optional; a look that crosses is left out. A stretch of a linearizable history is linearizable
- * from some value, so both edges can be found by bisection.
+ * A mutation that crosses an edge of the window becomes optional, and a read that crosses one is dropped. Every window
+ * of a linearizable history is linearizable from some value, so binary search can find both edges.
  */
 import { explain, type Before } from './explainable.js';
 import type { Call } from './call.js';
@@ -12,13 +11,13 @@ import { isMutation, writtenValue } from './operation.js';
 import type { VersionFacts } from './version-facts.js';
 import type { Counterexample, WindowOperation } from './verdict.js';
 
-/** Larger stretches are shown as they are: nobody reads them, and trying every call would take long. */
+/** Windows with more calls are not minimized further: it would be slow, and the result would still be unreadable. */
 const THIN_CALLS_MAX = 120;
 const SLIDE_CALLS_MAX = 60;
-/** Configurations for each attempt at something smaller; what is undecided then is not made smaller. */
+/** Search budget for each shrinking attempt. An undecided attempt keeps the larger window. */
 const ATTEMPT_BUDGET = 20_000;
 
-/** The shortest stretch that cannot be explained, among calls that cannot be explained from `before`. */
+/** Returns a minimal counterexample for calls that are not linearizable from the initial state `before`. */
 export function offendingWindow(
   key: string,
   calls: readonly Call[],
@@ -50,7 +49,7 @@ class Shrinker {
     this.#ends = binding.map(({ end }) => end).sort((a, b) => a - b);
   }
 
-  /** The end of the call with which the history stops being explainable. */
+  /** Returns the end of the shortest non-linearizable prefix. */
   firstEnd(before: Before): number {
     const place = leastThat(this.#ends.length - 1, (at) =>
       this.#isInvalid({ from: -Infinity, to: this.#ends[at]!, before }),
@@ -58,7 +57,7 @@ class Shrinker {
     return this.#ends[place]!;
   }
 
-  /** The latest beginning from which it is not explainable whatever was there; undefined if there is none. */
+  /** Returns the latest start at which the window is invalid from any initial value, or undefined if there is none. */
   lastStart(to: number): number | undefined {
     if (!this.#isInvalid({ from: -Infinity, to, before: 'any value' })) return undefined;
     const last = this.#starts.length - 1;
@@ -68,7 +67,7 @@ class Shrinker {
     return this.#starts[last - dropped]!;
   }
 
-  /** A shorter stretch further on, if there is one. */
+  /** Returns a shorter invalid window later in the history, or `found` if there is none. */
   slide(found: Stretch): Stretch {
     let best = found;
     let size = this.#inside(found).length;
@@ -84,7 +83,7 @@ class Shrinker {
     return best;
   }
 
-  /** The operations of a stretch, with what each is needed for. */
+  /** Labels each operation in the window with its role in the violation. */
   thin(key: string, stretch: Stretch): Counterexample {
     const kept = this.#cut(stretch);
     const binding = kept.filter((call) => call.binding);
@@ -113,7 +112,7 @@ class Shrinker {
     return { key, before: stretch.before, operations };
   }
 
-  /** Up to the end of the call that completes `size` binding calls inside, beginning with call `first`. */
+  /** Returns the shortest window that starts at call `first` and contains `size` required calls. */
   #stretchOf(first: number, size: number): Stretch | undefined {
     const from = this.#starts[first]!;
     const ends: number[] = [];
@@ -136,7 +135,9 @@ class Shrinker {
     return this.calls.filter(({ binding, start, end }) => binding && start >= from && end <= to);
   }
 
-  /** What crosses an edge and changes the register may have taken effect on either side. */
+  /**
+   * Restricts the calls to a window. A mutation that crosses an edge may have applied outside, so it becomes optional.
+   */
   #cut({ from, to }: Stretch): Call[] {
     return this.calls.flatMap((call) => {
       if (call.start >= to || (call.binding && call.end < from)) return [];

@@ -1,12 +1,12 @@
-/** Events paired into operations: what every checker works on. */
+/** Pairs history events into operations, the input of the checkers. */
 import { type FulcrumError, invalidArgument } from '../../src/core/errors.js';
 import type { HistoryEvent } from '../history.js';
 
-/** What the events of an operation say together. */
+/** An invocation merged with its completion. */
 export interface Operation extends Omit<HistoryEvent, 'type' | 'time'> {
-  /** The operation's place in the history, by invocation. */
+  /** The operation's position in invocation order. */
   readonly index: number;
-  /** Places of its events in the order of all events; `end` is Infinity where there is none. */
+  /** Positions of the invocation and completion among all events. `end` is Infinity if the outcome is unknown. */
   readonly start: number;
   readonly end: number;
   readonly startMs: number;
@@ -17,7 +17,7 @@ export interface Operation extends Omit<HistoryEvent, 'type' | 'time'> {
   readonly final: boolean;
 }
 
-/** Throws INVALID_ARGUMENT where an end has no invoke, or a process opens a second operation. */
+/** Throws INVALID_ARGUMENT if a completion has no invocation, or a process has two operations in flight. */
 export function pairOperations(events: readonly HistoryEvent[]): Operation[] {
   const ordered = events
     .map((event, line) => ({ event, line }))
@@ -91,8 +91,8 @@ export function expectsAbsence({ kind, expect, expectValue }: Operation): boolea
 }
 
 /**
- * The operation without the version that a mutation was told where that is not vouched for: under PA one operation may
- * be served degraded by one coordinator and by consensus through another, under a version each.
+ * Removes the version from a mutation whose receipt is not linearizable. Under PA, one operation can get two versions:
+ * one from a coordinator in degraded mode and one from consensus through another coordinator.
  */
 export function withVouchedVersion(operation: Operation): Operation {
   const { outcome, version, receipt } = operation;
@@ -100,12 +100,12 @@ export function withVouchedVersion(operation: Operation): Operation {
   return isLinearizable(operation) ? operation : { ...operation, version: undefined };
 }
 
-/** Whether its answer was vouched for as linearizable. */
+/** Returns whether the operation has a linearizable receipt. */
 export function isLinearizable(operation: Operation): boolean {
   return operation.receipt?.guarantee === 'linearizable';
 }
 
-/** A condition that did not hold, vouched for: it constrains like a read. */
+/** Returns whether this is a failed condition with a linearizable receipt, which constrains the order like a read. */
 export function isFailedCondition(operation: Operation): boolean {
   return (
     operation.outcome === 'fail' &&
@@ -115,17 +115,17 @@ export function isFailedCondition(operation: Operation): boolean {
   );
 }
 
-/** A mutation that was answered ok, whatever its receipt vouches for. */
+/** Returns whether this is a successful mutation, with any guarantee. */
 export function isAcknowledged(operation: Operation): boolean {
   return operation.outcome === 'ok' && isMutation(operation);
 }
 
-/** A mutation that may have taken effect: anything but a definite failure. */
+/** Returns whether this is a mutation that did not definitely fail. */
 export function mayHaveApplied(operation: Operation): boolean {
   return operation.outcome !== 'fail' && isMutation(operation);
 }
 
-/** What an operation leaves behind: null for a delete, undefined where the history does not say. */
+/** Returns the value that an operation wrote: null for a delete, undefined if it was not recorded. */
 export function writtenValue(operation: Operation): string | null | undefined {
   return operation.kind === 'delete' ? null : operation.value;
 }
@@ -134,7 +134,7 @@ export function byKey(operations: readonly Operation[]): Map<string, Operation[]
   return groupBy(operations, ({ key }) => key);
 }
 
-/** Items under the same name, in order; those whose name is undefined are left out. */
+/** Groups items by `nameOf`, preserving order. Skips items for which it returns undefined. */
 export function groupBy<T, N>(items: readonly T[], nameOf: (item: T) => N | undefined): Map<N, T[]> {
   const groups = new Map<N, T[]>();
   for (const item of items) {
@@ -147,7 +147,7 @@ export function groupBy<T, N>(items: readonly T[], nameOf: (item: T) => N | unde
   return groups;
 }
 
-/** One operation in words: `c3 get → "a" (v7)`. */
+/** Formats an operation, for example `c3 get → "a" (v7)`. */
 export function describe(operation: Operation): string {
   const { process, kind, outcome, value, expect, expectValue, version, op, code } = operation;
   const shown = (text: string | null | undefined): string =>

@@ -1,4 +1,4 @@
-/** A receipt never claims more than was there: by itself, and against the copies that really were durable. */
+/** Checks that each receipt is internally consistent and claims no more durable copies than existed. */
 import { isLevel, requiredReplicas } from '../../src/core/level.js';
 import { isPolicy } from '../../src/core/policy.js';
 import { GUARANTEES } from '../../src/core/receipt.js';
@@ -7,7 +7,7 @@ import { describe, isConditional, isMutation, type Operation } from './operation
 import { strongestGuarantee } from './strongest-guarantee.js';
 import { verdictOf, type Verdict, type Violation } from './verdict.js';
 
-/** The home replicas that held a version, or a later one, on disk when its receipt was issued. */
+/** The replicas that had this version, or a later one, on disk when its receipt was issued. */
 export interface DurableCopies {
   readonly key: string;
   readonly version: string;
@@ -15,7 +15,7 @@ export interface DurableCopies {
 }
 
 interface ReceiptOptions {
-  /** Home replicas of a key. */
+  /** The replication factor. */
   readonly replicas: number;
   readonly copies?: readonly DurableCopies[];
 }
@@ -36,7 +36,7 @@ export function checkReceipts(operations: readonly Operation[], options: Receipt
   return verdictOf('receipts', checked, violations);
 }
 
-/** What a receipt says that cannot be so, or undefined. Fields that are not there are not judged. */
+/** Describes the first inconsistency in a receipt, or returns undefined. Absent fields are not checked. */
 function receiptProblem(operation: Operation, receipt: HistoryReceipt, homeReplicas: number): string | undefined {
   return (
     answersProblem(receipt, homeReplicas) ??
@@ -48,7 +48,7 @@ function receiptProblem(operation: Operation, receipt: HistoryReceipt, homeRepli
 function answersProblem(receipt: HistoryReceipt, homeReplicas: number): string | undefined {
   const { acks, replicas = [], missing = [] } = receipt;
   if (new Set(replicas).size !== replicas.length) return 'a replica is counted twice';
-  // Other stores do not say who it was: then nobody is named.
+  // Cassandra does not report which replicas responded, so both lists may be empty.
   if (acks !== undefined && replicas.length + missing.length > 0 && acks !== replicas.length) {
     return `${acks} acknowledgements by ${replicas.length} replicas`;
   }
@@ -64,10 +64,10 @@ function countsProblem(receipt: HistoryReceipt, homeReplicas: number): string | 
   const { acks = 0, missing, hinted = 0, durableCopies = 0, rounds, degraded } = receipt;
   if (acks > homeReplicas) return `${acks} acknowledgements of ${homeReplicas} home replicas`;
   if (durableCopies > homeReplicas) return `${durableCopies} durable copies at ${homeReplicas} home replicas`;
-  // A replica that was missing may have answered in the end: then it is not named, and its hint is kept all the same.
+  // In a degraded write, a replica that responds late is not listed as missing, but its hint is still stored.
   if (hinted > 0 && missing?.length === 0 && degraded !== true) return 'hints kept although no replica was missing';
   if (hinted >= homeReplicas) return `${hinted} hints for ${homeReplicas} home replicas, one of which answered`;
-  return rounds === 0 && acks > 1 ? `${acks} acknowledgements without asking anybody` : undefined;
+  return rounds === 0 && acks > 1 ? `${acks} acknowledgements with no round trip` : undefined;
 }
 
 function levelProblem({ level, required, acks, degraded }: HistoryReceipt, homeReplicas: number): string | undefined {
@@ -84,7 +84,7 @@ function levelProblem({ level, required, acks, degraded }: HistoryReceipt, homeR
 function guaranteeProblem(operation: Operation, receipt: HistoryReceipt, homeReplicas: number): string | undefined {
   const { policy, level, acks, guarantee, degraded = false, superseded } = receipt;
   if (superseded === true && !isMutation(operation)) return 'a get cannot be superseded';
-  if (superseded === true && guarantee === 'linearizable') return 'a superseded write vouched for as linearizable';
+  if (superseded === true && guarantee === 'linearizable') return 'a superseded write claims to be linearizable';
   if (policy !== undefined && !isPolicy(policy)) return `unknown policy ${String(policy)}`;
   if (policy === undefined || level === undefined || acks === undefined) return undefined;
   const alwaysConsensus = isMutation(operation) && (isConditional(operation) || operation.named);
@@ -92,7 +92,7 @@ function guaranteeProblem(operation: Operation, receipt: HistoryReceipt, homeRep
   const at = `${level} under ${policy} with ${acks} of ${homeReplicas}${degraded ? ', degraded' : ''}`;
   if (most === 'impossible') return `answered ok at ${at}`;
   return GUARANTEES.indexOf(guarantee) < GUARANTEES.indexOf(most)
-    ? `${guarantee} at ${at}, where the most is ${most}`
+    ? `${guarantee} at ${at}, but the strongest possible guarantee is ${most}`
     : undefined;
 }
 

@@ -1,9 +1,9 @@
 /**
- * One key's calls as transitions of a register over small integers, for the search.
+ * Models one key's calls as transitions between numbered register states, for the linearizability search.
  *
- * Where mutations and reads carry versions, a state is a version: each is written once, so a read says which
- * mutation it follows. Otherwise a state is a value. What nobody looks for by name is folded into two states,
- * OTHER_PRESENT and OTHER_ABSENT, and optional calls that do the same are folded into one pool.
+ * If the history has versions, each version is a state, so a read identifies the mutation that it follows. Otherwise
+ * each value is a state. States that no call refers to collapse into OTHER_PRESENT and OTHER_ABSENT, and equivalent
+ * optional calls are grouped into pools.
  */
 import type { Call } from './call.js';
 import type { MetVersion, VersionFacts } from './version-facts.js';
@@ -19,20 +19,20 @@ import {
   type Need,
 } from './register-states.js';
 
-/** A call that must be explained. */
+/** A call that the linearization must include. */
 export interface Step {
   readonly call: Call;
   readonly need: Need;
-  /** The state it leaves behind, or {@link LOOK}. */
+  /** The state after the call, or {@link LOOK} if the call is read-only. */
   readonly target: number;
 }
 export const LOOK = -1;
 
-/** Optional calls that are alike: each may take effect once, to any of the targets, at any time after its start. */
+/** Equivalent optional calls. Each may move the register to one of `targets`, once, at any time after its start. */
 export interface Pool {
   readonly need: Need;
   readonly targets: readonly number[];
-  /** Ascending; the earliest is used first, which loses nothing. */
+  /** Start times, ascending. Using the earliest call first never rules out a linearization. */
   readonly starts: readonly number[];
 }
 
@@ -79,7 +79,7 @@ function needOf(call: Call, table: StateTable): Need {
   return operation.existed ? PRESENCE : ABSENCE;
 }
 
-/** A condition that did not hold: what was found instead where that is known, otherwise just not what was expected. */
+/** Returns the precondition of a failed conditional write: the state it reported, or else any but the expected one. */
 function needOfFailure(operation: Operation, table: StateTable): Need {
   const wanted = table.needOfCondition(operation);
   const wantedAbsent = expectsAbsence(operation);
@@ -114,7 +114,7 @@ function poolsOf(calls: readonly Call[], needs: readonly Need[], table: StateTab
   return [...pools.values()];
 }
 
-/** Which of the two nameless states can explain anything at all. */
+/** Returns which of OTHER_PRESENT and OTHER_ABSENT could satisfy some call's precondition. */
 function wantedOthers(calls: readonly Call[], needs: readonly Need[], table: StateTable): number[] {
   const tests = new Set(needs.map(({ test }) => test));
   const expiring = hasExpiry(calls);

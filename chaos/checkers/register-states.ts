@@ -1,21 +1,21 @@
-/** The states of one key's register, numbered: versions where there are any, otherwise values. */
+/** Numbers the states of one key's register. A state is a version, or a value if the history has no versions. */
 import { expectsAbsence, writtenValue, type Operation } from './operation.js';
 import type { Call } from './call.js';
 import type { VersionFacts } from './version-facts.js';
 
-/** What the register must hold for a call to take effect with the answer it got. */
+/** A precondition: the register state in which a call would produce its recorded result. */
 export interface Need {
   readonly test: 'any' | 'is' | 'not' | 'absent' | 'present';
-  /** The state that `is` and `not` are about. */
+  /** The operand of the `is` and `not` tests. */
   readonly state: number;
 }
 
 /** The key before anything was written. */
 export const INITIAL_ABSENT = 0;
-/** Some value, or some tombstone, that no call looks for by name. */
+/** Catch-all states for values and tombstones that no call refers to. */
 export const OTHER_PRESENT = 1;
 export const OTHER_ABSENT = 2;
-/** Nothing ever leads there. */
+/** An unreachable state. */
 export const IMPOSSIBLE = 3;
 
 export const ANY: Need = { test: 'any', state: -1 };
@@ -24,9 +24,9 @@ export const PRESENCE: Need = { test: 'present', state: -1 };
 export const NEVER: Need = { test: 'is', state: IMPOSSIBLE };
 
 export class StateTable {
-  /** For each state: the binding calls that need exactly it. */
+  /** For each state, the number of required calls that need it. */
   readonly demand: number[] = [0, 0, 0, 0];
-  /** For each state: the calls known to write it. */
+  /** For each state, the number of calls known to write it. */
   readonly writers: number[] = [0, 0, 0, 0];
   readonly #absent: boolean[] = [true, false, true, false];
   readonly #values: (string | undefined)[] = [undefined, undefined, undefined, undefined];
@@ -35,7 +35,7 @@ export class StateTable {
   readonly #numbers = new Map<string, number>();
   /** Versions without a known writer. */
   readonly #unresolved: { readonly state: number; readonly writer: string | undefined }[] = [];
-  /** A tombstone that a read showed was written by one delete, whether that was answered or not. */
+  /** True if each tombstone that was read gets its own state, because exactly one delete must have written it. */
   readonly #namesTombstones: boolean;
 
   /** @param hasExpiry - whether there may be tombstones that no call wrote */
@@ -55,13 +55,13 @@ export class StateTable {
     return this.#absent[state]!;
   }
 
-  /** Whether the register can enter it once at most: then it must be looked at before it is left. */
+  /** Returns whether the state can occur at most once, so that all reads of it must precede the next write. */
   isUnique(state: number, initial: number): boolean {
     if (state <= OTHER_ABSENT) return false;
     return this.writers[state]! <= (state === initial && !this.versioned ? 0 : 1);
   }
 
-  /** A version shown with a value that its writer did not write. */
+  /** Returns whether the state is a version that was read with a different value than was written. */
   isForged(state: number): boolean {
     return this.#forged[state]!;
   }
@@ -70,7 +70,7 @@ export class StateTable {
     this.#referred.add(state);
   }
 
-  /** The state of a version, if any call writes it or any read showed what it is. */
+  /** Returns the state of a version, or undefined if no call wrote or read it. */
   find(version: string): number | undefined {
     const value = this.facts.values.get(version);
     if (!this.versioned) return typeof value === 'string' ? this.#ofValue(value) : undefined;
@@ -78,7 +78,7 @@ export class StateTable {
     return isShown ? this.#ofVersion(version) : this.#numbers.get(version);
   }
 
-  /** A version that a condition was met by and that no answer shows: like every other, it was there once. */
+  /** Registers a version that is known only because a conditional write matched it. */
   addMet(version: string, isTombstone: boolean): void {
     if (!this.versioned || this.#numbers.has(version)) return;
     const state = this.#ofVersion(version);
@@ -96,7 +96,7 @@ export class StateTable {
     }
   }
 
-  /** The state that a mutation is known to leave behind. */
+  /** Returns the state that a mutation wrote, if known. */
   writtenBy({ operation }: Call): number | undefined {
     if (this.versioned) return operation.version === undefined ? undefined : this.#numbers.get(operation.version);
     const value = writtenValue(operation);
@@ -117,7 +117,7 @@ export class StateTable {
     return { test: 'is', state };
   }
 
-  /** What a condition expects to find. */
+  /** Returns the precondition under which a conditional write succeeds. */
   needOfCondition(operation: Operation): Need {
     const { expect, expectValue } = operation;
     if (expectsAbsence(operation)) return ABSENCE;
@@ -128,7 +128,7 @@ export class StateTable {
     return this.facts.values.get(expect) === null ? ABSENCE : ANY;
   }
 
-  /** States that an optional mutation may lead to, of those that anybody looks for. */
+  /** Returns the states that an optional mutation may have written, limited to those that some call needs. */
   targetsOf(call: Call, others: readonly number[]): number[] {
     const { operation } = call;
     const value = writtenValue(operation);

@@ -1,7 +1,6 @@
 /**
- * Read-your-writes and monotonic reads (Terry et al., "Session guarantees for weakly consistent replicated
- * data", 1994), as two checkers. Promised to each process between its operations with linearizable receipts,
- * and to each session whatever the receipts.
+ * Checks read-your-writes and monotonic reads (Terry et al., "Session guarantees for weakly consistent replicated
+ * data", 1994). Both apply to all operations of a session, and to the linearizable operations of a process.
  */
 import {
   describe,
@@ -18,16 +17,16 @@ import { ABSENT_VERSION, VersionOrder, versionSeen } from './version-order.js';
 
 export function checkReadYourWrites(operations: readonly Operation[]): Verdict {
   const isWrite = (one: Operation): boolean => isAcknowledged(one) && one.receipt?.superseded !== true;
-  const why = 'does not show an earlier write of its own session';
+  const why = 'misses an earlier write of its own session';
   return checkSessions('read-your-writes', operations, isWrite, why);
 }
 
 export function checkMonotonicReads(operations: readonly Operation[]): Verdict {
   const isRead = (one: Operation): boolean => !isMutation(one);
-  return checkSessions('monotonic-reads', operations, isRead, 'shows less than an earlier read of its own session');
+  return checkSessions('monotonic-reads', operations, isRead, 'is older than an earlier read of its own session');
 }
 
-/** No read may show less than any earlier operation `counts` that its session was promised to see. */
+/** Checks that no read is older than an earlier operation in its session. `counts` selects the earlier operations. */
 function checkSessions(
   checker: string,
   operations: readonly Operation[],
@@ -51,7 +50,7 @@ function checkSessions(
   });
 }
 
-/** The answered operations of one key that were promised a common view. */
+/** Groups one key's successful operations by session, or by process if they are linearizable and have no session. */
 function sessionsOf(ofKey: readonly Operation[]): Operation[][] {
   const answered = ofKey.filter((one) => one.outcome === 'ok' && versionSeen(one) !== undefined);
   const sessions = groupBy(answered, (one) => {
@@ -75,8 +74,8 @@ function isBehind(read: Operation, earlier: Operation, order: VersionOrder, ofKe
 }
 
 /**
- * Where nobody vouches for a write's place in real time (PROTOCOL.md rule 12) the last writer wins by its clock, and
- * what won comes after it.
+ * Compares the timestamps of two versions. Last-writer-wins writes are ordered by timestamp rather than by real time
+ * (docs/protocol.md rule 12).
  */
 function isMintedLater(version: string, than: string): boolean {
   const [one, other] = [parseVersion(version), parseVersion(than)];
@@ -84,8 +83,8 @@ function isMintedLater(version: string, than: string): boolean {
 }
 
 /**
- * The session had moved on from this version to the later one, and a version never comes back. An answer that names none
- * where there is no value may be of any deletion.
+ * Returns whether the read went back to a version that the session had already seen replaced. An absent result without
+ * a version may come from any delete, so it does not count.
  */
 function isForgotten(read: Operation, left: Operation, earlier: readonly Operation[]): boolean {
   const [shown, known] = [versionSeen(read)!, versionSeen(left)!];

@@ -1,14 +1,15 @@
 /**
- * The most that a receipt may vouch for (ARCHITECTURE.md, "What each policy promises"; PROTOCOL.md rules 9 to 12
- * and 20). Less is always allowed: an operation served on a latency write vouches for `quorum` (rule 12).
+ * Computes the strongest guarantee that a receipt may claim (docs/protocol.md rules 9 to 12 and 20). A weaker claim is
+ * always allowed: an operation that follows a last-writer-wins write reports `quorum` (rule 12).
  *
- * | request | PC/EC, PA/EC | PC/EL, PA/EL |
+ * | Request | PC/EC, PA/EC | PC/EL, PA/EL |
  * |---|---|---|
  * | get, put, delete at QUORUM or ALL | linearizable | quorum |
- * | get, put, delete at ONE | quorum with a majority's answers, else eventual | the same |
- * | conditional or named mutation, any level | linearizable | linearizable |
- * | any, without a majority's answers | eventual | eventual |
- * | degraded | only PA: as above by the answers it had; conditional or named only with a majority's | likewise |
+ * | get, put, delete at ONE, acknowledged by a majority | quorum | quorum |
+ * | get, put, delete without a majority | eventual | eventual |
+ * | mutation with a condition or idempotency key (needs a majority) | linearizable | linearizable |
+ *
+ * Only PA policies allow degraded responses, which follow the same table.
  */
 import { majority, type Level } from '../../src/core/level.js';
 import { prefersConsistency, servesWithoutMajority, type Policy } from '../../src/core/policy.js';
@@ -18,14 +19,14 @@ interface GuaranteeClaim {
   readonly policy: Policy;
   readonly level: Level;
   readonly acks: number;
-  /** Home replicas of a key. */
+  /** The replication factor. */
   readonly replicas: number;
   readonly degraded: boolean;
-  /** A conditional mutation, or one named by its caller: always consensus, in every policy. */
+  /** True for a mutation with a condition or an idempotency key, which uses consensus under every policy. */
   readonly alwaysConsensus: boolean;
 }
 
-/** `impossible`: no such answer may exist. */
+/** Returns `impossible` if the request should not have succeeded at all. */
 export function strongestGuarantee(claim: GuaranteeClaim): Guarantee | 'impossible' {
   const { policy, level, acks, replicas, degraded, alwaysConsensus } = claim;
   const hasMajority = acks >= majority(replicas);

@@ -1,7 +1,7 @@
-/** What a checker says. */
+/** The result types of the checkers. */
 import { byKey, type Operation } from './operation.js';
 
-/** `undecided`: the history was too hard for the budget; it is never taken for valid. */
+/** `undecided` means that the search budget ran out or nothing could be checked. It is not a pass. */
 export type Outcome = 'valid' | 'invalid' | 'undecided';
 
 /** Why an operation is drawn in a counterexample. */
@@ -12,10 +12,10 @@ export interface WindowOperation {
   readonly role: Role;
 }
 
-/** The shortest stretch of one key's history that cannot be explained. */
+/** The shortest non-linearizable window of one key's history. */
 export interface Counterexample {
   readonly key: string;
-  /** What the register may hold when the window opens. */
+  /** The register's assumed state at the start of the window. */
   readonly before: 'absent' | 'any value';
   readonly operations: readonly WindowOperation[];
 }
@@ -30,7 +30,7 @@ export interface Violation {
 export interface Verdict {
   readonly checker: string;
   readonly verdict: Outcome;
-  /** Operations (or records, for dumps) that constrained the verdict: none means that nothing was shown. */
+  /** Number of operations (keys, for dumps) that were checked. If 0, the verdict proves nothing. */
   readonly checkedOperations: number;
   readonly violations: readonly Violation[];
   /** Keys that could not be decided within the budget. */
@@ -47,14 +47,14 @@ export function verdictOf(
   return { checker, verdict, checkedOperations, violations, undecidedKeys };
 }
 
-/** What a checker finds in the operations of one key. */
+/** A checker's result for one key. */
 export interface Finding {
-  /** Operations that constrained it. */
+  /** Number of operations checked. */
   readonly checked: number;
   readonly violations: readonly Omit<Violation, 'key'>[];
 }
 
-/** The verdict of a checker that looks at each key by itself. */
+/** Runs `judge` on each key separately and combines the results. */
 export function verdictByKey(
   checker: string,
   operations: readonly Operation[],

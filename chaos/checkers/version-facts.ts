@@ -1,11 +1,11 @@
-/** What the calls of one key tell about its versions. */
+/** Infers the value and the writer of each version of a key from the history. */
 import { type Operation, expectsAbsence } from './operation.js';
 import type { Call } from './call.js';
 
-/** What all reads of the key, also those that bind nothing, tell about versions. */
+/** Facts about versions, collected from all reads of a key, including non-linearizable ones. */
 export interface VersionFacts {
   readonly values: ReadonlyMap<string, string | null>;
-  /** Operation ids of the mutations that wrote them. */
+  /** Maps each version to the operation id that wrote it. */
   readonly writers: ReadonlyMap<string, string>;
 }
 
@@ -20,17 +20,17 @@ export function versionFacts(operations: readonly Operation[]): VersionFacts {
   return { values, writers };
 }
 
-/** A version that nothing but a condition tells of, which was met by it: so it was there, once. */
+/** A version that is known only because a conditional write matched it. */
 export interface MetVersion {
   readonly version: string;
-  /** Made by a delete whose outcome is unknown. */
+  /** True if a delete with an unknown outcome is assumed to have written the version. */
   readonly isTombstone: boolean;
 }
 
-/** How many met versions are tried, each as a value and as a tombstone; what is beyond these binds nothing. */
+/** Maximum number of such versions to try as both value and tombstone. Further ones do not constrain the search. */
 const TRIED_MAX = 3;
 
-/** What these versions may have been: every possibility once. */
+/** Returns every combination of value and tombstone for the versions that are known only from conditions. */
 export function metVersions(calls: readonly Call[], facts: VersionFacts): readonly (readonly MetVersion[])[] {
   const shown = new Set(calls.flatMap(({ looks, operation: { version } }) => (looks ? [] : (version ?? []))));
   const met = new Set<string>();

@@ -1,23 +1,25 @@
-/** What a history says for certain about which version of a key is older. */
+/** Derives the partial order of a key's versions that a history proves. */
 import { isAcknowledged, isLinearizable, type Operation } from './operation.js';
 
-/** The absent key, where a read shows no version. */
+/** Placeholder version for a read that found neither a value nor a version. */
 export const ABSENT_VERSION = '(absent)';
 
-/** The version an answer shows or creates; undefined where it tells none. */
+/** Returns the version that an operation read or wrote, or undefined if it reported none. */
 export function versionSeen(operation: Operation): string | undefined {
   if (operation.outcome !== 'ok') return undefined;
   if (operation.version !== undefined) return operation.version;
   return operation.kind === 'get' && operation.value === null ? ABSENT_VERSION : undefined;
 }
 
-/** Orders the versions of one key. Only what is vouched for as linearizable says when a version was there. */
+/** Orders the versions of one key. Only linearizable operations prove when a version existed. */
 export class VersionOrder {
   /** The earliest moment by which a version certainly existed. */
   readonly #existedBy = new Map<string, number>();
   /** The moment before which a version certainly did not exist. */
   readonly #bornAfter = new Map<string, number>();
-  /** Versions made from one another are a tree; a version's span holds the spans of all that came from it. */
+  /**
+   * Depth-first intervals in the tree of conditional writes. A version's interval contains those of its descendants.
+   */
   readonly #spans = new Map<string, { readonly from: number; to: number }>();
 
   constructor(operations: readonly Operation[]) {
@@ -34,12 +36,14 @@ export class VersionOrder {
     this.#measure(parents);
   }
 
-  /** The time by when a version certainly existed; Infinity where nothing vouches for it. */
+  /** Returns the time by which a version certainly existed, or Infinity if no linearizable operation saw it. */
   existedBy(version: string): number {
     return this.#existedBy.get(version) ?? Infinity;
   }
 
-  /** Whether one version certainly comes before another: it was there before the other was asked for, or the other was made from it. */
+  /**
+   * Returns whether `version` existed before the write of `than` began, or is its ancestor through conditional writes.
+   */
   isOlder(version: string, than: string): boolean {
     if (version === than) return false;
     if (this.existedBy(version) < (this.#bornAfter.get(than) ?? -Infinity)) return true;
@@ -47,7 +51,7 @@ export class VersionOrder {
     return outer !== undefined && inner !== undefined && outer.from < inner.from && inner.to <= outer.to;
   }
 
-  /** Depth first from the versions that were made from none; a ring, which is another checker's business, is left out. */
+  /** Assigns intervals depth-first from the root versions. Skips cycles, which the linearizability checker reports. */
   #measure(parents: ReadonlyMap<string, string>): void {
     const children = new Map<string, string[]>();
     for (const [child, parent] of parents) children.set(parent, [...(children.get(parent) ?? []), child]);

@@ -1,8 +1,8 @@
-/** What a version stands for: one value of one key, made by one mutation, and replaced by one at most. */
+/** Checks that each version has one value, one writer and at most one conditional successor. */
 import { describe, groupBy, isAcknowledged, isMutation, writtenValue, type Operation } from './operation.js';
 import { verdictByKey, type Finding, type Verdict } from './verdict.js';
 
-/** A version names one value of one key, made by one mutation. */
+/** Checks that each version of a key has one value and was written by one mutation. */
 export function checkVersionValues(operations: readonly Operation[]): Verdict {
   return verdictByKey('version-values', operations, (ofKey) => {
     const answered = ofKey.filter(({ outcome, version }) => outcome === 'ok' && version !== undefined);
@@ -18,7 +18,7 @@ export function checkVersionValues(operations: readonly Operation[]): Verdict {
   });
 }
 
-/** One mutation at most succeeds of all that are conditioned on the same version. */
+/** Checks that at most one conditional write succeeds for each expected version. */
 export function checkSuccessors(operations: readonly Operation[]): Verdict {
   return verdictByKey('successors', operations, (ofKey) => {
     const conditioned = ofKey.filter(
@@ -31,7 +31,7 @@ export function checkSuccessors(operations: readonly Operation[]): Verdict {
   });
 }
 
-/** Attempts at one operation; and a delete of what is deleted already may find nothing to do. */
+/** Two mutations may report the same version if one retries the other, or both are deletes (one may be a no-op). */
 function mayShare(a: Operation, b: Operation): boolean {
   return isSameOperation(a, b) || (a.kind === 'delete' && b.kind === 'delete');
 }
@@ -40,7 +40,7 @@ function isSameOperation(a: Operation, b: Operation): boolean {
   return a.op !== undefined && a.op === b.op;
 }
 
-/** The first operation has to agree with all others. */
+/** Returns a violation for each operation that disagrees with the first one. */
 function unlikeFirst(
   [first, ...others]: readonly Operation[],
   agree: (first: Operation, other: Operation) => boolean,

@@ -1,34 +1,34 @@
 /**
- * What versions alone say about an order, in O(n log n): Gibbons and Korach, "Testing shared memories", 1997.
+ * An O(n log n) linearizability pre-check based on versions (Gibbons and Korach, "Testing shared memories", 1997).
  *
- * A version that can be entered once, with everything that looks at it, is a block: nothing else comes in
- * between. A compare-and-set follows the version it compared directly, so it continues that block. Block A must
- * come before block B where some operation of A ended before some operation of B began. Let m be the earliest
- * end in a block and M the latest start: A before B iff m(A) < M(B), so no order exists iff two blocks must each
- * come before the other, that is iff the stretches m..M of two blocks with m < M overlap, or the stretch M..m of
- * a block lies inside such a stretch. Otherwise ordering blocks by min(m, M) is one possible order, which the
- * search tries first; only what versions do not say (absence, conditions that failed) can lead it astray.
+ * The write of a unique version and all reads of it form a contiguous block, and a compare-and-set on that version
+ * extends the block. Let m be the earliest end and M the latest start in a block. Block A must precede block B if m(A)
+ * < M(B). No order exists if two blocks must each precede the other: either the intervals m..M of two blocks with m < M
+ * overlap, or a block's interval M..m lies inside such an interval.
+ *
+ * Otherwise, sorting blocks by min(m, M) yields the order that the search tries first. Only constraints without a
+ * version (absent keys, failed conditions) can invalidate that order.
  */
 import { leastThat } from './least-that.js';
 import { LOOK, type RegisterModel } from './register-model.js';
 import { IMPOSSIBLE } from './register-states.js';
 
 interface Zones {
-  /** False: certainly not linearizable. */
+  /** False if the history is certainly not linearizable. */
   readonly possible: boolean;
-  /** For each state, where its block comes; Infinity where nothing says so. */
+  /** The sort key of each state's block, or Infinity if it is unconstrained. */
   readonly order: Float64Array;
 }
 
 interface Block {
-  /** The earliest end and the latest start of its members. */
+  /** The earliest end and the latest start of the block's operations. */
   firstEnd: number;
   lastStart: number;
-  /** A member ended before one began that must come earlier. */
+  /** True if the order within the block contradicts real time. */
   broken: boolean;
 }
 
-/** Operations of a block that may stand in any order between them. */
+/** Operations within a block that may occur in any order. */
 interface Group {
   firstEnd: number;
   firstStart: number;
@@ -38,7 +38,7 @@ interface Group {
 interface VersionUse {
   writer: Group | undefined;
   readers: Group | undefined;
-  /** The mutations that need exactly this state, and where they lead. */
+  /** The mutations that are conditional on this state, each with the state that it writes. */
   readonly followers: { readonly group: Group; readonly target: number }[];
 }
 
@@ -58,7 +58,7 @@ export function zonesOf(model: RegisterModel, initial: number): Zones {
     for (const member of block.states) order[member] = keyOf(block);
     if (block.firstEnd !== Infinity || block.lastStart !== -Infinity) blocks.push(block);
   }
-  // What no walk reached are compare-and-sets that lead to each other in a ring.
+  // States that belong to no block form a cycle of compare-and-sets.
   const ring = [...uses.keys()].some((state) => !placed.has(state));
   return { possible: !ring && !overlapping(blocks), order };
 }
@@ -84,7 +84,7 @@ function usesOf(model: RegisterModel, initial: number): Map<number, VersionUse> 
   return uses;
 }
 
-/** What only optional calls may have written, and somebody needs. */
+/** Adds optional calls as possible writers of the states that required calls need. */
 function addAlternatives(
   uses: ReadonlyMap<number, VersionUse>,
   { table, pools }: RegisterModel,
@@ -108,14 +108,14 @@ function grow(group: Group | undefined, start: number, end: number): Group {
   };
 }
 
-/** One of several optional calls wrote it: the earliest is the one that constrains least. */
+/** Adds a possible writer to a group, keeping the earliest start because it is the weakest constraint. */
 function alternative(group: Group | undefined, start: number): Group {
   if (group === undefined) return { firstEnd: Infinity, firstStart: start, lastStart: start };
   const least = Math.min(group.lastStart, start);
   return { firstEnd: group.firstEnd, firstStart: least, lastStart: least };
 }
 
-/** The block that begins with a state; undefined where nobody wrote it, or two mutations followed one version. */
+/** Builds the block that starts at `first`. Returns undefined if a version has no writer or two successors. */
 function walk(
   first: number,
   uses: ReadonlyMap<number, VersionUse>,
@@ -144,7 +144,7 @@ function extend(block: Block, group: Group): void {
   block.lastStart = Math.max(block.lastStart, group.lastStart);
 }
 
-/** A block that lies before the beginning of another's stretch goes first also where the two touch. */
+/** Returns a block's sort key. The 0.25 breaks ties in favour of a block whose operations all overlap. */
 function keyOf(block: Block): number {
   return block.firstEnd < block.lastStart ? block.firstEnd : block.lastStart - 0.25;
 }

@@ -1,4 +1,4 @@
-/** Which optional calls could help now: backwards from what the calls that may be next still need. */
+/** Finds the optional calls worth trying, by working backwards from the unmet preconditions of candidate calls. */
 import { groupBy } from './operation.js';
 import type { RegisterModel } from './register-model.js';
 import type { Need } from './register-states.js';
@@ -9,7 +9,7 @@ export interface PoolChoice {
 }
 
 interface Moment {
-  /** Whether the state held satisfies a need. */
+  /** Returns whether the current register state satisfies a precondition. */
   satisfied(need: Need): boolean;
   /** Whether a pool has a call left that began early enough. */
   usable(pool: number): boolean;
@@ -28,7 +28,7 @@ export class WantedPools {
     this.#byTarget = groupBy(this.#all, ({ target }) => target);
   }
 
-  /** Optional calls possible now whose effect some need is waiting for, directly or through further optional calls. */
+  /** Returns the applicable optional calls that satisfy one of `needs`, directly or through further optional calls. */
   choices(needs: readonly Need[], moment: Moment): PoolChoice[] {
     if (this.#all.length === 0) return [];
     const { pools } = this.model;

@@ -1,4 +1,4 @@
-/** Disks that forget: all that they held, or what was written since a copy of them was made. */
+/** Faults that erase a node's data or roll it back to an earlier copy. */
 import { existsSync } from 'node:fs';
 import { cp, rename, rm } from 'node:fs/promises';
 import type { LocalCluster } from '../../cluster/local-cluster.js';
@@ -7,7 +7,7 @@ import { kill, nodeAmong } from './node-faults.js';
 
 type WithFolders = Pick<LocalCluster, 'nodes'>;
 
-/** Kills the node and deletes its folder. Healing starts it with an empty one, under its old name. */
+/** Returns a fault that kills the node and deletes its data. Healing restarts it empty, with the same id. */
 export function loseDisk(cluster: ChaosTarget & WithFolders, id: string): Fault {
   const killed = kill(cluster, id);
   return {
@@ -20,14 +20,14 @@ export function loseDisk(cluster: ChaosTarget & WithFolders, id: string): Fault 
     },
     probe: async () =>
       (await killed.probe()) ??
-      (existsSync(nodeAmong(cluster.nodes, id).folder) ? `the folder of ${id} is there` : undefined),
+      (existsSync(nodeAmong(cluster.nodes, id).folder) ? `the data folder of ${id} still exists` : undefined),
   };
 }
 
-/** Files come and go while a store is copied. */
+/** Copying is retried because a running node may delete files during the copy. */
 const ATTEMPTS = 5;
 
-/** Copies the data folder of a node that runs. What was at `copy` before is deleted. */
+/** Copies the data directory of a running node to `copy`, replacing anything at that path. */
 export async function copyRunningFolder(folder: string, copy: string): Promise<void> {
   for (let attempt = 1; ; attempt += 1) {
     await rm(copy, { recursive: true, force: true });
@@ -40,14 +40,14 @@ export async function copyRunningFolder(folder: string, copy: string): Promise<v
 }
 
 /**
- * Copies the folder of the node now. Healing it kills the node, puts the copy in the folder's place, and starts it again, as a
- * restored virtual machine or a well-meant backup of the folder does it.
+ * Returns a fault that simulates restoring a stale disk snapshot. Injecting copies the node's data directory. Healing
+ * kills the node, restores the copy and restarts the node.
  */
 export function rollbackDisk(cluster: WithFolders & Pick<LocalCluster, 'kill' | 'restart'>, id: string): Fault {
   const copyOf = (folder: string): string => `${folder}.rollback`;
   let isCopied = false;
   return {
-    description: `disk of ${id} goes back to this moment`,
+    description: `disk of ${id} will be rolled back to this point`,
     async inject() {
       if (isCopied) return;
       const folder = nodeAmong(cluster.nodes, id).folder;

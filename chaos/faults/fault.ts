@@ -1,25 +1,22 @@
-/** What can go wrong on purpose. Each file of this folder makes one kind; they may be put together as one likes. */
+/** The interfaces for faults and their targets. Faults can be combined freely. */
 import type { Network } from '../network.js';
 import { FulcrumError, refusedForNow } from '../../src/core/errors.js';
 import type { Credentials, Tls } from '../../src/ports/tls.js';
 import { waitFor } from '../../cluster/processes/wait.js';
 
 export interface Fault {
-  /** What the fault is, as a person reads it: `partition n1 | n2 n3`. */
+  /** A human-readable description, such as `partition n1 | n2 n3`. */
   readonly description: string;
   inject(): Promise<void>;
-  /**
-   * Looks from outside whether the effect is there, in the stated direction. undefined: it is; otherwise what is
-   * missing.
-   */
+  /** Tests whether the fault is in effect. Resolves with undefined if it is, or else with the reason why not. */
   probe(): Promise<string | undefined>;
-  /** Takes the effect back, and no other fault's. May be called again, and where nothing was injected. */
+  /** Undoes this fault only. Safe to call repeatedly, or before `inject`. */
   heal(): Promise<void>;
 }
 
 export interface TargetNode {
   readonly id: string;
-  /** host:port of its own gRPC server, with no proxy on the way. */
+  /** The direct host:port of the node's gRPC server, bypassing the proxies. */
   readonly address: string;
   /** host:port of /healthz and /readyz. */
   readonly http: string;
@@ -27,54 +24,54 @@ export interface TargetNode {
 
 export type ProcessState = 'running' | 'paused' | 'down';
 
-/** The processes of a cluster, however they are held. */
+/** Controls the node processes of a cluster. */
 export interface Processes {
   state(id: string): ProcessState;
-  /** SIGKILL; resolves once the process is gone. */
+  /** Sends SIGKILL and waits for the process to exit. */
   kill(id: string): Promise<void>;
-  /** Starts a node that is down with its data; resolves once it listens. */
+  /** Starts a stopped node with its existing data and waits until it is listening. */
   start(id: string): Promise<void>;
-  /** SIGSTOP; resolves once it stands still. */
+  /** Sends SIGSTOP and waits until the process is suspended. */
   pause(id: string): Promise<void>;
-  /** SIGCONT; resolves once it runs. */
+  /** Sends SIGCONT and waits until the process is running. */
   resume(id: string): Promise<void>;
 }
 
-/** What was seen on one way to a node. */
+/** The result of probing one network path to a node. */
 export interface PathSight {
-  /** Time until the server's first words; undefined: they never came. */
+  /** Time until the server's first frame, or undefined if none arrived. */
   readonly firstFrameMs: number | undefined;
-  /** Time from the question to its answer; undefined: there was none. */
+  /** Time from request to response, or undefined if no response arrived. */
   readonly roundTripMs: number | undefined;
-  /** Whether the connection was ended by somebody else. */
+  /** True if the remote side closed the connection. */
   readonly ended: boolean;
 }
 
 export interface LookOptions {
-  /** How long to look. */
+  /** Maximum duration of the probe. */
   readonly timeoutMs: number;
-  /** Bytes to send ahead of the question, which the server ignores. */
+  /** Number of padding bytes to send before the request. The server ignores them. */
   readonly padding?: number;
-  /** Go on looking for an end after the answer. */
+  /** After the response, keep waiting for the remote side to close the connection. */
   readonly untilEnded?: boolean;
 }
 
 /**
- * Asks a node something on the way by which somebody dials it; `from` undefined: past every proxy. Resolves with undefined
- * where it cannot be asked in this way.
+ * Probes node `to` through the proxy that `from` uses, or directly if `from` is undefined. Resolves with undefined if
+ * the path does not support this probe.
  */
 export type Look = (from: string | undefined, to: string, options: LookOptions) => Promise<PathSight | undefined>;
 
-/** What faults act on. */
+/** A cluster into which faults can be injected. */
 export interface ChaosTarget {
   readonly targets: readonly TargetNode[];
   readonly network: Network;
   readonly processes: Processes;
-  /** What is shown to the nodes; undefined: connections are plain. */
+  /** Credentials for connecting to the nodes; undefined for plaintext connections. */
   readonly credentials?: Credentials | undefined;
   /** The client certificate. `credentials.tls` takes precedence. */
   readonly tls?: Tls | undefined;
-  /** How to ask nodes that are not of Fulcrum; they say nothing before they are asked. */
+  /** Replaces the HTTP/2 probe for other stores, whose nodes send nothing until they receive a request. */
   readonly look?: Look | undefined;
 }
 
@@ -85,7 +82,12 @@ export function credentialsOf({ credentials, tls }: Pick<ChaosTarget, 'credentia
 
 const CONFIRM_TIMEOUT_MS = 15_000;
 
-/** Injects the fault and waits until its probe confirms it. Where it does not, heals it and throws TIMEOUT. */
+/**
+ * Injects a fault and waits until its probe confirms it.
+ *
+ * @throws TIMEOUT if the fault is not confirmed within 15 s. The fault is then undone.
+ * @throws OUTCOME_UNKNOWN if both injecting and undoing fail. The fault may still be active.
+ */
 export async function confirmed(fault: Fault): Promise<void> {
   let missing: string | undefined;
   try {
@@ -103,13 +105,13 @@ export async function confirmed(fault: Fault): Promise<void> {
     throw error;
   }
   await fault.heal();
-  const message = `The fault "${fault.description}" did not take effect within ${CONFIRM_TIMEOUT_MS} ms: ${missing}. It was taken back.`;
+  const message = `The fault "${fault.description}" did not take effect within ${CONFIRM_TIMEOUT_MS} ms: ${missing}. It was undone.`;
   throw refusedForNow('TIMEOUT', message);
 }
 
 let labels = 0;
 
-/** A name for the toxics of one fault, so that taking it back leaves those of others. */
+/** Returns a unique label for a fault's toxics, so that healing it does not remove those of other faults. */
 export function newLabel(kind: string): string {
   labels += 1;
   return `${kind}-${process.pid}-${labels}`;

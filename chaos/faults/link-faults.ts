@@ -1,4 +1,4 @@
-/** What goes wrong between two parties: each fault is one toxic on one or more directed links. */
+/** Network faults. Each one adds a Toxiproxy toxic to one or more directed links. */
 import { type OptionNames, checkOptions } from '../../src/core/option-names.js';
 import { CLIENTS, isSamePair, type NewToxic, type Pair, type PlacedToxic } from '../network.js';
 import { lookAlong, type DirectionSight } from './path-probe.js';
@@ -6,30 +6,30 @@ import { newLabel, type ChaosTarget, type Fault, type LookOptions } from './faul
 import { invalidArgument } from '../../src/core/errors.js';
 
 interface Link {
-  /** Who sends: a node, `clients`, or `*` for every node. */
+  /** The sender: a node id, `clients`, or `*` for every node. */
   readonly from: string;
-  /** Who receives. */
+  /** The receiver, in the same format as `from`. */
   readonly to: string;
-  /** Names its toxics; by default a label of its own. */
+  /** The label of the fault's toxics. Default: a unique label. */
   readonly label?: string | undefined;
 }
 
 const LINK: OptionNames<Link> = { from: true, to: true, label: true };
 
-/** How long a probe waits for an answer, beyond what the fault itself takes. */
+/** Probe timeout, in addition to the delay that the fault adds. */
 const PATIENCE_MS = 5_000;
 
 interface LinkFault {
   readonly description: string;
-  /** What the fault's toxics are called. */
+  /** The label of the fault's toxics. */
   readonly label: string;
   readonly toxic: NewToxic;
   readonly look: LookOptions;
-  /** What is missing in what was seen between two nodes that answer; undefined: nothing. */
+  /** Returns undefined if the probe result confirms the fault, or else the reason why not. */
   readonly missing: (sight: DirectionSight, pair: Pair) => string | undefined | Promise<string | undefined>;
 }
 
-/** One toxic in each of these directions. */
+/** Returns a fault that adds the toxic to each of the directed links. */
 export function pairsFault(target: ChaosTarget, pairs: readonly Pair[], fault: LinkFault): Fault {
   const { network } = target;
   const { label, description } = fault;
@@ -44,8 +44,8 @@ export function pairsFault(target: ChaosTarget, pairs: readonly Pair[], fault: L
       const placed = await network.toxics();
       const seen = await Promise.all(
         pairs.map(async (pair) => {
-          if (!isPlaced(placed, pair, label)) return `${pair.from} > ${pair.to} is as before`;
-          // A cut or a dead node hides every other effect; then the proxy's word has to do.
+          if (!isPlaced(placed, pair, label)) return `${pair.from} > ${pair.to} has no toxic for this fault`;
+          // A partition or a dead node masks the effect. In that case it is enough that the proxy lists the toxic.
           if (isHidden(placed, pair, label)) return undefined;
           const sight = await lookAlong(target, pair.from, pair.to, fault.look);
           return sight.nodesAnswer ? fault.missing(sight, pair) : undefined;
@@ -71,7 +71,7 @@ function linkFault(
   return pairsFault(target, pairs, { ...fault, description, label: label ?? newLabel(kind) });
 }
 
-/** Whether the toxic with this label is in the way. */
+/** Returns whether the link has a toxic with this label. */
 function isPlaced(placed: readonly PlacedToxic[], pair: Pair, label: string): boolean {
   return placed.some((toxic) => toxic.label === label && isSamePair(toxic, pair));
 }
@@ -87,22 +87,22 @@ function isHidden(placed: readonly PlacedToxic[], pair: Pair, label: string): bo
 
 export interface LatencyOptions extends Link {
   readonly ms: number;
-  /** Each chunk of data is up to this much earlier or later; the order stays. 0 by default. */
+  /** Maximum random deviation from `ms` for each chunk. Data is never reordered. Default: 0. */
   readonly jitterMs?: number | undefined;
 }
 
-/** Timers and the clock do not agree to the last millisecond. */
+/** Allows for timers that fire slightly early. */
 const TOLERANCE_MS = 2;
 
 const LATENCY: OptionNames<LatencyOptions> = { ...LINK, ms: true, jitterMs: true };
 
-/** What is sent arrives later. */
+/** Returns a fault that delays data on a link. Throws INVALID_ARGUMENT for an unknown node or an invalid time. */
 export function latency(target: ChaosTarget, options: LatencyOptions): Fault {
   checkOptions('latency', options, LATENCY);
   const { ms, jitterMs = 0, ...link } = options;
   if (!Number.isInteger(ms) || !Number.isInteger(jitterMs) || ms < 0 || jitterMs < 0 || jitterMs > ms) {
     throw invalidArgument(
-      `A latency is a whole number of milliseconds with a jitter no larger, not ${ms} and ${jitterMs}.`,
+      `Latency and jitter must be whole milliseconds with 0 <= jitter <= latency, not ${ms} and ${jitterMs}.`,
     );
   }
   const leastMs = ms - jitterMs - TOLERANCE_MS;
@@ -114,7 +114,7 @@ export function latency(target: ChaosTarget, options: LatencyOptions): Fault {
         return `${to} answers ${from} after ${asked.roundTripMs?.toFixed(1)} ms`;
       }
       if (answered !== undefined && !(Number(answered.firstFrameMs) >= leastMs)) {
-        return `${to} hears ${from} after ${answered.firstFrameMs?.toFixed(1)} ms`;
+        return `${to} receives data from ${from} after ${answered.firstFrameMs?.toFixed(1)} ms`;
       }
       return undefined;
     },
@@ -122,23 +122,23 @@ export function latency(target: ChaosTarget, options: LatencyOptions): Fault {
 }
 
 export interface BandwidthOptions extends Link {
-  /** Speed of each connection in KB/s, 1 at least. */
+  /** Rate limit per connection in KB/s. Minimum: 1. */
   readonly kbPerSecond: number;
 }
 
-/** What the probe sends takes at least half of this at the limited rate. */
+/** The probe sends enough data to take this long at the limited rate. Half of that time confirms the fault. */
 const LOOK_MS = 200;
 
 const BANDWIDTH: OptionNames<BandwidthOptions> = { ...LINK, kbPerSecond: true };
 
-/** What is sent arrives at a limited rate. */
+/** Returns a fault that limits a link's bandwidth. Throws INVALID_ARGUMENT for an unknown node or an invalid rate. */
 export function bandwidth(target: ChaosTarget, options: BandwidthOptions): Fault {
   checkOptions('bandwidth', options, BANDWIDTH);
   const { kbPerSecond, ...link } = options;
   if (!Number.isInteger(kbPerSecond) || kbPerSecond < 1) {
-    throw invalidArgument(`A bandwidth is a whole number of KB/s from 1, not ${kbPerSecond}.`);
+    throw invalidArgument(`Bandwidth must be a whole number of KB/s, at least 1, not ${kbPerSecond}.`);
   }
-  // 1 KB/s are 1 byte in a millisecond.
+  // 1 KB/s is 1 byte per millisecond.
   const padding = Math.min(kbPerSecond * LOOK_MS, 4_000_000);
   const leastMs = padding / kbPerSecond / 2;
   return linkFault(target, link, 'bandwidth', ` ${kbPerSecond} KB/s`, {
@@ -152,20 +152,20 @@ export function bandwidth(target: ChaosTarget, options: BandwidthOptions): Fault
 }
 
 export interface ResetOptions extends Link {
-  /** How long a connection lives once it is used; 0 by default. */
+  /** Delay between a connection's first data and its reset. Default: 0. */
   readonly afterMs?: number | undefined;
-  /** The share of connections that break, above 0 and at most 1; all by default. */
+  /** Fraction of connections to reset, in (0, 1]. Default: 1. */
   readonly share?: number | undefined;
 }
 
 const RESETS: OptionNames<ResetOptions> = { ...LINK, afterMs: true, share: true };
 
-/** Connections break as soon as something is sent on them. */
+/** Returns a fault that resets connections when they carry data. Throws INVALID_ARGUMENT for invalid options. */
 export function resets(target: ChaosTarget, options: ResetOptions): Fault {
   checkOptions('resets', options, RESETS);
   const { afterMs = 0, share = 1, ...link } = options;
   if (!Number.isInteger(afterMs) || afterMs < 0 || !(share > 0) || share > 1) {
-    throw invalidArgument('Resets come after whole milliseconds, for a share above 0 and up to 1.');
+    throw invalidArgument('afterMs must be a non-negative integer, and share must be above 0 and at most 1.');
   }
   return linkFault(
     target,
@@ -176,19 +176,19 @@ export function resets(target: ChaosTarget, options: ResetOptions): Fault {
       toxic: { type: 'reset_peer', attributes: { timeout: afterMs }, toxicity: share },
       look: { timeoutMs: PATIENCE_MS + afterMs, untilEnded: true },
       missing({ asked, answered }, { from, to }) {
-        // A connection may live on by chance.
+        // If only some connections are reset, the probe's connection may survive.
         if (share < 1) return undefined;
-        if (asked?.ended === false) return `a connection from ${from} to ${to} lives on`;
-        return answered?.ended === false ? `a connection from ${to} to ${from} lives on` : undefined;
+        if (asked?.ended === false) return `a connection from ${from} to ${to} was not reset`;
+        return answered?.ended === false ? `a connection from ${to} to ${from} was not reset` : undefined;
       },
     },
   );
 }
 
-/** Stands for every node. */
+/** Wildcard that matches every node. */
 export const EVERY_NODE = '*';
 
-/** `from` and `to` name a node, `clients`, or `*` for every node. Throws INVALID_ARGUMENT. */
+/** Expands `from` and `to` (a node id, `clients` or `*`) into directed links. Throws INVALID_ARGUMENT if none match. */
 export function pairsOf(from: string, to: string, nodes: readonly string[]): Pair[] {
   const pairs = named(from, nodes).flatMap((one) => named(to, nodes).map((other) => ({ from: one, to: other })));
   const real = pairs.filter((pair) => pair.from !== pair.to);

@@ -1,4 +1,4 @@
-/** What goes wrong in one node: its process, its disk and its clock. */
+/** Process, disk and clock faults of a single node. */
 import { waitFor } from '../../cluster/processes/wait.js';
 import { chaosState, setClock, setDisk } from '../../src/adapters/grpc/admin/chaos-client.js';
 import { FulcrumError, invalidArgument } from '../../src/core/errors.js';
@@ -7,17 +7,17 @@ import type { ChaosState, DiskFault } from '../../src/ports/chaos.js';
 import type { Credentials } from '../../src/ports/tls.js';
 import { credentialsOf, type ChaosTarget, type Fault, type ProcessState } from './fault.js';
 
-/** kill -9: the process gets no chance to do anything. Healing starts it again with its data. */
+/** Returns a fault that kills the node with SIGKILL. Healing restarts it with its data. */
 export function kill(target: ChaosTarget, id: string): Fault {
   return processFault(target, id, 'kill', 'down', 'start');
 }
 
-/** SIGSTOP: the process keeps its connections and answers nothing. Healing lets it go on. */
+/** Returns a fault that suspends the node with SIGSTOP, leaving its connections open. Healing resumes it. */
 export function pause(target: ChaosTarget, id: string): Fault {
   return processFault(target, id, 'pause', 'paused', 'resume');
 }
 
-/** `state`: of the process under this fault. */
+/** `state` is the expected process state while the fault is active. */
 function processFault(
   target: ChaosTarget,
   id: string,
@@ -36,14 +36,14 @@ function processFault(
   };
 }
 
-/** Every write takes longer, and those who asked for it wait with it. */
+/** Returns a fault that delays each of the node's disk writes by `writeDelayMs`. */
 export function slowDisk(target: ChaosTarget, id: string, writeDelayMs: number): Fault {
   return diskFault(target, id, { stalled: false, writeDelayMs }, `disk of ${id} ${writeDelayMs} ms slower`);
 }
 
-/** Writes stand still, unsynced and unanswered, until the disk is healed. */
+/** Returns a fault that blocks the node's disk writes. They are neither synced nor acknowledged until it is healed. */
 export function stalledDisk(target: ChaosTarget, id: string): Fault {
-  return diskFault(target, id, { stalled: true, writeDelayMs: 0 }, `disk of ${id} stands still`);
+  return diskFault(target, id, { stalled: true, writeDelayMs: 0 }, `disk of ${id} stalled`);
 }
 
 function diskFault(target: ChaosTarget, id: string, fault: DiskFault, description: string): Fault {
@@ -58,12 +58,12 @@ function diskFault(target: ChaosTarget, id: string, fault: DiskFault, descriptio
   });
 }
 
-/** Where nothing is written meanwhile, nothing is lost, and that is as good a power cut. */
+/** How long a power cut waits for a write to be in flight. An idle node is killed anyway. */
 const WRITES_PATIENCE_MS = 2_000;
 
 /**
- * A node loses its power while writes are on their way to its disk: they stand still, unsynced, and then the process is
- * killed with them in its memory. Healing starts it again with what had been synced.
+ * Returns a fault that simulates power loss: it stalls the disk, then kills the node, so unsynced writes are lost.
+ * Healing restarts the node with its synced data.
  */
 export function powerCut(target: ChaosTarget, id: string): Fault {
   const address = addressOf(target, id);
@@ -83,18 +83,20 @@ export function powerCut(target: ChaosTarget, id: string): Fault {
 }
 
 export interface ClockSkewOptions {
-  /** Added to the node's clock, in milliseconds; below zero it is behind. */
+  /** Milliseconds added to the node's clock; may be negative. Default: 0. */
   readonly offsetMs?: number | undefined;
-  /** How much too fast it runs, in millionths. */
+  /** Clock drift in parts per million; a positive value makes the clock run fast. Default: 0. */
   readonly driftPpm?: number | undefined;
 }
 
-/** Share of the asked offset at which a clock counts as skewed; a drift goes on meanwhile. */
+/** Fraction of the requested offset that confirms the skew. Drift may already have changed the offset. */
 const TOLERANCE = 0.5;
 
 const CLOCK_SKEW: OptionNames<ClockSkewOptions> = { offsetMs: true, driftPpm: true };
 
-/** The node's clock is ahead or behind, or runs too fast or too slow; those of the others stay right. Set right, it jumps. */
+/**
+ * Returns a fault that adds an offset or drift to one node's clock. Healing steps the clock back to the correct time.
+ */
 export function clockSkew(target: ChaosTarget, id: string, options: ClockSkewOptions): Fault {
   checkOptions('clockSkew', options, CLOCK_SKEW);
   const { offsetMs = 0, driftPpm = 0 } = options;
@@ -102,7 +104,7 @@ export function clockSkew(target: ChaosTarget, id: string, options: ClockSkewOpt
     description: `clock of ${id} ${skewText(offsetMs, driftPpm)}`,
     inject: (address, credentials) => setClock(address, { offsetMs, driftPpm }, credentials),
     missing(state) {
-      if (state.driftPpm !== driftPpm) return `${id} drifts by ${state.driftPpm} millionths`;
+      if (state.driftPpm !== driftPpm) return `the clock of ${id} drifts by ${state.driftPpm} ppm`;
       const isThere = Math.abs(state.clockErrorMs) >= Math.abs(offsetMs) * TOLERANCE;
       return isThere ? undefined : `the clock of ${id} is wrong by ${state.clockErrorMs} ms`;
     },
@@ -124,7 +126,7 @@ const UNITS = [
   ['s', 1_000],
 ] as const;
 
-/** `+1 h`, `-10 min`, `+250 ms`. */
+/** Formats a clock offset, such as `+1 h`, `-10 min` or `+250 ms`. */
 function spanText(ms: number): string {
   const [unit, size] = UNITS.find(([, whole]) => ms % whole === 0) ?? (['ms', 1] as const);
   return `${ms > 0 ? '+' : ''}${ms / size} ${unit}`;
@@ -133,12 +135,12 @@ function spanText(ms: number): string {
 interface InnerFault {
   readonly description: string;
   readonly inject: (address: string, credentials?: Credentials) => Promise<unknown>;
-  /** What is missing of the effect in the state that the node reports; undefined: nothing. */
+  /** Returns undefined if the node's reported state confirms the fault, or else the reason why not. */
   readonly missing: (state: ChaosState) => string | undefined;
   readonly heal: (address: string, credentials?: Credentials) => Promise<unknown>;
 }
 
-/** A fault that the node itself feigns. One that was not started for chaos refuses. */
+/** Returns a fault that the node simulates internally. The node must have been started in chaos mode. */
 function innerFault(target: ChaosTarget, id: string, { description, inject, missing, heal }: InnerFault): Fault {
   const address = addressOf(target, id);
   const credentials = credentialsOf(target);
@@ -159,7 +161,7 @@ const healDisk: InnerFault['heal'] = (address, credentials) =>
 const healClock: InnerFault['heal'] = (address, credentials) =>
   setClock(address, { offsetMs: 0, driftPpm: 0 }, credentials);
 
-/** What is wrong inside a node, whoever made it so; undefined for one that was not started for chaos, so that nothing can be wrong with it. */
+/** Returns a node's active clock and disk faults, or undefined if the node is not in chaos mode. */
 export async function nodeHealth(address: string, credentials?: Credentials): Promise<ChaosState | undefined> {
   try {
     return await chaosState(address, credentials);
@@ -169,7 +171,7 @@ export async function nodeHealth(address: string, credentials?: Credentials): Pr
   }
 }
 
-/** Sets the clock right and makes the disk healthy. */
+/** Removes a node's clock and disk faults. */
 export async function healNode(address: string, credentials?: Credentials): Promise<void> {
   const state = await nodeHealth(address, credentials);
   if (state === undefined) return;
@@ -177,23 +179,23 @@ export async function healNode(address: string, credentials?: Credentials): Prom
   if (state.stalled || state.writeDelayMs !== 0) await healDisk(address, credentials);
 }
 
-/** What is wrong, in words; undefined: nothing. */
+/** Describes a node's active faults, or returns undefined if it has none. */
 export function healthText({ clockErrorMs, driftPpm, stalled, writeDelayMs }: ChaosState): string | undefined {
   const said = [
     ...(clockErrorMs === 0 ? [] : [`clock ${clockErrorMs > 0 ? '+' : ''}${Math.round(clockErrorMs)} ms`]),
     ...(driftPpm === 0 ? [] : [`clock drifts ${driftPpm / 10_000} %`]),
-    ...(stalled ? ['disk stands still'] : []),
+    ...(stalled ? ['disk stalled'] : []),
     ...(writeDelayMs === 0 ? [] : [`disk ${writeDelayMs} ms slower`]),
   ];
   return said.length === 0 ? undefined : said.join(', ');
 }
 
-/** The address where a node itself is reached, past every proxy. */
+/** Returns the node's direct address, which bypasses the proxies. */
 function addressOf({ targets }: ChaosTarget, id: string): string {
   return nodeAmong(targets, id).address;
 }
 
-/** Throws INVALID_ARGUMENT naming those that exist. */
+/** Finds a node by id. Throws INVALID_ARGUMENT, listing the valid ids, if there is none. */
 export function nodeAmong<Node extends { readonly id: string }>(nodes: readonly Node[], id: string): Node {
   const node = nodes.find((one) => one.id === id);
   if (node !== undefined) return node;

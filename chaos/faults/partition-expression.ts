@@ -1,13 +1,13 @@
 /**
- * Partitions in words. Clauses are separated by commas, nodes by spaces:
+ * Parses partition expressions. Commas separate clauses, and spaces separate nodes:
  *
- *     n1 | n2 n3        sides that do not reach each other; any number of them
- *     n1 > n2           nothing gets from n1 to n2, but from n2 to n1
- *     isolate n2        it reaches no other node, and none reaches it; several are isolated from each other too
- *     bridge n3         the others fall into two halves that only n3 reaches
- *     ring              every node reaches its two neighbours only, in the order of their names
+ *     n1 | n2 n3        two or more groups that cannot reach each other
+ *     n1 > n2           drops data from n1 to n2, but not from n2 to n1
+ *     isolate n2        cuts each listed node off from all other nodes
+ *     bridge n3         splits the other nodes into two halves that both reach n3
+ *     ring              each node reaches only its two neighbours, in node order
  *
- * `clients` stands for all clients in the first two. Who is not named keeps every link.
+ * The first two forms accept `clients` for all clients, and do not affect unlisted nodes.
  */
 import { type FulcrumError, invalidArgument } from '../../src/core/errors.js';
 import type { Pair } from '../network.js';
@@ -15,14 +15,11 @@ import type { Pair } from '../network.js';
 interface Parties {
   /** The cluster's nodes, in order. */
   readonly nodes: readonly string[];
-  /** What stands for all clients. */
+  /** The name that refers to all clients. */
   readonly clients: string;
 }
 
-/**
- * The pairs between whom no data gets through, each direction once. Throws INVALID_ARGUMENT saying what is wrong, with
- * an example.
- */
+/** Returns the distinct directed links to cut. Throws INVALID_ARGUMENT if the expression is malformed. */
 export function parsePartition(expression: string, parties: Parties): Pair[] {
   const clauses = expression.split(',').map((clause) => clause.trim());
   if (clauses.some((clause) => clause === '')) throw refusal(expression, 'it has an empty part');
@@ -97,5 +94,5 @@ function refuseTwice(clause: string, names: readonly string[]): void {
 
 function refusal(clause: string, why: string): FulcrumError {
   const examples = '"n1 | n2 n3", "n1 > n2", "isolate n2", "bridge n3" or "ring"';
-  return invalidArgument(`${JSON.stringify(clause)} is no partition: ${why}. A partition reads ${examples}`);
+  return invalidArgument(`${JSON.stringify(clause)} is not a valid partition: ${why}. Examples: ${examples}`);
 }

@@ -1,14 +1,14 @@
-/** Nothing gets through in the stated directions; connections stay open, as they do when packets are lost. */
+/** Network partitions. Data is dropped while connections stay open, as with packet loss. */
 import { CLIENTS, isSamePair, type Pair } from '../network.js';
 import type { DirectionSight } from './path-probe.js';
 import { pairsFault } from './link-faults.js';
 import { credentialsOf, newLabel, type ChaosTarget, type Fault } from './fault.js';
 import { parsePartition } from './partition-expression.js';
 
-/** How long nothing must come through, while the nodes answer when they are asked directly. */
+/** A cut is confirmed if the link is silent for this long while the nodes respond to direct probes. */
 const SILENCE_MS = 400;
 
-/** Throws INVALID_ARGUMENT for an expression that is none; see partition-expression.ts. */
+/** Returns a partition fault, such as `n1 | n2 n3`. Throws INVALID_ARGUMENT if the expression is malformed. */
 export function partition(target: ChaosTarget, expression: string, label = newLabel('partition')): Fault {
   const cuts = cutsOf(target, expression);
   return pairsFault(target, cuts, {
@@ -20,7 +20,7 @@ export function partition(target: ChaosTarget, expression: string, label = newLa
   });
 }
 
-/** Throws INVALID_ARGUMENT. */
+/** Returns the directed links that the expression cuts. Throws INVALID_ARGUMENT if it is malformed. */
 export function cutsOf({ network }: ChaosTarget, expression: string): Pair[] {
   return parsePartition(expression, { nodes: network.nodes, clients: CLIENTS });
 }
@@ -32,15 +32,15 @@ async function problemOf(
   sight: DirectionSight,
 ): Promise<string | undefined> {
   const { from, to } = cut;
-  if (sight.asked?.roundTripMs !== undefined) return `${to} answers ${from}`;
-  if (sight.answered?.firstFrameMs !== undefined) return `${to} hears ${from}`;
+  if (sight.asked?.roundTripMs !== undefined) return `${to} still responds to ${from}`;
+  if (sight.answered?.firstFrameMs !== undefined) return `${to} still receives data from ${from}`;
   const isBothWays = cuts.some((other) => isSamePair(other, { from: to, to: from }));
   return isBothWays ? undefined : oneWayProblem(target, cut, sight);
 }
 
 /**
- * The other direction must be open, unless another fault closes it. With TLS, and in another store, a server says nothing
- * before it has heard something, so that nothing can be seen of it: the proxy's word has to do.
+ * Checks that the reverse direction of a one-way cut is open, unless another fault affects it. Skipped for TLS and
+ * Cassandra, because those servers send nothing until they receive data.
  */
 async function oneWayProblem(
   target: ChaosTarget,
@@ -51,5 +51,5 @@ async function oneWayProblem(
   if (sight.asked === undefined || sight.asked.firstFrameMs !== undefined) return undefined;
   const hurt = await target.network.toxics();
   const isHurt = hurt.some((toxic) => isSamePair(toxic, { from: to, to: from }));
-  return isHurt ? undefined : `${from} does not hear ${to} either`;
+  return isHurt ? undefined : `the reverse direction, ${to} > ${from}, is also blocked`;
 }

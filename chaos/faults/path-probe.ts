@@ -1,7 +1,6 @@
 /**
- * What gets through to a node: a bare HTTP/2 connection (RFC 9113), as the nodes and clients use it. The server
- * speaks first, so that its SETTINGS say what comes back, and the answer to a PING says what goes there. With TLS the
- * client does: then the server's first frame says that something went there, too.
+ * Probes the path to a node with a raw HTTP/2 connection (RFC 9113). The server sends SETTINGS unprompted, which tests
+ * the return direction; a PING reply also tests the forward direction. With TLS, any frame needs both directions.
  */
 import { connect, type Socket } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
@@ -11,7 +10,7 @@ import { CLIENTS } from '../network.js';
 import { credentialsOf, type ChaosTarget, type Look, type LookOptions, type PathSight } from './fault.js';
 
 interface ProbeOptions extends LookOptions {
-  /** What is shown to the node; undefined: connections are plain. */
+  /** The client's TLS credentials; undefined for plaintext connections. */
   readonly tls: Tls | undefined;
 }
 
@@ -71,7 +70,7 @@ function padding(bytes: number): Buffer[] {
   );
 }
 
-/** A frame that belongs to no stream but to the whole connection; its payload is zeros. */
+/** Encodes a connection-level frame (stream 0) with a zero-filled payload. */
 function frame(type: number, flags: number, length: number): Buffer {
   const bytes = Buffer.alloc(HEADER_BYTES + length);
   bytes.writeUIntBE(length, 0, 3);
@@ -83,7 +82,7 @@ function frame(type: number, flags: number, length: number): Buffer {
 interface Frame {
   readonly type: number;
   readonly flags: number;
-  /** Header included. */
+  /** The frame's length, including its header. */
   readonly bytes: number;
 }
 
@@ -94,18 +93,15 @@ function takeFrame(bytes: Buffer): Frame | undefined {
 }
 
 export interface DirectionSight {
-  /**
-   * What was seen on a connection that the sender dialled: a PING through it goes the stated way first. undefined:
-   * there is none.
-   */
+  /** Probe result for a connection opened by the sender; undefined if that path cannot be probed. */
   readonly asked: PathSight | undefined;
-  /** What the sender answered on a connection that the receiver dialled. undefined: there is none. */
+  /** Probe result for a connection opened by the receiver; undefined if that path cannot be probed. */
   readonly answered: PathSight | undefined;
-  /** Whether the nodes at the ends answer without any proxy. Where they do not, silence proves nothing. */
+  /** True if the nodes respond to direct probes. Otherwise a silent link proves nothing. */
   readonly nodesAnswer: boolean;
 }
 
-/** How data gets from one party to another, seen on every proxy that carries it. */
+/** Probes one direction of a link through every proxy that carries it. */
 export async function lookAlong(
   target: ChaosTarget,
   from: string,

@@ -1,4 +1,4 @@
-/** The machine that the figures belong to, and what on it makes them mean less. */
+/** Describes the benchmark machine and warns about conditions that distort measurements. */
 import { closeSync, fsyncSync, openSync, rmSync, statfsSync, writeSync } from 'node:fs';
 import { arch, availableParallelism, cpus, loadavg, platform, release, totalmem } from 'node:os';
 import { join } from 'node:path';
@@ -11,19 +11,19 @@ export interface MachineFacts {
   readonly node: string;
   /** Runnable processes, averaged over the last minute before the run. */
   readonly loadAverage: number;
-  /** Median of writing 4 KiB and waiting until they are on the disk, in the folder of the data. */
+  /** Median time to write and fsync 4 KiB in the data directory. */
   readonly syncMs: number;
-  /** The data lies in memory: waiting for the disk costs nothing. */
+  /** True if the data directory is on an in-memory file system, which makes fsync free. */
   readonly dataInMemory: boolean;
 }
 
-/** Above this share of the cores, others are in the way. */
+/** Background load above this fraction of the cores triggers a warning. */
 const BUSY_SHARE = 0.25;
 const SYNC_SAMPLES = 25;
 /** f_type of tmpfs and ramfs (statfs(2)). */
 const MEMORY_FILE_SYSTEMS = [0x01021994, 0x858458f6];
 
-/** `loadAverage`: read before the cluster was started. */
+/** Sample `loadAverage` before starting the cluster, so that it excludes the benchmark's own load. */
 export function machineFacts(folder: string, loadAverage: number): MachineFacts {
   return {
     cores: availableParallelism(),
@@ -55,13 +55,13 @@ export function machineWarnings({ cores, loadAverage, dataInMemory }: MachineFac
   return warnings;
 }
 
-/** What processes other than the measured ones used while a run went on. */
+/** Returns a warning if unrelated processes used significant CPU time during the run. */
 export function othersWarning(othersCores: number | null, cores: number): string | undefined {
   if (othersCores === null || othersCores <= cores * BUSY_SHARE) return undefined;
   return `Other programs used ${othersCores.toFixed(1)} of ${cores} cores during the run: figures mean little.`;
 }
 
-/** Time that all cores spent on anything but waiting, in milliseconds since the machine started. */
+/** Returns the non-idle CPU time of all cores since boot, in milliseconds. */
 export function busyMs(): number {
   return cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0);
 }

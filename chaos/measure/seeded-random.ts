@@ -1,4 +1,4 @@
-/** Randomness that a seed repeats: mulberry32 (Ettinger, public domain), two words for each number. */
+/** A seeded random number generator: mulberry32 (Ettinger, public domain), using two 32-bit words per number. */
 export class SeededRandom {
   #state: number;
 

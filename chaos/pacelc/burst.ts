@@ -1,7 +1,4 @@
-/**
- * Many callers at once on the network as it is: not for figures, but so that what is claimed to be linearizable is
- * checked on many answers, given under contention.
- */
+/** Runs an untimed burst of concurrent calls, to check linearizability on many operations under contention. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '../../src/client/client.js';
 import { isConsensus } from '../../src/core/policy.js';
@@ -13,7 +10,7 @@ import { isOnSide, type Phase } from './cells.js';
 interface BurstOptions {
   readonly clients: ReadonlyMap<string, Client>;
   readonly seed: number;
-  /** Linearizable answers. */
+  /** Number of linearizable results to collect. */
   readonly wanted: number;
 }
 
@@ -23,15 +20,15 @@ interface Burst {
 }
 
 const KEYS = 96;
-/** Callers of each node. */
+/** Concurrent callers per node. */
 const CALLERS = 80;
 const CALL_TIMEOUT_MS = 5_000;
-/** The burst ends then, where so few answers come that it would take for ever. */
+/** The burst stops after this time even if it has collected too few results. */
 const TIME_MAX_MS = 30_000;
 const LOOK_MS = 50;
 
 export function claimsLinearizable({ engine, policy, level }: Phase): boolean {
-  // Reads at ALL do not go through Paxos there.
+  // Cassandra does not use Paxos for reads at ALL.
   return isConsensus(policy, level) && (engine === 'fulcrum' || level === 'QUORUM');
 }
 
@@ -39,7 +36,7 @@ export async function burst(phase: Phase, { clients, seed, wanted }: BurstOption
   const keys = keysOf(`burst-${phase.level}-${phase.condition}`, KEYS);
   const history: HistoryEvent[] = [];
   const callers = new Callers({
-    // The minority claims nothing, and its writes, which may have happened or not, make the search endless.
+    // Skip the minority side: it returns no linearizable results, and its uncertain writes make the search too slow.
     clients: new Map([...clients].filter(([name]) => phase.condition !== 'partition' || isOnSide('majority', name))),
     workloads: Array.from({ length: wanted === 0 ? 0 : CALLERS }, (_, number) =>
       halfAndHalf(phase.level, keys, String(number), CALL_TIMEOUT_MS),
@@ -53,7 +50,7 @@ export async function burst(phase: Phase, { clients, seed, wanted }: BurstOption
   for (let read = 0; seen < wanted && performance.now() < untilMs;) {
     await sleep(LOOK_MS);
     for (; read < history.length; read += 1) if (history[read]!.receipt?.guarantee === 'linearizable') seen += 1;
-    // Nothing is answered at this level on this network.
+    // Stop early if no linearizable result arrived within one call timeout.
     if (seen === 0 && untilMs - performance.now() < TIME_MAX_MS - CALL_TIMEOUT_MS) break;
   }
   await callers.stop();

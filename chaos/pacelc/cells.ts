@@ -1,4 +1,4 @@
-/** What the PACELC matrix consists of: every policy, every level, every state of the network. */
+/** The dimensions of the PACELC matrix: policy, consistency level and network condition. */
 import { LEVELS, type Level } from '../../src/core/level.js';
 import type { Policy } from '../../src/core/policy.js';
 import type { Engine } from '../run/engines.js';
@@ -11,7 +11,7 @@ export type Side = 'all' | 'majority' | 'minority';
 /** Cuts n1 off from the other two. */
 export const PARTITION = 'n1 | n2 n3';
 const MINORITY = 'n1';
-/** What is sent between two nodes arrives so much later, in each direction. */
+/** One-way latency added between nodes in the `slow` condition. */
 export const SLOW_MS = 20;
 
 export const CONDITION_TITLES: Readonly<Record<Condition, string>> = {
@@ -20,7 +20,7 @@ export const CONDITION_TITLES: Readonly<Record<Condition, string>> = {
   partition: 'partition',
 };
 
-/** One measurement: a level of a policy while the network is in one state. */
+/** One measurement: a store, policy, consistency level and network condition. */
 export interface Phase {
   readonly engine: Engine;
   readonly policy: Policy;
@@ -28,12 +28,12 @@ export interface Phase {
   readonly condition: Condition;
 }
 
-/** All phases of a store under one policy, on one cluster. */
+/** Returns all phases for one store and policy. They run on the same cluster. */
 export function phasesOf(engine: Engine, policy: Policy): Phase[] {
   return LEVELS.flatMap((level) => CONDITIONS.map((condition) => ({ engine, policy, level, condition })));
 }
 
-/** Whose clients are told apart; a group is a node. */
+/** Returns the client groups that are reported separately under this network condition. */
 export function sidesOf(condition: Condition): readonly Side[] {
   return condition === 'partition' ? ['majority', 'minority'] : ['all'];
 }

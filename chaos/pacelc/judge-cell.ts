@@ -1,4 +1,4 @@
-/** What one phase showed, for each side of the network. Pure: a history in, figures out. */
+/** Computes the matrix rows for one phase from its history, one row per side of the partition. */
 import { GUARANTEES, type Guarantee } from '../../src/core/receipt.js';
 import type { CheckResult } from '../check.js';
 import { checkLinearizability } from '../checkers/linearizability.js';
@@ -13,29 +13,29 @@ import { isOnSide, sidesOf, type Phase, type Side } from './cells.js';
 export interface Cell extends Phase {
   readonly side: Side;
   readonly calls: number;
-  /** Share that was answered, 0 to 1. */
+  /** Fraction of calls that were served, from 0 to 1. */
   readonly availability: number;
-  /** Median latency of answers; null where there were none. */
+  /** Median latency of served calls, or null if there were none. */
   readonly p50Ms: number | null;
   readonly p99Ms: number | null;
   readonly reads: number;
-  /** Share of the reads that were stale; null without reads. */
+  /** Fraction of reads that were stale, or null if there were no reads. */
   readonly staleShare: number | null;
   readonly staleMaxMs: number;
-  /** Keys whose last acknowledged write on this side was gone after the heal, and keys that it wrote at all. */
+  /** How many of this side's `writtenKeys` lost their last acknowledged write after healing. */
   readonly lostKeys: number;
   readonly writtenKeys: number;
   /** Lost keys whose last write is listed in the conflict ledger. */
   readonly listedKeys: number;
-  /** What receipts vouched for, strongest first, by how many said so. */
+  /** Number of receipts with each guarantee. */
   readonly claimed: Readonly<Record<Guarantee, number>>;
-  /** What all checkers say together, over the phase as a whole. */
+  /** The combined verdict of all checkers for the whole phase, covering both sides. */
   readonly verdict: Outcome;
-  /** Whether this side's answers would have passed as linearizable, whatever they claimed; null without answers. */
+  /** Whether this side's results were linearizable regardless of their receipts; null if no call was served. */
   readonly looksLinearizable: boolean | null;
 }
 
-/** Whether the conflict ledger lists this write; the value as histories write it. */
+/** Returns whether the conflict ledger lists a write. `value` is in the format of `labelOf`. */
 export type IsListed = (key: string, value: string) => boolean;
 
 export function judgeCell(
@@ -75,7 +75,7 @@ function claimsOf(answered: readonly Operation[]): Record<Guarantee, number> {
   return Object.fromEntries(GUARANTEES.map((guarantee) => [guarantee, count(guarantee)])) as Record<Guarantee, number>;
 }
 
-/** A write is gone where the end shows one that ended before it began, or one from a side that could not see it. */
+/** Counts the keys whose final value is older than this side's last write, or was written by the other side. */
 function lostOf(
   operations: readonly Operation[],
   side: Side,
@@ -101,7 +101,7 @@ function lostOf(
   return { lostKeys, writtenKeys, listedKeys };
 }
 
-/** The other side's writes may have happened or not. */
+/** Checks one side as if all of its receipts were linearizable, treating the other side's writes as optional. */
 function looksLinearizable(operations: readonly Operation[], side: Side): boolean {
   const claimed = operations.map((one): Operation => {
     const isOwn = !one.final && isOnSide(side, groupOf(one.process));

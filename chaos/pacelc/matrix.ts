@@ -1,4 +1,4 @@
-/** The whole matrix, a cluster for each policy of each store, with what it was measured on. */
+/** Measures the PACELC matrix, using a new cluster for each store and policy. */
 import { currentLoad, machineFacts, type MachineFacts } from '../measure/machine.js';
 import { tmpdir } from 'node:os';
 import type { Policy } from '../../src/core/policy.js';
@@ -9,13 +9,13 @@ import type { Cell } from './judge-cell.js';
 import { runPhase, warmUp, type PhaseResult } from './run-phase.js';
 
 interface MatrixOptions extends Pick<SubjectOptions, 'toxiproxy'> {
-  /** One after the other under each policy. */
+  /** The stores to measure. They run one at a time. */
   readonly engines: readonly Engine[];
   readonly policies: readonly Policy[];
   /** Length of each phase. */
   readonly seconds: number;
   readonly seed: number;
-  /** Linearizable answers checked beyond the measured ones, in each phase that claims linearizability. */
+  /** Number of extra, untimed linearizable operations to check in each phase that claims linearizability. */
   readonly burst: number;
   readonly onPhase?: ((phase: Phase, done: number, total: number, result: PhaseResult | undefined) => void) | undefined;
 }
@@ -30,11 +30,11 @@ export interface Matrix {
   readonly checkedLinearizable: number;
   readonly linearizabilityViolations: number;
   readonly problems: readonly string[];
-  /** What stores did in the same phase stands together. */
+  /** The rows of the matrix. Different stores' rows for the same phase are adjacent. */
   readonly cells: readonly Cell[];
 }
 
-/** Before stores are compared. */
+/** Warm-up time per cluster, used only when comparing stores. */
 const WARM_UP_SECONDS = 20;
 
 export async function measureMatrix(options: MatrixOptions): Promise<Matrix> {
@@ -53,7 +53,7 @@ export async function measureMatrix(options: MatrixOptions): Promise<Matrix> {
       if (engines.length > 1) await warmUp({ clients, seconds: WARM_UP_SECONDS, seed: options.seed });
       for (const [index, phase] of phases.entries()) {
         options.onPhase?.(phase, results.length, total, undefined);
-        // Callers do the same on every store.
+        // Every store gets the same seed, and therefore the same workload.
         const seed = options.seed + policies.indexOf(policy) * phases.length + index;
         const result = await runPhase(phase, { cluster, clients, seconds, seed, burst: options.burst });
         results.push(result);

@@ -1,11 +1,11 @@
-/** The matrix as one self-contained page: bars beside the figures. */
+/** Renders the PACELC matrix as a self-contained HTML page with bar charts. */
 import { escapeHtml, htmlTable, pageOf } from '../report/page-parts.js';
 import { CONDITION_TITLES } from './cells.js';
 import type { Cell } from './judge-cell.js';
 import type { Matrix } from './matrix.js';
 import { HEAD, machineText, policyText, rowOf, summaryOf } from './tables.js';
 
-/** The columns of HEAD that hold figures. */
+/** The numeric columns of HEAD. */
 const FIGURES = { from: 3, to: 8 };
 
 export function matrixPage(matrix: Matrix, command: string): string {

@@ -1,4 +1,4 @@
-/** Carries out one phase on a running cluster: the network is put into its state, clients call, and it is healed. */
+/** Runs one phase of the PACELC matrix: applies the network condition, runs the workload, heals and checks. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '../../src/client/client.js';
 import { LEVELS } from '../../src/core/level.js';
@@ -17,11 +17,11 @@ import { judgeCell, type Cell, type IsListed } from './judge-cell.js';
 
 interface PhaseOptions {
   readonly cluster: Subject;
-  /** A client of each node that knows no other one. */
+  /** One client pinned to each node, by node id. */
   readonly clients: ReadonlyMap<string, Client>;
   readonly seconds: number;
   readonly seed: number;
-  /** Linearizable answers to be gathered, and checked, beyond the measured ones. */
+  /** Number of extra, untimed linearizable operations to check. */
   readonly burst: number;
 }
 
@@ -34,7 +34,7 @@ export interface PhaseResult {
 }
 
 const KEYS = 12;
-/** Callers of each node. */
+/** Concurrent callers per node. */
 const CALLERS = 4;
 const PAUSE_MS = 0.5;
 const CALL_TIMEOUT_MS = 2_000;
@@ -71,7 +71,7 @@ export async function runPhase(phase: Phase, options: PhaseOptions): Promise<Pha
   return { cells: judgeCell(phase, history, result, await listedIn(cluster)), ...totalsOf(results) };
 }
 
-/** Calls at every level that do not count: programs get faster while they are used, those on Java for longer. */
+/** Runs unmeasured calls at every level to warm up the JIT compilers, particularly the JVM's. */
 export async function warmUp({ clients, seconds, seed }: Omit<PhaseOptions, 'cluster' | 'burst'>): Promise<void> {
   const keys = keysOf('warm-up', KEYS);
   const workloads = LEVELS.map((level) => halfAndHalf(level, keys, level, CALL_TIMEOUT_MS));
@@ -80,7 +80,7 @@ export async function warmUp({ clients, seconds, seed }: Omit<PhaseOptions, 'clu
   await callers.stop();
 }
 
-/** What the conflict ledger of the cluster lists; other stores have none. */
+/** Returns a lookup into the cluster's conflict ledger. Cassandra has no ledger, so its lookup is always false. */
 async function listedIn(cluster: Subject): Promise<IsListed> {
   if (!(cluster instanceof ChaosCluster)) return () => false;
   const { conflicts } = await cluster.conflicts({ limit: CONFLICTS_MAX });
@@ -96,7 +96,7 @@ function totalsOf(results: readonly CheckResult[]): Omit<PhaseResult, 'cells'> {
     linearizabilityViolations: linearizability.reduce((sum, { violations }) => sum + violations.length, 0),
     problems: verdicts.flatMap(({ checker, violations, undecidedKeys }) => [
       ...violations.slice(0, 2).map(({ key, explanation }) => `${checker}: key ${key}: ${explanation}`),
-      ...(undecidedKeys.length > 0 ? [`${checker}: ${undecidedKeys.length} keys were too hard to decide`] : []),
+      ...(undecidedKeys.length > 0 ? [`${checker}: ${undecidedKeys.length} keys exceeded the search budget`] : []),
     ]),
   };
 }

@@ -1,7 +1,4 @@
-/**
- * `npm run pacelc`: measures every policy and level on a healthy network, a slow one and a cut one, and checks what
- * the receipts claimed. About nine minutes with the defaults.
- */
+/** `npm run pacelc`: measures and checks every policy and level on a healthy, a slow and a partitioned network. */
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -14,23 +11,22 @@ import { measureMatrix, type Matrix } from './matrix.js';
 import { matrixPage } from './page.js';
 import { HEAD, machineText, policyText, rowOf, summaryOf, withMatrix } from './tables.js';
 
-const HELP = `Measures the PACELC matrix on this machine: latency, availability, staleness and lost updates of every policy
-and level on a healthy network, with 20 ms between nodes, and on both sides of a partition, and checks every claim.
+const HELP = `Measures latency, availability, staleness and lost updates for every policy and consistency level: on a healthy
+network, with 20 ms between nodes, and on both sides of a partition. Checks the guarantee in every receipt.
 
   npm run pacelc -- [--seconds 8] [--seed 7] [--burst 14000] [--policy PC/EC]... [--engine cassandra]
                     [--out fulcrum-chaos/pacelc] [--docs] [--json]
 
-  --seconds   of each of the 36 measurements; 8 by default, for about nine minutes in all
-  --seed      what the callers do
-  --burst     linearizable answers that are gathered, and checked, beyond the measured ones, in each of the
-              measurements that claim linearizability; 14000 by default, for 100 thousand in all
-  --policy    only this one; may be given several times
-  --engine    cassandra: real nodes of Cassandra beside those of Fulcrum, under the policies that both have
-  --out       folder of pacelc.html, pacelc.md and pacelc.json; with another engine, pacelc-cassandra.html and so on
-  --docs      writes the part of docs/pacelc.md that this is, and its figures beside it
-  --json      prints the figures as JSON instead of the table
+  --seconds   duration of each of the 36 measurements (default: 8, about nine minutes in total)
+  --seed      random seed of the workload (default: 7)
+  --burst     extra, untimed operations to check in each linearizable measurement (default: 14000)
+  --policy    measure only this policy; repeatable
+  --engine    cassandra: also measure Cassandra, under the policies that both stores support
+  --out       directory for pacelc.html, .md and .json (pacelc-cassandra.* with --engine cassandra)
+  --docs      also update docs/pacelc.md and the JSON file next to it
+  --json      print JSON instead of a table
 
-Exit code: 0 where every claim held, 1 where one was refuted, 2 for wrong usage, 3 where something was undecided.`;
+Exit codes: 0 all guarantees held, 1 a guarantee was violated, 2 usage error, 3 undecided.`;
 
 const { values } = parseArgs({
   options: {

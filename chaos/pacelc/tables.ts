@@ -1,4 +1,4 @@
-/** The matrix in words and figures, for the terminal, Markdown and the page alike. */
+/** Formats the PACELC matrix for the terminal, Markdown and HTML. */
 import { GUARANTEES } from '../../src/core/receipt.js';
 import { CONDITION_TITLES, type Phase } from './cells.js';
 import type { Cell } from './judge-cell.js';
@@ -18,7 +18,7 @@ export const HEAD = [
   'held',
 ] as const;
 
-/** The policy, and the store where it is another one. */
+/** Returns the policy name, followed by the store if it is not Fulcrum. */
 export function policyText({ engine, policy }: Phase): string {
   return engine === 'fulcrum' ? policy : `${policy} on Cassandra`;
 }
@@ -40,7 +40,7 @@ export function rowOf(cell: Cell): string[] {
   ];
 }
 
-/** What receipts vouched for; with its share where they did not agree. */
+/** Lists the guarantees in the row's receipts, with percentages if there are several. */
 export function claimText({ claimed }: Cell): string {
   const total = GUARANTEES.reduce((sum, guarantee) => sum + claimed[guarantee], 0);
   if (total === 0) return 'refused';
@@ -49,9 +49,9 @@ export function claimText({ claimed }: Cell): string {
   return given.map((guarantee) => `${guarantee} ${percent(claimed[guarantee] / total)}`).join(', ');
 }
 
-/** Whether every checker agreed, and what the answers looked like beyond what they claimed. */
+/** Formats the checkers' verdict. For weaker guarantees, adds whether the results were linearizable anyway. */
 export function heldText({ verdict, looksLinearizable, claimed }: Cell): string {
-  if (verdict === 'undecided' && looksLinearizable === null) return 'nothing to check';
+  if (verdict !== 'invalid' && looksLinearizable === null) return 'nothing to check';
   const said = verdict === 'valid' ? 'yes' : verdict === 'invalid' ? 'NO' : 'undecided';
   const claimsLess = claimed.quorum > 0 || claimed.eventual > 0;
   if (looksLinearizable === null || !claimsLess) return said;
@@ -60,24 +60,24 @@ export function heldText({ verdict, looksLinearizable, claimed }: Cell): string 
 
 export function summaryOf({ operations, checkedLinearizable, linearizabilityViolations }: Matrix): string {
   return (
-    `${count(operations)} operations; ${count(checkedLinearizable)} with a linearizable receipt were checked: ` +
+    `Measured ${count(operations)} operations. Checked ${count(checkedLinearizable)} linearizable operations, including untimed bursts: ` +
     `${linearizabilityViolations === 0 ? 'no violation' : `${linearizabilityViolations} VIOLATIONS`}.`
   );
 }
 
 export function machineText({ machine, toxiproxy, secondsPerPhase, seed }: Matrix): string {
   return (
-    `Three nodes, three home replicas, all processes and clients on ${machine.cores} cores (${machine.cpu}), ` +
-    `Node ${machine.node.slice(1)}, load average ${machine.loadAverage.toFixed(1)} before the run, a sync of the disk ` +
-    `${machine.syncMs.toFixed(1)} ms, ${toxiproxy} Toxiproxy in every link and client path, ` +
-    `${secondsPerPhase} s for each row or pair of rows, seed ${seed}.`
+    `Setup: three nodes, replication factor 3, ${toxiproxy} Toxiproxy on every link, ` +
+    `${secondsPerPhase} s per measurement, seed ${seed}. All processes shared ${machine.cores} cores (${machine.cpu}), ` +
+    `with Node ${machine.node.slice(1)}, ${machine.syncMs.toFixed(1)} ms per fsync ` +
+    `and a load average of ${machine.loadAverage.toFixed(1)} before the run.`
   );
 }
 
-/** Where the second part of the page begins. */
-const BESIDE = '## Beside Cassandra';
+/** The heading that starts the Cassandra section of the page. */
+const BESIDE = '## Comparison with Cassandra';
 
-/** The page with this matrix in place of the one that it had; what it says of the other stores, or of this one, stays. */
+/** Replaces this matrix's section of the Markdown page and keeps the other section. */
 export function withMatrix(page: string, matrix: Matrix, command: string): string {
   const at = page.indexOf(BESIDE);
   const [own, beside] = at < 0 ? [page, ''] : [page.slice(0, at), page.slice(at)];
@@ -92,15 +92,16 @@ function besideOf(matrix: Matrix, command: string): string {
 
 Written by \`${command}\`.
 
-${summaryOf(matrix)} ${machineText(matrix)}
+${summaryOf(matrix)}
 
-The same callers on both stores, one after the other under each policy, after 20 s that do not count. Nodes of
-Cassandra 5 have 512 MB of heap and answer a write once it is on the disk; under PC/EC, writes at QUORUM and ALL and
-reads at QUORUM go through their Paxos.
+${machineText(matrix)}
 
-- They keep no ledger: of the acknowledged writes that are lost after a heal, nobody is told. Of ours, **listed** ones are.
-- They give up a node that does not answer after some 20 s, longer than these partitions. Until then, who needs it waits,
-  and under PC/EC also some of those who meet each other at a key on the side of the majority.
+The stores run the same workload, one at a time, after a 20 s warm-up. Each Cassandra 5 node has a 512 MB heap and syncs
+writes before acknowledging them. Under PC/EC, Cassandra uses Paxos for writes at QUORUM and ALL and for reads at QUORUM.
+
+- Cassandra has no conflict ledger, so its lost writes are never **listed**.
+- Cassandra marks an unresponsive node as down after about 20 s. Until then, requests that need that node wait. Under
+  PC/EC, so do some contended requests on the majority side.
 
 ${tableOf(matrix)}`;
 }
@@ -113,22 +114,31 @@ function tableOf({ cells }: Matrix): string {
 function markdownOf(matrix: Matrix, command: string): string {
   return `# The PACELC matrix, measured
 
+This page shows the latency, availability and staleness of each policy and consistency level. Nodes and clients share
+one machine, so compare rows with each other rather than with other hardware.
+
+## Method
+
+Twelve callers (four per node) send 50 % reads and 50 % writes to twelve keys, with almost no pause between calls.
+Partition rows include the first second, before the nodes detect the failure.
+
+- **network**: the partition separates n1 (minority) from n2 and n3 (majority). Each side's clients have their own row.
+- **answered**: the percentage of calls that succeeded. Rejected calls and unknown outcomes count as unanswered.
+- **stale reads**: reads that missed a newer write, acknowledged on either side before the read began.
+- **stalest**: the longest time from such an acknowledgement to the start of the stale read.
+- **lost after heal**: keys whose last acknowledged write on this side was gone once the replicas had converged.
+  **listed** counts those recorded in the conflict ledger.
+- **claimed**: the guarantee in the receipts.
+- **held**: whether all checkers passed (linearizability, sessions, lost and duplicate writes, receipts, convergence).
+  For weaker guarantees, it also shows whether that side's results were linearizable anyway.
+
+## Results
+
 Written by \`${command}\`.
 
-${summaryOf(matrix)} ${machineText(matrix)}
+${summaryOf(matrix)}
 
-- **network**: in the partition, n1 is cut off from n2 and n3; majority and minority are the clients of the two sides.
-- **answered**: share of the calls. What was refused was refused for certain, or is unknown and counted as not answered.
-- **stale reads**: a write that began after the shown one had ended was acknowledged before the read began, on whichever
-  side of the partition; **stalest**: how long before.
-- **lost after heal**: keys whose last acknowledged write on this side was gone once all replicas were the same again;
-  **listed**: those of them that the conflict ledger accounts for.
-- **claimed**: what the receipts vouched for. **held**: whether every checker agreed (linearizability of what claims it,
-  sessions, lost and repeated writes, receipts, convergence), and, where less was claimed, what the answers looked like
-  to the clients of that side alone.
-
-The first second of a partition, before the nodes suspect each other, is part of the measurement. Latency is that of
-twelve callers who go on without a pause, on a machine that carries everything: compare rows, not machines.
+${machineText(matrix)}
 
 ${tableOf(matrix)}`;
 }

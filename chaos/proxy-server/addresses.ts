@@ -1,4 +1,4 @@
-/** host:port as it stands in a request. Nothing outside loopback is listened at or connected to. */
+/** Parses the host:port addresses in API requests. Only loopback addresses are allowed. */
 import { isIPv4 } from 'node:net';
 import type { HostPort } from '../../src/core/cluster-file/address.js';
 import { isLoopback } from '../../src/core/exposure.js';
@@ -10,7 +10,7 @@ const LOOPBACK_NAMES: Readonly<Record<string, string>> = {
   '[::1]': '::1',
 };
 
-/** Where to listen; port 0 stands for any. Throws as the real Toxiproxy does. */
+/** Parses a listen address; port 0 selects a free port. Throws Toxiproxy-style errors. */
 export function listenAddress(address: string): HostPort {
   if (address === '') return { host: '127.0.0.1', port: 0 };
   const { host, port } = split(address);
@@ -19,7 +19,7 @@ export function listenAddress(address: string): HostPort {
   throw new ApiError(`listen tcp ${address}: bind: this server listens on loopback only`, 500);
 }
 
-/** undefined for one that cannot be reached from here: every connection to it fails. */
+/** Parses an upstream address. Returns undefined if it is malformed or not loopback; connections to it then fail. */
 export function upstreamAddress(address: string): HostPort | undefined {
   try {
     const { host, port } = split(address);

@@ -1,11 +1,11 @@
-/** A client and its upstream, with a link each way. */
+/** A proxied connection: a client socket, an upstream socket, and one link for each direction. */
 import { connect, type Socket } from 'node:net';
 import type { HostPort } from '../../src/core/cluster-file/address.js';
 import { Link } from './link.js';
 import type { Direction, Toxic } from './toxics.js';
 
 interface ConnectionOptions {
-  /** undefined: one that cannot be reached. */
+  /** Undefined if the upstream address is invalid or not loopback. */
   readonly upstream: HostPort | undefined;
   /** The proxy's toxics at this moment, in order. */
   readonly toxics: () => readonly Toxic[];
@@ -15,10 +15,10 @@ interface ConnectionOptions {
 
 export class Connection {
   readonly #upstream: Socket;
-  /** Absent until the upstream has answered. */
+  /** Undefined until the upstream socket has connected. */
   #links: Readonly<Record<Direction, Link>> | undefined;
 
-  /** `client`: paused, so that nothing is read before the upstream has answered. */
+  /** `client` must be paused, so that no data is read before the upstream socket connects. */
   constructor(
     private readonly client: Socket,
     { upstream, toxics, closed }: ConnectionOptions,
@@ -28,7 +28,7 @@ export class Connection {
       socket.setNoDelay(true);
       socket.on('error', () => undefined);
       socket.on('close', () => {
-        // Nothing else ends the other side before there are links.
+        // The links normally propagate a close to the other socket, but they may not exist yet.
         if (this.#links === undefined) this.close();
         if (client.destroyed && this.#upstream.destroyed) closed();
       });
@@ -39,12 +39,12 @@ export class Connection {
     });
   }
 
-  /** A toxic of the proxy is new, has other attributes, or is gone. */
+  /** Applies an added, updated or removed toxic to this connection. */
   change(toxic: Toxic, how: 'add' | 'update' | 'remove'): void {
     this.#links?.[toxic.direction][how](toxic);
   }
 
-  /** Ends both sockets at once. */
+  /** Destroys both sockets immediately. */
   close(): void {
     this.client.destroy();
     this.#upstream.destroy();
@@ -54,7 +54,7 @@ export class Connection {
     const resets = toxics.some(({ kind }) => kind.resets === true);
     const link = (direction: Direction, source: Socket, target: Socket): Link => {
       const own = toxics.filter((toxic) => toxic.direction === direction);
-      // Closed in both directions, as the real one does: the other link sees its source end.
+      // Close both directions, as Toxiproxy does, so that the opposite link also ends.
       return new Link(source, target, own, (socket) => (resets ? socket.resetAndDestroy() : socket.destroySoon()));
     };
     this.#links = {

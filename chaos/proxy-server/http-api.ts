@@ -6,12 +6,12 @@ import type { Proxies } from './proxies.js';
 import { viewOf } from './proxy.js';
 import { ApiError, parseBody } from './requests.js';
 
-/** 2.12.0 to whoever compares versions (https://semver.org, build metadata). */
+/** Compares equal to 2.12.0, because semantic versioning ignores build metadata. */
 const VERSION = '2.12.0+fulcrum';
 
 interface Answer {
   readonly status: number;
-  /** JSON, unless it is a text. */
+  /** A string is sent unchanged, and any other value as JSON. */
   readonly body?: unknown;
   readonly type?: string;
 }
@@ -90,7 +90,7 @@ const ROUTES: readonly Route[] = [
   },
 ];
 
-/** Answers one request. */
+/** Handles one API request. */
 export async function serve(proxies: Proxies, request: IncomingMessage, response: ServerResponse): Promise<void> {
   send(response, await answerTo(proxies, request).catch(failure));
 }
@@ -101,7 +101,7 @@ async function answerTo(proxies: Proxies, request: IncomingMessage): Promise<Ans
   if (route === undefined) return { status: 404, body: '404 page not found\n', type: TEXT_TYPE };
   const handler = route.methods[request.method ?? ''];
   if (handler === undefined) return { status: 405 };
-  // A page in a browser must not steer it.
+  // Prevent web pages from controlling the proxy, including through DNS rebinding.
   if (isForeign(HOSTS, request.headers.host ?? '')) return { status: 421, body: 'Host not allowed\n', type: TEXT_TYPE };
   if (request.headers['user-agent']?.startsWith('Mozilla/') === true) {
     return { status: 403, body: 'User agent not allowed\n', type: TEXT_TYPE };

@@ -1,4 +1,4 @@
-/** One direction of one connection: each chunk goes through all toxics, one after the other, to the other socket. */
+/** One direction of a proxied connection. Passes each chunk through the toxics, in order, to the target socket. */
 import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Chunk, Flow, Toxic } from './toxics.js';
@@ -11,7 +11,7 @@ export class Link {
   #heard = (): void => undefined;
   #drained = (): void => undefined;
 
-  /** `end`: ends the target once everything has been written to it. */
+  /** `end` is called to close the target socket after the last write. */
   constructor(
     source: Socket,
     private readonly target: Socket,
@@ -42,7 +42,7 @@ export class Link {
     stub.begin();
   }
 
-  /** Lets the toxic begin again with its new attributes. */
+  /** Restarts the toxic with its new attributes. */
   update(toxic: Toxic): void {
     this.#stubs.find((stub) => stub.toxic === toxic)?.begin();
   }
@@ -56,7 +56,7 @@ export class Link {
     if (toxic.kind.closesWhenRemoved === true) this.close();
   }
 
-  /** What was written before still arrives. */
+  /** Closes the link. Data already written to the target is still delivered. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -64,7 +64,7 @@ export class Link {
     this.end(this.target);
   }
 
-  /** Sends a chunk through this stub and those behind it; undefined: there is none any more. */
+  /** Sends a chunk through `stub` and its successors, or straight to the target if `stub` is undefined. */
   async pass(chunk: Chunk, stub: ToxicStub | undefined): Promise<void> {
     if (this.#isClosed || this.target.destroyed) return;
     if (stub !== undefined) return stub.pass(chunk);
@@ -89,10 +89,10 @@ export class Link {
   }
 }
 
-/** One toxic at work on a link, as Toxiproxy calls it. */
+/** The state of one toxic on one link. The name comes from Toxiproxy. */
 class ToxicStub implements Flow {
   readonly state: Record<string, number> = {};
-  /** One that was taken away still hands on there what it holds. */
+  /** The next stub in the chain. A removed stub keeps this reference, to forward the data that it still holds. */
   next: ToxicStub | undefined;
   #isEffective = false;
   #change = new AbortController();
@@ -102,7 +102,7 @@ class ToxicStub implements Flow {
     private readonly link: Link,
   ) {}
 
-  /** Begins to act on this connection, or not: the toxicity says with which chance. */
+  /** Activates the toxic on this connection with probability `toxicity`. */
   begin(): void {
     this.#change.abort();
     this.#change = new AbortController();

@@ -1,4 +1,4 @@
-/** The embedded Toxiproxy as a process of its own, so that a busy event loop elsewhere delays nobody's data. */
+/** Runs the embedded Toxiproxy server as a separate process, so that a busy test does not delay traffic. */
 import { parseArgs } from 'node:util';
 import { exposureProblem, exposureWarning } from '../../src/core/exposure.js';
 import { startProxyServer } from './server.js';
@@ -6,11 +6,11 @@ import { startProxyServer } from './server.js';
 const { values } = parseArgs({
   options: {
     host: { type: 'string', default: '127.0.0.1' },
-    /** 0: any that is free. */
+    /** Port 0 selects a free port. */
     port: { type: 'string', default: '0' },
-    /** Listen also where other machines reach it. */
+    /** Allows listening on a non-loopback address. */
     insecure: { type: 'boolean', default: false },
-    /** End when standard input ends: the parent holds its other end and never writes. */
+    /** Exit when stdin closes, which happens when the parent process exits. */
     'with-parent': { type: 'boolean', default: false },
   },
 });
@@ -24,7 +24,7 @@ const server = await startProxyServer({ host: values.host, port: Number(values.p
 const warning = exposureWarning('The proxy server', values.host, 'cut and delay every link');
 if (warning !== undefined) process.stderr.write(`warning: ${warning}.\n`);
 process.stdout.write(`${JSON.stringify({ url: server.url })}\n`);
-// Whoever started it may have read enough.
+// The parent may close stdout after reading the URL.
 process.stdout.on('error', () => undefined);
 
 const end = (): void => void server.close().finally(() => process.exit(0));

@@ -8,7 +8,7 @@ interface WantedProxy {
   readonly enabled: boolean;
 }
 
-/** What a populate has made before it failed, if it did. */
+/** The result of `populate`: the proxies set up so far, and the error if it stopped early. */
 interface Populated {
   readonly proxies: readonly Proxy[];
   readonly failure?: unknown;
@@ -21,7 +21,7 @@ export class Proxies {
     return [...this.#proxies.values()];
   }
 
-  /** Throws where there is none of this name. */
+  /** Throws a 404 error if no proxy has this name. */
   find(name: string): Proxy {
     const proxy = this.#proxies.get(name);
     if (proxy === undefined) throw new ApiError('proxy not found', 404);
@@ -34,7 +34,7 @@ export class Proxies {
     return this.#add(new Proxy(name, place), enabled);
   }
 
-  /** Proxies that are as they should be stay untouched, toxics included; others are replaced. */
+  /** Creates or replaces the listed proxies. A proxy whose addresses are unchanged is kept, with its toxics. */
   async populate(body: unknown): Promise<Populated> {
     if (!Array.isArray(body)) throw badBody('it must be a list of proxies');
     const list = body.map((one: unknown, index) => wanted(one, ` at proxy ${index + 1}`));
@@ -62,7 +62,7 @@ export class Proxies {
     await proxy.stop();
   }
 
-  /** Every proxy enabled, and no toxic left. */
+  /** Enables all proxies and removes all toxics. */
   async reset(): Promise<void> {
     for (const proxy of this.all) {
       await proxy.start();

@@ -1,4 +1,4 @@
-/** One proxy: listens, and passes every connection on to its upstream through the toxics it has. */
+/** A TCP proxy that forwards each connection to its upstream through its toxics. */
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server } from 'node:net';
 import { formatAddress } from '../../src/core/cluster-file/address.js';
@@ -26,19 +26,19 @@ export class Proxy {
     return this.#server !== undefined;
   }
 
-  /** Upstream first. */
+  /** The proxy's toxics, with upstream toxics first. */
   get toxics(): readonly Toxic[] {
     const rank = ({ direction }: Toxic): number => (direction === 'upstream' ? 0 : 1);
     return [...this.#toxics].sort((a, b) => rank(a) - rank(b));
   }
 
-  /** The proxy as answers show it, in JSON. The real Toxiproxy shows its logger too, which is always empty. */
+  /** The proxy's JSON representation. Toxiproxy also includes an empty `Logger` field. */
   get view(): object {
     const { name, enabled, toxics } = this;
     return { name, ...this.place, enabled, Logger: {}, toxics: toxics.map(viewOf) };
   }
 
-  /** Whether it would listen or connect elsewhere there. Throws where that is no address. */
+  /** Returns whether these addresses differ from the current ones. Throws if `listen` is invalid. */
   differs({ listen, upstream }: ProxyPlace): boolean {
     return this.place.listen !== formatAddress(listenAddress(listen)) || this.place.upstream !== upstream;
   }
@@ -66,7 +66,7 @@ export class Proxy {
     this.place = { ...this.place, listen: formatAddress({ host, port: (server.address() as AddressInfo).port }) };
   }
 
-  /** Ends its connections too. */
+  /** Stops listening and closes all connections. */
   async stop(): Promise<void> {
     const server = this.#server;
     if (server === undefined) return;
@@ -85,7 +85,7 @@ export class Proxy {
     else await this.stop();
   }
 
-  /** Throws where there is none of this name. */
+  /** Throws a 404 error if no toxic has this name. */
   toxic(name: string): Toxic {
     const toxic = this.#toxics.find((one) => one.name === name);
     if (toxic === undefined) throw new ApiError('toxic not found', 404);
@@ -99,7 +99,7 @@ export class Proxy {
     return this.#changed(toxic, 'add');
   }
 
-  /** Changes a toxic's attributes and toxicity, those that are given; nothing else of it changes. */
+  /** Updates a toxic's attributes and toxicity. Omitted fields keep their values. */
   updateToxic(name: string, body: unknown): Toxic {
     const toxic = this.toxic(name);
     const fields = fieldsOf(body);
@@ -121,7 +121,7 @@ export class Proxy {
   }
 }
 
-/** A toxic as answers show it, in JSON. */
+/** Returns a toxic's JSON representation. */
 export function viewOf({ attributes, name, type, stream, toxicity }: Toxic): object {
   return { attributes, name, type, stream, toxicity };
 }

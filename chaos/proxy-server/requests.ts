@@ -1,6 +1,8 @@
-/** Requests are read as the real Toxiproxy reads them: names in any case, unknown ones left out, null as nothing. */
+/**
+ * Parses request bodies as Toxiproxy does: field names are case-insensitive, and unknown or null fields are ignored.
+ */
 
-/** A refusal with the text and the status that the real Toxiproxy gives. */
+/** An API error with Toxiproxy's message and HTTP status. */
 export class ApiError extends Error {
   constructor(
     message: string,
@@ -26,7 +28,7 @@ export function fieldsOf(value: unknown): Fields {
   return Object.fromEntries(Object.entries(value ?? {}).map(([name, field]) => [name.toLowerCase(), field as unknown]));
 }
 
-/** What is given must be of the same type as `otherwise`. */
+/** Returns a field's value, or `otherwise` if it is missing. Throws if the two have different types. */
 export function fieldOf<T extends string | number | boolean>(fields: Fields, name: string, otherwise: T): T {
   const value = fields[name] ?? otherwise;
   if (typeof value === typeof otherwise) return value as T;

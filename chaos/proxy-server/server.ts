@@ -1,16 +1,14 @@
 /**
- * The embedded Toxiproxy: its HTTP API on loopback, and the proxies behind it. Written from the behaviour of Toxiproxy
- * 2.12.0 (https://github.com/Shopify/toxiproxy), which the tests of conformance hold it against. The differences:
+ * An embedded server compatible with Toxiproxy 2.12.0 (https://github.com/Shopify/toxiproxy). It is written from
+ * Toxiproxy's behaviour, and the conformance tests run against both. Differences:
  *
- * - It listens and connects on loopback only. An empty host is loopback too; to the real one it is every interface.
- * - Its version is 2.12.0+fulcrum. It takes no configuration file and no seed, and sends no X-Toxiproxy-Request-Id.
- * - What follows "bad request body: " is in other words, and nothing may follow the JSON of a request.
- * - Changing the toxics of a connection whose receiver does not read takes effect at once. The real one waits until
- *   it reads, and drops what it could not pass on within 5 s.
- * - Taking reset_peer away ends the connections that it was about to end without waiting for the rest of its timeout.
- * - A bandwidth below 0 is one of 0. Pauses of a slicer below 1 ms are saved up until they make one.
- * - It answers under addresses and the names of this machine only: others may have been pointed here (DNS rebinding).
- * - It has no /metrics, which the real one serves when started with -proxy-metrics.
+ * - Proxies listen and connect on loopback only. An empty host means loopback rather than all interfaces.
+ * - The version is 2.12.0+fulcrum. There is no configuration file, seed, X-Toxiproxy-Request-Id header or /metrics.
+ * - The text after "bad request body: " differs, and trailing data after a JSON body is rejected.
+ * - Toxic changes apply immediately even if the receiver is not reading. Toxiproxy waits, and drops data after 5 s.
+ * - Removing reset_peer closes connections with a pending reset immediately.
+ * - A negative bandwidth counts as 0. Slicer delays below 1 ms accumulate until they reach 1 ms.
+ * - The Host header must be an IP address or a name of this machine, to prevent DNS rebinding.
  */
 import { createServer } from 'node:http';
 import { close, listen } from '../../src/edge/http-server.js';
@@ -20,11 +18,11 @@ import { Proxies } from './proxies.js';
 interface ProxyServer {
   /** http://host:port of the API. */
   readonly url: string;
-  /** Ends every proxy and its connections. */
+  /** Stops the server and all proxies, and closes their connections. */
   close(): Promise<void>;
 }
 
-/** `port` 0: any that is free. Rejects where it cannot listen. */
+/** Starts the server; port 0 selects a free port. Rejects if the address cannot be bound. */
 export async function startProxyServer({ host = '127.0.0.1', port = 0 } = {}): Promise<ProxyServer> {
   const proxies = new Proxies();
   const server = createServer((request, response) => void serve(proxies, request, response));

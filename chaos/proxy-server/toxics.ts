@@ -1,46 +1,46 @@
-/** The toxics by the names that requests give them: what each does to the bytes that pass. */
+/** Implements Toxiproxy's toxics: the faults that a proxy applies to a byte stream. */
 
 export type Direction = 'upstream' | 'downstream';
 
-/** Whole numbers by name, as they stand in JSON. */
+/** A toxic's integer attributes, by their JSON names. */
 export type Attributes = Record<string, number>;
 
 export interface Chunk {
   readonly data: Buffer;
-  /** When the chunk was read, or when the last latency toxic let go of it; on the clock of performance.now(). */
+  /** The `performance.now()` time at which the chunk was read, or released by the previous latency toxic. */
   readonly atMs: number;
 }
 
-/** One direction of one connection, as a toxic at work on it sees it. */
+/** A toxic's interface to one direction of one connection. */
 export interface Flow {
-  /** What the toxic remembers of this connection. */
+  /** The toxic's per-connection state. */
   readonly state: Record<string, number>;
-  /** Hands on, and waits for room. */
+  /** Forwards a chunk, waiting if there is backpressure. */
   write(chunk: Chunk): Promise<void>;
-  /** False where the toxic was changed or taken away before the time was over. */
+  /** Sleeps for `ms`. Resolves early with false if the toxic is updated or removed. */
   sleep(ms: number): Promise<boolean>;
   /** Ends the connection in this direction. */
   close(): void;
 }
 
-/** One way of being hurt. */
+/** The implementation of one toxic type. */
 interface ToxicKind {
   /** Every attribute with its default. */
   readonly defaults: Attributes;
-  /** Chunks that may wait in front of it; 1 by default. */
+  /** Number of chunks to buffer before this toxic. Default: 1. */
   readonly capacity?: number;
-  /** Runs beside the bytes, from when the toxic is there or has other attributes. */
+  /** A background task that starts whenever the toxic is added or updated. */
   watch?(flow: Flow, attributes: Attributes): Promise<void>;
   pass(flow: Flow, chunk: Chunk, attributes: Attributes): Promise<void>;
-  /** There are no more bytes: what comes before the end is handed on. */
+  /** Called at the end of the stream, before the target socket is closed. */
   end?(flow: Flow, attributes: Attributes): Promise<unknown>;
-  /** Whether taking it away ends the connections that it had hold of. */
+  /** Whether removing the toxic closes the affected connections. */
   readonly closesWhenRemoved?: boolean;
-  /** Whether the connections that begin under it end with a reset. */
+  /** Whether connections opened while the toxic is active close with a TCP reset. */
   readonly resets?: boolean;
 }
 
-/** One kind with its attributes, on one stream of one proxy. */
+/** A configured toxic on one stream of one proxy. */
 export interface Toxic {
   readonly name: string;
   readonly type: string;
@@ -48,28 +48,28 @@ export interface Toxic {
   /** The stream as it was written in the request. */
   readonly stream: string;
   readonly direction: Direction;
-  /** The share of connections that it has an effect on, 0 to 1. */
+  /** Fraction of connections affected, from 0 to 1. */
   toxicity: number;
   readonly attributes: Attributes;
 }
 
 const noop: ToxicKind = { defaults: {}, pass: (flow, chunk) => flow.write(chunk) };
 
-/** Delays everything by `latency` plus or minus `jitter`, in milliseconds; the order stays. */
+/** Delays data by `latency` ± `jitter` milliseconds without reordering it. */
 const latency: ToxicKind = {
   defaults: { latency: 0, jitter: 0 },
   capacity: 1_024,
   async pass(flow, chunk, { latency: base = 0, jitter = 0 }) {
     const atMs = chunk.atMs + base + (jitter > 0 ? Math.floor(Math.random() * jitter * 2) - jitter : 0);
-    // A chunk that waits when the toxic is taken away leaves without waiting on.
+    // If the toxic is removed during the delay, the chunk is forwarded immediately.
     const slept = await flow.sleep(atMs - performance.now());
     await flow.write(slept ? { ...chunk, atMs } : chunk);
   },
 };
 
-/** Large chunks are passed on in parts that take this long each. */
+/** The bandwidth toxic splits large chunks into parts that each take this long. */
 const PART_MS = 100;
-/** Timers run for 25 days at most. */
+/** The longest delay that `setTimeout` supports, about 25 days. */
 const FOR_EVER_MS = 2 ** 31 - 1;
 
 /** Limits a connection to `rate` KB/s, which are bytes per millisecond; 0 lets nothing through. */
@@ -86,7 +86,7 @@ const bandwidth: ToxicKind = {
   },
 };
 
-/** Sleeps so long, and for what earlier sleeps were too short by: timers are coarser than what is asked of them. */
+/** Sleeps for `ms`, carrying the timing error over to the next call because timers have only 1 ms resolution. */
 async function sleepOff(flow: Flow, ms: number): Promise<boolean> {
   const owedMs = (flow.state['owedMs'] ?? 0) + ms;
   const startMs = performance.now();
@@ -96,8 +96,8 @@ async function sleepOff(flow: Flow, ms: number): Promise<boolean> {
 }
 
 /**
- * Lets nothing through: what is sent is lost. Ends a connection that has been silent for `timeout` milliseconds; 0:
- * never, but taking the toxic away ends it, since bytes are missing by then.
+ * Drops all data, and closes a connection that is idle for `timeout` milliseconds (never if 0). Removing the toxic also
+ * closes the connection, because its stream has lost bytes.
  */
 const timeout: ToxicKind = {
   defaults: { timeout: 0 },
@@ -127,7 +127,7 @@ const limitData: ToxicKind = {
   },
 };
 
-/** Holds back the end of a connection for `delay` milliseconds. */
+/** Delays closing a connection by `delay` milliseconds. */
 const slowClose: ToxicKind = {
   ...noop,
   defaults: { delay: 0 },
@@ -154,7 +154,7 @@ interface Piece {
 
 const DEPTH_MAX = 32;
 
-/** Halves, about, until the pieces are small enough, so that they vary evenly. */
+/** Recursively splits a range near its middle until the pieces are small enough, so that their sizes vary evenly. */
 export function cuts(from: number, to: number, attributes: Attributes, depth: number): Piece[] {
   const { average_size: average = 0, size_variation: variation = 0 } = attributes;
   if (to - from <= 1 || to - from - average <= variation || depth >= DEPTH_MAX) return [{ from, to }];
@@ -163,7 +163,7 @@ export function cuts(from: number, to: number, attributes: Attributes, depth: nu
   return [...cuts(from, middle, attributes, depth + 1), ...cuts(middle, to, attributes, depth + 1)];
 }
 
-/** Ends a connection `timeout` milliseconds after it was used, with a reset where it began under this toxic. */
+/** Closes a connection `timeout` ms after its first data, with a TCP reset if it was opened under this toxic. */
 const resetPeer: ToxicKind = {
   defaults: { timeout: 0 },
   resets: true,

@@ -1,22 +1,22 @@
-/** What the report pages have in common: one self-contained file each, in light and dark. */
+/** Shared layout of the HTML reports. Each report is a self-contained file with light and dark themes. */
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 
 const require = createRequire(import.meta.url);
 
-/** uPlot (Leon Sorokin, MIT), script and style, to be put into the page. */
+/** Reads a script or stylesheet of uPlot (Leon Sorokin, MIT) for inlining. */
 function uplot(file: string): string {
   return readFileSync(require.resolve(`uplot/dist/${file}`), 'utf8');
 }
 
 interface Page {
   readonly title: string;
-  /** Styles beside the common ones. */
+  /** Page-specific CSS. */
   readonly style: string;
   readonly body: string;
-  /** Data for the script, as `data`. */
+  /** Available to the page's script as the variable `data`. */
   readonly data: unknown;
-  /** Runs with uPlot and `data`. */
+  /** Page-specific JavaScript, which can use uPlot and `data`. */
   readonly script: string;
 }
 
@@ -39,7 +39,7 @@ export function escapeHtml(text: string): string {
   return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;').replaceAll('"', '&quot;');
 }
 
-/** A table; numbers are given as text. Columns from `from` to `to` are set flush right. */
+/** Renders an HTML table. Columns `from` to `to` are right-aligned. */
 export function htmlTable(
   head: readonly string[],
   rows: readonly (readonly string[])[],
@@ -70,7 +70,7 @@ p.about, .soft { color: var(--soft); } .number { text-align: right; font-variant
 .scroll { overflow-x: auto; } .u-legend { color: var(--ink); font-size: 13px; text-align: left; } .bad { color: var(--bad); } .good { color: var(--good); }
 .unsure { color: var(--unsure); } .u-title { display: none; }`;
 
-/** `chart(id, { series, labels, ... })`: lines over seconds, with the faults behind them. */
+/** Browser code that defines `chart(id, options)`, a time-series chart with shaded fault periods. */
 const CHART_SCRIPT = `
 const style = (name) => getComputedStyle(document.documentElement).getPropertyValue(name).trim();
 const plots = [];

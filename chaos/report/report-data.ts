@@ -1,4 +1,4 @@
-/** A run as it is written down: everything but the history itself. */
+/** Builds the JSON report of a run. The history is stored separately. */
 import type { Outcome, Verdict } from '../checkers/verdict.js';
 import { describe } from '../checkers/operation.js';
 import type { Engine } from '../run/engines.js';
@@ -11,7 +11,7 @@ export interface ReportSpan {
   /** Seconds from the start of the workload. */
   readonly fromS: number;
   readonly toS: number;
-  /** When the fault's probe had seen the effect; null: it was not seen, or there was nothing to see. */
+  /** When the probe confirmed the fault; null if it did not, or if the action has no probe. */
   readonly confirmedS: number | null;
   readonly problem: string | null;
 }
@@ -21,28 +21,28 @@ interface ReportVerdict {
   readonly verdict: Outcome;
   readonly checkedOperations: number;
   readonly violations: number;
-  /** The first ones, in words, each with the operations that show it. */
+  /** Descriptions of the first few violations, with the operations involved. */
   readonly explanations: readonly string[];
 }
 
-/** What the report says of the scenario, and of what its clients saw. */
+/** A run's settings, measurements and verdicts. */
 export interface ReportData extends Measured, Pick<Scenario, 'title' | 'about' | 'nodes' | 'replicas' | 'seconds'> {
   readonly scenario: string;
   readonly engine: Engine;
   readonly policy: string;
   readonly seed: number;
   readonly toxiproxy: string;
-  /** Whether every promise held. */
+  /** True if the verdict is `valid`. */
   readonly held: boolean;
   readonly verdict: Outcome;
   /** Why the run proves nothing, if that makes it `undecided`. */
   readonly reason?: string | undefined;
   readonly operations: number;
-  /** Time from the heal until all home replicas held the same, in milliseconds; null: never. */
+  /** Milliseconds from healing until all replicas converged, or null if they did not. */
   readonly convergedMs: number | null;
   readonly verdicts: readonly ReportVerdict[];
   readonly spans: readonly ReportSpan[];
-  /** Faults that could not be injected, or whose effect was not seen. */
+  /** Number of faults that could not be injected, confirmed or healed. */
   readonly unseenFaults: number;
 }
 
@@ -91,7 +91,8 @@ function verdictOf({ checker, verdict, checkedOperations, violations, undecidedK
     const shown = operations.slice(0, 6).map(describe);
     return `key ${JSON.stringify(key)}: ${explanation}${shown.length > 0 ? ` (${shown.join('; ')})` : ''}`;
   });
-  const undecided = undecidedKeys.length === 0 ? [] : [`too hard to decide: ${undecidedKeys.slice(0, 5).join(', ')}`];
+  const undecided =
+    undecidedKeys.length === 0 ? [] : [`search budget exceeded for keys: ${undecidedKeys.slice(0, 5).join(', ')}`];
   return {
     checker,
     verdict,

@@ -1,4 +1,4 @@
-/** One run as a page: what was done to the cluster, above what its clients saw. */
+/** Renders a run as an HTML page: the fault timeline, client metrics and verdicts. */
 import { escapeHtml, htmlTable, pageOf } from './page-parts.js';
 import type { ReportData, ReportSpan } from './report-data.js';
 
@@ -31,20 +31,20 @@ ${explanationsOf(report)}
 }
 
 export function outcomeText({ verdict, reason }: ReportData): string {
-  if (verdict === 'valid') return 'Every promise held.';
+  if (verdict === 'valid') return 'All guarantees held.';
   if (reason !== undefined) return `Undecided. ${reason}`;
-  return verdict === 'invalid' ? 'A promise was broken.' : 'Not everything could be decided.';
+  return verdict === 'invalid' ? 'A guarantee was violated.' : 'Undecided. The search budget ran out.';
 }
 
-/** The run in a sentence or two. */
+/** Summarizes the run's setup and measurements. */
 export function summaryOf({ totals, operations, convergedMs, seed, nodes, replicas, toxiproxy }: ReportData): string {
   const answered = ((totals.answered / Math.max(1, totals.calls)) * 100).toFixed(1);
   const converged =
     convergedMs === null
-      ? 'The home replicas never became the same.'
-      : `All home replicas were the same ${(convergedMs / 1_000).toFixed(1)} s after the heal.`;
+      ? 'The replicas did not converge.'
+      : `The replicas converged ${(convergedMs / 1_000).toFixed(1)} s after healing.`;
   return (
-    `${operations} operations on ${nodes} nodes with ${replicas} home replicas a key, seed ${seed}, ${toxiproxy} Toxiproxy: ` +
+    `${operations} operations on ${nodes} nodes with replication factor ${replicas}, seed ${seed}, ${toxiproxy} Toxiproxy: ` +
     `${answered} % answered, p50 ${totals.p50Ms.toFixed(1)} ms, p99 ${totals.p99Ms.toFixed(0)} ms, ` +
     `${totals.staleReads} of ${totals.reads} reads stale. ${converged}`
   );
@@ -80,8 +80,8 @@ function timelineOf(spans: readonly ReportSpan[], seconds: number): string {
       const { title, fromS, toS, confirmedS, problem } = span;
       const seen =
         confirmedS === null
-          ? (problem ?? 'over before it could be looked at')
-          : `seen after ${(confirmedS - fromS).toFixed(1)} s`;
+          ? (problem ?? 'ended before it could be probed')
+          : `confirmed after ${(confirmedS - fromS).toFixed(1)} s`;
       const tip = escapeHtml(`${title}: ${fromS.toFixed(1)} s to ${toS.toFixed(1)} s, ${seen}`);
       const left = percent(fromS);
       const width = (Number(percent(toS)) - Number(left)).toFixed(3);

@@ -1,4 +1,4 @@
-/** A counterexample for people: as text, and as one self-contained page with a bar for each operation. */
+/** Renders a linearizability counterexample as a text or HTML timeline. */
 import { describe } from '../checkers/operation.js';
 import { escapeHtml } from './page-parts.js';
 import type { Counterexample, Role, WindowOperation } from '../checkers/verdict.js';
@@ -6,14 +6,14 @@ import type { Counterexample, Role, WindowOperation } from '../checkers/verdict.
 const MARKS: { readonly [R in Role]: string } = { offending: '>', needed: '*', possible: '?', bystander: ' ' };
 const MEANINGS: { readonly [R in Role]: string } = {
   offending: 'cannot be explained',
-  needed: 'stands in its way',
-  possible: 'may take effect or not',
-  bystander: 'does not matter',
+  needed: 'conflicting operation',
+  possible: 'may or may not apply',
+  bystander: 'unrelated',
 };
 const ROLES: readonly Role[] = ['offending', 'needed', 'possible', 'bystander'];
 const TEXT_COLUMNS = 40;
 
-/** One line an operation, by process, with its stretch of time drawn to scale. */
+/** Renders one line per operation, grouped by process, with a bar from its start to its end. */
 export function timelineText(counterexample: Counterexample): string {
   const { key, before, operations } = counterexample;
   const { at, ticks } = scaleOf(operations);
@@ -35,7 +35,7 @@ export function timelineText(counterexample: Counterexample): string {
   ].join('\n');
 }
 
-/** A page without scripts or outside references; light or dark as the reader's system is. */
+/** Renders an HTML page with no scripts or external resources. It follows the system's light or dark theme. */
 export function timelineHtml(counterexample: Counterexample): string {
   const { key, before } = counterexample;
   const title = `Key ${JSON.stringify(key)} is not linearizable`;
@@ -116,7 +116,7 @@ function processRows(operations: readonly WindowOperation[]): ProcessRow[] {
   return [...found.values()];
 }
 
-/** Moments by rank, evenly spaced: what matters is which came first, not by how much. */
+/** Spaces events evenly, because only their order matters. */
 function scaleOf(operations: readonly WindowOperation[]): {
   readonly at: (moment: number) => number;
   readonly ticks: number;

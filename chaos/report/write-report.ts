@@ -1,4 +1,4 @@
-/** The folder of a run: history.ndjson, verdicts.json and report.html, and a counterexample where there is one. */
+/** Writes a run's history.ndjson, verdicts.json, report.html and, if there is one, counterexample.html. */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { serializeHistory } from '../history.js';

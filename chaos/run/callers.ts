@@ -1,4 +1,4 @@
-/** Callers that go on calling, each at its own pace, until they are told to stop. */
+/** Runs workloads in concurrent closed loops until stopped. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SeededRandom } from '../measure/seeded-random.js';
 import type { Client } from '../../src/client/client.js';
@@ -7,17 +7,17 @@ import { recordHistory } from '../record-history.js';
 import type { Workload } from '../workloads.js';
 
 interface CallersOptions {
-  /** Where callers send their calls, by the name of their group: a node, whose clients know no other one, or `any`. */
+  /** Clients by group name: a node id for a client pinned to that node, or `any` for one that uses all nodes. */
   readonly clients: ReadonlyMap<string, Client>;
-  /** One caller of each group for each workload. */
+  /** Each workload gets one caller per client. */
   readonly workloads: readonly Workload[];
   readonly seed: number;
-  /** Pause between two calls, on average, in milliseconds. */
+  /** Mean pause between calls, in milliseconds. */
   readonly pauseMs: number;
   readonly into: HistoryEvent[];
 }
 
-/** Pause after a call that failed at once, so that those who are refused do not drown out the others. */
+/** Pause after a failed call, so that fast rejections do not dominate the history. */
 const PAUSE_AFTER_FAILURE_MS = 25;
 
 export class Callers {
@@ -39,7 +39,7 @@ export class Callers {
     }
   }
 
-  /** Resolves when every call under way has ended. */
+  /** Stops the callers and waits for the calls in flight. */
   async stop(): Promise<void> {
     this.#stopping = true;
     await Promise.all(this.#running);
@@ -51,14 +51,14 @@ export class Callers {
         await workload.step(caller);
         await sleep(2 * pauseMs * caller.random.unit());
       } catch {
-        // The failure is in the history.
+        // The failure is already recorded in the history.
         await sleep(PAUSE_AFTER_FAILURE_MS);
       }
     }
   }
 }
 
-/** The group of a process of the history. */
+/** Returns the client group from a process name, such as `n1` from `n1.register`. */
 export function groupOf(process: string): string {
   return process.slice(0, process.indexOf('.'));
 }

@@ -1,4 +1,4 @@
-/** The stores that a run can be made on, and what each of them can be asked for. */
+/** The stores that scenarios can run against, and the policies and actions that each supports. */
 import { KEYSPACE_POLICIES } from '../../src/adapters/cassandra/place.js';
 import { invalidArgument } from '../../src/core/errors.js';
 import { POLICIES, type Policy } from '../../src/core/policy.js';
@@ -16,14 +16,14 @@ export function isEngine(name: string): name is Engine {
 }
 
 export interface SubjectOptions {
-  /** By default Fulcrum's own nodes. */
+  /** The store to test. Default: `fulcrum`. */
   readonly engine?: Engine | undefined;
   readonly policy: Policy;
-  /** Which Toxiproxy carries the links; see startChaosCluster. */
+  /** The Toxiproxy server to use; see `startChaosCluster` for the default. */
   readonly toxiproxy?: 'installed' | 'embedded' | undefined;
 }
 
-/** Starts nodes, 3 by default. */
+/** Starts a cluster of the chosen store, with three nodes by default. */
 export function startSubject(
   { engine, ...options }: SubjectOptions,
   size: Partial<Pick<Scenario, 'nodes' | 'replicas'>> = {},
@@ -37,24 +37,26 @@ const CASSANDRA_ACTIONS: readonly Action['kind'][] = [
   ...(['kill', 'pause', 'restart', 'heal'] as const),
 ];
 
-/** Of these policies those that the store has; throws INVALID_ARGUMENT where it has none of them. */
+/** Returns the wanted policies that the store supports. Throws INVALID_ARGUMENT if there are none. */
 export function policiesOn(engine: Engine | undefined, wanted: readonly Policy[] = POLICIES): readonly Policy[] {
   const known = engine === 'cassandra' ? wanted.filter((policy) => KEYSPACE_POLICIES.includes(policy)) : wanted;
   if (known.length > 0) return known;
-  throw invalidArgument(`Cassandra has no ${wanted.join(' or ')}; it can be ${KEYSPACE_POLICIES.join(' or ')}.`);
+  throw invalidArgument(`Cassandra does not support ${wanted.join(' or ')}. Use ${KEYSPACE_POLICIES.join(' or ')}.`);
 }
 
-/** Throws INVALID_ARGUMENT for a scenario with something that the store does not do, by its name. */
+/** Throws INVALID_ARGUMENT if the scenario needs an action or a cluster size that the store does not support. */
 export function refuseForeign(engine: Engine | undefined, { name, nodes, replicas, steps }: Scenario): void {
   if (engine !== 'cassandra') return;
   const foreign = steps.map(({ action }) => action.kind).filter((kind) => !CASSANDRA_ACTIONS.includes(kind));
   if (foreign.length > 0) {
     const asked = [...new Set(foreign)].join(', ');
     throw invalidArgument(
-      `Scenario ${name} asks for ${asked}, which cannot be done to Cassandra here. These can: ${CASSANDRA_ACTIONS.join(', ')}.`,
+      `Scenario ${name} uses ${asked}, which the Cassandra engine does not support. Supported actions: ${CASSANDRA_ACTIONS.join(', ')}.`,
     );
   }
   if (nodes !== CASSANDRA_NODES || replicas !== CASSANDRA_NODES) {
-    throw invalidArgument(`Scenario ${name} needs ${nodes} nodes; of Cassandra ${CASSANDRA_NODES} are started.`);
+    throw invalidArgument(
+      `Scenario ${name} needs ${nodes} nodes and ${replicas} replicas, but the Cassandra engine supports only ${CASSANDRA_NODES} of each.`,
+    );
   }
 }

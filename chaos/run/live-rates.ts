@@ -1,4 +1,4 @@
-/** How a run is going at this moment, read from the growing history. */
+/** Computes live throughput and latency from a history that is still being recorded. */
 import { Histogram } from '../measure/histogram.js';
 import { historyTimeMs } from '../history-writer.js';
 import type { HistoryEvent } from '../history.js';
@@ -11,7 +11,7 @@ export interface Rates {
   readonly p99Ms: number;
 }
 
-/** What ended since it was last asked. */
+/** Each `take()` returns statistics for the calls that completed since the previous one. */
 export class LiveRates {
   readonly #open = new Map<string, number>();
   #read = 0;

@@ -1,20 +1,22 @@
-/** What a history shows over time: how many calls were answered, how fast, and how stale. */
+/** Computes availability, latency and staleness over time from a history. */
 import { Histogram } from '../measure/histogram.js';
 import type { Operation } from '../checkers/operation.js';
 import { readAges } from '../staleness.js';
 import { groupOf } from './callers.js';
 
-/** One stretch of time, by the end of the calls. */
+/** Statistics for the calls that completed in one time bucket. */
 interface Moment {
-  /** Middle of the stretch that was measured, in seconds from the start. */
+  /** Midpoint of the bucket, in seconds from the start of the run. */
   readonly atS: number;
   readonly calls: number;
   readonly failed: number;
   readonly p50Ms: number | null;
   readonly p99Ms: number | null;
-  /** Share of calls that were answered ok or with a condition that did not hold, 0 to 1; null: no calls. */
+  /**
+   * For each client group, the fraction of calls that succeeded or returned CONDITION_FAILED; null if it had no calls.
+   */
   readonly availability: Readonly<Record<string, number | null>>;
-  /** Share of reads that were stale; null: none were answered. */
+  /** Fraction of reads that were stale, or null if no read succeeded. */
   readonly staleShare: number | null;
   readonly staleMaxMs: number | null;
 }
@@ -38,7 +40,7 @@ export interface Measured {
 
 const BUCKET_MS = 500;
 
-/** Operations that ended between the two moments; final reads are left out. */
+/** Measures the operations that completed between `fromMs` and `toMs`, excluding final reads. */
 export function measure(operations: readonly Operation[], fromMs: number, toMs: number): Measured {
   const judged = operations.filter(({ endMs, final }) => !final && endMs >= fromMs && endMs < toMs);
   const ages = new Map(readAges(operations).map(({ read, staleMs }) => [read, staleMs]));
@@ -82,7 +84,7 @@ function totalsOf(ended: readonly Operation[], ages: ReadonlyMap<Operation, numb
   };
 }
 
-/** A condition that did not hold is an answer. */
+/** Returns whether the store served the call. CONDITION_FAILED counts as served. */
 export function isAnswered({ outcome, code }: Operation): boolean {
   return outcome === 'ok' || code === 'CONDITION_FAILED';
 }

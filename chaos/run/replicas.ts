@@ -1,4 +1,4 @@
-/** What each home replica holds, read from it and nobody else, and waiting until all hold the same. */
+/** Reads each replica separately and waits for the replicas to converge. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Ring } from '../../src/core/ring.js';
 import type { Client } from '../../src/client/client.js';
@@ -7,7 +7,7 @@ import type { HistoryEvent } from '../history.js';
 import { HistoryWriter, historyTimeMs, labelOf } from '../history-writer.js';
 
 interface ReplicaReader {
-  /** A client of each node that knows no other one. */
+  /** One client pinned to each node, by node id. */
   readonly clients: ReadonlyMap<string, Client>;
   readonly replicas: number;
   readonly keys: readonly string[];
@@ -18,14 +18,14 @@ interface ReplicaReader {
 export interface Converged {
   readonly dumps: readonly ReplicaDump[];
   readonly homes: (key: string) => readonly string[];
-  /** How long it took until all were the same; undefined: they never were. */
+  /** Time until the replicas converged, or undefined on timeout. */
   readonly tookMs: number | undefined;
 }
 
 const POLL_MS = 250;
 const READ_TIMEOUT_MS = 5_000;
 
-/** Waits until all home replicas of every key hold the same, `timeoutMs` at most. */
+/** Waits up to `timeoutMs` for all replicas of every key to be identical. */
 export async function awaitConvergence(reader: ReplicaReader, timeoutMs: number): Promise<Converged> {
   const ring = new Ring({ nodes: [...reader.clients.keys()], replicas: reader.replicas });
   const { late = [] } = reader;
@@ -48,7 +48,7 @@ export async function awaitConvergence(reader: ReplicaReader, timeoutMs: number)
   }
 }
 
-/** A read at ONE through a home replica shows that replica's own record; another store does not say whose it was. */
+/** Reads a node's local records at level ONE. Cassandra's receipts name no replica, so its reads are assumed local. */
 async function dump(node: string, client: Client, keys: readonly string[]): Promise<ReplicaDump> {
   const options = { level: 'ONE', allowStale: true, timeoutMs: READ_TIMEOUT_MS } as const;
   const entries = await client.getMany(keys, options);
@@ -56,21 +56,18 @@ async function dump(node: string, client: Client, keys: readonly string[]): Prom
   for (const { key, ok, result } of entries) {
     if (!ok || !['', node].includes(result.receipt.replicas.join())) continue;
     const { version, found, value } = result;
-    // Which record it is is told by its version; a repair may have moved it to a higher ballot.
+    // Compare versions rather than ballots, because repair may raise the ballot of an unchanged record.
     if (version !== undefined) records.set(key, { ballot: version, version, digest: found ? labelOf(value) : null });
   }
   return { node, records };
 }
 
-/**
- * Does what Cassandra leaves to its operators: a write that a replica has missed, and for which no hint was kept, comes there
- * once all replicas are read together.
- */
+/** Triggers read repair by reading at ALL. Cassandra does not automatically repair a missed write without a hint. */
 export async function repair(keys: readonly string[], client: Client): Promise<void> {
   await client.getMany(keys, { level: 'ALL', timeoutMs: READ_TIMEOUT_MS });
 }
 
-/** Reads every key after the heal: what it shows lasts. */
+/** Records a `final` read of every key. Call this after healing. */
 export async function readFinals(keys: readonly string[], client: Client, history: HistoryEvent[]): Promise<void> {
   const writer = new HistoryWriter(history, 'final.reader');
   for (const key of keys) {

@@ -1,4 +1,4 @@
-/** One scenario on a cluster of its own: workload and faults, then healing, convergence and every checker. */
+/** Runs a scenario on a new cluster: workload and faults, then healing, convergence and all checkers. */
 import type { Client } from '../../src/client/client.js';
 import type { Level } from '../../src/core/level.js';
 import { checkOptions, type OptionNames } from '../../src/core/option-names.js';
@@ -19,7 +19,7 @@ import { StepPlayer, type Span } from './step-player.js';
 
 export interface RunOptions extends SubjectOptions {
   readonly seed: number;
-  /** Pause between two calls of one caller, on average, in milliseconds; 8 by default. */
+  /** Mean pause between a caller's calls, in milliseconds. Default: 8. */
   readonly pauseMs?: number | undefined;
   readonly watcher?: RunWatcher | undefined;
 }
@@ -35,7 +35,7 @@ const RUN: OptionNames<RunOptions> = {
 
 export type RunPhase = 'starting' | 'running' | 'healing' | 'converging' | 'checking';
 
-/** Is told how the run goes. `history` grows meanwhile. */
+/** Receives a run's progress. `history` is the live array and keeps growing. */
 export interface RunWatcher {
   phase(phase: RunPhase, history: readonly HistoryEvent[]): void;
   span(span: Span, what: 'begins' | 'confirmed' | 'ends'): void;
@@ -48,7 +48,7 @@ export interface RunResult {
   readonly seed: number;
   readonly toxiproxy: string;
   readonly history: readonly HistoryEvent[];
-  /** When the workload began, in the time of the history. */
+  /** When the workload started, on the clock of the history's events. */
   readonly startMs: number;
   readonly spans: readonly Span[];
   readonly measured: Measured;
@@ -56,13 +56,25 @@ export interface RunResult {
   readonly result: CheckResult;
 }
 
-/** Tombstones, hints and Merkle trees have their periods; the rest is for slow machines. */
+/** Allows for the intervals of tombstone collection, hinted handoff and anti-entropy, plus margin for slow machines. */
 const CONVERGENCE_TIMEOUT_MS = 90_000;
 const CALL_TIMEOUT_MS = 2_000;
 const PAUSE_MS = 8;
-/** The policy's own level most of the time, with some of every other. */
+/** Half of the calls use the policy's default level, and the rest an explicit one. */
 const LEVELS: readonly (Level | undefined)[] = [undefined, undefined, undefined, 'QUORUM', 'ONE', 'ALL'];
 
+/**
+ * Starts a cluster, runs the scenario's workloads and faults, checks the history and stops the cluster. Violations are
+ * reported in `result`, not thrown.
+ *
+ * @throws INVALID_ARGUMENT if an option is unknown, or the engine does not support the scenario or policy.
+ * @throws TIMEOUT if the nodes do not reconnect after healing.
+ * @example
+ * ```ts
+ * const { result } = await runScenario(await findScenario('split-brain'), { policy: 'PC/EC', seed: 1 });
+ * console.log(renderVerdicts(result));
+ * ```
+ */
 export async function runScenario(scenario: Scenario, options: RunOptions): Promise<RunResult> {
   checkOptions('runScenario', options, RUN);
   const { engine, policy, toxiproxy, watcher } = options;
@@ -78,7 +90,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   }
 }
 
-/** A client of each node that knows no other one. */
+/** Returns one client per node, each connected only to that node. */
 export async function pinnedClients(cluster: Subject): Promise<Map<string, Client>> {
   const clients = new Map<string, Client>();
   for (const { id, address } of cluster.nodes) {
@@ -112,7 +124,7 @@ async function runOn(
   watcher?.phase('healing', history);
   await cluster.heal();
   watcher?.phase('converging', history);
-  // Nodes may have come and gone.
+  // The membership may have changed during the run.
   const present = await pinnedClients(cluster);
   if (engine === 'cassandra') await repair(keys, any);
   const converged = await awaitConvergence({ clients: present, replicas, keys, late }, CONVERGENCE_TIMEOUT_MS);
@@ -134,7 +146,7 @@ async function runOn(
   };
 }
 
-/** Every checker over a history, and over what the nodes held in the end. */
+/** Runs all checkers on a history and, if `converged` is provided, on the replicas' final records. */
 export function judge(history: readonly HistoryEvent[], replicas: number, converged?: Converged): CheckResult {
   const result = check(history, { replicas, dumps: converged?.dumps, homes: converged?.homes });
   return withVerdict(

@@ -1,4 +1,4 @@
-/** Performs the steps of a scenario at their times, and notes when each really took effect and was taken back. */
+/** Executes a scenario's steps on schedule, and records when each fault was confirmed and healed. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '../../src/core/errors.js';
 import { ChaosCluster } from '../chaos-cluster.js';
@@ -12,24 +12,24 @@ import { clockSkew, slowDisk, stalledDisk, kill, pause, powerCut } from '../faul
 import { partition } from '../faults/partition.js';
 import type { Subject } from '../subject.js';
 
-/** Something that was done to the cluster. Times are those of the history. */
+/** The period of one fault or action, on the clock of the history's events. */
 export interface Span {
   readonly title: string;
   readonly fromMs: number;
-  /** When the fault's probe had seen the effect; undefined: never, or there was nothing to see. */
+  /** When the probe confirmed the fault; undefined if it did not, or if the action has no probe. */
   confirmedMs: number | undefined;
-  /** Undefined while it lasts. */
+  /** When the fault ended; undefined while it is active. */
   toMs: number | undefined;
-  /** Why it could not be done, or was not seen. */
+  /** Why the fault could not be injected, confirmed or healed. */
   problem: string | undefined;
 }
 
 type OnSpan = (span: Span, what: 'begins' | 'confirmed' | 'ends') => void;
 
-/** A fault that is to last so long must be seen; a shorter one is over before one can be sure. */
+/** Faults that last at least this long must be confirmed. Shorter ones may end before the probe finishes. */
 const CONFIRM_FROM_MS = 3_000;
 const PROBE_PAUSE_MS = 100;
-/** A stronger policy waits for every node, and so perhaps for the heal. */
+/** Switching to a stronger policy needs every node, so it may have to wait until a fault is healed. */
 const IN_TIME = { timeoutMs: 60_000 };
 
 interface Active {
@@ -95,12 +95,12 @@ export class StepPlayer {
       case 'restart':
         return cluster.restart(action.node);
       default:
-        // Whatever else a scenario asks of another store was refused before it began.
+        // For other stores, the remaining actions were rejected before the run started.
         return cluster instanceof ChaosCluster ? change(cluster, action) : undefined;
     }
   }
 
-  /** Something that is over once it is done. */
+  /** Runs a one-off action and records its duration and any error. */
   async #noted(title: string, run: () => Promise<unknown>): Promise<void> {
     const span = this.#begin(title);
     try {
@@ -123,7 +123,7 @@ export class StepPlayer {
       await sleep(PROBE_PAUSE_MS);
     }
     if (lastsMs >= CONFIRM_FROM_MS && span.toMs === undefined)
-      span.problem = `not seen: ${missing ?? 'no time to look'}`;
+      span.problem = `not confirmed: ${missing ?? 'no time to probe'}`;
   }
 
   async #healAll(): Promise<void> {
@@ -159,7 +159,7 @@ export class StepPlayer {
   }
 }
 
-/** Changes policy or members. */
+/** Changes the cluster's policy or membership. */
 async function change(cluster: ChaosCluster, action: Action): Promise<unknown> {
   switch (action.kind) {
     case 'policy':
@@ -169,15 +169,15 @@ async function change(cluster: ChaosCluster, action: Action): Promise<unknown> {
     case 'remove':
       return cluster.remove(action.node, IN_TIME);
     case 'replace':
-      // A scenario takes the disk at its time, also where an operator would be refused.
+      // Erase the disk unconditionally, skipping the safety checks of the `replace` command.
       await loseDisk(cluster, action.node).inject();
       return cluster.restart(action.node);
     default:
-      throw new Error(`${action.kind} lasts`);
+      throw new Error(`${action.kind} is not a policy or membership change`);
   }
 }
 
-/** The fault that an action of a scenario stands for; undefined for an action that is over at once. */
+/** Returns the fault for an action, or undefined for a one-off action. */
 function makeFault(target: Subject, action: Action): Fault | undefined {
   switch (action.kind) {
     case 'partition':

@@ -1,4 +1,4 @@
-/** The words of a scenario that do something, with how each is written. */
+/** The actions of the scenario language and their syntax. */
 import { isPolicy, POLICIES, type Policy } from '../../src/core/policy.js';
 
 export type Action =
@@ -16,7 +16,7 @@ export type Action =
       readonly kind: 'kill' | 'pause' | 'restart' | 'stall-disk' | 'power-cut' | 'lose-disk' | 'rollback-disk';
       readonly node: string;
     }
-  /** Changes the members of the cluster; the disk of a node that is replaced is lost. */
+  /** Membership changes. `replace` erases the node's data. */
   | { readonly kind: 'remove' | 'replace'; readonly node: string }
   | { readonly kind: 'slow-disk'; readonly node: string; readonly ms: number }
   | { readonly kind: 'skew'; readonly node: string; readonly offsetMs: number }
@@ -24,7 +24,7 @@ export type Action =
   | { readonly kind: 'policy'; readonly policy: Policy }
   | { readonly kind: 'add' | 'heal' };
 
-/** What a word of a line says; undefined: it does not fit. */
+/** Parses one argument. Returns undefined if it is invalid. */
 type Field = (word: string) => string | number | undefined;
 
 const node: Field = (word) => (/^n[1-9]\d*$/.test(word) ? word : undefined);
@@ -42,7 +42,7 @@ const amount =
 
 interface Word {
   readonly usage: string;
-  /** What follows the word, in order, each by its name in the action. */
+  /** The argument parsers in order, by the name of the action's field. */
   readonly fields: Readonly<Record<string, Field>>;
 }
 
@@ -71,10 +71,10 @@ const WORDS: Readonly<Record<Action['kind'], Word>> = {
   heal: { usage: 'heal', fields: {} },
 };
 
-/** How each action is written. */
+/** A usage example for each action. */
 export const ACTION_USAGES: readonly string[] = Object.values(WORDS).map(({ usage }) => usage);
 
-/** The words as their fields stand: an expression is one, and a jitter that is not given is none. */
+/** Returns one string per field: joins a partition expression, and defaults the jitter to 0. */
 function fieldWords(kind: Action['kind'], words: readonly string[]): readonly string[] {
   if (kind === 'partition') return [words.join(' ')];
   if (kind !== 'latency') return words;
@@ -84,12 +84,12 @@ function fieldWords(kind: Action['kind'], words: readonly string[]): readonly st
 
 const INSTANT: readonly Action['kind'][] = ['restart', 'add', 'remove', 'replace', 'policy', 'heal'];
 
-/** Things that happen and are over; `for` makes no sense with them. */
+/** Returns whether this is a one-off action, which cannot have a `for` duration. */
 export function isInstant({ kind }: Action): boolean {
   return INSTANT.includes(kind);
 }
 
-/** The action of a line, or what is wrong with it. */
+/** Parses an action. Returns an error message if it is invalid. */
 export function readAction(words: readonly string[]): Action | string {
   const [first = '', ...rest] = words;
   const word = Object.hasOwn(WORDS, first) ? WORDS[first as Action['kind']] : undefined;
@@ -104,12 +104,12 @@ export function readAction(words: readonly string[]): Action | string {
   const fits = given.length === fields.length && values.every(([, value]) => value !== undefined);
   if (fits && !(action.kind === 'latency' && action.jitterMs > action.ms)) return action;
   const known = first === 'policy' ? `, one of ${POLICIES.join(', ')}` : '';
-  return `"${words.join(' ')}" is not how "${first}" is written: ${word.usage}${known}`;
+  return `invalid action "${words.join(' ')}". Usage: ${word.usage}${known}`;
 }
 
 const MS_OF: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
 
-/** `500ms`, `10s`, `2m`, `1h`; undefined for anything else. */
+/** Parses a duration such as `500ms`, `10s`, `2m` or `1h`. Returns undefined if it is invalid. */
 export function durationMs(text: string | undefined): number | undefined {
   const [, amount, unit] = /^(\d+(?:\.\d+)?)(ms|s|m|h)$/.exec(text ?? '') ?? [];
   return unit === undefined ? undefined : Math.round(Number(amount) * MS_OF[unit]!);

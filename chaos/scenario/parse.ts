@@ -1,23 +1,4 @@
-/**
- * Scenarios in words, one thing a line; what follows # is for readers.
- *
- *     title Split brain
- *     about One node is cut off from the other two, and then joined again.
- *     nodes 3
- *     replicas 3
- *     policy PC/EC PA/EL
- *     workload register counters
- *     seconds 60
- *
- *     at 10s for 20s             partition n1 | n2 n3
- *     at 35s                     skew n2 +1h
- *     from 40s to 50s every 2s for 1s   pause n3
- *     at 55s                     heal
- *
- * `title`, `workload` and at least one step must be there. Times are those of a run of `seconds` (60 by default):
- * a run of another length stretches them. A fault without `for` stays until `heal`, or until the end.
- * `late n2` leaves the replicas of n2 out of the final comparison.
- */
+/** Parses scenario files, which have one directive per line. See "Scenario files" in docs/chaos.md for the format. */
 import { type FulcrumError, invalidArgument } from '../../src/core/errors.js';
 import { isPolicy, POLICIES, POLICY_DEFAULT, type Policy } from '../../src/core/policy.js';
 import { parsePartition } from '../faults/partition-expression.js';
@@ -41,7 +22,7 @@ interface Draft {
   steps: Step[];
 }
 
-/** What is wrong, or undefined. */
+/** Applies one directive to the draft. Returns an error message if the directive is invalid. */
 type Read = (draft: Draft, words: readonly string[], line: number) => string | undefined;
 
 const number =
@@ -90,8 +71,9 @@ const HEADS: Readonly<Record<string, Read>> = {
     const [fromMs, toMs, periodMs] = [durationMs(from), durationMs(end), durationMs(period)];
     const fits =
       to === 'to' && every === 'every' && fromMs !== undefined && toMs !== undefined && periodMs !== undefined;
-    if (!fits || periodMs === 0 || toMs < fromMs) return '"from" is written: from 10s to 50s every 4s for 2s ACTION';
-    if ((toMs - fromMs) / periodMs > REPEATS_MAX) return `that is more than ${REPEATS_MAX} times`;
+    if (!fits || periodMs === 0 || toMs < fromMs)
+      return 'invalid "from" line. Usage: from 10s to 50s every 4s for 2s ACTION';
+    if ((toMs - fromMs) / periodMs > REPEATS_MAX) return `the step repeats more than ${REPEATS_MAX} times`;
     const times: number[] = [];
     for (let atMs = fromMs; atMs < toMs; atMs += periodMs) times.push(atMs);
     return addStep(draft, line, times, rest);
@@ -108,12 +90,21 @@ function addStep(draft: Draft, line: number, times: readonly number[], words: re
   }
   const action = readAction(rest);
   if (typeof action === 'string') return action;
-  if (forMs !== undefined && isInstant(action)) return `"${action.kind}" is over at once: leave out "for"`;
+  if (forMs !== undefined && isInstant(action)) return `"${action.kind}" has no duration: remove "for"`;
   draft.steps.push(...times.map((atMs) => ({ line, atMs, forMs, action })));
   return undefined;
 }
 
-/** `file` names it in errors. Throws INVALID_ARGUMENT with the number of the first bad line and what is wrong with it. */
+/**
+ * Parses the text of a scenario file.
+ *
+ * @param file - The file name for error messages. Default: `name`.
+ * @throws INVALID_ARGUMENT with the number of the first invalid line.
+ * @example
+ * ```ts
+ * const scenario = parseScenario('pause', 'title Pause\nworkload register\nat 5s for 10s pause n1');
+ * ```
+ */
 export function parseScenario(name: string, text: string, file = name): Required<Scenario> {
   const draft: Draft = {
     title: '',
@@ -135,7 +126,7 @@ export function parseScenario(name: string, text: string, file = name): Required
     const read = Object.hasOwn(HEADS, word) ? HEADS[word]! : undefined;
     const problem =
       read === undefined
-        ? `there is no ${JSON.stringify(word)}. A line begins with ${Object.keys(HEADS).join(', ')}`
+        ? `unknown directive ${JSON.stringify(word)}. A line begins with ${Object.keys(HEADS).join(', ')}`
         : read(draft, rest, index + 1);
     if (problem !== undefined) throw refusal(file, index + 1, problem);
   });
@@ -145,9 +136,9 @@ export function parseScenario(name: string, text: string, file = name): Required
 function finished(name: string, draft: Draft, file: string): Required<Scenario> {
   const { title, about, nodes, policies, workloads, seconds, steps } = draft;
   const { replicas = Math.min(3, nodes) } = draft;
-  if (title === '') throw refusal(file, 1, 'it has no title');
-  if (workloads.length === 0) throw refusal(file, 1, 'it has no workload');
-  if (steps.length === 0) throw refusal(file, 1, 'it has no step, so that nothing would go wrong');
+  if (title === '') throw refusal(file, 1, 'the scenario has no title');
+  if (workloads.length === 0) throw refusal(file, 1, 'the scenario has no workload');
+  if (steps.length === 0) throw refusal(file, 1, 'the scenario has no steps: add an "at" or "from" line');
   if (replicas > nodes) throw refusal(file, 1, `${replicas} replicas need as many nodes, and there are ${nodes}`);
   const added = steps.filter(({ action }) => action.kind === 'add').length;
   const names = Array.from({ length: nodes + added }, (_, index) => `n${index + 1}`);
@@ -164,7 +155,7 @@ function finished(name: string, draft: Draft, file: string): Required<Scenario> 
 }
 
 function timeProblem(atMs: number, seconds: number): string | undefined {
-  return atMs > seconds * 1_000 ? `it begins after the end of the run, which is at ${seconds}s` : undefined;
+  return atMs > seconds * 1_000 ? `the step begins after the end of the run, which is at ${seconds}s` : undefined;
 }
 
 function actionProblem(action: Action, nodes: readonly string[]): string | undefined {

@@ -1,36 +1,36 @@
-/** What a scenario says; see parse.ts for how it is written. */
+/** The types of a parsed scenario. */
 import type { Policy } from '../../src/core/policy.js';
 import type { WorkloadName } from '../workloads.js';
 import type { Action } from './actions.js';
 
 export interface Scenario {
-  /** The name of its file, without its ending. */
+  /** The scenario's file name without its extension. */
   readonly name: string;
   readonly title: string;
   readonly about: string;
   readonly nodes: number;
-  /** Home replicas of a key. */
+  /** The replication factor. */
   readonly replicas: number;
-  /** The policies that it is meant for; run one after the other unless one is asked for. */
+  /** The policies to run the scenario under, one at a time, unless the user selects one. */
   readonly policies: readonly Policy[];
   /** Nodes whose replicas may converge late. The final comparison of replicas leaves them out. */
   readonly late?: readonly string[];
   readonly workloads: readonly WorkloadName[];
-  /** How long its times are meant for: another length stretches them. */
+  /** The duration of the run. Running with another duration scales all step times. */
   readonly seconds: number;
-  /** What happens, by time. */
+  /** The steps, sorted by start time. */
   readonly steps: readonly Step[];
 }
 
 export interface Step {
   readonly line: number;
   readonly atMs: number;
-  /** Taken back after so long; undefined: by the end, or by `heal`. */
+  /** The fault's duration. If undefined, it lasts until `heal` or the end of the run. */
   readonly forMs: number | undefined;
   readonly action: Action;
 }
 
-/** The same scenario in another time, and with another policy. */
+/** Returns the scenario with its step times scaled to a run of `seconds`. */
 export function stretched(scenario: Scenario, seconds: number): Scenario {
   const factor = seconds / scenario.seconds;
   const steps = scenario.steps.map((step) => ({

@@ -1,4 +1,4 @@
-/** The scenarios that come with the package, and those that a user wrote. */
+/** Loads built-in and user-written scenario files. */
 import { readdir, readFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -6,16 +6,21 @@ import { invalidArgument } from '../../src/core/errors.js';
 import { parseScenario } from './parse.js';
 import type { Scenario } from './scenario.js';
 
-/** The folder of the scenarios, from the place of this file in the build. */
+/** The directory of the built-in scenarios, relative to the compiled file. */
 const FOLDER = fileURLToPath(new URL('../../../chaos/scenarios/', import.meta.url));
 const ENDING = '.scenario';
 
+/** Returns the built-in scenarios, sorted by name. */
 export async function shippedScenarios(): Promise<Required<Scenario>[]> {
   const files = (await readdir(FOLDER)).filter((file) => file.endsWith(ENDING)).sort();
   return Promise.all(files.map((file) => readScenario(join(FOLDER, file))));
 }
 
-/** Finds a scenario by the name of a shipped one, or by the path of a file. Throws INVALID_ARGUMENT. */
+/**
+ * Loads a built-in scenario by name, or a file by path (which must contain `/` or end in `.scenario`).
+ *
+ * @throws INVALID_ARGUMENT if the scenario is unknown, unreadable or malformed.
+ */
 export async function findScenario(nameOrPath: string): Promise<Required<Scenario>> {
   if (nameOrPath.includes('/') || nameOrPath.endsWith(ENDING)) return readScenario(nameOrPath);
   const shipped = await shippedScenarios();

@@ -1,6 +1,6 @@
 /**
- * Two clients side by side, under the same faults and with the same calls: one with breakers and hedging, one without.
- * Both retry. What counts is how many calls are answered within their time, and how fast.
+ * Compares the success rate and latency of two clients under the same faults and workload. Both retry, but only one
+ * uses circuit breakers and hedging.
  */
 import type { Client } from '../../src/client/client.js';
 import type { ClientOptions } from '../../src/client/calls/options.js';
@@ -19,7 +19,7 @@ import { SITUATION_SECONDS, situations, type Situation } from './situations.js';
 export interface Side {
   readonly situation: string;
   readonly about: string;
-  /** `on`: breakers and hedging, of writes too. */
+  /** `on` enables circuit breakers and hedged reads and writes. */
   readonly resilience: 'on' | 'off';
   readonly calls: number;
   /** Share of calls that were answered within {@link CALL_TIMEOUT_MS}. */
@@ -33,7 +33,7 @@ export interface Side {
 
 interface Comparison {
   readonly sides: readonly Side[];
-  /** Promises that were broken, in words: none may be, whatever the network does. */
+  /** Descriptions of guarantee violations. This must be empty under any fault. */
   readonly broken: readonly string[];
   /** The situations that could not be checked, each with the reason. */
   readonly undecided: readonly string[];
@@ -47,7 +47,7 @@ interface CompareOptions {
 
 export const CALL_TIMEOUT_MS = 600;
 const ATTEMPT_TIMEOUT_MS = 250;
-/** So many keys that each node is the first one for a third of them. */
+/** Enough keys that each node is the preferred replica for about a third of them. */
 const KEYS = 60;
 const CALLERS = 6;
 const PAUSE_MS = 5;

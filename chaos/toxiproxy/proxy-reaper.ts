@@ -1,6 +1,6 @@
 /**
- * Removes the proxies of one cluster from a Toxiproxy server that nobody here ends, once standard input ends: the
- * process that made them holds its other end, so that this happens however that process ends.
+ * Removes one cluster's proxies from an external Toxiproxy server when stdin closes. The parent process holds the other
+ * end of stdin, so the cleanup runs even if the parent is killed.
  */
 import { removeProxies } from '../network.js';
 
@@ -8,7 +8,7 @@ const [url = '', cluster = ''] = process.argv.slice(2);
 
 process.stdin.on('error', () => undefined);
 process.stdin.once('close', () => {
-  // A server that has ended has no proxies any more.
+  // If the server has already exited, there is nothing to clean up.
   removeProxies(url, cluster).then(
     () => process.exit(0),
     () => process.exit(1),

@@ -1,4 +1,4 @@
-/** Which Toxiproxy the harness uses: TOXIPROXY_URL, else toxiproxy-server on the PATH, else the embedded server. */
+/** Selects the Toxiproxy server: TOXIPROXY_URL, then toxiproxy-server on the PATH, then the embedded server. */
 import { invalidArgument } from '../../src/core/errors.js';
 import {
   installedToxiproxy,
@@ -8,19 +8,19 @@ import {
   type ToxiproxyProcess,
 } from './toxiproxy-process.js';
 
-/** `given`: one that runs already and that nobody here ends. */
+/** `given` is an external server at TOXIPROXY_URL, which Fulcrum neither starts nor stops. */
 export type ToxiproxyKind = 'given' | 'installed' | 'embedded';
 
 export interface ChosenToxiproxy {
   readonly kind: ToxiproxyKind;
   /** http://host:port of the API. */
   readonly url: string;
-  /** undefined where it was given. */
+  /** The server process; undefined for an external server. */
   readonly process: ToxiproxyProcess | undefined;
 }
 
 interface ChoiceOptions extends ProcessOptions {
-  /** Which one to use, instead of what the environment says. */
+  /** Overrides the automatic selection. */
   readonly use?: Exclude<ToxiproxyKind, 'given'> | undefined;
   readonly env?: Readonly<Record<string, string | undefined>> | undefined;
 }
@@ -39,7 +39,7 @@ export async function chooseToxiproxy(options: ChoiceOptions): Promise<ChosenTox
   return { kind: program === undefined ? 'embedded' : 'installed', url: started.url, process: started };
 }
 
-/** Throws where it is not on this machine: its proxies must reach nodes on loopback. */
+/** Throws unless the URL is on loopback, because the proxies must reach the nodes' loopback addresses. */
 function loopbackUrl(text: string): string {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url?.protocol === 'http:' && ['127.0.0.1', 'localhost', '[::1]'].includes(url.hostname)) return url.origin;

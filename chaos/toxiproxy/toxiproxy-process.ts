@@ -1,4 +1,4 @@
-/** A Toxiproxy server started from here: the real one where it is installed, else the embedded one. */
+/** Starts toxiproxy-server or the embedded server as a child process. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { accessSync, closeSync, constants, openSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
@@ -23,9 +23,9 @@ export interface ToxiproxyProcess extends OwnProcess {
 }
 
 export interface ProcessOptions {
-  /** End with this process, however it ends; the real server needs a janitor for that. */
+  /** Makes the embedded server exit with this process. An installed toxiproxy-server needs a janitor instead. */
   readonly withParent: boolean;
-  /** What the real server logs goes there. */
+  /** The log file of an installed toxiproxy-server. */
   readonly logFile: string;
 }
 
@@ -42,7 +42,7 @@ export async function startEmbedded({ withParent }: ProcessOptions): Promise<Tox
   throw refusedForNow('UNAVAILABLE', 'The embedded Toxiproxy server did not start.');
 }
 
-/** `program`: its path. */
+/** Starts the toxiproxy-server executable at the path `program`. */
 export async function startInstalled(program: string, options: ProcessOptions): Promise<ToxiproxyProcess> {
   for (let attempt = 1; ; attempt += 1) {
     const [port = 0] = await randomFreePorts(1);
@@ -58,7 +58,7 @@ export async function startInstalled(program: string, options: ProcessOptions): 
       if (started.exit !== undefined) return false;
       return (await getJson(`127.0.0.1:${port}`, '/version'))?.status === 200 ? true : undefined;
     }, START_TIMEOUT_MS);
-    // Toxiproxy goes on without its API where another program took the port, and that program may be another Toxiproxy.
+    // Toxiproxy keeps running if its port is taken, so the response may be from another instance. Check the log.
     const said = readFileSync(options.logFile, 'utf8');
     if (answered === true && !said.includes('address already in use')) {
       return Object.assign(started, { url: `http://127.0.0.1:${port}` });
@@ -69,7 +69,7 @@ export async function startInstalled(program: string, options: ProcessOptions): 
   }
 }
 
-/** The real server's path; undefined where it is not installed. */
+/** Returns the path of toxiproxy-server, or undefined if it is not installed. */
 export function installedToxiproxy(path = process.env['PATH'] ?? ''): string | undefined {
   const files = path.split(delimiter).map((folder) => join(folder, TOXIPROXY_PROGRAM));
   return files.find((file) => {

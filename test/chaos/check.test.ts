@@ -12,7 +12,7 @@ const stale = [
   ...get('c', 4, 5, 'x', 'v1'),
 ];
 
-test('under PA a session may be told one version of its write, and readers see it under another', (t) => {
+test('under PA, a session write may be acknowledged with one version and read with another', (t) => {
   const told = put('a', 0, 1, 'x', 'v1', { session: 's', ...vouched('eventual') });
   const { verdict, ...result } = check([...told, ...get('b', 2, 3, 'x', 'v2', { final: true })]);
   t.is(verdict, 'valid', renderVerdicts({ verdict, ...result }));
@@ -20,7 +20,7 @@ test('under PA a session may be told one version of its write, and readers see i
   t.is(check([...promised, ...get('b', 2, 3, 'x', 'v2', { final: true })]).verdict, 'invalid');
 });
 
-test('a true history passes every checker, and each has looked at something', (t) => {
+test('a correct history passes every checker, and each checker checks some operations', (t) => {
   const load = {
     seed: 7,
     clients: 8,
@@ -44,7 +44,7 @@ test('a true history passes every checker, and each has looked at something', (t
   );
 });
 
-test('one violation anywhere makes the whole invalid, and the table says why', (t) => {
+test('one violation makes the result invalid, and the table shows the reason', (t) => {
   const result = check(stale);
   t.is(result.verdict, 'invalid');
   const table = renderVerdicts(result);
@@ -54,14 +54,14 @@ test('one violation anywhere makes the whole invalid, and the table says why', (
   t.regex(table, /4 operations on 1 keys: 3 ok, 0 failed, 1 unknown\. Verdict: invalid\./);
 });
 
-test('what is too hard is undecided as a whole', (t) => {
+test('the result is undecided if a key exceeds the search budget', (t) => {
   const load = { seed: 1, clients: 12, operations: 300, versioned: false, gets: 0.3, cas: 0.2 };
   const result = check(atomicHistory(load), { budget: 20 });
   t.is(result.verdict, 'undecided');
-  t.regex(renderVerdicts(result), /too hard for the budget, first "k0"/);
+  t.regex(renderVerdicts(result), /exceeded the search budget, first "k0"/);
 });
 
-test('receipts and convergence are judged where there is something to judge them by', (t) => {
+test('receipts and convergence are checked only if replicas and dumps are provided', (t) => {
   const named = (options: object): string[] => check(stale, options).verdicts.map(({ checker }) => checker);
   t.false(named({}).includes('receipts') || named({}).includes('convergence'));
   t.true(named({ replicas: 3 }).includes('receipts'));
@@ -70,14 +70,14 @@ test('receipts and convergence are judged where there is something to judge them
 
 const counterexample = check(stale).verdicts[0]!.violations[0]!.counterexample!;
 
-test('the text timeline marks the offending operation and draws one line for each', (t) => {
+test('the text timeline has one line per operation and marks the offending one', (t) => {
   const text = timelineText(counterexample);
   t.regex(text, /^key "k", beginning with any value\n/);
   t.regex(text, /^> c .*c get → "x" \(v1\)$/m);
   t.regex(text, /^\* <b> .*put "y & z" \(v2\)$/m);
 });
 
-test('the page is self-contained, escaped, and drawn for light and dark', (t) => {
+test('the HTML timeline is self-contained, escapes user text, and has light and dark themes', (t) => {
   const page = timelineHtml(counterexample);
   t.false(/<script|https?:\/\/(?!www\.w3\.org\/2000\/svg)/.test(page));
   t.false(page.includes('<b>'));

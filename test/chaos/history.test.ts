@@ -8,11 +8,11 @@ const written = [...put('c1', 0, 1, 'a', 'v1'), ...unknownPut('c2', 2, 'b'), ...
 const line = (event: object): string => JSON.stringify(event);
 const sound = { type: 'invoke', process: 'c1', time: 1, key: 'k', kind: 'get' };
 
-test('a history survives being written and read', (t) => {
+test('a history round-trips through serialization', (t) => {
   t.deepEqual(parseHistory(serializeHistory(written)), written);
 });
 
-test('blank lines and a missing last newline are no matter', (t) => {
+test('a history may have blank lines and lack a final newline', (t) => {
   t.is(parseHistory(`\n${line(sound)}\n\n${line(sound)}`).length, 2);
 });
 
@@ -23,10 +23,10 @@ const malformed: readonly (readonly [what: string, text: string, says: RegExp])[
   ['a missing field', line({ ...sound, key: undefined }), /line 2.*"key" is missing/],
   ['an unknown type', line({ ...sound, type: 'maybe' }), /line 2.*"type" must be one of invoke, ok/],
   ['an unknown kind', line({ ...sound, kind: 'incr' }), /line 2.*"kind" must be one of get/],
-  ['a time that is no number', line({ ...sound, time: '1' }), /line 2.*"time" must be a number/],
+  ['a non-numeric time', line({ ...sound, time: '1' }), /line 2.*"time" must be a number/],
   ['an unknown field', line({ ...sound, colour: 'red' }), /line 2.*unknown field "colour"/],
   ['a field every object inherits', line({ ...sound, constructor: 1 }), /line 2.*unknown field "constructor"/],
-  ['a value that is no string', line({ ...sound, value: 3 }), /line 2.*"value" must be a string or null/],
+  ['a non-string value', line({ ...sound, value: 3 }), /line 2.*"value" must be a string or null/],
   ['a receipt without a guarantee', line({ ...sound, receipt: {} }), /line 2.*"receipt.guarantee" is missing/],
   ['an unknown guarantee', line({ ...sound, receipt: { guarantee: 'strong' } }), /"receipt.guarantee" must be one of/],
   [
@@ -45,7 +45,7 @@ for (const [what, text, says] of malformed) {
   });
 }
 
-test('events are paired into operations; what has no end is unknown', (t) => {
+test('events are paired into operations, and a missing completion is an unknown outcome', (t) => {
   const operations = pairOperations([...written, { ...(sound as HistoryEvent), time: 9 }]);
   t.deepEqual(
     operations.map(({ process, kind, outcome, start, end }) => [process, kind, outcome, start, end]),
@@ -58,7 +58,7 @@ test('events are paired into operations; what has no end is unknown', (t) => {
   );
 });
 
-test('files of several processes may be concatenated: time decides', (t) => {
+test('concatenated histories are ordered by event time', (t) => {
   const operations = pairOperations([...get('late', 5, 6, null), ...get('early', 1, 2, null)]);
   t.deepEqual(
     operations.map(({ process }) => process),
@@ -66,7 +66,7 @@ test('files of several processes may be concatenated: time decides', (t) => {
   );
 });
 
-test('an end without an invoke, a second open operation, and an end of another kind are refused', (t) => {
+test('pairing rejects a completion without an invocation, overlapping invocations and mismatched kinds', (t) => {
   const [invoke, end] = get('c1', 1, 2, null) as [HistoryEvent, HistoryEvent];
   t.throws(() => pairOperations([end]), { message: /event 1 .*no operation open/ });
   t.throws(() => pairOperations([invoke, invoke]), { message: /event 2 .*open already/ });

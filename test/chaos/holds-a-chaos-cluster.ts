@@ -1,10 +1,10 @@
-/** Starts a cluster with proxies, pauses one node, cuts another off, says which processes there are, and waits. */
+/** Child process for the cleanup tests: starts a cluster, injects faults, prints the process ids and waits. */
 import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { startChaosCluster } from '../../chaos/index.js';
 
 const which = process.argv[2];
-/** `given`: the server at TOXIPROXY_URL. */
+/** `given` selects the server at TOXIPROXY_URL. */
 const toxiproxy = which === 'installed' || which === 'embedded' ? which : undefined;
 const cluster = await startChaosCluster({ nodes: 3, toxiproxy });
 await cluster.partition('isolate n3');
@@ -13,7 +13,7 @@ const pids = [...cluster.nodes.map((node) => node.pid), ...childrenOf(process.pi
 process.stdout.write(`${JSON.stringify({ pids: [...new Set(pids)], folder: dirname(cluster.file) })}\n`);
 setInterval(() => undefined, 60_000);
 
-/** Every process started here, proxies included, as the system knows them. */
+/** Returns the ids of all child processes, including proxies, as the operating system reports them. */
 function childrenOf(pid: number): number[] {
   if (process.platform !== 'linux') return [];
   const text = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8');

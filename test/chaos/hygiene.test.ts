@@ -1,4 +1,4 @@
-/** Whatever becomes of the process that started a cluster: nothing of it is left. */
+/** Tests that a chaos cluster is cleaned up however its parent process exits. */
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -32,15 +32,14 @@ async function nothingIsLeft(t: ExecutionContext, which: string, signal: NodeJS.
 const whereInstalled = installedToxiproxy() === undefined ? test.skip : test.serial;
 
 for (const signal of ['SIGKILL', 'SIGINT'] as const) {
-  test.serial(`when its parent is ended by ${signal}, nodes, proxies and folder go, paused and cut off or not`, (t) =>
-    nothingIsLeft(t, 'embedded', signal),
+  test.serial(
+    `${signal} to the parent removes the proxies, the data and all nodes, even paused or partitioned ones`,
+    (t) => nothingIsLeft(t, 'embedded', signal),
   );
-  whereInstalled(`when its parent is ended by ${signal}, a real toxiproxy-server goes with it`, (t) =>
-    nothingIsLeft(t, 'installed', signal),
-  );
+  whereInstalled(`${signal} to the parent also stops toxiproxy-server`, (t) => nothingIsLeft(t, 'installed', signal));
 }
 
-test.serial('the proxies of a killed parent are removed from a server that lives on', async (t) => {
+test.serial('the proxies of a killed parent are removed from an external Toxiproxy server', async (t) => {
   const given = await startSubject(undefined);
   t.teardown(() => given.stop());
   await nothingIsLeft(t, 'given', 'SIGKILL', { TOXIPROXY_URL: given.url });

@@ -7,7 +7,7 @@ function log(...lines: string[]): string {
 }
 const verdictOf = (...lines: string[]): string => check(parseJepsenRegisterLog(log(...lines))).verdict;
 
-test('all forms of line become events, others are skipped', (t) => {
+test('Jepsen operation lines become events, and other lines are skipped', (t) => {
   const text = [
     '0 :invoke :cas [3 1]',
     '1 :invoke :read nil',
@@ -32,7 +32,7 @@ test('all forms of line become events, others are skipped', (t) => {
   );
 });
 
-test('operands that cannot be read are refused with their line', (t) => {
+test('malformed operands are rejected with their line number', (t) => {
   t.throws(() => parseJepsenRegisterLog('\nINFO  jepsen.util - 0\t:ok\t:cas\t[3]\n'), { message: /line 2 .*\[3\]/ });
 });
 
@@ -41,14 +41,18 @@ const CAS = ['1 :invoke :cas [3 1]', '1 :ok :cas [3 1]'];
 const cases: readonly (readonly [title: string, verdict: string, lines: readonly string[]])[] = [
   ['a compare-and-set is seen', 'valid', [...START, ...CAS, '2 :invoke :read nil', '2 :ok :read 1']],
   ['a read after a compare-and-set misses it', 'invalid', [...START, ...CAS, '2 :invoke :read nil', '2 :ok :read 3']],
-  ['one value is exchanged twice', 'invalid', [...START, ...CAS, '2 :invoke :cas [3 1]', '2 :ok :cas [3 1]']],
+  [
+    'two compare-and-sets replace the same value',
+    'invalid',
+    [...START, ...CAS, '2 :invoke :cas [3 1]', '2 :ok :cas [3 1]'],
+  ],
   [
     'a compare-and-set fails after the value changed',
     'valid',
     [...START, ...CAS, '2 :invoke :cas [3 1]', '2 :fail :cas [3 1]'],
   ],
   [
-    'a compare-and-set fails although its value is there',
+    'a compare-and-set fails although the value matches',
     'invalid',
     [...START, '2 :invoke :cas [3 1]', '2 :fail :cas [3 1]'],
   ],
@@ -79,8 +83,8 @@ const cases: readonly (readonly [title: string, verdict: string, lines: readonly
       '2 :ok :read 2',
     ],
   ],
-  ['a read fails for a reason of its own', 'valid', [...START, '2 :invoke :read nil', '2 :fail :read :timed-out']],
-  ['a value is read that nobody wrote', 'invalid', [...START, '2 :invoke :read nil', '2 :ok :read 4']],
+  ['a read fails with an error', 'valid', [...START, '2 :invoke :read nil', '2 :fail :read :timed-out']],
+  ['a read returns a value that was never written', 'invalid', [...START, '2 :invoke :read nil', '2 :ok :read 4']],
 ];
 for (const [title, verdict, lines] of cases) {
   test(`${title}: ${verdict}`, (t) => {

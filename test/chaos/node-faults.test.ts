@@ -5,7 +5,7 @@ import { startChaosCluster } from '../../chaos/chaos-cluster.js';
 import { startCluster } from '../../cluster/index.js';
 import { chaosState, setClock, setDisk } from '../../src/adapters/grpc/admin/chaos-client.js';
 
-test.serial('a node that was not started for chaos refuses every fault and says how to start it', async (t) => {
+test.serial('a node that is not in chaos mode rejects faults and explains how to enable them', async (t) => {
   const cluster = await startCluster({ nodes: 1 });
   t.teardown(() => cluster.stop());
   const [{ address } = { address: '' }] = cluster.nodes;
@@ -20,7 +20,7 @@ test.serial('a node that was not started for chaos refuses every fault and says 
   await client.put('k', 'v');
 });
 
-test.serial('clock and disk faults take effect, are seen, and are taken back', async (t) => {
+test.serial('clock and disk faults can be injected, confirmed and healed', async (t) => {
   const cluster = await startChaosCluster({ toxiproxy: 'embedded' });
   t.teardown(() => cluster.stop());
   const address = cluster.targets[0]!.address;
@@ -54,7 +54,7 @@ test.serial('clock and disk faults take effect, are seen, and are taken back', a
   t.throws(() => slowDisk(cluster, 'n7', 1), { code: 'INVALID_ARGUMENT', message: /only n1, n2, n3/ });
 });
 
-test.serial('a power cut loses what was on its way to the disk, and nothing that was acknowledged', async (t) => {
+test.serial('a power cut loses unsynced writes but no acknowledged write', async (t) => {
   const cluster = await startChaosCluster({ toxiproxy: 'embedded' });
   t.teardown(() => cluster.stop());
   const client = await cluster.connect();

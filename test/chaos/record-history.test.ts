@@ -6,7 +6,7 @@ import { parseHistory, serializeHistory } from '../../chaos/history.js';
 import { recordHistory } from '../../chaos/record-history.js';
 import { startCluster } from '../../cluster/index.js';
 
-test.serial('every call of a client is written down, and the history is one that checkers accept', async (t) => {
+test.serial('every client call is recorded, and the history passes the checkers', async (t) => {
   const cluster = await startCluster();
   t.teardown(() => cluster.stop());
   const client = recordHistory(await cluster.connect());
@@ -52,7 +52,7 @@ test.serial('every call of a client is written down, and the history is one that
   t.is(check(read, { replicas: 3 }).verdict, 'valid');
 });
 
-test.serial('calls at the same time, and several clients, make one history', async (t) => {
+test.serial('concurrent calls and several clients are recorded in one history', async (t) => {
   const cluster = await startCluster();
   t.teardown(() => cluster.stop());
   const history: HistoryEvent[] = [];
@@ -78,7 +78,7 @@ test.serial('calls at the same time, and several clients, make one history', asy
   t.deepEqual([...processes].sort(), ['c1', 'c2']);
 });
 
-test.serial('sessions are recorded as such, with the versions of what they wrote', async (t) => {
+test.serial('session calls are recorded with their session name and written versions', async (t) => {
   const cluster = await startCluster({ policy: 'PA/EL' });
   t.teardown(() => cluster.stop());
   const client = recordHistory(await cluster.connect());
@@ -100,7 +100,7 @@ test.serial('sessions are recorded as such, with the versions of what they wrote
   t.is(verdicts.find(({ checker }) => checker === 'read-your-writes')?.checkedOperations, 2);
 });
 
-test.serial('what nobody answers is unknown, and what was refused for certain is a failure', async (t) => {
+test.serial('an unanswered write is recorded as unknown, and a definite rejection as a failure', async (t) => {
   const cluster = await startCluster();
   t.teardown(() => cluster.stop());
   const client = recordHistory(await cluster.connect({ timeoutMs: 1_500, attemptTimeoutMs: 700 }), { process: 'me' });

@@ -24,7 +24,7 @@ function operation(
 const ages = (...events: readonly HistoryEvent[][]): number[] =>
   readAges(pairOperations(events.flat())).map(({ staleMs }) => staleMs);
 
-test('a read is as stale as the first newer write that was acknowledged before it', (t) => {
+test('staleness is measured from the first newer write acknowledged before the read', (t) => {
   const writes = [
     operation('w', 0, 10, 'put', 'a'),
     operation('w', 20, 30, 'put', 'b'),
@@ -36,7 +36,7 @@ test('a read is as stale as the first newer write that was acknowledged before i
   t.deepEqual(ages(...writes, operation('r', 100, 101, 'get', null)), [90]);
 });
 
-test('writes that overlap are no witness of staleness, nor is one that was not acknowledged before the read began', (t) => {
+test('a read is not stale if the writes overlap or the newer one was not yet acknowledged', (t) => {
   const first = operation('w', 0, 30, 'put', 'a');
   t.deepEqual(ages(first, operation('v', 20, 40, 'put', 'b'), operation('r', 100, 101, 'get', 'a')), [0]);
   t.deepEqual(ages(first, operation('v', 50, 150, 'put', 'b'), operation('r', 100, 160, 'get', 'a')), [0]);
@@ -44,7 +44,7 @@ test('writes that overlap are no witness of staleness, nor is one that was not a
   t.deepEqual(ages(first, unanswered, operation('r', 100, 101, 'get', 'a')), [0]);
 });
 
-test('a value that may still be on its way, or that nobody wrote, makes no read stale', (t) => {
+test('a read is not stale if its value has an unfinished or unknown writer', (t) => {
   const unknown = operation('w', 0, 10, 'put', 'a').slice(0, 1);
   t.deepEqual(ages(unknown, operation('v', 20, 30, 'put', 'b'), operation('r', 100, 101, 'get', 'a')), [0]);
   t.deepEqual(ages(operation('v', 20, 30, 'put', 'b'), operation('r', 100, 101, 'get', 'z')), []);

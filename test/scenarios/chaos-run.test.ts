@@ -1,4 +1,4 @@
-/** `fulcrum chaos run` from end to end: what it prints, what it writes, and what its exit code says. */
+/** End-to-end tests of the output, report files and exit codes of `fulcrum chaos run`. */
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -26,7 +26,7 @@ async function workplace(t: ExecutionContext): Promise<{ folder: string; scenari
   return { folder, scenario };
 }
 
-/** Keeps what would be printed. */
+/** Captures the command's output. */
 class Kept extends Output {
   readonly documents: unknown[] = [];
 
@@ -39,11 +39,11 @@ class Kept extends Output {
   }
 
   override note(): void {
-    // Nobody reads it.
+    // The tests ignore this output.
   }
 }
 
-test.serial('a run whose promises all hold is exit code 0, with a report that can be judged again', async (t) => {
+test.serial('a valid run exits with 0 and writes a history that can be checked again', async (t) => {
   t.timeout(180_000);
   const { folder, scenario } = await workplace(t);
   const output = new Kept();
@@ -60,12 +60,12 @@ test.serial('a run whose promises all hold is exit code 0, with a report that ca
   };
   t.true(verdicts.moments.length > 5);
   const page = await readFile(join(document!.folder, 'report.html'), 'utf8');
-  t.regex(page, /Every promise held/);
+  t.regex(page, /All guarantees held/);
   t.regex(page, /pause n2/);
-  t.notRegex(page, /(src|href)="?https?:/, 'the page must not need anything from outside');
+  t.notRegex(page, /(src|href)="?https?:/, 'the page must not load external resources');
 });
 
-/** A read, vouched for as linearizable, of a value that had been replaced long before. */
+/** Adds a stale read with a linearizable receipt. */
 function staleRead(history: readonly HistoryEvent[]): HistoryEvent[] {
   const reads = history.filter(
     ({ type, kind, receipt, value }) =>
@@ -80,7 +80,7 @@ function staleRead(history: readonly HistoryEvent[]): HistoryEvent[] {
   ];
 }
 
-test.serial('a promise that was broken is exit code 1, and the report says which', async (t) => {
+test.serial('a run with a violation exits with 1, and the report names the violation', async (t) => {
   t.timeout(180_000);
   const { folder, scenario } = await workplace(t);
   const output = new Kept();
@@ -93,11 +93,11 @@ test.serial('a promise that was broken is exit code 1, and the report says which
   t.is(code, EXIT.notFound);
   const [document] = output.documents as { folder: string; verdicts: { checker: string; verdict: string }[] }[];
   t.is(document?.verdicts.find(({ checker }) => checker === 'linearizability')?.verdict, 'invalid');
-  t.regex(await readFile(join(document!.folder, 'report.html'), 'utf8'), /A promise was broken/);
+  t.regex(await readFile(join(document!.folder, 'report.html'), 'utf8'), /A guarantee was violated/);
   t.regex(await readFile(join(document!.folder, 'counterexample.html'), 'utf8'), /planted/);
 });
 
-test('a scenario that is not there is refused before anything is started', async (t) => {
+test('an unknown scenario is rejected before a cluster is started', async (t) => {
   await t.throwsAsync(chaosRun('no-such-scenario', {}, new Kept()), { code: 'INVALID_ARGUMENT' });
 });
 

@@ -1,11 +1,11 @@
-/** The 60 seconds of real faults on real processes that every test run includes; `npm run chaos:soak` runs all of them. */
+/** Runs a few scenarios on real processes, about 60 s in total. `npm run chaos:soak` runs all scenarios. */
 import test from 'ava';
 import { runScenario } from '../../chaos/run/run-scenario.js';
 import { stretched } from '../../chaos/scenario/scenario.js';
 import { findScenario } from '../../chaos/scenario/shipped.js';
 import type { Policy } from '../../src/core/policy.js';
 
-/** Shorter than a minute each, as slow machines need longer for everything around. */
+/** The runs are shortened to leave slow machines time for startup and checking. */
 const SELECTION: readonly { readonly name: string; readonly policy: Policy; readonly seconds: number }[] = [
   { name: 'split-brain', policy: 'PC/EC', seconds: 14 },
   { name: 'split-brain', policy: 'PA/EL', seconds: 14 },
@@ -14,7 +14,7 @@ const SELECTION: readonly { readonly name: string; readonly policy: Policy; read
 ];
 
 for (const { name, policy, seconds } of SELECTION) {
-  test.serial(`${name} under ${policy}: every promise holds`, async (t) => {
+  test.serial(`${name} under ${policy}: all guarantees hold`, async (t) => {
     t.timeout(300_000);
     const scenario = stretched(await findScenario(name), seconds);
     const { result, spans, history } = await runScenario(scenario, { policy, seed: 7, pauseMs: 20 });

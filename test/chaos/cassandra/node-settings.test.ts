@@ -1,7 +1,7 @@
 import test from 'ava';
 import { settingsOf } from '../../../chaos/cassandra/node-settings.js';
 
-test('nodes share the ring evenly, listen at one address and tell another, and are all seeds', (t) => {
+test('Cassandra nodes get evenly spaced tokens and separate listen and broadcast addresses, and are all seeds', (t) => {
   const nodes = [1, 2, 3].map((at) => ({ id: `n${at}`, host: `127.0.0.${at}`, told: `127.0.1.${at}` }));
   const plan = { name: 'c', folder: '/data', nodes, port: 9042, storagePort: 7000 };
   const settings = nodes.map(

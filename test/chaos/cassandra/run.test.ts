@@ -1,4 +1,4 @@
-/** A run on real nodes of Cassandra: every kind of fault, the same callers, and the same checkers. */
+/** Runs the standard workloads and checkers against real Cassandra nodes, with every supported fault. */
 import { parseScenario } from '../../../chaos/scenario/parse.js';
 import { runScenario } from '../../../chaos/run/run-scenario.js';
 import { withCassandra } from './with-cassandra.js';
@@ -18,24 +18,21 @@ at 13s for 3s  pause n1
 at 13s for 3s  kill n2
 `;
 
-withCassandra(
-  'links between nodes of Cassandra and the nodes fail as asked, and what receipts claim holds',
-  async (t) => {
-    t.timeout(400_000);
-    const scenario = parseScenario('everything', SCENARIO);
-    const { result, spans } = await runScenario(scenario, {
-      engine: 'cassandra',
-      policy: 'PA/EL',
-      seed: 7,
-      pauseMs: 20,
-    });
-    t.deepEqual(
-      spans.filter(({ confirmedMs, problem }) => confirmedMs === undefined || problem !== undefined),
-      [],
-    );
-    t.is(spans.length, scenario.steps.length);
-    t.is(result.verdict, 'valid', JSON.stringify(result.verdicts.flatMap(({ violations }) => violations.slice(0, 2))));
-    t.true(result.outcomes.ok > 50);
-    t.true(result.verdicts.find(({ checker }) => checker === 'convergence')!.checkedOperations > 0);
-  },
-);
+withCassandra('network and process faults take effect on Cassandra, and all guarantees hold', async (t) => {
+  t.timeout(400_000);
+  const scenario = parseScenario('everything', SCENARIO);
+  const { result, spans } = await runScenario(scenario, {
+    engine: 'cassandra',
+    policy: 'PA/EL',
+    seed: 7,
+    pauseMs: 20,
+  });
+  t.deepEqual(
+    spans.filter(({ confirmedMs, problem }) => confirmedMs === undefined || problem !== undefined),
+    [],
+  );
+  t.is(spans.length, scenario.steps.length);
+  t.is(result.verdict, 'valid', JSON.stringify(result.verdicts.flatMap(({ violations }) => violations.slice(0, 2))));
+  t.true(result.outcomes.ok > 50);
+  t.true(result.verdicts.find(({ checker }) => checker === 'convergence')!.checkedOperations > 0);
+});

@@ -1,9 +1,9 @@
-/** Tests of real Cassandra nodes: reported as skipped, by name, where none can be started. */
+/** Declares tests that need real Cassandra nodes. They are reported as skipped if Cassandra cannot be started. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
 import { cassandraInstallation } from '../../../chaos/cassandra/installation.js';
 
-/** Fetching takes half a minute; whoever waits much longer has no repository. */
+/** The download takes about 30 s. A much longer wait means that the Maven repository is unreachable. */
 const PATIENCE_MS = 120_000;
 
 const isThere = await Promise.race([

@@ -22,7 +22,7 @@ function last(value: string | null): HistoryEvent[] {
 const verdict = (...events: readonly HistoryEvent[][]): string =>
   checkCounters(pairOperations(events.flat()), (key) => key === 'counter').verdict;
 
-test('a counter shows what was acknowledged, and perhaps what is unknown, and nothing else', (t) => {
+test('a counter must include all acknowledged increments and may include those with an unknown outcome', (t) => {
   const increments = [increment(0, 'ok'), increment(2, 'ok'), increment(4, 'unknown'), increment(6, 'fail')];
   t.is(verdict(...increments, last('(2)')), 'valid');
   t.is(verdict(...increments, last('(3)')), 'valid');
@@ -32,7 +32,7 @@ test('a counter shows what was acknowledged, and perhaps what is unknown, and no
   t.is(verdict(increment(0, 'fail'), last(null)), 'valid');
 });
 
-test('other keys are none of its business', (t) => {
+test('the counter checker ignores keys that are not counters', (t) => {
   const events = [...increment(0, 'ok'), ...last('text')].map((event) => ({ ...event, key: 'other' }));
   t.is(verdict(events), 'valid');
 });

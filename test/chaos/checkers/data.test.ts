@@ -1,4 +1,4 @@
-/** The smaller checkers: each with a history to refute and one almost the same to accept. */
+/** Tests each data checker with an invalid history and a nearly identical valid one. */
 import test from 'ava';
 import { checkConvergence, type ReplicaDump, type ReplicaRecord } from '../../../chaos/checkers/convergence.js';
 import { checkDefiniteFailures } from '../../../chaos/checkers/definite-failures.js';
@@ -39,19 +39,19 @@ const cases: readonly Case[] = [
     [put('a', 0, 1, 'x', 'v1'), put('b', 2, 3, 'y', 'v2'), get('c', 4, 5, 'x', 'v1')],
   ],
   [
-    'the same on a final read of any guarantee',
+    'a write that a final read with a weak guarantee misses',
     checkLostWrites,
     [put('a', 0, 1, 'x', 'v1'), put('b', 2, 3, 'y', 'v2'), get('c', 4, 5, 'x', 'v1', vouched('eventual'))],
     [put('a', 0, 1, 'x', 'v1'), put('b', 2, 3, 'y', 'v2'), get('c', 4, 5, 'x', 'v1', final)],
   ],
   [
-    'a weak write that lost to another, and one that vanished',
+    'a weak write that disappears without being superseded',
     checkLostWrites,
     [weakPut('a', 0, 1, 'x', 'v1'), weakPut('b', 2, 3, 'y', 'v2'), get('c', 4, 5, 'x', 'v1', final)],
     [weakPut('a', 0, 1, 'x', 'v1'), weakPut('b', 2, 3, 'y', 'v2'), get('c', 4, 5, null, undefined, final)],
   ],
   [
-    'a last value of unknown outcome',
+    'a final value from a write with an unknown outcome',
     checkLostWrites,
     [put('a', 0, 1, 'x', 'v1'), unknownPut('b', 0, 'y'), get('c', 4, 5, 'y', 'v2')],
     [put('a', 0, 1, 'x', 'v1'), failedPut('b', 0, 0.5, 'y'), get('c', 4, 5, 'y', 'v2')],
@@ -81,13 +81,13 @@ const cases: readonly Case[] = [
     [unknownPut('a', 0, 'x'), get('b', 1, 2, 'x', 'v1'), put('b', 3, 4, 'y', 'v2'), get('c', 5, 6, 'x', 'v3')],
   ],
   [
-    'a definite failure that shows',
+    'a definitely failed write that is read',
     checkDefiniteFailures,
     [failedPut('a', 0, 1, 'x'), unknownPut('a', 2, 'x'), get('b', 4, 5, 'x', 'v1')],
     [failedPut('a', 0, 1, 'x'), unknownPut('a', 2, 'y'), get('b', 4, 5, 'x', 'v1')],
   ],
   [
-    'a definite failure that shows in an eventual read',
+    'a definitely failed write that an eventual read returns',
     checkDefiniteFailures,
     [failedPut('a', 0, 1, 'x'), get('b', 4, 5, 'y', 'v1', vouched('eventual'))],
     [failedPut('a', 0, 1, 'x'), get('b', 4, 5, 'x', 'v1', vouched('eventual'))],
@@ -130,7 +130,7 @@ const cases: readonly Case[] = [
   ],
 ];
 for (const [what, checker, good, bad] of cases) {
-  test(`${what}: refuted, and its honest twin accepted`, (t) => {
+  test(`${what}: the invalid history is rejected and the valid one accepted`, (t) => {
     const accepted = checker(operationsOf(...good));
     t.is(accepted.verdict, 'valid', accepted.violations[0]?.explanation);
     const refuted = checker(operationsOf(...bad));
@@ -147,7 +147,7 @@ test('two attempts at one operation are one successor', (t) => {
   t.is(checkSuccessors(history).verdict, 'valid');
 });
 
-test('an unacknowledged key has nothing to lose', (t) => {
+test('a key with no acknowledged writes has no lost writes', (t) => {
   const verdict = checkLostWrites(operationsOf(get('a', 0, 1, null)));
   t.is(verdict.verdict, 'valid');
   t.is(verdict.checkedOperations, 0);
@@ -159,7 +159,7 @@ const dump = (node: string, key: string | undefined, held = record): ReplicaDump
   records: new Map(key === undefined ? [] : [[key, held]]),
 });
 
-test('replicas that hold the same have converged; another ballot, version, value or nothing at all has not', (t) => {
+test('convergence fails if a replica lacks the record or has a different ballot, version or value', (t) => {
   t.is(checkConvergence([dump('n1', 'k'), dump('n2', 'k')]).verdict, 'valid');
   for (const other of [{ ballot: '6@n1' }, { version: 'v2' }, { digest: 'd2' }, { digest: null }]) {
     t.is(checkConvergence([dump('n1', 'k'), dump('n2', 'k', { ...record, ...other })]).verdict, 'invalid');
@@ -169,7 +169,7 @@ test('replicas that hold the same have converged; another ballot, version, value
   t.regex(missing.violations[0]!.explanation, /n1 holds d1 .*n2 holds nothing/);
 });
 
-test('only the home replicas of a key must hold it', (t) => {
+test('convergence ignores nodes that are not replicas of the key', (t) => {
   const dumps = [dump('n1', 'k'), dump('n2', 'k'), dump('n3', undefined)];
   t.is(checkConvergence(dumps, () => ['n1', 'n2']).verdict, 'valid');
   t.is(checkConvergence(dumps, () => ['n1', 'n3']).verdict, 'invalid');

@@ -33,7 +33,7 @@ function loadFrom(
   };
 }
 
-test('what an atomic register did is never refuted', (t) => {
+test('histories of an atomic register are never rejected', (t) => {
   fc.assert(
     fc.property(seeds, (seed) => {
       const load = loadFrom(new Seeded(seed), { clients: 8, operations: 80, keys: 2 });
@@ -44,7 +44,7 @@ test('what an atomic register did is never refuted', (t) => {
   t.pass();
 });
 
-test('on tiny histories, true and twisted, it agrees with trying every order', (t) => {
+test('the checker agrees with brute force on small correct and corrupted histories', (t) => {
   const seen = { valid: 0, invalid: 0 };
   fc.assert(
     fc.property(seeds, (seed) => {
@@ -64,21 +64,21 @@ test('on tiny histories, true and twisted, it agrees with trying every order', (
   t.true(seen.valid > 400 && seen.invalid > 400);
 });
 
-/** `known`: seeds that were missed once. */
+/** `known` lists regression seeds. */
 const plants: readonly (readonly [
   what: string,
   plant: (history: readonly HistoryEvent[], random: Seeded) => HistoryEvent[] | undefined,
   known: readonly number[],
 ])[] = [
   ['stale read', plantStaleRead, []],
-  // Two compare-and-sets met a version that an unknown write made, and that no answer shows; or the tombstone of an
-  // unknown delete, that reads show.
+  // In these seeds, two compare-and-sets match an unread version from a write with an unknown outcome, or an observed
+  // tombstone from a delete with an unknown outcome.
   ['lost update', plantLostUpdate, [628_990_881, 719_175_469]],
   ['write applied twice', plantDoubleApply, []],
   ['swapped order', plantSwappedOrder, []],
 ];
 for (const [what, plant, known] of plants) {
-  test(`one planted ${what} in a true history is refuted`, (t) => {
+  test(`the checker detects one ${what} injected into a correct history`, (t) => {
     let planted = 0;
     fc.assert(
       fc.property(seeds, (seed) => {

@@ -18,7 +18,7 @@ import {
 
 const verdictOf = (...calls: HistoryEvent[][]): string => checkLinearizability(operationsOf(...calls)).verdict;
 
-/** Each pair: a history to accept, and one almost the same to refute. */
+/** Each case has a linearizable history and a nearly identical non-linearizable one. */
 const pairs: readonly (readonly [what: string, good: HistoryEvent[][], bad: HistoryEvent[][]])[] = [
   [
     'a read after a write',
@@ -26,7 +26,7 @@ const pairs: readonly (readonly [what: string, good: HistoryEvent[][], bad: Hist
     [put('a', 0, 1, 'x', 'v1'), get('b', 2, 3, null)],
   ],
   [
-    'a read beside a write, and one after',
+    'a read during a write, and one after it',
     [put('a', 0, 9, 'x', 'v1'), get('b', 1, 2, null), get('b', 3, 4, 'x', 'v1')],
     [put('a', 0, 9, 'x', 'v1'), get('b', 1, 2, 'x', 'v1'), get('b', 3, 4, null)],
   ],
@@ -51,7 +51,7 @@ const pairs: readonly (readonly [what: string, good: HistoryEvent[][], bad: Hist
     [failedPut('a', 0, 1, 'x'), get('b', 2, 3, 'x', 'v1')],
   ],
   [
-    'a latency write, which may come at any time but once',
+    'a last-writer-wins write, which may apply at any time but only once',
     [weakPut('a', 0, 1, 'x', 'v1'), put('b', 2, 3, 'y', 'v2'), get('b', 4, 5, 'y', 'v2'), get('b', 6, 7, 'x', 'v1')],
     [weakPut('a', 0, 1, 'x', 'v1'), get('b', 2, 3, 'x', 'v1'), put('b', 4, 5, 'y', 'v2'), get('b', 6, 7, 'x', 'v1')],
   ],
@@ -71,7 +71,7 @@ const pairs: readonly (readonly [what: string, good: HistoryEvent[][], bad: Hist
     [put('a', 0, 1, 'x', 'v1'), refused('b', 4, 5, 'z', 'v1')],
   ],
   [
-    'a condition that failed and says what it found',
+    'a failed condition that reports the current version',
     [put('a', 0, 1, 'x', 'v1'), put('a', 2, 3, 'y', 'v2'), refused('b', 4, 5, 'z', 'v1', 'v2')],
     [
       put('a', 0, 1, 'x', 'v1'),
@@ -104,7 +104,7 @@ const pairs: readonly (readonly [what: string, good: HistoryEvent[][], bad: Hist
     [put('a', 0, 1, 'x', 'v1'), del('a', 2, 3, 't1'), get('b', 4, 5, 'x', 'v1')],
   ],
   [
-    'what a mutation says was there',
+    'the existed flag of a mutation',
     [put('a', 0, 1, 'x', 'v1', { existed: false }), put('a', 2, 3, 'y', 'v2', { existed: true })],
     [put('a', 0, 1, 'x', 'v1', { existed: false }), put('a', 2, 3, 'y', 'v2', { existed: false })],
   ],
@@ -121,7 +121,7 @@ const pairs: readonly (readonly [what: string, good: HistoryEvent[][], bad: Hist
     ],
   ],
   [
-    'attempts at one operation: one effect',
+    'retries of one operation, which apply once',
     [
       call('a', 0, 1, 'put', { value: 'x', op: 'o' }, { type: 'unknown' }),
       put('b', 2, 3, 'y', 'v2'),
@@ -136,13 +136,13 @@ const pairs: readonly (readonly [what: string, good: HistoryEvent[][], bad: Hist
   ],
 ];
 for (const [what, good, bad] of pairs) {
-  test(`${what}: accepted where it fits, refuted where it does not`, (t) => {
+  test(`${what}: the linearizable history is accepted and the other rejected`, (t) => {
     t.is(verdictOf(...good), 'valid');
     t.is(verdictOf(...bad), 'invalid');
   });
 }
 
-test('reads with a weaker receipt, or none, bind nothing', (t) => {
+test('reads without a linearizable receipt do not constrain the order', (t) => {
   const wrong = (receipt: Partial<HistoryEvent>): HistoryEvent[] =>
     call('b', 2, 3, 'get', {}, { value: 'never', version: 'v9', ...receipt });
   t.is(verdictOf(put('a', 0, 1, 'x', 'v1'), wrong({})), 'valid');
@@ -150,7 +150,7 @@ test('reads with a weaker receipt, or none, bind nothing', (t) => {
   t.is(verdictOf(put('a', 0, 1, 'x', 'v1'), wrong(vouched('linearizable'))), 'invalid');
 });
 
-test('keys are judged apart', (t) => {
+test('keys are checked independently', (t) => {
   const verdict = checkLinearizability(
     operationsOf(
       put('a', 0, 1, 'x', 'v1'),
@@ -161,7 +161,7 @@ test('keys are judged apart', (t) => {
   t.is(verdict.checkedOperations, 2);
 });
 
-test('ten thousand operations of twenty clients on one key are judged, true or with one lie', (t) => {
+test('the checker decides 10,000 operations by 20 clients on one key, with and without a stale read', (t) => {
   t.timeout(300_000);
   const history = atomicHistory({
     seed: 20,
@@ -177,7 +177,7 @@ test('ten thousand operations of twenty clients on one key are judged, true or w
   const started = performance.now();
   const verdict = checkLinearizability(operationsOf(history));
   const seconds = (): string => ((performance.now() - started) / 1_000).toFixed(1);
-  t.log(`${verdict.checkedOperations} binding operations judged in ${seconds()} s`);
+  t.log(`${verdict.checkedOperations} operations checked in ${seconds()} s`);
   t.is(verdict.verdict, 'valid');
   t.true(verdict.checkedOperations > 9_000);
   const reads = history.filter(({ type, kind, value }) => type === 'ok' && kind === 'get' && typeof value === 'string');
@@ -191,7 +191,7 @@ test('ten thousand operations of twenty clients on one key are judged, true or w
   t.true(refuted.violations[0]!.counterexample!.operations.length < 200);
 });
 
-test('a history too hard for the budget is undecided, never valid', (t) => {
+test('a history that exceeds the search budget is undecided, never valid', (t) => {
   const history = atomicHistory({ seed: 1, clients: 12, operations: 300, versioned: false, gets: 0.3, cas: 0.2 });
   const verdict = checkLinearizability(operationsOf(history), { budget: 20 });
   t.is(verdict.verdict, 'undecided');
@@ -199,7 +199,7 @@ test('a history too hard for the budget is undecided, never valid', (t) => {
   t.is(checkLinearizability(operationsOf(history)).verdict, 'valid');
 });
 
-test('a configuration that counts many optional calls uses up more of the budget', (t) => {
+test('a search state with many optional calls uses more of the budget', (t) => {
   const operations = operationsOf(
     atomicHistory({
       seed: 3,
@@ -215,11 +215,11 @@ test('a configuration that counts many optional calls uses up more of the budget
   );
   const { verdict, checkedOperations } = checkLinearizability(operations);
   t.is(verdict, 'valid');
-  // Half of this is enough where every configuration counts as one.
+  // Half of this budget would suffice if every search state counted as one.
   t.is(checkLinearizability(operations, { budget: checkedOperations }).verdict, 'undecided');
 });
 
-test('a counterexample is the shortest stretch that cannot be explained', (t) => {
+test('a counterexample is the shortest non-linearizable window', (t) => {
   const noise = Array.from({ length: 300 }, (_, i) => put('a', i * 10, i * 10 + 1, `x${i}`, `v${i}`));
   const late = Array.from({ length: 300 }, (_, i) => get('a', 5000 + i * 10, 5001 + i * 10, 'x299', 'v299'));
   const [violation] = checkLinearizability(
@@ -227,7 +227,7 @@ test('a counterexample is the shortest stretch that cannot be explained', (t) =>
   ).violations;
   const { operations, before } = violation!.counterexample!;
   t.is(before, 'any value');
-  // Whatever was there before the write of v150, it was not v147 after it.
+  // From any initial value, the key cannot hold v147 after the write of v150.
   const shown = operations.map(({ operation, role }) => [operation.version, role]);
   t.deepEqual(shown, [
     ['v150', 'needed'],
@@ -235,7 +235,7 @@ test('a counterexample is the shortest stretch that cannot be explained', (t) =>
   ]);
 });
 
-test('a counterexample that hangs on the key being absent says so', (t) => {
+test('a counterexample reports when it depends on the key being initially absent', (t) => {
   const [violation] = checkLinearizability(operationsOf(get('a', 0, 1, 'x', 'v1'))).violations;
   t.is(violation!.counterexample!.before, 'absent');
   t.regex(violation!.explanation, /absent key/);

@@ -39,7 +39,7 @@ const degraded = {
 } as const;
 const latency = { level: 'ONE', required: 1, acks: 1, replicas: ['n1'], durableCopies: 1 } as const;
 
-test('honest receipts are accepted', (t) => {
+test('consistent receipts are accepted', (t) => {
   t.is(verdictOf({}), 'valid');
   t.is(verdictOf({}, 'get'), 'valid');
   t.is(verdictOf({ guarantee: 'quorum' }), 'valid');
@@ -54,28 +54,28 @@ const lies: readonly (readonly [what: string, lie: Partial<HistoryReceipt>, kind
   ['a replica counted twice', { replicas: ['n1', 'n1'] }],
   ['a replica that answered and is missing', { missing: ['n2'] }],
   ['more replicas than there are', { missing: ['n3', 'n4'] }],
-  ['hints with nobody missing', { missing: [] }],
+  ['hints although no replica is missing', { missing: [] }],
   ['more durable copies than home replicas', { durableCopies: 4 }],
-  ['several acknowledgements in no round', { rounds: 0 }],
-  ['another requirement than the level has', { required: 1 }],
-  ['a level acknowledged with too few', { acks: 1, replicas: ['n1'], guarantee: 'eventual' }],
+  ['several acknowledgements with zero round trips', { rounds: 0 }],
+  ['a required count that does not match the level', { required: 1 }],
+  ['too few acknowledgements for the level', { acks: 1, replicas: ['n1'], guarantee: 'eventual' }],
   ['degraded although the level was met', { policy: 'PA/EC', degraded: true, guarantee: 'eventual' }],
   ['degraded under a consistent policy', { ...degraded, policy: 'PC/EC', guarantee: 'eventual' }],
   ['a compare-and-set without a majority', { ...degraded, guarantee: 'eventual' }, 'cas'],
   ['degraded and linearizable', degraded],
-  ['a latency write vouched for as linearizable', latency],
-  ['a latency write by one vouched for as quorum', { ...latency, guarantee: 'quorum' }],
-  ['linearizable where latency is preferred', { policy: 'PC/EL' }],
-  ['a superseded write vouched for as linearizable', { superseded: true }],
+  ['a last-writer-wins write that claims to be linearizable', latency],
+  ['a last-writer-wins write that claims quorum with one acknowledgement', { ...latency, guarantee: 'quorum' }],
+  ['linearizable under an EL policy', { policy: 'PC/EL' }],
+  ['a superseded write that claims to be linearizable', { superseded: true }],
   ['a superseded get', { superseded: true, guarantee: 'quorum' }, 'get'],
 ];
 for (const [what, lie, kind] of lies) {
-  test(`refuted: ${what}`, (t) => {
+  test(`an invalid receipt is rejected: ${what}`, (t) => {
     t.is(verdictOf(lie, kind), 'invalid');
   });
 }
 
-test('a receipt must not claim copies that were not there', (t) => {
+test('a receipt must not claim more durable copies than existed', (t) => {
   const at = (...nodes: string[]): DurableCopies[] => [{ key: 'k', version: 'v1', nodes }];
   t.is(verdictOf({}, 'put', at('n1', 'n2')), 'valid');
   t.is(verdictOf({}, 'put', at('n1', 'n2', 'n3')), 'valid');
@@ -86,7 +86,7 @@ test('a receipt must not claim copies that were not there', (t) => {
   t.is(verdictOf({ durableCopies: 1 }, 'get', at('n1')), 'valid');
 });
 
-test('the strongest guarantee, for every policy, level, count and kind', (t) => {
+test('strongestGuarantee covers every policy, level, acknowledgement count and operation kind', (t) => {
   const rows: (readonly [name: string, ...said: string[]])[] = [];
   for (const policy of POLICIES) {
     for (const [level, acks, degraded] of [

@@ -8,18 +8,18 @@ const ryw = (...calls: HistoryEvent[][]): string => checkReadYourWrites(operatio
 const monotonic = (...calls: HistoryEvent[][]): string => checkMonotonicReads(operationsOf(...calls)).verdict;
 const older = put('z', 0, 1, 'w', 'v0');
 
-test('a process that does not see its own write is refuted; another process may have overwritten it', (t) => {
+test('a process must read its own write unless another process overwrote it', (t) => {
   t.is(ryw(older, put('a', 2, 3, 'x', 'v1'), get('a', 4, 5, 'w', 'v0')), 'invalid');
   t.is(ryw(older, put('a', 2, 3, 'x', 'v1'), get('a', 4, 5, 'x', 'v1')), 'valid');
   t.is(ryw(older, put('a', 2, 3, 'x', 'v1'), put('b', 4, 5, 'y', 'v2'), get('a', 6, 7, 'y', 'v2')), 'valid');
 });
 
-test('an own write may be gone only where a delete may have taken it', (t) => {
+test('a process may find its written key absent only if a delete may have applied', (t) => {
   t.is(ryw(put('a', 2, 3, 'x', 'v1'), get('a', 4, 5, null)), 'invalid');
   t.is(ryw(put('a', 2, 3, 'x', 'v1'), del('b', 2, 6, 't1'), get('a', 4, 5, null)), 'valid');
 });
 
-test('a version that an own compare-and-set replaced is older than it', (t) => {
+test('a process must not read the version that its own compare-and-set replaced', (t) => {
   t.is(ryw(cas('a', 2, 3, 'x', 'v7', 'v1'), get('a', 4, 5, 'y', 'v7')), 'invalid');
   t.is(ryw(cas('a', 2, 3, 'x', 'v7', 'v1'), get('a', 4, 5, 'y', 'v8')), 'valid');
   const chain = [cas('b', 0, 1, 'w', 'v7', 'v8'), cas('b', 2, 3, 'x', 'v8', 'v9'), cas('c', 0, 1, 'z', 'v7', 'v5')];
@@ -27,7 +27,7 @@ test('a version that an own compare-and-set replaced is older than it', (t) => {
   t.is(ryw(...chain, cas('a', 0, 5, 'y', 'v9', 'v1'), get('a', 6, 7, 'z', 'v5')), 'valid');
 });
 
-test('weaker receipts promise a process nothing, but a session something', (t) => {
+test('operations with weaker receipts have session guarantees only inside a session', (t) => {
   const weak = (more: object): HistoryEvent[][] => [
     older,
     put('a', 2, 3, 'x', 'v1', more),
@@ -44,21 +44,21 @@ test('the session is shared between processes', (t) => {
   t.is(ryw(older, first, get('b', 4, 5, 'w', 'v0')), 'valid');
 });
 
-test('reads of a process that go back are refuted', (t) => {
+test('a process that reads an older version after a newer one violates monotonic reads', (t) => {
   const writes = [put('z', 0, 1, 'w', 'v0'), put('z', 2, 3, 'x', 'v1')];
   t.is(monotonic(...writes, get('a', 4, 5, 'x', 'v1'), get('a', 6, 7, 'w', 'v0')), 'invalid');
   t.is(monotonic(...writes, get('a', 4, 5, 'w', 'v0'), get('a', 6, 7, 'x', 'v1')), 'valid');
   t.is(monotonic(...writes, get('a', 4, 5, 'x', 'v1'), get('b', 6, 7, 'w', 'v0')), 'valid');
 });
 
-test('a version that a session left does not come back, whoever wrote it', (t) => {
+test('a session must not return to a version that it has seen replaced', (t) => {
   const read = (from: number, version: string): HistoryEvent[] =>
     call('a', from, from + 1, 'get', { session: 's' }, vouched('eventual', { value: version, version }));
   t.is(monotonic(read(0, 'v1'), read(2, 'v2'), read(4, 'v1')), 'invalid');
   t.is(monotonic(read(0, 'v1'), read(2, 'v2'), read(4, 'v2')), 'valid');
 });
 
-test('where nothing vouches for its place in real time, a write comes after what has the earlier time', (t) => {
+test('non-linearizable writes are ordered by timestamp rather than by real time', (t) => {
   const [earlier, later] = [1_000, 2_000].map((time) => formatVersion({ ...NO_VERSION, time }));
   const told = (known: string, shown: string, more: object): string =>
     ryw(
@@ -68,10 +68,10 @@ test('where nothing vouches for its place in real time, a write comes after what
     );
   t.is(told(earlier!, later!, vouched('eventual')), 'valid', 'the last writer wins');
   t.is(told(later!, earlier!, vouched('eventual')), 'invalid');
-  t.is(told(earlier!, later!, {}), 'invalid', 'a linearizable write has its place');
+  t.is(told(earlier!, later!, {}), 'invalid', 'a linearizable write is ordered by real time');
 });
 
-test('an absent key of no named version may be of any deletion that the session has seen', (t) => {
+test('an absent result without a version may match any delete that the session has seen', (t) => {
   const read = (from: number, more: object): HistoryEvent[] =>
     call('a', from, from + 1, 'get', { session: 's' }, vouched('eventual', { value: null, ...more }));
   t.is(monotonic(read(0, { version: 't1' }), read(2, {}), read(4, { version: 't1' })), 'valid');

@@ -28,7 +28,7 @@ test.serial('every fault follows the membership through remove, add and replace'
   await cluster.inject(chaos.rollbackDisk(cluster, 'n4'));
   await cluster.inject(chaos.kill(cluster, 'n4'));
   await cluster.remove('n4');
-  t.deepEqual(await cluster.toxics(), [], 'faults end with their node');
+  t.deepEqual(await cluster.toxics(), [], 'removing a node clears its faults');
   await cluster.partition('isolate n1');
   t.is((await cluster.toxics()).length, 4);
   await cluster.heal();

@@ -1,4 +1,4 @@
-/** Each fault has its effect in the stated direction and in no other, and goes away. */
+/** Tests that each fault affects only the requested direction and can be healed. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
@@ -32,17 +32,17 @@ async function whole(t: ExecutionContext): Promise<ChaosCluster> {
   return cluster;
 }
 
-/** Unhealed it is there, healed it is not, and healing again does no harm. */
+/** Asserts that the fault is active only between inject and heal, and that healing is idempotent. */
 async function comesAndGoes(t: ExecutionContext, cluster: ChaosCluster, fault: Fault): Promise<void> {
-  t.not(await fault.probe(), undefined, 'it is not there before');
+  t.not(await fault.probe(), undefined, 'the fault is inactive before injection');
   await cluster.inject(fault);
   t.is(await fault.probe(), undefined);
   await fault.heal();
-  t.not(await fault.probe(), undefined, 'it is not there after');
+  t.not(await fault.probe(), undefined, 'the fault is inactive after healing');
   await fault.heal();
 }
 
-test.serial('a lost disk comes and goes: the node starts without its data, and is told so by the others', async (t) => {
+test.serial('after a disk loss, the node restarts empty and its peers detect the loss', async (t) => {
   const cluster = await whole(t);
   await (await cluster.connect()).put('kept', 'by the others', { level: 'ALL' });
   await comesAndGoes(t, cluster, loseDisk(cluster, 'n3'));
@@ -53,7 +53,7 @@ test.serial('a lost disk comes and goes: the node starts without its data, and i
   await t.throwsAsync(loseDisk(cluster, 'n9').inject(), { message: /no node "n9", only n1, n2, n3/ });
 });
 
-test.serial('a partition comes and goes', async (t) => {
+test.serial('a partition can be injected and healed', async (t) => {
   const cluster = await whole(t);
   await comesAndGoes(t, cluster, partition(cluster, 'n1 | n2 n3'));
 });
@@ -65,9 +65,9 @@ test.serial('a one-way cut lets the other direction through', async (t) => {
   const isOneWay = async (): Promise<boolean> => {
     const there = await lookAlong(cluster, 'n1', 'n2', { timeoutMs: 1_000 });
     const back = await lookAlong(cluster, 'n2', 'n1', { timeoutMs: 1_000 });
-    // Where n1 dialled, n2 never hears the question, though what it says first arrives.
+    // On n1's connection, the initial frame from n2 arrives but the request from n1 is dropped.
     t.is(there.asked?.roundTripMs, undefined);
-    // Where n2 dialled, n1 hears the question and its answer is lost.
+    // On n2's connection, the request reaches n1 but the response is dropped.
     t.is(back.asked?.firstFrameMs, undefined);
     return there.nodesAnswer && there.asked?.firstFrameMs !== undefined;
   };
@@ -79,14 +79,14 @@ test.serial('clients can be cut off from one node alone', async (t) => {
   await comesAndGoes(t, cluster, partition(cluster, 'clients | n1'));
 });
 
-test.serial('latency comes and goes, in one direction', async (t) => {
+test.serial('latency can be injected and healed in one direction', async (t) => {
   const cluster = await whole(t);
   await comesAndGoes(t, cluster, latency(cluster, { from: 'n1', to: 'n2', ms: 300, jitterMs: 50 }));
   const { attributes } = await only(cluster, latency(cluster, { from: 'n1', to: 'n2', ms: 300 }));
   t.deepEqual(attributes, { latency: 300, jitter: 0 });
 });
 
-test.serial('a slow client path comes and goes, and slows answers', async (t) => {
+test.serial('latency on a client link delays responses until it is healed', async (t) => {
   const cluster = await whole(t);
   await comesAndGoes(t, cluster, latency(cluster, { from: 'clients', to: '*', ms: 200 }));
   await cluster.inject(latency(cluster, { from: '*', to: 'clients', ms: 300 }));
@@ -96,24 +96,24 @@ test.serial('a slow client path comes and goes, and slows answers', async (t) =>
   t.true(performance.now() - startMs >= 295);
 });
 
-test.serial('bandwidth comes and goes', async (t) => {
+test.serial('a bandwidth limit can be injected and healed', async (t) => {
   const cluster = await whole(t);
   await comesAndGoes(t, cluster, bandwidth(cluster, { from: 'n2', to: 'n3', kbPerSecond: 50 }));
 });
 
-test.serial('resets come and go', async (t) => {
+test.serial('connection resets can be injected and healed', async (t) => {
   const cluster = await whole(t);
   await comesAndGoes(t, cluster, resets(cluster, { from: 'n3', to: 'n1' }));
 });
 
-test.serial('a killed node is started again, a paused one goes on', async (t) => {
+test.serial('healing restarts a killed node and resumes a paused one', async (t) => {
   const cluster = await whole(t);
   await comesAndGoes(t, cluster, pause(cluster, 'n2'));
   await comesAndGoes(t, cluster, kill(cluster, 'n2'));
   t.true(cluster.nodes.every(({ running }) => running));
 });
 
-test.serial('faults put together are taken back one by one', async (t) => {
+test.serial('combined faults can be healed independently', async (t) => {
   const cluster = await whole(t);
   const cut = partition(cluster, 'n1 > n2');
   const slow = latency(cluster, { from: 'n1', to: 'n2', ms: 100 });
@@ -128,7 +128,7 @@ test.serial('faults put together are taken back one by one', async (t) => {
   t.is(await cut.probe(), undefined);
 });
 
-test.serial('a second partition replaces the first, and leaves the rest alone', async (t) => {
+test.serial('a second partition replaces the first and keeps other faults', async (t) => {
   const cluster = await whole(t);
   await cluster.latency('n1', 'n2', 30);
   await cluster.partition('n1 | n2 n3');
@@ -142,7 +142,7 @@ test.serial('a second partition replaces the first, and leaves the rest alone', 
   );
 });
 
-test.serial('heal makes everything whole at once: cuts, a killed node and a paused one', async (t) => {
+test.serial('one heal call recovers from a partition, a killed node and a paused node', async (t) => {
   const cluster = await whole(t);
   await cluster.partition('isolate n1');
   await cluster.kill('n2');
@@ -152,7 +152,7 @@ test.serial('heal makes everything whole at once: cuts, a killed node and a paus
   t.is((await client.put('key', 'whole', { level: 'ALL' })).receipt.acks, 3);
 });
 
-test.serial('a node is started again while it is cut off', async (t) => {
+test.serial('a node can be restarted while it is partitioned', async (t) => {
   const cluster = await whole(t);
   await cluster.partition('isolate n2');
   await cluster.kill('n2');
@@ -160,7 +160,7 @@ test.serial('a node is started again while it is cut off', async (t) => {
   t.true(cluster.nodes[1]!.running);
 });
 
-test.serial('a fault whose effect is not seen is taken back, and said so', async (t) => {
+test.serial('an unconfirmed fault is undone and reported as an error', async (t) => {
   const cluster = await whole(t);
   const cut = partition(cluster, 'n1 > n2');
   let healed = false;
@@ -177,7 +177,7 @@ test.serial('a fault whose effect is not seen is taken back, and said so', async
   t.deepEqual(await cluster.toxics(), []);
 });
 
-test.serial('what makes no sense is refused before anything happens', async (t) => {
+test.serial('invalid fault arguments are rejected before anything changes', async (t) => {
   const cluster = await whole(t);
   for (const wrong of [
     () => latency(cluster, { from: 'n1', to: 'n1', ms: 1 }),

@@ -40,7 +40,7 @@ test('in a ring every node reaches its two neighbours only', (t) => {
   t.is(cuts('ring', five), 'n1>n3 n1>n4 n2>n4 n2>n5 n3>n1 n3>n5 n4>n1 n4>n2 n5>n2 n5>n3');
 });
 
-test('a node that is called as a shape is a node', (t) => {
+test('a node named "ring" is parsed as a node, not as a keyword', (t) => {
   t.is(cuts('ring | n1', { nodes: ['ring', 'n1'], clients: 'clients' }), 'n1>ring ring>n1');
 });
 
@@ -62,14 +62,14 @@ for (const [expression, expected] of [
   ['ring', /in a ring of 3 nodes all are neighbours/],
   ['ring n1', /takes no names/],
 ] as const) {
-  test(`${JSON.stringify(expression)} is refused, and the message shows how it is done`, (t) => {
+  test(`${JSON.stringify(expression)} is rejected with examples of valid partitions`, (t) => {
     const error = t.throws(() => cuts(expression), { instanceOf: FulcrumError });
     t.is(error.code, 'INVALID_ARGUMENT');
     t.regex(error.message, expected);
-    t.regex(error.message, /A partition reads "n1 \| n2 n3"/);
+    t.regex(error.message, /Examples: "n1 \| n2 n3"/);
   });
 }
 
-test('a bridge needs two others', (t) => {
+test('a bridge partition needs at least three nodes', (t) => {
   t.throws(() => cuts('bridge n1', { nodes: ['n1', 'n2'], clients: 'clients' }), { message: /at least 3 nodes/ });
 });

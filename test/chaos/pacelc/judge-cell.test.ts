@@ -53,13 +53,13 @@ const last = (value: string | null): Told => ({
   final: true,
 });
 
-test('the matrix has every policy, level and state of the network once', (t) => {
+test('the matrix has one phase per policy, level and network condition', (t) => {
   const phases = POLICIES.flatMap((policy) => phasesOf('fulcrum', policy));
   t.is(phases.length, POLICIES.length * LEVELS.length * 3);
   t.is(new Set(phases.map((phase) => Object.values(phase).join())).size, phases.length);
 });
 
-test('the sides of a partition are told apart, and n1 is the minority', (t) => {
+test('each side of a partition has its own row, and n1 is the minority', (t) => {
   const [majority, minority] = cells(
     'partition',
     { by: 'n2.1', from: 0, to: 10, value: 'a' },
@@ -73,7 +73,7 @@ test('the sides of a partition are told apart, and n1 is the minority', (t) => {
   t.true(Math.abs(minority!.p50Ms! - 2) < 0.1);
 });
 
-test('a write of one side that the merge discarded is lost, and the one that stayed is not', (t) => {
+test('after a partition, the discarded write counts as lost and the surviving one does not', (t) => {
   const [majority, minority] = cells(
     'partition',
     { by: 'n2.1', from: 0, to: 10, value: 'a' },
@@ -97,7 +97,7 @@ test('a lost write is looked up in the conflict ledger', (t) => {
   t.is(listed('a'), 0);
 });
 
-test('without a partition a write is lost only to one that had ended before', (t) => {
+test('without a partition, a write counts as lost only if an older write survives', (t) => {
   const [first, second] = [
     { by: 'n1.1', from: 0, to: 10, value: 'a' },
     { by: 'n2.1', from: 20, to: 30, value: 'b' },
@@ -107,7 +107,7 @@ test('without a partition a write is lost only to one that had ended before', (t
   t.is(cells('healthy', first, { ...second, from: 5 }, last('a'))[0]?.lostKeys, 0);
 });
 
-test('stale reads, what was claimed and what the answers looked like', (t) => {
+test('a row reports stale reads, the claimed guarantee and whether the results were linearizable', (t) => {
   const writes: Told[] = [
     { by: 'n1.1', from: 0, to: 10, value: 'a' },
     { by: 'n2.1', from: 20, to: 30, value: 'b' },
@@ -122,7 +122,7 @@ test('stale reads, what was claimed and what the answers looked like', (t) => {
   t.is(rowOf({ ...stale!, engine: 'cassandra' })[0], 'PA/EL on Cassandra');
 });
 
-test('a claim that a checker refutes is not held', (t) => {
+test('a row with a violation shows NO in the held column', (t) => {
   const [cell] = cells(
     'healthy',
     { by: 'n1.1', from: 0, to: 10, value: 'a', guarantee: 'linearizable' },
@@ -134,9 +134,13 @@ test('a claim that a checker refutes is not held', (t) => {
   t.is(heldText(cell!), 'NO');
 });
 
-test('where nothing is answered there is nothing to claim', (t) => {
+test('a row with no successful calls shows "nothing to check" rather than a pass', (t) => {
   const [cell] = cells('healthy', { by: 'n1.1', from: 0, to: 1, value: 'a', fails: true });
   t.deepEqual([cell?.p50Ms, cell?.staleShare, cell?.looksLinearizable], [null, null, null]);
   t.is(claimText(cell!), 'refused');
-  t.is(heldText(cell!), 'yes');
+  t.is(cell?.verdict, 'undecided');
+  t.is(heldText(cell!), 'nothing to check');
+  // The verdict covers both sides of a partition, so it can be decided by the other side's calls.
+  t.is(heldText({ ...cell!, verdict: 'valid' }), 'nothing to check');
+  t.is(heldText({ ...cell!, verdict: 'invalid' }), 'NO');
 });

@@ -25,7 +25,7 @@ const OWN: Matrix = {
 };
 const COMPARED: Matrix = { ...OWN, engines: ['fulcrum', 'cassandra'] };
 
-test('the page keeps the matrix of Fulcrum and that beside Cassandra, whichever is measured again', (t) => {
+test('regenerating the Fulcrum or the Cassandra section keeps the other section', (t) => {
   const commandsOf = (page: string): string[] =>
     [...page.matchAll(/Written by `(.+)`/g)].map(([, command]) => command!);
   const own = withMatrix('', OWN, 'own 1');

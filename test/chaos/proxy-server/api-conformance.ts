@@ -1,11 +1,11 @@
-/** What a client of the HTTP API can tell. */
+/** Conformance cases for the Toxiproxy HTTP API. */
 import type { ExecutionContext } from 'ava';
 import { Toxiproxy, ToxiproxyError, type Latency } from 'toxiproxy-node-client';
 import { startEcho } from './echo-server.js';
 import { ask } from './subject.js';
 import { Talker } from './talker.js';
 
-/** `url`: of the API of a server without any proxy. */
+/** `url` is the API address of a server that has no proxies. */
 export type Promised = readonly [name: string, run: (t: ExecutionContext, url: string) => Promise<void>];
 
 interface ListedProxy {
@@ -22,7 +22,7 @@ const wanted = (name: string) => ({ name, listen: '127.0.0.1:0', upstream: NOWHE
 
 export const apiConformance: readonly Promised[] = [
   [
-    'its version is one of the second generation',
+    'the server reports version 2.x',
     async (t, url) => {
       const { status, type, body } = await ask(url, 'GET', '/version');
       t.is(status, 200);
@@ -31,7 +31,7 @@ export const apiConformance: readonly Promised[] = [
     },
   ],
   [
-    'a proxy is made, shown, changed and deleted',
+    'a proxy can be created, read, updated and deleted',
     async (t, url) => {
       const made = await ask(url, 'POST', '/proxies', wanted('a'));
       t.is(made.status, 201);
@@ -52,7 +52,7 @@ export const apiConformance: readonly Promised[] = [
     },
   ],
   [
-    'what makes no sense is refused with its own message and status',
+    'each invalid request gets its specific message and status',
     async (t, url) => {
       await ask(url, 'POST', '/proxies', wanted('a'));
       const { listen } = (await ask(url, 'GET', '/proxies/a')).body as ListedProxy;
@@ -104,7 +104,7 @@ export const apiConformance: readonly Promised[] = [
     },
   ],
   [
-    'a browser is turned away',
+    'requests from a browser are rejected',
     async (t, url) => {
       const response = await fetch(`${url}/version`, { headers: { 'user-agent': 'Mozilla/5.0' } });
       t.is(response.status, 403);
@@ -112,7 +112,7 @@ export const apiConformance: readonly Promised[] = [
     },
   ],
   [
-    'toxics get default names, streams, toxicity and attributes, and only what is given changes',
+    'toxics have default settings, and an update changes only the provided fields',
     async (t, url) => {
       await ask(url, 'POST', '/proxies', wanted('a'));
       const toxic = { name: 'latency_downstream', type: 'latency', stream: 'downstream', toxicity: 1 };
@@ -141,7 +141,7 @@ export const apiConformance: readonly Promised[] = [
     },
   ],
   [
-    'every kind of toxic is there with its own attributes',
+    'every toxic type is supported with its attributes',
     async (t, url) => {
       await ask(url, 'POST', '/proxies', wanted('a'));
       for (const [type, attributes] of Object.entries({
@@ -160,7 +160,7 @@ export const apiConformance: readonly Promised[] = [
     },
   ],
   [
-    'populate makes proxies, leaves those that are the same, and replaces others',
+    'populate creates new proxies, keeps unchanged ones and replaces changed ones',
     async (t, url) => {
       const first = await ask(url, 'POST', '/populate', [wanted('a'), { ...wanted('b'), enabled: false }]);
       t.is(first.status, 201);
@@ -182,7 +182,7 @@ export const apiConformance: readonly Promised[] = [
     },
   ],
   [
-    'reset enables every proxy and takes every toxic away',
+    'reset enables all proxies and removes all toxics',
     async (t, url) => {
       await ask(url, 'POST', '/populate', [wanted('a'), { ...wanted('b'), enabled: false }]);
       await ask(url, 'POST', '/proxies/a/toxics', { type: 'latency', stream: 'upstream' });
@@ -216,7 +216,7 @@ export const apiConformance: readonly Promised[] = [
     },
   ],
   [
-    'toxiproxy-node-client gets along with it',
+    'the server works with toxiproxy-node-client',
     async (t, url) => {
       const toxiproxy = new Toxiproxy(url);
       const proxy = await toxiproxy.createProxy(wanted('a'));

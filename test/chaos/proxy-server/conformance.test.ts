@@ -1,4 +1,4 @@
-/** The same promises of the API and the toxics, held against the embedded server and against the real one. */
+/** Runs the same conformance cases against the embedded server and toxiproxy-server. */
 import test, { type ExecutionContext } from 'ava';
 import { installedToxiproxy } from '../../../chaos/toxiproxy/toxiproxy-process.js';
 import { apiConformance } from './api-conformance.js';

@@ -1,4 +1,4 @@
-/** An upstream for proxies: answers what it is sent, and remembers how its connections went. */
+/** An upstream server for proxy tests that echoes data and records its connections. */
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Socket } from 'node:net';
 
@@ -10,7 +10,7 @@ export interface EchoServer {
   close(): Promise<void>;
 }
 
-/** `answers: false`: only listens. */
+/** With `answers: false`, the server receives data without echoing it. */
 export async function startEcho({ answers = true } = {}): Promise<EchoServer> {
   const received: Buffer[] = [];
   const sockets: Socket[] = [];

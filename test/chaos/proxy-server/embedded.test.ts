@@ -1,4 +1,4 @@
-/** Where the embedded server is not as the real one, on purpose. */
+/** Tests the intentional differences between the embedded server and Toxiproxy. */
 import { spawnSync } from 'node:child_process';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
@@ -16,7 +16,7 @@ async function started(t: ExecutionContext): Promise<string> {
   return server.url;
 }
 
-test('nothing outside loopback is listened at', async (t) => {
+test('proxies listen only on loopback', async (t) => {
   const url = await started(t);
   for (const listen of ['0.0.0.0:0', '[::]:0', '192.0.2.1:0', 'example.org:0']) {
     const { status, body } = await ask(url, 'POST', '/proxies', { name: 'a', listen, upstream: '127.0.0.1:9' });
@@ -27,7 +27,7 @@ test('nothing outside loopback is listened at', async (t) => {
   t.regex((body as { listen: string }).listen, /^127\.0\.0\.1:\d+$/);
 });
 
-test('its control does not listen beyond loopback unless it is told to, nor answers under a foreign name', async (t) => {
+test('the API needs --insecure to listen beyond loopback, and rejects unknown Host headers', async (t) => {
   const main = fileURLToPath(new URL('../../../chaos/proxy-server/main.js', import.meta.url));
   const { status, stderr, stdout } = spawnSync(process.execPath, [main, '--host', '0.0.0.0'], { encoding: 'utf8' });
   t.deepEqual([status, stdout], [2, '']);
@@ -38,7 +38,7 @@ test('its control does not listen beyond loopback unless it is told to, nor answ
   t.regex(await text(socket), /^HTTP\/1\.1 421 /);
 });
 
-test('nothing outside loopback is connected to', async (t) => {
+test('proxies connect only to loopback upstreams', async (t) => {
   const url = await started(t);
   const wanted = { name: 'a', listen: 'localhost:0', upstream: '192.0.2.1:80' };
   const { listen } = (await ask(url, 'POST', '/proxies', wanted)).body as { listen: string };
@@ -47,13 +47,13 @@ test('nothing outside loopback is connected to', async (t) => {
   t.is(talker.received.length, 0);
 });
 
-test('every loopback address is connected to, as the nodes of Cassandra need, and no name that only looks like one', (t) => {
+test('any loopback address is a valid upstream, but a host name that resembles one is not', (t) => {
   t.deepEqual(upstreamAddress('127.0.0.2:7000'), { host: '127.0.0.2', port: 7000 });
   for (const host of ['127.0.0.1.example.org', '127.0.0.999', '128.0.0.1'])
     t.is(upstreamAddress(`${host}:80`), undefined);
 });
 
-test('a slicer cuts everything, in order, into pieces about as large as it says', (t) => {
+test('the slicer splits all data, in order, into pieces of about the configured size', (t) => {
   for (const [average, variation, length] of [
     [10, 5, 1_000],
     [1, 0, 64],

@@ -1,4 +1,4 @@
-/** The server under test: the embedded one, and the real one where it is installed. */
+/** Starts and calls the server under test: the embedded server or an installed toxiproxy-server. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ export interface Subject {
   stop(): Promise<void>;
 }
 
-/** `program`: the real server's path; undefined for the embedded one. */
+/** `program` is the path of toxiproxy-server, or undefined for the embedded server. */
 export async function startSubject(program: string | undefined): Promise<Subject> {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-toxiproxy-'));
   const janitor = new Janitor(folder);
@@ -30,7 +30,7 @@ export async function startSubject(program: string | undefined): Promise<Subject
   };
 }
 
-/** Deletes what an earlier test has left. */
+/** Deletes the proxies left by an earlier test. */
 export async function withoutProxies(url: string): Promise<void> {
   const { body } = await ask(url, 'GET', '/proxies');
   for (const name of Object.keys(body as object)) await ask(url, 'DELETE', `/proxies/${name}`);
@@ -39,11 +39,11 @@ export async function withoutProxies(url: string): Promise<void> {
 export interface Answer {
   readonly status: number;
   readonly type: string | null;
-  /** Parsed where it is JSON. */
+  /** The response body, parsed if it is JSON. */
   readonly body: unknown;
 }
 
-/** One request to the API of a server. */
+/** Sends one API request. */
 export async function ask(url: string, method: string, path: string, body?: unknown): Promise<Answer> {
   const text = body === undefined || typeof body === 'string' ? body : JSON.stringify(body);
   const response = await fetch(`${url}${path}`, { method, ...(text === undefined ? {} : { body: text }) });

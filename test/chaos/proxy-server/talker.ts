@@ -1,4 +1,4 @@
-/** A client of a proxy that says what it sees. */
+/** A TCP test client that records the data it receives and its timing. */
 import { connect, type Socket } from 'node:net';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 
@@ -6,7 +6,7 @@ const WAIT_MS = 20_000;
 
 export class Talker {
   readonly #socket: Socket;
-  /** Taken before it acts: a process that is held up afterwards must not find a delay shorter than it was. */
+  /** Sampled before connecting or sending, so that a stalled test process cannot underestimate a delay. */
   #actedMs: number;
   received = Buffer.alloc(0);
   /** How the connection ended; undefined while it is open. */
@@ -38,18 +38,18 @@ export class Talker {
     this.#socket.write(data);
   }
 
-  /** Ends its own side. */
+  /** Closes the client's side of the connection. */
   finish(): void {
     this.#socket.end();
   }
 
-  /** Milliseconds from its last word until this many bytes have arrived in all. Throws where they never do. */
+  /** Returns the milliseconds from the last send until `bytes` bytes have arrived in total. Throws on timeout. */
   async hears(bytes: number): Promise<number> {
     if (await waitUntil(() => this.received.length >= bytes, WAIT_MS)) return performance.now() - this.#actedMs;
     throw new Error(`only ${this.received.length} of ${bytes} bytes arrived`);
   }
 
-  /** Milliseconds from its last word, or else its dialling, until the connection is ended by the other side. */
+  /** Returns the milliseconds from the last send, or from connecting, until the remote side closes the connection. */
   async ends(): Promise<number> {
     if (await waitUntil(() => this.end !== undefined, WAIT_MS)) return performance.now() - this.#actedMs;
     throw new Error('the connection was never ended');

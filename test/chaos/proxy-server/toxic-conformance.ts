@@ -1,4 +1,4 @@
-/** What the two ends of a proxied connection can tell. */
+/** Conformance cases for the effect of each toxic on a connection. */
 import type { ExecutionContext } from 'ava';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import type { Promised } from './api-conformance.js';
@@ -7,9 +7,9 @@ import { ask } from './subject.js';
 import { Talker } from './talker.js';
 
 const WAIT_MS = 20_000;
-/** Nothing has come for so long: it does not come. */
+/** Data that has not arrived after this long counts as blocked. */
 const SILENCE_MS = 300;
-/** Timers and clocks do not agree to the last millisecond. */
+/** Allows for timers that fire slightly early. */
 const TOLERANCE_MS = 5;
 
 interface Bench {
@@ -66,7 +66,7 @@ export const toxicConformance: readonly Promised[] = [
     },
   ],
   [
-    'what an ended upstream had sent arrives, and then the end',
+    'data from a closing upstream is delivered before the connection closes',
     async (t, url) => {
       const { dial, echo } = await bench(t, url);
       const talker = await dial();
@@ -79,7 +79,7 @@ export const toxicConformance: readonly Promised[] = [
     },
   ],
   [
-    'a connection whose upstream is not there is ended',
+    'a connection is closed if its upstream is unreachable',
     async (t, url) => {
       const { dial, echo } = await bench(t, url);
       await echo.close();
@@ -89,7 +89,7 @@ export const toxicConformance: readonly Promised[] = [
     },
   ],
   [
-    'latency delays its stream by about as much as it says, on connections that are open too, until it is removed',
+    'latency delays its stream, including on existing connections, until it is removed',
     async (t, url) => {
       const { dial, add, change, remove } = await bench(t, url);
       const talker = await dial();
@@ -108,7 +108,7 @@ export const toxicConformance: readonly Promised[] = [
       await change('latency_downstream', { attributes: { latency: 60_000, jitter: 0 } });
       talker.say('e');
       t.true(await isSilent(talker, 4));
-      // What waits leaves at once when the toxic does.
+      // Removing the toxic releases delayed data immediately.
       await remove('latency_downstream');
       t.true((await talker.hears(5)) < 30_000);
       t.is(talker.received.toString(), 'abcde');
@@ -157,7 +157,7 @@ export const toxicConformance: readonly Promised[] = [
     },
   ],
   [
-    'slow_close holds back the end, not the data',
+    'slow_close delays the close but not the data',
     async (t, url) => {
       const { dial, add, echo } = await bench(t, url);
       await add('slow_close', 'downstream', { delay: 400 });
@@ -169,7 +169,7 @@ export const toxicConformance: readonly Promised[] = [
     },
   ],
   [
-    'timeout loses what is sent, leaves the other stream and the connection alone, and ends it when removed',
+    'timeout drops data in one direction, and closes the connection only when it is removed',
     async (t, url) => {
       const { dial, add, remove, echo } = await bench(t, url, { answers: false });
       const talker = await dial();
@@ -190,11 +190,11 @@ export const toxicConformance: readonly Promised[] = [
     },
   ],
   [
-    'timeout with a time ends a connection that has been silent for so long',
+    'a non-zero timeout closes an idle connection',
     async (t, url) => {
       const { dial, add } = await bench(t, url);
       await add('timeout', 'downstream', { timeout: 300 });
-      // Its time may run from when the connection was made.
+      // The timeout may start when the connection opens.
       const dialledMs = performance.now();
       const talker = await dial();
       talker.say('x');
@@ -204,7 +204,7 @@ export const toxicConformance: readonly Promised[] = [
     },
   ],
   [
-    'reset_peer resets connections that begin under it, once they are used',
+    'reset_peer resets new connections when they first carry data',
     async (t, url) => {
       const { dial, add } = await bench(t, url);
       await add('reset_peer', 'upstream', { timeout: 0 });
@@ -216,7 +216,7 @@ export const toxicConformance: readonly Promised[] = [
     },
   ],
   [
-    'reset_peer waits as long as it says',
+    'reset_peer waits for its configured timeout',
     async (t, url) => {
       const { dial, add } = await bench(t, url);
       await add('reset_peer', 'downstream', { timeout: 300 });
@@ -241,7 +241,7 @@ export const toxicConformance: readonly Promised[] = [
     },
   ],
   [
-    'limit_data ends a connection after so many bytes, counted over changes of the toxic',
+    'limit_data closes a connection at the byte limit, and keeps its count across updates',
     async (t, url) => {
       const { dial, add, change } = await bench(t, url);
       await add('limit_data', 'downstream', { bytes: 10 });
@@ -255,7 +255,7 @@ export const toxicConformance: readonly Promised[] = [
     },
   ],
   [
-    'toxics of one stream follow each other: what the first lets through meets the second',
+    'toxics on the same stream are applied in sequence',
     async (t, url) => {
       const { dial, add, remove } = await bench(t, url);
       await add('latency', 'downstream', { latency: 200 });
@@ -270,7 +270,7 @@ export const toxicConformance: readonly Promised[] = [
     },
   ],
   [
-    'a toxicity of 0 has an effect on no connection, and of one half on some',
+    'toxicity 0 affects no connections, and 0.5 affects some',
     async (t, url) => {
       const { dial, add, remove } = await bench(t, url);
       await add('timeout', 'downstream', {}, { toxicity: 0 });
@@ -283,7 +283,7 @@ export const toxicConformance: readonly Promised[] = [
       for (const talker of talkers) talker.say('x');
       t.true(await waitUntil(() => talkers.every((one) => one.received.length + (one.end ? 1 : 0) > 0), WAIT_MS));
       const hurt = talkers.filter((one) => one.received.length === 0).length;
-      // Beyond these bounds less than once in a million runs.
+      // The count falls outside these bounds less than once in a million runs.
       t.true(hurt > 8 && hurt < 52, `${hurt} of 60`);
     },
   ],

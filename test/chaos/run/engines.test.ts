@@ -4,13 +4,13 @@ import { runScenario } from '../../../chaos/run/run-scenario.js';
 import { shippedScenarios } from '../../../chaos/scenario/shipped.js';
 import { POLICIES } from '../../../src/core/policy.js';
 
-test('a store is asked only for policies that it has', (t) => {
+test('policiesOn selects only the policies that the engine supports', (t) => {
   t.deepEqual(policiesOn(undefined), POLICIES);
   t.deepEqual(policiesOn('cassandra'), ['PC/EC', 'PA/EL']);
-  t.throws(() => policiesOn('cassandra', ['PC/EL']), { message: /no PC\/EL; it can be PA\/EL or PC\/EC/ });
+  t.throws(() => policiesOn('cassandra', ['PC/EL']), { message: /does not support PC\/EL\. Use PA\/EL or PC\/EC/ });
 });
 
-test('what cannot be done to Cassandra is refused by its name, and the rest of the scenarios is run', async (t) => {
+test('scenarios that Cassandra does not support are rejected, naming the unsupported action', async (t) => {
   const scenarios = new Map((await shippedScenarios()).map((scenario) => [scenario.name, scenario]));
   const refused = [...scenarios.values()].filter((scenario) => {
     refuseForeign('fulcrum', scenario);
@@ -24,6 +24,6 @@ test('what cannot be done to Cassandra is refused by its name, and the rest of t
   const names = refused.map(({ name }) => name).sort();
   t.deepEqual(names, ['bridge', 'clock-ahead', 'come-and-go', 'old-disk', 'policy-change', 'power-cut', 'slow-disk']);
   const run = runScenario(scenarios.get('power-cut')!, { engine: 'cassandra', policy: 'PC/EC', seed: 1 });
-  await t.throwsAsync(run, { code: 'INVALID_ARGUMENT', message: /asks for power-cut/ });
+  await t.throwsAsync(run, { code: 'INVALID_ARGUMENT', message: /uses power-cut/ });
   t.throws(() => refuseForeign('cassandra', scenarios.get('bridge')!), { message: /needs 5 nodes/ });
 });

@@ -7,7 +7,7 @@ import { POLICIES } from '../../../src/core/policy.js';
 const HEAD = 'title T\nworkload register\n';
 const parse = (text: string) => parseScenario('name', text, 'name.scenario');
 
-test('a scenario says what happens when, and comments and blank lines say nothing', (t) => {
+test('a scenario is parsed into timed steps, ignoring comments and blank lines', (t) => {
   const scenario = parse(`
     # a comment
     title Two words   # another one
@@ -37,7 +37,7 @@ test('a scenario says what happens when, and comments and blank lines say nothin
   );
 });
 
-test('every action is read as it is written', (t) => {
+test('every action is parsed with its arguments', (t) => {
   const actions = [
     ['bandwidth n1 n2 50KB/s', { kind: 'bandwidth', from: 'n1', to: 'n2', kbPerSecond: 50 }],
     ['resets * n3', { kind: 'resets', from: '*', to: 'n3' }],
@@ -61,7 +61,7 @@ test('every action is read as it is written', (t) => {
     t.deepEqual(parse(`${HEAD}at 1s ${written}`).steps[0]?.action, action, written);
 });
 
-test('what repeats is as many steps', (t) => {
+test('a repeating line expands into one step per repetition', (t) => {
   const { steps } = parse(`${HEAD}from 10s to 20s every 4s for 1s pause n1`);
   t.deepEqual(
     steps.map(({ atMs, forMs }) => [atMs, forMs]),
@@ -73,7 +73,7 @@ test('what repeats is as many steps', (t) => {
   );
 });
 
-test('a run of another length stretches all times', (t) => {
+test('changing the duration of a run scales all step times', (t) => {
   const { seconds, steps } = stretched(parse(`${HEAD}at 30s for 10s kill n1`), 20);
   t.deepEqual([seconds, steps[0]?.atMs, steps[0]?.forMs], [20, 10_000, 3_333]);
 });
@@ -88,18 +88,18 @@ test('an error names the file, the line and what is wrong', (t) => {
     [`${HEAD}at 1s partition n1 | n7`, /:3: .*there is no "n7"/],
     [`${HEAD}at soon kill n1`, /:3: "at" takes a time such as 10s, not "soon"/],
     [`${HEAD}at 1s for ever kill n1`, /:3: "for" takes a time such as 10s, not "ever"/],
-    [`${HEAD}at 1s for 2s heal`, /:3: "heal" is over at once/],
-    [`${HEAD}at 1s skew n1 1h`, /:3: .*is not how "skew" is written: skew n1 \+1h/],
+    [`${HEAD}at 1s for 2s heal`, /:3: "heal" has no duration/],
+    [`${HEAD}at 1s skew n1 1h`, /:3: invalid action "skew n1 1h"\. Usage: skew n1 \+1h/],
     [`${HEAD}at 1s policy CP`, /:3: .*policy PA\/EC, one of PC\/EC/],
-    [`${HEAD}at 61s heal`, /:3: it begins after the end of the run, which is at 60s/],
-    [`${HEAD}from 1s every 2s pause n1`, /:3: "from" is written: from 10s to 50s every 4s for 2s ACTION/],
-    [`${HEAD}from 1s to 60s every 1ms pause n1`, /:3: that is more than 1000 times/],
+    [`${HEAD}at 61s heal`, /:3: the step begins after the end of the run, which is at 60s/],
+    [`${HEAD}from 1s every 2s pause n1`, /:3: invalid "from" line\. Usage: from 10s to 50s every 4s for 2s ACTION/],
+    [`${HEAD}from 1s to 60s every 1ms pause n1`, /:3: the step repeats more than 1000 times/],
     [`${HEAD}policy PC/XX\nat 1s heal`, /:3: "policy" takes one or more of PC\/EC/],
     [`${HEAD}nodes many\nat 1s heal`, /:3: "nodes" takes a number from 1 to 9/],
-    [`${HEAD}unknown thing`, /:3: there is no "unknown"\. A line begins with title/],
+    [`${HEAD}unknown thing`, /:3: unknown directive "unknown"\. A line begins with title/],
     ['title T\nworkload none\nat 1s heal', /:2: "workload" takes one or more of register/],
-    [HEAD, /it has no step/],
-    ['workload register\nat 1s heal', /it has no title/],
+    [HEAD, /the scenario has no step/],
+    ['workload register\nat 1s heal', /the scenario has no title/],
   ];
   for (const [text, message] of wrong) t.throws(() => parse(text), { code: 'INVALID_ARGUMENT', message }, text);
 });
@@ -112,7 +112,7 @@ test('the shipped scenarios can be read, and cover every policy', async (t) => {
   t.deepEqual([...split.policies].sort(), [...POLICIES].sort());
 });
 
-test('a scenario that is not there is refused with those that are', async (t) => {
+test('an unknown scenario name is rejected with the list of built-in scenarios', async (t) => {
   await t.throwsAsync(findScenario('splitbrain'), { code: 'INVALID_ARGUMENT', message: /only bridge, clock-ahead/ });
   await t.throwsAsync(findScenario('./none.scenario'), { code: 'INVALID_ARGUMENT', message: /cannot be read/ });
 });

@@ -1,6 +1,6 @@
 /**
- * Histories of random concurrent clients against registers that are atomic by construction: each operation takes
- * effect at one moment between its invoke and its end; unknown and weakly acknowledged ones later, or never.
+ * Generates linearizable histories by simulating concurrent clients of atomic registers. Each operation applies at one
+ * instant during its call. Those with an unknown outcome or a weak receipt may apply later, or never.
  */
 import type { EventType, HistoryEvent, HistoryKind } from '../../../chaos/history.js';
 import { Seeded } from './seeded.js';
@@ -10,19 +10,19 @@ export interface Load {
   readonly clients: number;
   readonly operations: number;
   readonly keys?: number;
-  /** Shares of all mutations. */
+  /** Fractions of all mutations. */
   readonly unknown?: number;
   readonly weak?: number;
-  /** Shares of all operations; the rest are puts. */
+  /** Fractions of all operations; the rest are puts. */
   readonly gets?: number;
   readonly cas?: number;
   readonly creates?: number;
   readonly deletes?: number;
-  /** False: no versions, conditions compare values, and values come from a few. */
+  /** If false, the history has no versions, conditions compare values, and values come from a small set. */
   readonly versioned?: boolean;
-  /** Values are drawn from this many, so that they do not tell who wrote them. */
+  /** Number of distinct values. Repeated values do not identify their writer. */
   readonly values?: number;
-  /** Whether a failed condition says what it found. */
+  /** Whether a failed condition reports the current version. */
   readonly tellsFound?: boolean;
 }
 
@@ -107,7 +107,7 @@ class AtomicRun {
     return { ...event, ...op, value, ...condition };
   }
 
-  /** Takes effect now, much later, or never, whatever is answered. */
+  /** Applies the mutation immediately, much later or never, regardless of the response. */
   #loosely(invoke: HistoryEvent, version: string | undefined, unknown: boolean, again: () => void): void {
     if (this.#random.chance(0.6)) {
       this.#after(this.#random.chance(0.5) ? DELAY_MS : LATE_MS, () => void this.#apply(invoke, version));

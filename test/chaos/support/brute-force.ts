@@ -1,13 +1,13 @@
-/** Linearizability of one key by trying every order of everything: slow, plain, and written without the real one. */
+/** An independent reference checker that decides one key's linearizability by trying every order. */
 import { isConditional, isFailedCondition, isLinearizable, type Operation } from '../../../chaos/checkers/operation.js';
 
 interface Held {
   readonly value: string | null;
-  /** The mutation that wrote it, -1 for the beginning. */
+  /** Index of the mutation that wrote the value, or -1 for the initial state. */
   readonly by: number;
 }
 
-/** Which mutation made each version, as far as it was decided; under `not` and both, which certainly did not. */
+/** Maps each version to its assumed writer. A key `not VERSION WRITER` rules that writer out. */
 type Versions = ReadonlyMap<string, number>;
 
 interface Next {
@@ -24,7 +24,7 @@ export function bruteForce(operations: readonly Operation[], versioned: boolean)
 class BruteForce {
   readonly #acknowledged = new Map<string, number>();
   readonly #shown = new Map<string, string | null>();
-  /** Versions that only a condition which held tells of. */
+  /** Versions that are known only because a conditional write matched them. */
   readonly #met = new Set<string>();
 
   constructor(
@@ -89,7 +89,7 @@ class BruteForce {
     return { holds, fails: [new Map(versions).set(excluded(one.expect, held), held.by)] };
   }
 
-  /** The assignments of versions to mutations under which a reader of what is held sees this version. */
+  /** Returns the assignments of versions to mutations under which the current value has this version. */
   #matched(version: string | undefined, held: Held, versions: Versions): Versions[] {
     if (!this.versioned || version === undefined) return [versions];
     return this.#exactly(version, held, versions);

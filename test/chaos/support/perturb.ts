@@ -1,8 +1,10 @@
-/** Small lies told to a history: whether one matters is for a checker to say. */
+/** Makes small random changes to a history, which may or may not invalidate it. */
 import type { HistoryEvent } from '../../../chaos/history.js';
 import type { Seeded } from './seeded.js';
 
-/** A copy with one answer changed, or two neighbouring events swapped; the same history where nothing fits. */
+/**
+ * Returns a copy with one result changed or two adjacent events swapped, or the same history if neither is possible.
+ */
 export function perturb(events: readonly HistoryEvent[], random: Seeded): HistoryEvent[] {
   const copy = [...events];
   const ends = copy.flatMap(({ type }, at) => (type === 'invoke' ? [] : [at]));
@@ -18,7 +20,7 @@ export function perturb(events: readonly HistoryEvent[], random: Seeded): Histor
       }
       break;
     case 1:
-      // Two mutations under one version are for another checker: a mutation gets a version that nobody has.
+      // Use a new version, because duplicate versions are detected by a different checker.
       if (event.type === 'ok' && event.version !== undefined) {
         copy[at] = withVersion(event, event.kind === 'get' ? random.pick(answers).version : `${event.version}'`);
       }
@@ -37,7 +39,7 @@ function withVersion(event: HistoryEvent, version: string | undefined): HistoryE
   return version === undefined ? rest : { ...rest, version };
 }
 
-/** Swaps an event with the next one, where they are not of one process. */
+/** Swaps an event with the next one, unless both belong to the same process. */
 function swapped(events: HistoryEvent[], at: number): HistoryEvent[] {
   const [first, second] = [events[at]!, events[at + 1]];
   if (second === undefined || first.process === second.process) return events;
@@ -46,7 +48,7 @@ function swapped(events: HistoryEvent[], at: number): HistoryEvent[] {
   return events;
 }
 
-/** Whether some version was read with two values: for another checker to say. */
+/** Returns whether a version was read with two values, which a different checker detects. */
 export function hasTornVersion(events: readonly HistoryEvent[]): boolean {
   const values = new Map<string, string | null>();
   return events.some(({ type, kind, version, value }) => {

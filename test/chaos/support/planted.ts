@@ -1,4 +1,4 @@
-/** Single faults, each certain to break a versioned history of {@link atomicHistory}; undefined where none fits. */
+/** Injects one violation into a history from {@link atomicHistory}. Each function returns undefined if it cannot. */
 import { pairOperations, type Operation } from '../../../chaos/checkers/operation.js';
 import type { HistoryEvent } from '../../../chaos/history.js';
 import type { Seeded } from './seeded.js';
@@ -64,7 +64,7 @@ export function plantSwappedOrder(history: readonly HistoryEvent[], random: Seed
   return changed(once, second.end, { value: first.value!, version: first.version! });
 }
 
-/** Histories of the register are in order of time, so an event's rank is its place. */
+/** Generated histories are sorted by time, so an event's rank is also its array index. */
 function changed(history: readonly HistoryEvent[], place: number, fields: Partial<HistoryEvent>): HistoryEvent[] {
   return history.map((event, at) => (at === place ? { ...event, ...fields } : event));
 }

@@ -1,11 +1,11 @@
-/** Short ways to write down a history: who, from when to when, what, and what came of it. All on key `k`. */
+/** Builders for test histories on the key `k`. Arguments are the process, start, end, request and result. */
 import type { HistoryEvent, HistoryKind } from '../../../chaos/history.js';
 import { pairOperations, type Operation } from '../../../chaos/checkers/operation.js';
 import type { Guarantee } from '../../../src/core/receipt.js';
 
 export type Fields = Partial<HistoryEvent>;
 
-/** Invoke and end; the end is left out where `end` is null. */
+/** Returns an invocation and, unless `end` is null, its completion. */
 export function call(
   process: string,
   from: number,
@@ -34,7 +34,7 @@ export function put(
   return call(process, from, to, 'put', { value }, vouched('linearizable', { version, ...more }));
 }
 
-/** `version` undefined where the key never had a value. */
+/** Omit `version` if the key never had a value. */
 export function get(
   process: string,
   from: number,
