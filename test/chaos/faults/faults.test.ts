@@ -166,13 +166,13 @@ test.serial('an unconfirmed fault is undone and reported as an error', async (t)
   let healed = false;
   const without: Fault = {
     ...cut,
-    probe: () => Promise.reject(new Error('nobody can look')),
+    probe: () => Promise.reject(new Error('the probe failed')),
     heal: async () => {
       healed = true;
       await cut.heal();
     },
   };
-  await t.throwsAsync(confirmed(without), { message: 'nobody can look' });
+  await t.throwsAsync(confirmed(without), { message: 'the probe failed' });
   t.true(healed);
   t.deepEqual(await cluster.toxics(), []);
 });
