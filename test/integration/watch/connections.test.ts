@@ -14,7 +14,7 @@ test.serial('each of 10,000 watches of one client receives its change', async (t
   t.timeout(600_000);
   const cluster = await startCluster();
   t.teardown(() => cluster.stop());
-  await using db = await connect({ nodes: cluster.addresses, timeoutMs: 60_000 });
+  await using db = await connect({ nodes: cluster.addresses, timeoutMs: 30_000 });
   const watches = Array.from({ length: 10_000 }, (_, i) => db.watch({ prefix: `${i % 100}/` }));
   await Promise.all(watches.map(({ begun }) => begun));
   await Promise.all(Array.from({ length: 100 }, (_, i) => db.put(`${i}/key`, i)));
