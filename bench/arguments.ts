@@ -3,7 +3,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { NODES_MAX } from '../src/core/defaults.js';
 import { VALUE_BYTES_MAX } from '../src/core/defaults.js';
 import { isPolicy, POLICIES, type Policy } from '../src/core/policy.js';
-import { DISTRIBUTIONS, type Distribution } from './load/key-picks.js';
+import { DISTRIBUTIONS, type Distribution } from './load/key-sequence.js';
 import { modeError } from './modes.js';
 import type { Selection } from './plan.js';
 import { isWorkloadName, usesDistribution, WORKLOAD_NAMES, type WorkloadName } from './load/workloads.js';
@@ -125,14 +125,14 @@ function bench(): Command {
     .option('--full', 'every workload, distribution, value size and concurrency (about an hour)', false)
     .option('--only <names>', 'comma-separated workloads to run', listOf(workloadName))
     .option('--seconds <seconds>', 'duration of each measurement', number(0.1, SECONDS_MAX), 2)
-    .option('--concurrency <numbers>', 'operations in flight, comma-separated', listOf(whole(1, CONCURRENCY_MAX)))
-    .option('--value-bytes <numbers>', 'comma-separated value sizes', listOf(whole(1, VALUE_BYTES_MAX)))
+    .option('--concurrency <numbers>', 'operations in flight, comma-separated', listOf(integer(1, CONCURRENCY_MAX)))
+    .option('--value-bytes <numbers>', 'comma-separated value sizes', listOf(integer(1, VALUE_BYTES_MAX)))
     .addOption(new Option('--distribution <name>', 'how keys are chosen').choices(DISTRIBUTIONS))
-    .option('--keys <number>', 'keys per value size (fewer for large values)', whole(1, KEYS_MAX), 20_000)
-    .option('--nodes <number>', 'number of nodes', whole(1, NODES_MAX), 3)
-    .option('--replicas <number>', 'replication factor (default: 3, at most --nodes)', whole(1, NODES_MAX))
+    .option('--keys <number>', 'keys per value size (fewer for large values)', integer(1, KEYS_MAX), 20_000)
+    .option('--nodes <number>', 'number of nodes', integer(1, NODES_MAX), 3)
+    .option('--replicas <number>', 'replication factor (default: 3, at most --nodes)', integer(1, NODES_MAX))
     .option('--policy <policy>', `${POLICIES.join(', ')} (default: PC/EC)`, policy)
-    .option('--seed <number>', 'random seed for keys and values', whole(0, 2 ** 32 - 1), 1)
+    .option('--seed <number>', 'random seed for keys and values', integer(0, 2 ** 32 - 1), 1)
     .option('--check-marks', 'exit with 1 unless every performance target is met', false)
     .option('--json', 'print one JSON document on standard output', false)
     .option('--markdown <file>', 'also write the result as Markdown')
@@ -161,7 +161,7 @@ function bench(): Command {
     .option('--large-values', 'mode: 1 MiB puts from 1 to 64 callers')
     .option('--peers', 'mode: comparison with Redis, etcd and NATS JetStream, if installed')
     .option('--baseline <folder>', 'mode: comparison with another built checkout of this project')
-    .option('--rounds <number>', 'rounds of --peers, --baseline, --growth and --redis', whole(1, ROUNDS_MAX), 5)
+    .option('--rounds <number>', 'rounds of --peers, --baseline, --growth and --redis', integer(1, ROUNDS_MAX), 5)
     .option('--warmup <seconds>', 'warm-up time for each cluster', number(0, SECONDS_MAX), 30)
     .option('--profile <folder>', 'mode: write a CPU profile of each process to this folder')
     .helpOption('--help', 'print this help')
@@ -178,7 +178,7 @@ function number(least: number, most: number): (text: string) => number {
   };
 }
 
-function whole(least: number, most: number): (text: string) => number {
+function integer(least: number, most: number): (text: string) => number {
   return (text) => {
     const value = Number(text);
     if (/^\d+$/.test(text) && value >= least && value <= most) return value;

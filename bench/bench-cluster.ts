@@ -17,7 +17,7 @@ const LOADED_BYTES_MAX = 128 * 1024 * 1024;
 const LOAD_BATCH_BYTES = 4 * 1024 * 1024;
 const LOAD_BATCH_KEYS = 1024;
 /** How long loading retries failed puts. On a busy machine a node can be briefly unreachable. */
-const LOAD_PATIENCE_MS = 30_000;
+const LOAD_TIMEOUT_MS = 30_000;
 const LOAD_PAUSE_MS = 250;
 
 /** The preloaded keys and values for one value size. */
@@ -63,8 +63,8 @@ export class BenchCluster implements AsyncDisposable {
   checkNodes(): void {
     const ended = this.cluster.nodes.find(({ running }) => !running);
     if (ended === undefined) return;
-    const lastWords = readFileSync(join(ended.folder, 'node.log'), 'utf8').trimEnd().split('\n').at(-1);
-    throw new Error(`Node ${ended.id} ended during the run. Its log ends with: ${lastWords}`);
+    const lastLogLine = readFileSync(join(ended.folder, 'node.log'), 'utf8').trimEnd().split('\n').at(-1);
+    throw new Error(`Node ${ended.id} ended during the run. Its log ends with: ${lastLogLine}`);
   }
 
   /** Preloads the data set for this value size. Later calls return the same data set. */
@@ -89,7 +89,7 @@ export class BenchCluster implements AsyncDisposable {
   }
 
   async #store(names: readonly string[], values: Values): Promise<void> {
-    const giveUpMs = performance.now() + LOAD_PATIENCE_MS;
+    const giveUpMs = performance.now() + LOAD_TIMEOUT_MS;
     for (let missing = names; missing.length > 0;) {
       const entries = await this.client.putMany(
         missing.map((key) => ({ key, value: values.next() })),

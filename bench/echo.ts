@@ -3,7 +3,7 @@ import type { ProcessId } from '../src/core/register/ballot.js';
 import type { Clock } from '../src/ports/clock.js';
 import type { Pipe, PipeEvents, PipeTransport } from '../src/ports/pipe.js';
 
-interface EchoParts {
+interface EchoDeps {
   readonly transport: PipeTransport;
   readonly clock: Clock;
   readonly client: ProcessId;
@@ -19,7 +19,7 @@ export class EchoClient {
   }
 
   /** Rejects if any address is unreachable. */
-  static async open(addresses: readonly string[], parts: EchoParts): Promise<EchoClient> {
+  static async open(addresses: readonly string[], parts: EchoDeps): Promise<EchoClient> {
     const client = new EchoClient(addresses.map((address) => new EchoPipe(address, parts)));
     try {
       await Promise.all(client.#pipes.map((pipe) => pipe.opening));
@@ -63,7 +63,7 @@ class EchoPipe implements PipeEvents {
   #lost: Error | undefined;
   #settleOpening: EchoWaiter | undefined;
 
-  constructor(address: string, { transport, clock, client }: EchoParts) {
+  constructor(address: string, { transport, clock, client }: EchoDeps) {
     this.#clock = clock;
     this.opening = new Promise((resolve, reject) => {
       this.#settleOpening = { resolve, reject };

@@ -3,10 +3,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { FulcrumError } from '../src/index.js';
 import type { BenchOptions } from './arguments.js';
 import { BenchCluster } from './bench-cluster.js';
-import { measure, type Measure } from './measure.js';
+import { measure, type Measurement } from './measure.js';
 import { Values } from './load/operations.js';
 import { Progress } from './text/progress.js';
-import { share } from './text/figures.js';
+import { share } from './text/number-format.js';
 
 export interface LargeValuesRow {
   readonly callers: number;
@@ -30,7 +30,7 @@ interface LargeValues {
 
 type Options = Pick<BenchOptions, 'seconds' | 'seed' | 'nodes' | 'replicas' | 'policy'>;
 
-interface Extent {
+interface LargeValuesPlan {
   readonly callers: readonly number[];
   /**
    * Number of rounds. The order reverses each round, so that background load and deferred disk work affect all rows
@@ -39,13 +39,13 @@ interface Extent {
   readonly rounds: number;
 }
 
-const USUAL: Extent = { callers: [1, 4, 16, 64], rounds: 4 };
+const DEFAULT_PLAN: LargeValuesPlan = { callers: [1, 4, 16, 64], rounds: 4 };
 const MIB = 1024 * 1024;
 /** 1 MiB minus the value encoding overhead. */
 const VALUE_BYTES = MIB - 16;
 const KEYS = 64;
 
-export async function measureLargeValues(options: Options, { callers, rounds } = USUAL): Promise<LargeValues> {
+export async function measureLargeValues(options: Options, { callers, rounds } = DEFAULT_PLAN): Promise<LargeValues> {
   await using target = await BenchCluster.start(options);
   const values = new Values(VALUE_BYTES, options.seed);
   const progress = new Progress(callers.length * rounds);
@@ -59,7 +59,7 @@ export async function measureLargeValues(options: Options, { callers, rounds } =
       throw error;
     }
   };
-  const measures = callers.map((): Measure[] => []);
+  const measures = callers.map((): Measurement[] => []);
   for (let round = 0; round < rounds; round += 1) {
     const inTurn = [...callers.entries()];
     for (const [index, concurrency] of round % 2 === 0 ? inTurn : inTurn.reverse()) {
@@ -77,7 +77,7 @@ export async function measureLargeValues(options: Options, { callers, rounds } =
   return { valueBytes: VALUE_BYTES, rounds, seconds: options.seconds, rows: rowsOf(callers, measures) };
 }
 
-function rowsOf(callers: readonly number[], measures: readonly (readonly Measure[])[]): LargeValuesRow[] {
+function rowsOf(callers: readonly number[], measures: readonly (readonly Measurement[])[]): LargeValuesRow[] {
   const perSecond = measures.map((rounds) => sum(rounds, 'operations') / sum(rounds, 'seconds'));
   const best = Math.max(...perSecond);
   return measures.map((rounds, index) => ({
@@ -90,11 +90,11 @@ function rowsOf(callers: readonly number[], measures: readonly (readonly Measure
   }));
 }
 
-function sum(rounds: readonly Measure[], of: 'operations' | 'seconds'): number {
+function sum(rounds: readonly Measurement[], of: 'operations' | 'seconds'): number {
   return rounds.reduce((total, measured) => total + measured[of], 0);
 }
 
-function errorsOf(rounds: readonly Measure[]): Record<string, number> {
+function errorsOf(rounds: readonly Measurement[]): Record<string, number> {
   const errors: Record<string, number> = {};
   for (const round of rounds) {
     for (const [code, count] of Object.entries(round.errors)) errors[code] = (errors[code] ?? 0) + count;

@@ -25,7 +25,7 @@ interface ProcessCost {
   readonly cpuMicrosPerOperation: number | null;
 }
 
-export interface Measure {
+export interface Measurement {
   /** Operations that succeeded. */
   readonly operations: number;
   readonly seconds: number;
@@ -37,12 +37,12 @@ export interface Measure {
 }
 
 /** Returns the total CPU time per operation, or null if it is unavailable for any process. */
-export function cpuOfAll(costs: readonly ProcessCost[]): number | null {
+export function totalCpuMicros(costs: readonly ProcessCost[]): number | null {
   const known = costs.map(({ cpuMicrosPerOperation }) => cpuMicrosPerOperation);
   return known.includes(null) ? null : (known as number[]).reduce((sum, cost) => sum + cost, 0);
 }
 
-export async function measure(operations: Operations, plan: MeasurePlan): Promise<Measure> {
+export async function measure(operations: Operations, plan: MeasurePlan): Promise<Measurement> {
   const loop = new ClosedLoop(operations, plan.concurrency);
   await sleep(plan.warmupMs);
   await plan.window?.begin();
@@ -72,7 +72,7 @@ function summary(
   before: Reading,
   after: Reading,
   processes: readonly MeasuredProcess[],
-): Measure {
+): Measurement {
   const { latency } = counted;
   const seconds = (after.atMs - before.atMs) / 1_000;
   const used = (index: number): number | null => {

@@ -1,6 +1,6 @@
 /** Selects and orders the cases of a benchmark run. */
 import { groupBy } from '../chaos/checkers/operation.js';
-import type { Distribution } from './load/key-picks.js';
+import type { Distribution } from './load/key-sequence.js';
 import {
   COUNTER_WORKLOAD_NAMES,
   usesDistribution,
@@ -35,26 +35,26 @@ export interface Selection {
 
 export interface Plan {
   readonly groups: readonly Group[];
-  /** Cases skipped because their bytes in flight would exceed {@link UNDER_WAY_BYTES_MAX}. */
+  /** Cases skipped because their bytes in flight would exceed {@link IN_FLIGHT_BYTES_MAX}. */
   readonly leftOut: readonly Case[];
 }
 
-export const VALUE_BYTES_USUAL = 100;
-export const CONCURRENCY_USUAL = 256;
+export const DEFAULT_VALUE_BYTES = 100;
+export const DEFAULT_CONCURRENCY = 256;
 /** Concurrency of the counter workloads. With more callers, the single-key case mostly measures waiting. */
 const COUNTER_CONCURRENCY = 64;
 const VALUE_BYTES_ALL = [16, 100, 1024, 16_384, 262_144];
 const CONCURRENCY_ALL = [1, 16, 64, 256, 1024];
 /** Half of the client's limit on bytes in flight. Above this, a run would measure client-side queueing. */
-export const UNDER_WAY_BYTES_MAX = 64 * 1024 * 1024;
+export const IN_FLIGHT_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Workloads that the default run also measures at other value sizes and concurrencies. */
 const SWEPT: readonly WorkloadName[] = ['get-quorum', 'put-quorum'];
 const SWEEP: readonly { readonly valueBytes: number; readonly concurrency: number }[] = [
-  { valueBytes: VALUE_BYTES_USUAL, concurrency: 1 },
-  { valueBytes: VALUE_BYTES_USUAL, concurrency: 16 },
-  { valueBytes: VALUE_BYTES_USUAL, concurrency: 64 },
-  { valueBytes: VALUE_BYTES_USUAL, concurrency: 1024 },
+  { valueBytes: DEFAULT_VALUE_BYTES, concurrency: 1 },
+  { valueBytes: DEFAULT_VALUE_BYTES, concurrency: 16 },
+  { valueBytes: DEFAULT_VALUE_BYTES, concurrency: 64 },
+  { valueBytes: DEFAULT_VALUE_BYTES, concurrency: 1024 },
   { valueBytes: 16, concurrency: 64 },
   { valueBytes: 16_384, concurrency: 64 },
   { valueBytes: 262_144, concurrency: 64 },
@@ -65,12 +65,12 @@ const SKEWS = ['uniform', 'zipfian'] as const;
 
 export function planOf(selection: Selection): Plan {
   const cases = isNarrowed(selection) ? combined(selection) : [...everything(selection), ...counters()];
-  const fits = (one: Case): boolean => one.valueBytes * one.concurrency <= UNDER_WAY_BYTES_MAX;
+  const fits = (one: Case): boolean => one.valueBytes * one.concurrency <= IN_FLIGHT_BYTES_MAX;
   return { groups: grouped(cases.filter(fits)), leftOut: cases.filter((one) => !fits(one)) };
 }
 
 /** Returns true if no flag restricts the cases, as in a default or plain `--full` run. */
-export function isWhole(selection: Selection): boolean {
+export function isUnfiltered(selection: Selection): boolean {
   return !isNarrowed(selection);
 }
 
@@ -79,7 +79,7 @@ function isNarrowed({ workloads, distribution, valueBytes, concurrency }: Select
 }
 
 function everything(selection: Selection): Case[] {
-  return selection.full ? combined(selection) : usual(selection);
+  return selection.full ? combined(selection) : defaultCases(selection);
 }
 
 function counters(): Case[] {
@@ -91,11 +91,11 @@ function counters(): Case[] {
  */
 function combined({ full, workloads, distribution, valueBytes, concurrency }: Selection): Case[] {
   const cases: Case[] = [];
-  for (const bytes of valueBytes ?? (full ? VALUE_BYTES_ALL : [VALUE_BYTES_USUAL])) {
-    for (const underWay of concurrency ?? (full ? CONCURRENCY_ALL : [CONCURRENCY_USUAL])) {
+  for (const bytes of valueBytes ?? (full ? VALUE_BYTES_ALL : [DEFAULT_VALUE_BYTES])) {
+    for (const inFlight of concurrency ?? (full ? CONCURRENCY_ALL : [DEFAULT_CONCURRENCY])) {
       for (const workload of workloads ?? STORE_WORKLOAD_NAMES) {
         for (const keys of distributionsOf(workload, full, distribution)) {
-          cases.push({ workload, distribution: keys, valueBytes: bytes, concurrency: underWay });
+          cases.push({ workload, distribution: keys, valueBytes: bytes, concurrency: inFlight });
         }
       }
     }
@@ -110,7 +110,7 @@ function distributionsOf(workload: WorkloadName, full: boolean, chosen?: Distrib
   return full && own !== 'latest' ? SKEWS : [own];
 }
 
-function usual(selection: Selection): Case[] {
+function defaultCases(selection: Selection): Case[] {
   const swept = SWEEP.flatMap(({ valueBytes, concurrency }) =>
     combined({ full: false, workloads: SWEPT, valueBytes: [valueBytes], concurrency: [concurrency] }),
   );

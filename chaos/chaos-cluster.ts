@@ -1,7 +1,7 @@
 /** A local cluster with a fault-injection proxy on every link. */
 import type { Topology } from '../src/core/cluster-file/topology.js';
 import { launchCluster, START_CLUSTER, type StartClusterOptions } from '../cluster/start-cluster.js';
-import { LocalCluster, type Launched } from '../cluster/local-cluster.js';
+import { LocalCluster, type LaunchedCluster } from '../cluster/local-cluster.js';
 import { processState } from '../cluster/processes/process-state.js';
 import { checkOptions, type OptionNames } from '../src/core/option-names.js';
 import { ChaosControls } from './chaos-controls.js';
@@ -61,7 +61,7 @@ export class ChaosCluster extends LocalCluster implements ChaosTarget {
   #closed: Promise<void> | undefined;
 
   /** Use {@link startChaosCluster} to create a cluster. */
-  constructor(launched: Launched, links: ProxiedLinks) {
+  constructor(launched: LaunchedCluster, links: ProxiedLinks) {
     super(launched);
     this.#links = links;
     this.processes = {

@@ -11,7 +11,7 @@ import {
 } from './faults/link-faults.js';
 import { cutsOf, partition } from './faults/partition.js';
 import { isSamePair, type Pair, type PlacedToxic } from './network.js';
-import { makeWhole } from './whole.js';
+import { healAllFaults } from './heal-cluster.js';
 
 const PARTITION = 'partition';
 /** The label for each toxic type. */
@@ -39,31 +39,31 @@ export class ChaosControls {
   }
 
   /** Removes all faults from one direction of a link. */
-  async mend(from: string, to: string): Promise<void> {
+  async healLink(from: string, to: string): Promise<void> {
     await this.target.network.remove(undefined, from, to);
   }
 
   /** Sets the added latency of one direction of a link; 0 removes it. */
   latency(options: Omit<LatencyOptions, 'label'>): Promise<void> {
-    return this.#instead('latency', options, options.ms === 0 ? undefined : latency);
+    return this.#replaceFault('latency', options, options.ms === 0 ? undefined : latency);
   }
 
   /** Sets the bandwidth limit of one direction of a link; Infinity removes it. */
   bandwidth(options: Omit<BandwidthOptions, 'label'>): Promise<void> {
-    return this.#instead('bandwidth', options, options.kbPerSecond === Infinity ? undefined : bandwidth);
+    return this.#replaceFault('bandwidth', options, options.kbPerSecond === Infinity ? undefined : bandwidth);
   }
 
   /** Resets the connections that carry data in one direction of a link. */
   resets(options: Omit<ResetOptions, 'label'>): Promise<void> {
-    return this.#instead('reset_peer', options, resets);
+    return this.#replaceFault('reset_peer', options, resets);
   }
 
-  /** Removes all faults; see {@link makeWhole}. */
+  /** Removes all faults; see {@link healAllFaults}. */
   heal(): Promise<void> {
-    return makeWhole(this.target);
+    return healAllFaults(this.target);
   }
 
-  async #instead<T extends Pair>(
+  async #replaceFault<T extends Pair>(
     type: keyof typeof LABELS,
     options: T,
     make: ((target: ChaosTarget, options: T & { readonly label: string }) => Fault) | undefined,

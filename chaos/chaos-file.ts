@@ -4,8 +4,8 @@ import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { writeFileAtomic } from '../src/adapters/disk/private-files.js';
 import type { ClusterFile } from '../src/adapters/cluster-file/cluster-file.js';
-import { foundProcess, isAlive, type FoundProcess } from '../cluster/processes/run-file.js';
-import { endNow } from '../cluster/processes/signals.js';
+import { processIdentity, isAlive, type ProcessIdentity } from '../cluster/processes/run-file.js';
+import { killAndWait } from '../cluster/processes/signals.js';
 import { Network } from './network.js';
 import type { ChosenToxiproxy, ToxiproxyKind } from './toxiproxy/toxiproxy-choice.js';
 
@@ -14,11 +14,11 @@ export interface ChaosFile {
   /** http://host:port of the API. */
   readonly url: string;
   /** The server process, if it was started for this cluster. */
-  readonly process?: FoundProcess | undefined;
+  readonly process?: ProcessIdentity | undefined;
 }
 
 export async function writeChaosFile(cluster: ClusterFile, { kind, url, process }: ChosenToxiproxy): Promise<void> {
-  const started = process === undefined ? {} : { process: foundProcess(process.pid) };
+  const started = process === undefined ? {} : { process: processIdentity(process.pid) };
   await writeFileAtomic(fileOf(cluster), `${JSON.stringify({ kind, url, ...started })}\n`);
 }
 
@@ -38,7 +38,7 @@ export async function endProxies(cluster: ClusterFile): Promise<void> {
   const file = readChaosFile(cluster);
   if (file === undefined) return;
   if (file.process !== undefined) {
-    if (isAlive(file.process)) await endNow(file.process);
+    if (isAlive(file.process)) await killAndWait(file.process);
   } else {
     const network = await Network.attach(file.url, cluster.topology).catch(() => undefined);
     await network?.close();

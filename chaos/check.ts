@@ -6,7 +6,7 @@ import { checkDeletedKeys } from './checkers/deleted-keys.js';
 import { checkEffectOnce } from './checkers/effect-once.js';
 import { checkLinearizability } from './checkers/linearizability.js';
 import { checkLostWrites, type DiscardedWrite } from './checkers/lost-writes.js';
-import { pairOperations, withVouchedVersion, type Operation } from './checkers/operation.js';
+import { pairOperations, withoutWeakVersion, type Operation } from './checkers/operation.js';
 import { checkReceipts, type DurableCopies } from './checkers/receipts.js';
 import { checkMonotonicReads, checkReadYourWrites } from './checkers/session-guarantees.js';
 import { checkSuccessors, checkVersionValues } from './checkers/version-values.js';
@@ -65,12 +65,12 @@ export interface CheckResult {
 export function check(history: readonly HistoryEvent[], options: CheckOptions = {}): CheckResult {
   checkOptions('check', options, CHECK);
   const operations = pairOperations(history);
-  const vouched = operations.map(withVouchedVersion);
+  const normalized = operations.map(withoutWeakVersion);
   const verdicts = [
-    checkLinearizability(vouched, { budget: options.budget }),
+    checkLinearizability(normalized, { budget: options.budget }),
     checkReadYourWrites(operations),
     checkMonotonicReads(operations),
-    checkLostWrites(vouched, { discarded: options.discarded }),
+    checkLostWrites(normalized, { discarded: options.discarded }),
     checkEffectOnce(operations),
     checkDefiniteFailures(operations),
     checkDeletedKeys(operations),

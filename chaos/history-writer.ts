@@ -6,7 +6,7 @@ import { FulcrumError } from '../src/core/errors.js';
 import type { HistoryEvent, HistoryKind, HistoryReceipt } from './history.js';
 
 /** The request fields of an invoke event. */
-export interface Asked extends Pick<HistoryEvent, 'value' | 'expect' | 'op' | 'named' | 'ttlMs' | 'final'> {
+export interface InvokeFields extends Pick<HistoryEvent, 'value' | 'expect' | 'op' | 'named' | 'ttlMs' | 'final'> {
   /** The write inherits the expiry of the value that it replaces. */
   readonly keepExpiry?: boolean;
 }
@@ -20,7 +20,7 @@ interface ReadResult extends Pick<GetResult, 'found' | 'value' | 'version'> {
 const ttlsOf = new WeakMap<HistoryEvent[], Map<string, number>>();
 
 /** An operation in flight. Call exactly one of its callbacks, once. */
-export interface Begun {
+export interface PendingOperation {
   readonly succeeded: (result: ReadResult | MutateResult) => void;
   readonly failed: (error: unknown) => void;
 }
@@ -46,7 +46,7 @@ export class HistoryWriter {
     private readonly session?: string,
   ) {}
 
-  begin(key: string, kind: HistoryKind, asked: Asked = {}): Begun {
+  begin(key: string, kind: HistoryKind, asked: InvokeFields = {}): PendingOperation {
     const process = this.#free.pop() ?? this.#newSlot();
     const begun = this.#beginAs(process, historyTimeMs(), key, kind, this.#withTtl(key, asked));
     const freed =
@@ -63,7 +63,13 @@ export class HistoryWriter {
     this.#beginAs(this.#newSlot(), sinceMs, key, 'get').succeeded(result);
   }
 
-  #beginAs(process: string, sinceMs: number, key: string, kind: HistoryKind, asked: Asked = {}): Begun {
+  #beginAs(
+    process: string,
+    sinceMs: number,
+    key: string,
+    kind: HistoryKind,
+    asked: InvokeFields = {},
+  ): PendingOperation {
     const call = { process, key, kind };
     const session = this.session === undefined ? {} : { session: this.session };
     this.events.push({ type: 'invoke', time: sinceMs, ...call, ...session, ...asked });
@@ -77,7 +83,7 @@ export class HistoryWriter {
   }
 
   /** Checkers let a value disappear only if its own write has a TTL, so an inherited TTL is recorded again. */
-  #withTtl(key: string, { keepExpiry = false, ...asked }: Asked): Asked {
+  #withTtl(key: string, { keepExpiry = false, ...asked }: InvokeFields): InvokeFields {
     const ttls = ttlsOf.get(this.events);
     const ttlMs = keepExpiry ? ttls?.get(key) : asked.ttlMs;
     if (ttlMs === undefined) return asked;

@@ -27,5 +27,5 @@ export { parseHistory, serializeHistory, type HistoryEvent } from './history.js'
 export { recordHistory, type RecordedClient, type RecordOptions } from './record-history.js';
 export { runScenario, type RunOptions, type RunResult, type RunWatcher } from './run/run-scenario.js';
 export { parseScenario } from './scenario/parse.js';
-export { findScenario, shippedScenarios } from './scenario/shipped.js';
+export { findScenario, shippedScenarios } from './scenario/load.js';
 export type { Scenario } from './scenario/scenario.js';

@@ -13,7 +13,7 @@ import { linesIn, type EventType, type HistoryEvent, type HistoryKind } from './
 
 const KEY = 'register';
 const LINE = /^INFO\s+jepsen\.util\s+-\s+(\S+)\s+:(invoke|ok|fail|info)\s+:(read|write|cas)\s+(.*)$/;
-const VOUCHED = { receipt: { guarantee: 'linearizable' } } as const;
+const LINEARIZABLE = { receipt: { guarantee: 'linearizable' } } as const;
 
 /** Parses a Jepsen log, skipping nemesis and other unrelated lines. Throws INVALID_ARGUMENT for malformed operands. */
 export function parseJepsenRegisterLog(text: string | Iterable<string>): HistoryEvent[] {
@@ -37,8 +37,12 @@ function fieldsOf(kind: HistoryKind, type: EventType, operands: string, line: nu
   if (values.length !== (kind === 'cas' ? 2 : 1) || values.includes('')) {
     throw invalidArgument(`line ${line} of the log: cannot read the operands ${operands}`);
   }
-  const vouched =
-    type === 'ok' ? VOUCHED : type === 'fail' && kind === 'cas' ? { ...VOUCHED, code: 'CONDITION_FAILED' } : {};
-  if (kind === 'cas') return { expectValue: values[0]!, value: values[1]!, ...vouched };
-  return kind === 'get' && type !== 'ok' ? vouched : { value: values[0]!, ...vouched };
+  const resultFields =
+    type === 'ok'
+      ? LINEARIZABLE
+      : type === 'fail' && kind === 'cas'
+        ? { ...LINEARIZABLE, code: 'CONDITION_FAILED' }
+        : {};
+  if (kind === 'cas') return { expectValue: values[0]!, value: values[1]!, ...resultFields };
+  return kind === 'get' && type !== 'ok' ? resultFields : { value: values[0]!, ...resultFields };
 }

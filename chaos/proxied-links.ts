@@ -2,8 +2,8 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { Janitor } from '../cluster/processes/janitor.js';
-import { endNow } from '../cluster/processes/signals.js';
+import type { Janitor } from '../cluster/processes/orphan-cleanup.js';
+import { killAndWait } from '../cluster/processes/signals.js';
 import type { Topology } from '../src/core/cluster-file/topology.js';
 import { Network, type Upstream } from './network.js';
 import { chooseToxiproxy, type ChosenToxiproxy } from './toxiproxy/toxiproxy-choice.js';
@@ -63,7 +63,7 @@ export class ProxiedLinks {
 
   /** Removes the proxies, and stops the server if this process started it. */
   async close(): Promise<void> {
-    if (this.toxiproxy.process !== undefined) return endNow(this.toxiproxy.process);
+    if (this.toxiproxy.process !== undefined) return killAndWait(this.toxiproxy.process);
     await this.#network?.close().catch(() => undefined);
   }
 }

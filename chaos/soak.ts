@@ -7,7 +7,7 @@ import type { Policy } from '../src/core/policy.js';
 import { writeReport } from './report/write-report.js';
 import { runScenario } from './run/run-scenario.js';
 import { stretched, type Scenario } from './scenario/scenario.js';
-import { shippedScenarios } from './scenario/shipped.js';
+import { shippedScenarios } from './scenario/load.js';
 
 const HELP = `Cycles through all built-in scenarios and their policies for a fixed time.
 

@@ -2,7 +2,7 @@
  * Measures read staleness from a history. A read is stale if a newer write was acknowledged before the read began. A
  * write is newer only if it began after the returned value's write ended, so the result is a lower bound.
  */
-import { leastThat } from './checkers/least-that.js';
+import { firstIndexWhere } from './checkers/binary-search.js';
 import {
   byKey,
   groupBy,
@@ -49,7 +49,7 @@ function earliestEnds(writes: readonly Operation[]): (moment: number) => number 
   const ends = byStart.map(({ endMs }) => endMs);
   for (let at = ends.length - 2; at >= 0; at -= 1) ends[at] = Math.min(ends[at]!, ends[at + 1]!);
   return (moment) => {
-    const first = leastThat(ends.length, (at) => byStart[at]!.startMs > moment);
+    const first = firstIndexWhere(ends.length, (at) => byStart[at]!.startMs > moment);
     return ends[first] ?? Infinity;
   };
 }

@@ -16,13 +16,13 @@ import {
   type PolicyStep,
 } from '../src/index.js';
 import type { Credentials, Tls } from '../src/ports/tls.js';
-import { awaitLinks, awaitReady, START_TIMEOUT_MS, type Awaited } from './processes/readiness.js';
+import { awaitLinks, awaitReady, START_TIMEOUT_MS, type StartupStage } from './processes/readiness.js';
 import { writeClusterFile, type ClusterFile } from '../src/adapters/cluster-file/cluster-file.js';
 import { PORT_ATTEMPTS, startFailure, type StartedCluster } from './processes/start-nodes.js';
-import type { Janitor } from './processes/janitor.js';
+import type { Janitor } from './processes/orphan-cleanup.js';
 import { NODE_EXIT } from './processes/node-exit.js';
 import { spawnNode, type NodeChild } from './processes/node-child.js';
-import { pauseProcess, resumeProcess, endNow, stopProcess } from './processes/signals.js';
+import { pauseProcess, resumeProcess, killAndWait, stopProcess } from './processes/signals.js';
 import { waitUntil } from './processes/wait.js';
 import { randomFreePorts } from './processes/ports.js';
 import { nextId, topologyAfter, withNewNode } from './planned-topology.js';
@@ -52,7 +52,7 @@ export interface ClusterNode {
 }
 
 /** The processes and resources of a started cluster. */
-export interface Launched extends StartedCluster {
+export interface LaunchedCluster extends StartedCluster {
   readonly janitor: Janitor;
   /** Credentials that clients present to the nodes. */
   readonly credentials: Credentials;
@@ -88,7 +88,7 @@ export class LocalCluster implements AsyncDisposable {
   #stopped: Promise<void> | undefined;
 
   /** Use {@link startCluster} to create a cluster. */
-  constructor({ cluster, children, janitor, credentials }: Launched) {
+  constructor({ cluster, children, janitor, credentials }: LaunchedCluster) {
     this.file = cluster.file;
     this.#cluster = cluster;
     this.#janitor = janitor;
@@ -158,7 +158,7 @@ export class LocalCluster implements AsyncDisposable {
    * @throws FulcrumError `INVALID_ARGUMENT` if the node is unknown or the cluster has been stopped.
    */
   async kill(id: string): Promise<void> {
-    await endNow(this.#child(id));
+    await killAndWait(this.#child(id));
   }
 
   /** Starts a new node and rebalances keys onto it. Resolves with the node's ID when rebalancing is complete. */
@@ -246,28 +246,28 @@ export class LocalCluster implements AsyncDisposable {
     await awaitLinks(this.#cluster.topology.nodes);
   }
 
-  protected startAgain(id: string, until: Awaited): Promise<void> {
+  protected startAgain(id: string, until: StartupStage): Promise<void> {
     const start = (): Promise<void> => this.#startAgain(id, until);
     const started = (this.#starts.get(id) ?? Promise.resolve()).then(start, start);
     this.#starts.set(id, started);
     return started;
   }
 
-  async #startAgain(id: string, until: Awaited): Promise<void> {
+  async #startAgain(id: string, until: StartupStage): Promise<void> {
     const running = this.#child(id);
     if (running.exit === undefined) await stopProcess(running);
     // Look the node up again: `#child` throws if the cluster was stopped in the meantime.
     await this.#start(this.#child(id).node, until);
   }
 
-  async #start(node: NodeTopology, until: Awaited): Promise<void> {
+  async #start(node: NodeTopology, until: StartupStage): Promise<void> {
     for (let attempt = 1; ; attempt += 1) {
       const child = spawnNode(this.#cluster, node, { withParent: true });
       this.#children.set(node.id, child);
       this.#janitor.watch(child);
       const problem = await awaitReady(child, START_TIMEOUT_MS, until);
       if (problem === undefined) return;
-      await endNow(child);
+      await killAndWait(child);
       // Retry a port conflict: another program may have bound the port briefly while the node was down.
       const clash = problem.exit?.code === NODE_EXIT.portTaken;
       if (!clash || attempt === PORT_ATTEMPTS || this.#stopped !== undefined) throw startFailure(problem.message);

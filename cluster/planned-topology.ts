@@ -1,19 +1,19 @@
 /** Plans clusters whose nodes all run on this machine. */
 import type { ClientLimit } from '../src/core/limits/token-bucket.js';
-import { checked } from '../src/core/limits/checked.js';
+import { checked } from '../src/core/limits/numeric-options.js';
 import { parseTopology, type NodeTopology, type TlsFiles, type Topology } from '../src/core/cluster-file/topology.js';
 import { GRPC_PORT_FIRST, HTTP_PORT_FIRST, NODES_MAX } from '../src/core/defaults.js';
-import type { MemberChange } from '../src/core/members/layout.js';
+import type { MemberChange } from '../src/core/members/rebalance-plan.js';
 import type { Policy } from '../src/core/policy.js';
 import { invalidArgument } from '../src/core/errors.js';
 import { hostOf } from '../src/core/cluster-file/address.js';
-import { isLoopback } from '../src/core/exposure.js';
+import { isLoopback } from '../src/core/insecure-bind.js';
 
 export const LOOPBACK = '127.0.0.1';
 const NODES_DEFAULT = 3;
 
 /** The requested cluster settings. For an existing cluster, an omitted setting keeps its current value. */
-export interface WantedShape {
+export interface ClusterSettings {
   /** Number of nodes, named n1, n2, … Default: 3. */
   readonly nodes?: number | undefined;
   /** Number of replicas per key. Default: 3, or the number of nodes if that is smaller. */
@@ -37,7 +37,7 @@ export interface Ports {
   readonly http: readonly number[];
 }
 
-interface LocalTopologyOptions extends WantedShape {
+interface LocalTopologyOptions extends ClusterSettings {
   readonly name: string;
   /** Ports of the nodes; by default consecutive ones from {@link GRPC_PORT_FIRST} and {@link HTTP_PORT_FIRST}. */
   readonly ports?: Ports | undefined;
@@ -56,7 +56,7 @@ export function localTopology({ nodes = NODES_DEFAULT, ports, ...options }: Loca
 }
 
 /** How many nodes the plan will have, so that ports can be chosen for them. */
-export function plannedNodes(existing: Topology | undefined, wanted: WantedShape): number {
+export function plannedNodes(existing: Topology | undefined, wanted: ClusterSettings): number {
   return wanted.nodes ?? existing?.nodes.length ?? NODES_DEFAULT;
 }
 
@@ -68,7 +68,7 @@ export function plannedNodes(existing: Topology | undefined, wanted: WantedShape
 export function plannedTopology(
   name: string,
   existing: Topology | undefined,
-  wanted: WantedShape,
+  wanted: ClusterSettings,
   ports: Ports,
 ): Topology {
   const plan = localTopology({
@@ -132,12 +132,12 @@ function changeProblem(existing: Topology, plan: Topology): string | undefined {
   if (sameShape(existing, plan)) return undefined;
   return (
     `The data belongs to a cluster of ${describeShape(existing)}; you asked for ${describeShape(plan)}. ` +
-    `Start it with its current settings, or choose another folder for a new cluster. To change a running cluster: ${waysTo(existing, plan).join(', ')}`
+    `Start it with its current settings, or choose another folder for a new cluster. To change a running cluster: ${commandsToChange(existing, plan).join(', ')}`
   );
 }
 
 /** Returns the commands that change the existing cluster into the planned one. */
-function waysTo({ nodes, replicas, policy }: Topology, plan: Topology): string[] {
+function commandsToChange({ nodes, replicas, policy }: Topology, plan: Topology): string[] {
   const ways = [];
   if (plan.nodes.length > nodes.length) ways.push('npx fulcrum add');
   if (plan.nodes.length < nodes.length) ways.push(`npx fulcrum remove ${nodes.at(-1)!.id}`);

@@ -5,14 +5,14 @@
 import { parseAddress } from '../src/core/cluster-file/address.js';
 import { clientAddress, type NodeTopology, type Topology } from '../src/core/cluster-file/topology.js';
 import { LOOPBACK } from './planned-topology.js';
-import { isInRandomRange, randomPortRun } from './processes/ports.js';
+import { isInRandomRange, randomPortRange } from './processes/ports.js';
 
 /** Moves each node that has no proxy yet to a random port, and advertises its planned address for the proxy. */
 export async function withNodesBehindProxies(topology: Topology): Promise<Topology> {
   const planned = new Set(topology.nodes.flatMap(({ address, http }) => [address, http]));
   const moved = async (node: NodeTopology): Promise<NodeTopology> => {
     if (node.advertise !== undefined) return node;
-    const address = `${LOOPBACK}:${await randomPortRun(1)}`;
+    const address = `${LOOPBACK}:${await randomPortRange(1)}`;
     return planned.has(address) ? moved(node) : { ...node, address, advertise: node.address };
   };
   return { ...topology, nodes: await Promise.all(topology.nodes.map(moved)) };

@@ -12,14 +12,14 @@ import {
   type ClusterFile,
 } from '../src/adapters/cluster-file/cluster-file.js';
 import { randomFreePorts } from './processes/ports.js';
-import { Janitor } from './processes/janitor.js';
-import { LocalCluster, type Launched } from './local-cluster.js';
-import { plannedNodes, plannedTopology, type WantedShape } from './planned-topology.js';
+import { Janitor } from './processes/orphan-cleanup.js';
+import { LocalCluster, type LaunchedCluster } from './local-cluster.js';
+import { plannedNodes, plannedTopology, type ClusterSettings } from './planned-topology.js';
 import { startAll } from './processes/start-nodes.js';
 import { clientCredentials } from '../src/adapters/cluster-file/tls-files.js';
 
 /** Options of {@link startCluster}. If `folder` holds a cluster, omitted options keep that cluster's settings. */
-export interface StartClusterOptions extends WantedShape {
+export interface StartClusterOptions extends ClusterSettings {
   /**
    * TLS certificate files for nodes and clients, as in a cluster file. Paths are relative to the working directory, and
    * `{id}` in `cert` and `key` is replaced by the node ID. Default: no TLS.
@@ -72,9 +72,9 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<L
  * Hook that inserts proxies in front of the nodes before they start, and returns the topology with the new addresses.
  * It must register the processes it spawns with the janitor. It is called again after a port conflict.
  */
-type Rewire = (site: Site) => Promise<Topology>;
+type Rewire = (site: RewireContext) => Promise<Topology>;
 
-interface Site {
+interface RewireContext {
   readonly topology: Topology;
   /** Absolute path of the folder that contains the cluster file. */
   readonly folder: string;
@@ -82,7 +82,7 @@ interface Site {
 }
 
 /** Starts the processes of {@link startCluster}. */
-export async function launchCluster(options: StartClusterOptions, rewire?: Rewire): Promise<Launched> {
+export async function launchCluster(options: StartClusterOptions, rewire?: Rewire): Promise<LaunchedCluster> {
   const folder = await dataFolder(options.folder);
   const janitor = new Janitor(options.folder === undefined ? folder : undefined);
   try {

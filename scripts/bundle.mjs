@@ -21,7 +21,7 @@ const withNode = {
 };
 await bundle('node-process/main', 'node-process', withNode, importedAtOnce);
 await bundle('node-command', 'node-command', withNode, importedAtOnce);
-await bundle('whole', 'whole', withNode);
+await bundle('full-cli', 'whole', withNode);
 
 const inputs = await bundle('quick', 'quick', {
   // Optional dependencies. The native MessagePack decoder takes longer to load than it saves in a short command.

@@ -5,20 +5,20 @@ import { readClusterFile } from './adapters/cluster-file/cluster-file.js';
 import { clusterPath } from './adapters/cluster-file/cluster-path.js';
 import { clientAddress, type NodeTopology } from './core/cluster-file/topology.js';
 import { GrpcPipeTransport } from './adapters/grpc/grpc-pipe.js';
-import { changesLater } from './adapters/grpc/watch/later.js';
+import { lazyChangeTransport } from './adapters/grpc/watch/lazy-transport.js';
 import { systemClock } from './adapters/system/system-clock.js';
 import { systemRandom } from './adapters/system/system-random.js';
-import { hmacCursorSeal } from './adapters/system/cursor-seal.js';
+import { hmacCursorSeal } from './adapters/system/cursor-signing.js';
 import { MsgpackValueCodec } from './adapters/wire/value-codec.js';
 import { Admin } from './client/admin.js';
-import { snapshot } from './client/calls/capture.js';
-import { Client, type ClientParts } from './client/client.js';
+import { snapshot } from './client/calls/copy-arguments.js';
+import { Client, type ClientDeps } from './client/client.js';
 import { CLIENT, type ClientOptions } from './client/calls/options.js';
 import { refuse, settingsOf } from './client/calls/settings.js';
-import type { GivenNode } from './client/nodes/nodes.js';
+import type { SeedNode } from './client/nodes/node-pool.js';
 import { waitForReady } from './client/wait-for-ready.js';
 import type { ClusterWatch } from './adapters/grpc/admin/cluster-watch.js';
-import { FulcrumError, refusedForGood } from './core/errors.js';
+import { FulcrumError, permanentRefusal } from './core/errors.js';
 import { checkOptions, type OptionNames } from './core/option-names.js';
 import type { Credentials } from './ports/tls.js';
 
@@ -30,7 +30,7 @@ export type { TlsOptions };
 export type { Level } from './core/level.js';
 export type { Policy } from './core/policy.js';
 export type { Guarantee, Receipt } from './core/receipt.js';
-export type { ClusterLive, NodeLive } from './core/live/cluster-live.js';
+export type { ClusterLive, NodeLive } from './core/live/cluster-stats.js';
 export type { ClusterWatch };
 export type {
   Behind,
@@ -63,7 +63,7 @@ export type {
   RetryBudgetOptions,
 } from './client/resilience/index.js';
 export type { ClusterView } from './client/nodes/cluster-view.js';
-export type { NodeBreaker } from './client/nodes/nodes.js';
+export type { NodeBreaker } from './client/nodes/node-pool.js';
 export type { Balance } from './client/nodes/balancer.js';
 export type { Page, PageOptions, Pagination, RangeOptions, ScanItem, ScanOptions } from './client/scan/scan-options.js';
 export type { Lease } from './client/lock/lease.js';
@@ -127,17 +127,17 @@ export type AdminConnectOptions = Pick<ConnectOptions, 'nodes' | 'cluster' | 'tl
 
 export type { ChangeMembersOptions, ChangePolicyOptions, ConflictLedger, ConflictsOptions } from './client/admin.js';
 export type { Member, Members, MemberState, NodeStatus } from './client/members.js';
-export type { MemberAddress, MemberChange } from './core/members/layout.js';
+export type { MemberAddress, MemberChange } from './core/members/rebalance-plan.js';
 export type { Membership } from './core/ring.js';
-export type { Grants } from './core/rights.js';
+export type { Grants } from './core/permissions.js';
 export type { NodeReport, PolicyStep, ReportedConflict, ReportedSide, UserReport } from './ports/admin.js';
 
-const WHEREABOUTS: OptionNames<AdminConnectOptions> = { nodes: true, cluster: true, tls: true, token: true };
-const CONNECT: OptionNames<ConnectOptions> = { ...CLIENT, ...WHEREABOUTS, url: true, waitForReadyMs: true };
+const TARGET_OPTIONS: OptionNames<AdminConnectOptions> = { nodes: true, cluster: true, tls: true, token: true };
+const CONNECT: OptionNames<ConnectOptions> = { ...CLIENT, ...TARGET_OPTIONS, url: true, waitForReadyMs: true };
 
 const CLUSTER_FILE_DEFAULT = '.fulcrum/cluster.json';
 const KEYSPACE_SCHEME = 'cassandra://';
-const TOOLS = { clock: systemClock, random: systemRandom };
+const SYSTEM_DEPS = { clock: systemClock, random: systemRandom };
 
 /**
  * Connects to a cluster. Takes options, a list of addresses (`host:port,host:port`), or a connection string
@@ -153,7 +153,7 @@ const TOOLS = { clock: systemClock, random: systemRandom };
  * await client.close();
  */
 export async function connect(options: ConnectOptions | string = {}): Promise<Client> {
-  const asked: ConnectOptions = typeof options === 'string' ? inText(options) : options;
+  const asked: ConnectOptions = typeof options === 'string' ? parseTarget(options) : options;
   checkOptions('connect', asked, CONNECT);
   const { waitForReadyMs = 0, ...rest } = snapshot(asked);
   await waitForReady(() => openClient({ ...rest, onCall: undefined }), waitForReadyMs, systemClock);
@@ -162,33 +162,37 @@ export async function connect(options: ConnectOptions | string = {}): Promise<Cl
 
 async function openClient(asked: ConnectOptions): Promise<Client> {
   const url = urlOf(asked);
-  const ways = url?.startsWith(KEYSPACE_SCHEME) ? await toKeyspace(url, asked) : await toNodes(asked);
-  const { nodes, attemptTimeoutMs, transport, changes } = ways;
+  const backend = url?.startsWith(KEYSPACE_SCHEME) ? await cassandraBackend(url, asked) : await fulcrumBackend(asked);
+  const { nodes, attemptTimeoutMs, transport, changes } = backend;
   const settings = settingsOf({ attemptTimeoutMs, ...asked }, nodes);
   const codec = new MsgpackValueCodec();
-  return Client.open(settings, { ...TOOLS, codec, seal: hmacCursorSeal, transport, changes });
+  return Client.open(settings, { ...SYSTEM_DEPS, codec, seal: hmacCursorSeal, transport, changes });
 }
 
 /** The nodes and transports of a backend, either Fulcrum or Cassandra. */
-interface Ways extends Pick<ClientParts, 'transport' | 'changes'> {
-  readonly nodes: readonly GivenNode[];
+interface Backend extends Pick<ClientDeps, 'transport' | 'changes'> {
+  readonly nodes: readonly SeedNode[];
   /** The backend's default `attemptTimeoutMs`, if it differs from the SDK's. */
   readonly attemptTimeoutMs?: number;
 }
 
-async function toNodes(asked: ConnectOptions): Promise<Ways> {
-  const { nodes, credentials } = await whereabouts(asked);
-  return { nodes, transport: new GrpcPipeTransport(credentials), changes: changesLater(credentials) };
+async function fulcrumBackend(asked: ConnectOptions): Promise<Backend> {
+  const { nodes, credentials } = await resolveTarget(asked);
+  return { nodes, transport: new GrpcPipeTransport(credentials), changes: lazyChangeTransport(credentials) };
 }
 
 /** Opens the Cassandra backend. Its adapter is imported lazily, because most clients do not need it. */
-async function toKeyspace(url: string, { discover, nearCache, ...asked }: ConnectOptions): Promise<Ways> {
-  if (isNamed(asked) || asked.tls !== undefined || asked.token !== undefined) {
+async function cassandraBackend(url: string, { discover, nearCache, ...asked }: ConnectOptions): Promise<Backend> {
+  if (hasExplicitTarget(asked) || asked.tls !== undefined || asked.token !== undefined) {
     refuse('a cassandra:// URL cannot be combined with the options nodes, cluster, tls or token');
   }
   const { ATTEMPT_MS, noChanges, openKeyspace } = await import('./adapters/cassandra/engine.js');
   if (nearCache?.watch === true) throw noChanges.refusal;
-  return { ...(await openKeyspace(url, discover ?? true, TOOLS)), changes: noChanges, attemptTimeoutMs: ATTEMPT_MS };
+  return {
+    ...(await openKeyspace(url, discover ?? true, SYSTEM_DEPS)),
+    changes: noChanges,
+    attemptTimeoutMs: ATTEMPT_MS,
+  };
 }
 
 /**
@@ -203,8 +207,8 @@ async function toKeyspace(url: string, { discover, nearCache, ...asked }: Connec
  * admin.close();
  */
 export async function connectAdmin(options: AdminConnectOptions = {}): Promise<Admin> {
-  checkOptions('connectAdmin', options, WHEREABOUTS);
-  const { nodes, credentials } = await whereabouts(snapshot(options));
+  checkOptions('connectAdmin', options, TARGET_OPTIONS);
+  const { nodes, credentials } = await resolveTarget(snapshot(options));
   // Imported lazily, because loading the admin protos would more than double an ordinary client's connect time.
   const { AdminClient } = await import('./adapters/grpc/admin/admin-client.js');
   const codec = new MsgpackValueCodec();
@@ -221,33 +225,33 @@ export async function connectAdmin(options: AdminConnectOptions = {}): Promise<A
  * setInterval(() => console.log(watch.now().counterfactual.levels), 1_000);
  */
 export async function watchCluster(options: AdminConnectOptions = {}): Promise<ClusterWatch> {
-  checkOptions('watchCluster', options, WHEREABOUTS);
-  const { nodes, credentials } = await whereabouts(snapshot(options));
+  checkOptions('watchCluster', options, TARGET_OPTIONS);
+  const { nodes, credentials } = await resolveTarget(snapshot(options));
   const { ClusterWatch } = await import('./adapters/grpc/admin/cluster-watch.js');
   return new ClusterWatch({ nodes, clock: systemClock, credentials });
 }
 
-function inText(text: string): ConnectOptions {
+function parseTarget(text: string): ConnectOptions {
   return /^[a-z]+:\/\//.test(text) ? { url: text } : { nodes: text.split(',') };
 }
 
-function isNamed({ nodes, cluster }: AdminConnectOptions): boolean {
+function hasExplicitTarget({ nodes, cluster }: AdminConnectOptions): boolean {
   return nodes !== undefined || cluster !== undefined;
 }
 
 /** Returns the `url` option, or FULCRUM_URL if the options do not identify a cluster. */
 function urlOf({ url, ...asked }: ConnectOptions): string | undefined {
-  if (url === undefined) return isNamed(asked) ? undefined : process.env['FULCRUM_URL'] || undefined;
-  if (isNamed(asked)) refuse('set only one of the options url, nodes and cluster');
+  if (url === undefined) return hasExplicitTarget(asked) ? undefined : process.env['FULCRUM_URL'] || undefined;
+  if (hasExplicitTarget(asked)) refuse('set only one of the options url, nodes and cluster');
   return typeof url === 'string' ? url : refuse('url must be a connection string, such as fulcrum://db1:7401');
 }
 
-interface Whereabouts {
-  readonly nodes: readonly GivenNode[];
+interface ClusterTarget {
+  readonly nodes: readonly SeedNode[];
   readonly credentials: Credentials;
 }
 
-async function whereabouts(asked: ConnectOptions): Promise<Whereabouts> {
+async function resolveTarget(asked: ConnectOptions): Promise<ClusterTarget> {
   const url = urlOf(asked);
   const { nodes, cluster, tls, token } = url === undefined ? asked : { ...(await readConnectionString(url)), ...asked };
   const given = { tls: tls && checkedTls(tls), token: token === undefined ? undefined : checkedToken(token) };
@@ -257,7 +261,7 @@ async function whereabouts(asked: ConnectOptions): Promise<Whereabouts> {
   const found = await readClusterFile(file);
   if (found === undefined) {
     const message = `there is no cluster file at ${file}: start a cluster with "fulcrum up", or name its nodes`;
-    throw refusedForGood('NOT_FOUND', message);
+    throw permanentRefusal('NOT_FOUND', message);
   }
   const own = given.tls && given.token ? given : await clientCredentials(found);
   const credentials = { tls: given.tls ?? own.tls, token: given.token ?? own.token };
@@ -270,12 +274,12 @@ function checkedToken(token: unknown): string {
   return refuse('token must be a string such as name:secret');
 }
 
-function givenNodes(nodes: readonly string[], cluster: string | undefined): GivenNode[] {
+function givenNodes(nodes: readonly string[], cluster: string | undefined): SeedNode[] {
   if (cluster !== undefined) refuse('set either the option nodes or the option cluster, not both');
   if (!Array.isArray(nodes)) refuse('nodes must be an array of addresses, host:port each');
   return nodes.map((address: unknown) => ({ address: typeof address === 'string' ? address.trim() : String(address) }));
 }
 
-function givenNode(node: NodeTopology): GivenNode {
+function givenNode(node: NodeTopology): SeedNode {
   return { id: node.id, address: clientAddress(node) };
 }

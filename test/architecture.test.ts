@@ -1,11 +1,11 @@
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
 import { deadFiles, importCycles } from './architecture/graph.js';
-import { layerFaults } from './architecture/layers.js';
-import { roomCycles } from './architecture/rooms.js';
+import { layerViolations } from './architecture/layers.js';
+import { folderCycles } from './architecture/folder-cycles.js';
 import { readSources, sourcesOf, type Sources } from './architecture/sources.js';
-import { leftovers, narrowedTests } from './architecture/tidy.js';
-import { idleExports } from './architecture/words.js';
+import { leftovers, disabledTests } from './architecture/forbidden-markers.js';
+import { unusedExports } from './architecture/unused-exports.js';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 const everything = readSources(root, ['src', 'cluster', 'chaos', 'bench', 'examples', 'test']);
@@ -17,7 +17,7 @@ const programs = [
   'src/client/resilience/index.ts',
   'src/bin/cli.ts',
   'src/bin/quick.ts',
-  'src/bin/whole.ts',
+  'src/bin/full-cli.ts',
   'src/bin/node-command.ts',
   'src/bin/node-process/main.ts',
   'src/console/page/main.ts',
@@ -45,7 +45,7 @@ test('the architecture checks read the real source files', (t) => {
 });
 
 test('files import only what their layer allows', (t) => {
-  t.deepEqual(layerFaults(product), []);
+  t.deepEqual(layerViolations(product), []);
 });
 
 test('there are no import cycles between files', (t) => {
@@ -55,9 +55,9 @@ test('there are no import cycles between files', (t) => {
 const layers = ['core', 'ports', 'node', 'client', 'adapters', 'edge', 'console', 'bin'].map((name) => `src/${name}`);
 
 test('there are no import cycles between the folders of a layer', (t) => {
-  t.deepEqual(roomCycles(product, [...layers, 'cluster', 'chaos', 'bench']), []);
+  t.deepEqual(folderCycles(product, [...layers, 'cluster', 'chaos', 'bench']), []);
   t.deepEqual(
-    roomCycles(product, ['src/edge/gateway', 'src/edge/redis', 'src/adapters/grpc', 'src/adapters/wire']),
+    folderCycles(product, ['src/edge/gateway', 'src/edge/redis', 'src/adapters/grpc', 'src/adapters/wire']),
     [],
   );
 });
@@ -71,7 +71,7 @@ test('only the Cassandra adapter, the SDK entry point and the cassandra command 
 
 test('every export is imported by another file', (t) => {
   t.deepEqual(
-    idleExports(everything, (path) => isProgram(path) || path.startsWith('test/')),
+    unusedExports(everything, (path) => isProgram(path) || path.startsWith('test/')),
     [],
   );
 });
@@ -93,12 +93,12 @@ test('no comment marks unfinished work', (t) => {
 });
 
 test('no test is unconditionally skipped or marked as exclusive', (t) => {
-  t.deepEqual(narrowedTests(tests), []);
+  t.deepEqual(disabledTests(tests), []);
 });
 
 test('the layer check reports an import of a higher layer', (t) => {
   const sources = sourcesOf({ 'src/core/ring.ts': `import { Replica } from '../node/replica.js';` });
-  t.deepEqual(layerFaults(sources), ['src/core/ring.ts may not import ../node/replica.js']);
+  t.deepEqual(layerViolations(sources), ['src/core/ring.ts may not import ../node/replica.js']);
 });
 
 test('the layer check reports every form of import', (t) => {
@@ -110,38 +110,38 @@ test('the layer check reports every form of import', (t) => {
     `let a: import('../node/replica.js').A;`,
     `const a = new URL('../node/replica.js', import.meta.url);`,
   ];
-  for (const form of forms) t.is(layerFaults(sourcesOf({ 'src/client/a.ts': form })).length, 1, form);
+  for (const form of forms) t.is(layerViolations(sourcesOf({ 'src/client/a.ts': form })).length, 1, form);
 });
 
 test('the layer check forbids Node built-ins only in the pure layers', (t) => {
   const text = `import { readFile } from 'node:fs/promises';`;
   for (const layer of ['core', 'ports', 'node', 'client']) {
-    t.is(layerFaults(sourcesOf({ [`src/${layer}/a.ts`]: text })).length, 1, layer);
+    t.is(layerViolations(sourcesOf({ [`src/${layer}/a.ts`]: text })).length, 1, layer);
   }
-  t.deepEqual(layerFaults(sourcesOf({ 'src/adapters/a.ts': text, 'cluster/a.ts': text })), []);
+  t.deepEqual(layerViolations(sourcesOf({ 'src/adapters/a.ts': text, 'cluster/a.ts': text })), []);
 });
 
 test('the layer check reports a package that the layer may not import', (t) => {
   const text = `import { Level } from 'level'; import { status } from '@grpc/grpc-js';`;
-  t.deepEqual(layerFaults(sourcesOf({ 'src/adapters/a.ts': text, 'test/a.ts': text })), []);
-  t.is(layerFaults(sourcesOf({ 'src/node/a.ts': text })).length, 2);
-  t.is(layerFaults(sourcesOf({ 'src/bin/a.ts': text })).length, 2);
+  t.deepEqual(layerViolations(sourcesOf({ 'src/adapters/a.ts': text, 'test/a.ts': text })), []);
+  t.is(layerViolations(sourcesOf({ 'src/node/a.ts': text })).length, 2);
+  t.is(layerViolations(sourcesOf({ 'src/bin/a.ts': text })).length, 2);
 });
 
 test('the layer check lets the edge import types of the node layer, but not its code', (t) => {
   const types = `import type { A } from '../node/a.js'; import { type B } from '../node/a.js';`;
-  t.deepEqual(layerFaults(sourcesOf({ 'src/edge/a.ts': types })), []);
-  t.is(layerFaults(sourcesOf({ 'src/edge/a.ts': `import { type B, run } from '../node/a.js';` })).length, 1);
+  t.deepEqual(layerViolations(sourcesOf({ 'src/edge/a.ts': types })), []);
+  t.is(layerViolations(sourcesOf({ 'src/edge/a.ts': `import { type B, run } from '../node/a.js';` })).length, 1);
 });
 
 test('the layer check lets the cluster start the node process, but not import it', (t) => {
   const started = `new URL('../src/bin/node-process.js', import.meta.url);`;
-  t.deepEqual(layerFaults(sourcesOf({ 'cluster/a.ts': started })), []);
-  t.is(layerFaults(sourcesOf({ 'cluster/a.ts': `import '../src/bin/node-process.js';` })).length, 1);
+  t.deepEqual(layerViolations(sourcesOf({ 'cluster/a.ts': started })), []);
+  t.is(layerViolations(sourcesOf({ 'cluster/a.ts': `import '../src/bin/node-process.js';` })).length, 1);
 });
 
 test('the layer check reports a file that belongs to no layer', (t) => {
-  t.deepEqual(layerFaults(sourcesOf({ 'src/misc/a.ts': '' })), ['src/misc/a.ts belongs to no layer']);
+  t.deepEqual(layerViolations(sourcesOf({ 'src/misc/a.ts': '' })), ['src/misc/a.ts belongs to no layer']);
 });
 
 test('the cycle check reports an indirect cycle, but not a diamond', (t) => {
@@ -160,10 +160,10 @@ test('the folder cycle check reports a cycle even if no files form one', (t) => 
     'src/core/b/two.ts': `import '../root.js';`,
     'src/core/root.ts': `import type { A } from './a/other.js';`,
   };
-  t.deepEqual(roomCycles(sourcesOf(sources), ['src/core']), [
+  t.deepEqual(folderCycles(sourcesOf(sources), ['src/core']), [
     'src/core/a → src/core/b → src/core/root.ts → src/core/a',
   ]);
-  t.deepEqual(roomCycles(sourcesOf({ ...sources, 'src/core/root.ts': '' }), ['src/core']), []);
+  t.deepEqual(folderCycles(sourcesOf({ ...sources, 'src/core/root.ts': '' }), ['src/core']), []);
 });
 
 test('the export check reports unused exports and recognizes every form of import', (t) => {
@@ -174,7 +174,7 @@ test('the export check reports unused exports and recognizes every form of impor
     'd.ts': `import * as c from './c.js';`,
   });
   t.deepEqual(
-    idleExports(sources, () => false),
+    unusedExports(sources, () => false),
     ['a.ts exports idle, which no other file uses'],
   );
 });
@@ -200,8 +200,8 @@ test('the unfinished-work check matches whole words only', (t) => {
 
 test('the disabled-test check reports skipped and exclusive tests, but allows conditional skips', (t) => {
   for (const call of ['only', 'skip', 'serial.only', 'serial.skip', 'failing', 'todo']) {
-    t.is(narrowedTests(sourcesOf({ 'a.test.ts': ['test', `${call}('x')`].join('.') })).length, 1, call);
+    t.is(disabledTests(sourcesOf({ 'a.test.ts': ['test', `${call}('x')`].join('.') })).length, 1, call);
   }
   const chosen = `const withChromium = found ? test : test.skip;\nwithChromium('x', (t) => t.pass());`;
-  t.deepEqual(narrowedTests(sourcesOf({ 'a.test.ts': chosen })), []);
+  t.deepEqual(disabledTests(sourcesOf({ 'a.test.ts': chosen })), []);
 });

@@ -5,7 +5,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { DialledStreams } from '../../src/adapters/grpc/dialled-streams.js';
+import { ClientStreams } from '../../src/adapters/grpc/client-streams.js';
 import { hashText } from '../../src/core/hash.js';
 import type { MeasuredProcess } from '../measure.js';
 import { decodeItems, decodeNumbers, encodeItems, BARE_PATH, KIND, kindOf, type BareItem } from './bare-frames.js';
@@ -69,13 +69,13 @@ const NOTHING = new Uint8Array(0);
 
 /** A connection that batches requests per event loop iteration, as the SDK does. */
 class BarePipe {
-  readonly #streams: DialledStreams;
+  readonly #streams: ClientStreams;
   readonly #waiters = new Map<number, { resolve(value: unknown): void; reject(error: Error): void }>();
   #queues = new Map<number, BareItem[]>();
   #lastId = 0;
 
   constructor(address: string) {
-    this.#streams = new DialledStreams({
+    this.#streams = new ClientStreams({
       address,
       path: BARE_PATH,
       hello: () => encodeItems(KIND.puts, []),

@@ -27,7 +27,7 @@ export function numberOf(frame: Buffer): number {
 }
 
 /** Rewrites a client frame's header in place so that the frame can be forwarded to a peer. */
-export function passedOn(frame: Buffer, kind: number, number: number): Buffer {
+export function rewriteHeader(frame: Buffer, kind: number, number: number): Buffer {
   frame[0] = kind;
   frame.writeUInt32LE(number, NUMBER_AT);
   return frame;

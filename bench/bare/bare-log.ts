@@ -1,6 +1,6 @@
 /** A minimal write-ahead log with group commit, on the same segment files as a real node uses. */
-import type { LogDisk, Segment } from '../../src/ports/log-disk.js';
-import { SEGMENT_BYTES } from '../../src/node/log/segmented-log.js';
+import type { WalDisk, Segment } from '../../src/ports/wal-disk.js';
+import { SEGMENT_BYTES } from '../../src/node/log/write-ahead-log.js';
 
 export class BareLog {
   readonly #segment: Segment;
@@ -9,7 +9,7 @@ export class BareLog {
   #waiting: (() => void)[] = [];
   #isWriting = false;
 
-  constructor(disk: LogDisk) {
+  constructor(disk: WalDisk) {
     this.#segment = disk.add();
   }
 
@@ -20,7 +20,7 @@ export class BareLog {
   }
 
   /** Writes the queued records, unless a completion callback has already started the next write. */
-  #goOn(): void {
+  #writeQueued(): void {
     if (this.#waiting.length > 0 && !this.#isWriting) this.#writeAll();
   }
 
@@ -35,7 +35,7 @@ export class BareLog {
       if (error !== null) process.exit(1);
       this.#isWriting = false;
       for (const done of waiting) done();
-      this.#goOn();
+      this.#writeQueued();
     });
     this.#at += bytes.length;
   }

@@ -5,9 +5,9 @@
  */
 import { Server, ServerCredentials, type ServerDuplexStream, type UntypedHandleCall } from '@grpc/grpc-js';
 import { asIs } from '../../src/adapters/grpc/frame-stream.js';
-import { DialledStreams } from '../../src/adapters/grpc/dialled-streams.js';
+import { ClientStreams } from '../../src/adapters/grpc/client-streams.js';
 import { SERVER_OPTIONS } from '../../src/adapters/grpc/grpc-options.js';
-import { openLogFiles } from '../../src/adapters/disk/log-files.js';
+import { openLogFiles } from '../../src/adapters/disk/wal-files.js';
 import {
   decodeItems,
   decodeNumbers,
@@ -17,7 +17,7 @@ import {
   KIND,
   kindOf,
   numberOf,
-  passedOn,
+  rewriteHeader,
   type BareItem,
 } from './bare-frames.js';
 import { BareLog } from './bare-log.js';
@@ -29,10 +29,10 @@ type Call = ServerDuplexStream<Buffer, Buffer>;
 
 class BareNode {
   readonly #values = new Map<string, Uint8Array>();
-  readonly #peers: DialledStreams[] = [];
+  readonly #peers: ClientStreams[] = [];
   /** Callbacks for peer acknowledgements, by frame sequence number. */
   readonly #waiting = new Map<number, () => void>();
-  readonly #answers = new Map<Call, Answers>();
+  readonly #answers = new Map<Call, ReplyBatcher>();
   #lastNumber = 0;
 
   constructor(
@@ -41,7 +41,7 @@ class BareNode {
   ) {}
 
   serve(call: Call): void {
-    this.#answers.set(call, new Answers(call));
+    this.#answers.set(call, new ReplyBatcher(call));
     call.on('data', (frame: Buffer) => this.#received(frame, call));
     call.on('error', () => call.end());
     call.on('end', () => call.end());
@@ -52,7 +52,7 @@ class BareNode {
       for (const number of decodeNumbers(frame)) this.#waiting.get(number)?.();
     };
     const hello = (): Buffer => encodeItems(KIND.puts, []);
-    this.#peers.push(new DialledStreams({ address, path: BARE_PATH, hello, received, closed: () => process.exit(1) }));
+    this.#peers.push(new ClientStreams({ address, path: BARE_PATH, hello, received, closed: () => process.exit(1) }));
   }
 
   #received(frame: Buffer, call: Call): void {
@@ -71,24 +71,24 @@ class BareNode {
     }
   }
 
-  #put(frame: Buffer, items: readonly BareItem[], answers: Answers): void {
+  #put(frame: Buffer, items: readonly BareItem[], answers: ReplyBatcher): void {
     let copies = 0;
     const copied = (): void => {
       copies += 1;
       if (copies === MAJORITY) answers.done(items);
     };
     this.#store(items, copied);
-    this.#ask(this.#peers, passedOn(frame, KIND.copies, this.#next(copied)));
+    this.#ask(this.#peers, rewriteHeader(frame, KIND.copies, this.#next(copied)));
   }
 
-  #read(frame: Buffer, items: readonly BareItem[], answers: Answers): void {
+  #read(frame: Buffer, items: readonly BareItem[], answers: ReplyBatcher): void {
     const number = this.#next(() => {
       answers.values(items.map(({ id, key }) => ({ id, key: '', value: this.#values.get(key)! })));
     });
-    this.#ask(this.#peers.slice(0, MAJORITY - 1), passedOn(frame, KIND.comparisons, number));
+    this.#ask(this.#peers.slice(0, MAJORITY - 1), rewriteHeader(frame, KIND.comparisons, number));
   }
 
-  #ask(peers: readonly DialledStreams[], frame: Buffer): void {
+  #ask(peers: readonly ClientStreams[], frame: Buffer): void {
     for (const peer of peers) peer.send(frame, false);
   }
 
@@ -112,7 +112,7 @@ class BareNode {
 }
 
 /** Batches the replies to one stream per event loop iteration. */
-class Answers {
+class ReplyBatcher {
   #done: number[] = [];
   #taken: number[] = [];
   #values: BareItem[] = [];

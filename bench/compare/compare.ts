@@ -12,10 +12,10 @@ import {
 } from '../../chaos/measure/machine.js';
 import type { BenchOptions } from '../arguments.js';
 import { COMPARISON_KEYS_MAX } from '../modes.js';
-import type { Measure } from '../measure.js';
-import { Others } from '../profile/others.js';
+import type { Measurement } from '../measure.js';
+import { BackgroundLoad } from '../profile/background-load.js';
 import { Progress } from '../text/progress.js';
-import { judge, type ComparisonMark, type MarkResult } from './comparison-marks.js';
+import { checkComparisonTargets, type ComparisonTarget, type TargetResult } from './comparison-targets.js';
 import { interleaved, rowOf, type ComparedCase, type ComparedRow } from './comparison.js';
 import { Side, type SideOptions } from './side.js';
 
@@ -36,7 +36,7 @@ export interface Comparison {
   };
   readonly rows: readonly ComparedRow[];
   readonly failures: readonly AbsentSide[];
-  readonly marks: readonly MarkResult[];
+  readonly marks: readonly TargetResult[];
   readonly warnings: readonly string[];
 }
 
@@ -50,11 +50,11 @@ export interface PlannedSide extends Pick<SideOptions, 'peer' | 'checkout' | 'no
 export type CompareOptions = Pick<BenchOptions, 'seconds' | 'rounds' | 'warmup' | 'keys' | 'seed'>;
 
 /** Warm-up before each round, as a fraction of its duration. The code is already compiled, but CPU caches are cold. */
-const WARM_AGAIN_SHARE = 0.25;
+const REWARM_FRACTION = 0.25;
 
 export async function compare(
   planned: readonly PlannedSide[],
-  marks: readonly ComparisonMark[],
+  marks: readonly ComparisonTarget[],
   { seconds, rounds, warmup, seed, ...rest }: CompareOptions,
 ): Promise<Comparison> {
   const machine = machineFacts(tmpdir(), currentLoad());
@@ -69,9 +69,9 @@ export async function compare(
       const casesOfSide = cases.flat().filter(({ side }) => side === one.side).length;
       await run.measure(one, { warmupMs: 0, measureMs: (warmup * 1_000) / casesOfSide }, progress);
     }
-    const others = new Others(run.processes);
-    const measures = new Map<ComparedCase, Measure[]>(cases.flat().map((one) => [one, []]));
-    const times = { warmupMs: seconds * 1_000 * WARM_AGAIN_SHARE, measureMs: seconds * 1_000 };
+    const others = new BackgroundLoad(run.processes);
+    const measures = new Map<ComparedCase, Measurement[]>(cases.flat().map((one) => [one, []]));
+    const times = { warmupMs: seconds * 1_000 * REWARM_FRACTION, measureMs: seconds * 1_000 };
     for (const one of turns) measures.get(one)!.push(...(await run.measure(one, times, progress)));
     progress.stop();
     const rows = [...measures].filter(([, all]) => all.length > 0).map(([one, all]) => rowOf(one, all));
@@ -81,7 +81,7 @@ export async function compare(
       options: { seconds, rounds, warmup, keys, seed },
       rows,
       failures: run.failures,
-      marks: judge(marks, rows),
+      marks: checkComparisonTargets(marks, rows),
       warnings: [...machineWarnings(machine), ...(busy === undefined ? [] : [busy])],
     };
   } finally {
@@ -107,7 +107,7 @@ class ComparisonRun {
     { side, call, concurrency }: ComparedCase,
     times: { readonly warmupMs: number; readonly measureMs: number },
     progress: Progress,
-  ): Promise<Measure[]> {
+  ): Promise<Measurement[]> {
     const title = `${side} ${call}, ${concurrency} in flight`;
     const found = this.#sides.get(side);
     if (found === undefined) return [];

@@ -1,5 +1,5 @@
 /** Orders the cases of a comparison and reduces their rounds to medians. */
-import { cpuOfAll, type Measure } from '../measure.js';
+import { totalCpuMicros, type Measurement } from '../measure.js';
 import { median } from '../median.js';
 
 /** One row of the result. */
@@ -31,9 +31,9 @@ export function interleaved(sides: readonly (readonly ComparedCase[])[], rounds:
   }).flat();
 }
 
-export function rowOf(one: ComparedCase, measures: readonly Measure[]): ComparedRow {
-  const of = (figure: (measured: Measure) => number): number => median(measures.map(figure));
-  const cpu = (costs: (measured: Measure) => number | null): number | null => {
+export function rowOf(one: ComparedCase, measures: readonly Measurement[]): ComparedRow {
+  const of = (figure: (measured: Measurement) => number): number => median(measures.map(figure));
+  const cpu = (costs: (measured: Measurement) => number | null): number | null => {
     const known = measures.map(costs).filter((cost) => cost !== null);
     return known.length === 0 ? null : median(known);
   };
@@ -46,8 +46,8 @@ export function rowOf(one: ComparedCase, measures: readonly Measure[]): Compared
     opsPerSecond: of(({ opsPerSecond }) => opsPerSecond),
     p50Ms: of(({ latencyMs }) => latencyMs.p50),
     p99Ms: of(({ latencyMs }) => latencyMs.p99),
-    clientMicros: cpu((measured) => cpuOfAll(measured.cpu.slice(0, 1))),
-    serverMicros: cpu((measured) => cpuOfAll(measured.cpu.slice(1))),
+    clientMicros: cpu((measured) => totalCpuMicros(measured.cpu.slice(0, 1))),
+    serverMicros: cpu((measured) => totalCpuMicros(measured.cpu.slice(1))),
     errors,
   };
 }

@@ -1,6 +1,6 @@
 /** Runs a three-member etcd cluster for comparison. */
 import type { LoadPackage, Peer } from './peer.js';
-import { PeerServers, type Place } from './peer-servers.js';
+import { PeerServers, type ServerConfig } from './peer-servers.js';
 import type { Store } from './store.js';
 
 /** The parts of `etcd3` that are used here. */
@@ -23,7 +23,7 @@ export const etcd: Peer = {
 const urlOf = (port: number): string => `http://127.0.0.1:${port}`;
 
 async function open(load: LoadPackage): Promise<Store> {
-  const memberOf = ({ name, peerPort }: Place): string => `${name}=${urlOf(peerPort)}`;
+  const memberOf = ({ name, peerPort }: ServerConfig): string => `${name}=${urlOf(peerPort)}`;
   const servers = await PeerServers.start(etcd.program, ({ name, folder, port, peerPort }, all) => [
     ...['--name', name, '--data-dir', `${folder}/data`],
     ...['--listen-client-urls', urlOf(port), '--advertise-client-urls', urlOf(port)],

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, openSync, closeSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Janitor } from '../../cluster/processes/janitor.js';
+import { Janitor } from '../../cluster/processes/orphan-cleanup.js';
 import { randomFreePorts } from '../../cluster/processes/ports.js';
 import { waitFor } from '../../cluster/processes/wait.js';
 import type { MeasuredProcess } from '../measure.js';
@@ -12,7 +12,7 @@ const SERVERS = 3;
 const READY_MS = 60_000;
 
 /** The ports and data folder of one server. */
-export interface Place {
+export interface ServerConfig {
   readonly name: string;
   readonly folder: string;
   /** The port for clients. */
@@ -23,14 +23,14 @@ export interface Place {
 
 export class PeerServers implements AsyncDisposable {
   private constructor(
-    readonly places: readonly Place[],
+    readonly places: readonly ServerConfig[],
     readonly processes: readonly MeasuredProcess[],
     readonly janitor: Janitor,
   ) {}
 
   static async start(
     program: string,
-    argumentsOf: (place: Place, all: readonly Place[]) => string[],
+    argumentsOf: (place: ServerConfig, all: readonly ServerConfig[]) => string[],
   ): Promise<PeerServers> {
     const folder = mkdtempSync(join(tmpdir(), `fulcrum-bench-${program}-`));
     const ports = await randomFreePorts(2 * SERVERS);
@@ -58,8 +58,8 @@ export class PeerServers implements AsyncDisposable {
       }
     }, READY_MS);
     if (ready !== undefined) return ready.result;
-    const lastWords = readFileSync(logOf(this.places[0]!.folder), 'utf8').trimEnd().split('\n').at(-1);
-    throw new Error(`its servers are not ready: ${String(reason)}; the log ends with: ${lastWords}`);
+    const lastLogLine = readFileSync(logOf(this.places[0]!.folder), 'utf8').trimEnd().split('\n').at(-1);
+    throw new Error(`its servers are not ready: ${String(reason)}; the log ends with: ${lastLogLine}`);
   }
 
   /** Kills the servers and deletes their data. The janitor process also does this if the benchmark is killed. */

@@ -4,16 +4,16 @@
  */
 import { once } from 'node:events';
 import type { Operations } from '../load/closed-loop.js';
-import { KeyPicks } from '../load/key-picks.js';
+import { KeySequence } from '../load/key-sequence.js';
 import { KeySpace } from '../load/key-space.js';
 import { Values } from '../load/operations.js';
-import { storeAll } from '../load/store-all.js';
+import { preload } from '../load/preload.js';
 import { measure } from '../measure.js';
-import { VALUE_BYTES_USUAL } from '../plan.js';
+import { DEFAULT_VALUE_BYTES } from '../plan.js';
 import { openCheckout } from './checkout.js';
 import { installClient } from './peer.js';
 import { PEERS } from './peers.js';
-import type { Answer, MeasureRequest, SideOptions } from './side.js';
+import type { WorkerMessage, MeasureRequest, SideOptions } from './side.js';
 import type { Store } from './store.js';
 
 function open({ peer, checkout, nodes }: SideOptions): Promise<Store> {
@@ -21,7 +21,7 @@ function open({ peer, checkout, nodes }: SideOptions): Promise<Store> {
   return found === undefined ? openCheckout(checkout, nodes) : found.open(installClient(found));
 }
 
-function operationsOf({ calls }: Store, call: string, keys: KeyPicks, values: Values): Operations {
+function operationsOf({ calls }: Store, call: string, keys: KeySequence, values: Values): Operations {
   const { start, foundBy } = calls[call]!;
   return {
     start: () => start(keys.next(), values.next()),
@@ -29,26 +29,26 @@ function operationsOf({ calls }: Store, call: string, keys: KeyPicks, values: Va
   };
 }
 
-function tell(answer: Answer): void {
+function sendToParent(answer: WorkerMessage): void {
   if (process.connected) process.send!(answer);
 }
 
 async function serve(options: SideOptions): Promise<void> {
   const left = once(process, 'disconnect');
   await using store = await open(options);
-  const space = new KeySpace(options.keys, VALUE_BYTES_USUAL);
-  const values = new Values(VALUE_BYTES_USUAL, options.seed);
+  const space = new KeySpace(options.keys, DEFAULT_VALUE_BYTES);
+  const values = new Values(DEFAULT_VALUE_BYTES, options.seed);
   const put = Object.entries(store.calls).find(([name]) => name.startsWith('put'))![1];
-  await storeAll(space, (key) => put.start(key, values.next()));
-  const keys = new KeyPicks(space, 'uniform', options.seed);
+  await preload(space, (key) => put.start(key, values.next()));
+  const keys = new KeySequence(space, 'uniform', options.seed);
   const processes = [{ name: 'client', pid: process.pid }, ...store.servers];
   process.on('message', ({ call, ...plan }: MeasureRequest) => {
     measure(operationsOf(store, call, keys, values), { ...plan, processes }).then(
-      (measured) => tell({ measured }),
-      (error: unknown) => tell({ failed: String(error) }),
+      (measured) => sendToParent({ measured }),
+      (error: unknown) => sendToParent({ failed: String(error) }),
     );
   });
-  tell({ processes });
+  sendToParent({ processes });
   await left;
 }
 
@@ -57,7 +57,7 @@ process.on('SIGINT', () => undefined);
 try {
   await serve(JSON.parse(process.argv[2]!) as SideOptions);
 } catch (error) {
-  tell({ failed: error instanceof Error ? error.message : String(error) });
+  sendToParent({ failed: error instanceof Error ? error.message : String(error) });
 }
 if (process.connected) process.disconnect();
 // Exit even if the store's client still has requests in flight.

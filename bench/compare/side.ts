@@ -2,7 +2,7 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import type { Measure, MeasuredProcess, MeasurePlan } from '../measure.js';
+import type { Measurement, MeasuredProcess, MeasurePlan } from '../measure.js';
 
 const PROGRAM = fileURLToPath(new URL('./side-program.js', import.meta.url));
 
@@ -21,10 +21,10 @@ export interface MeasureRequest extends Pick<MeasurePlan, 'concurrency' | 'warmu
   readonly call: string;
 }
 
-export interface Answer {
+export interface WorkerMessage {
   /** The client and server processes, sent once the store is ready. */
   readonly processes?: readonly MeasuredProcess[];
-  readonly measured?: Measure;
+  readonly measured?: Measurement;
   readonly failed?: string;
 }
 
@@ -54,7 +54,7 @@ export class Side implements AsyncDisposable {
     return this.#processes;
   }
 
-  async measure(request: MeasureRequest): Promise<Measure> {
+  async measure(request: MeasureRequest): Promise<Measurement> {
     const answered = this.#answer();
     this.#child.send(request);
     return (await answered).measured!;
@@ -65,9 +65,9 @@ export class Side implements AsyncDisposable {
     await this.#ended;
   }
 
-  async #answer(): Promise<Answer> {
+  async #answer(): Promise<WorkerMessage> {
     const ended = this.#ended.then(() => [{ failed: 'the client process exited' }]);
-    const [answer] = (await Promise.race([once(this.#child, 'message'), ended])) as [Answer];
+    const [answer] = (await Promise.race([once(this.#child, 'message'), ended])) as [WorkerMessage];
     if (answer.failed !== undefined) throw new Error(answer.failed);
     return answer;
   }

@@ -2,7 +2,7 @@
 import type { EchoClient } from '../echo.js';
 import type { Client } from '../../src/index.js';
 import type { Operations } from './closed-loop.js';
-import type { KeyPicks } from './key-picks.js';
+import type { KeySequence } from './key-sequence.js';
 import { SeededRandom } from '../../chaos/measure/seeded-random.js';
 import type { Workload } from './workloads.js';
 
@@ -31,13 +31,13 @@ export class Values {
 }
 
 /** The keys, values and random seed of a workload. */
-export interface Material {
-  readonly keys: KeyPicks;
+export interface WorkloadData {
+  readonly keys: KeySequence;
   readonly values: Values;
   readonly seed: number;
 }
 
-export function clientOperations(client: Client, workload: Workload, { keys, values, seed }: Material): Operations {
+export function clientOperations(client: Client, workload: Workload, { keys, values, seed }: WorkloadData): Operations {
   const random = new SeededRandom(seed);
   const options = workload.level === null ? {} : { level: workload.level };
   const get = (): Promise<unknown> => client.get(keys.next(), options);
@@ -56,7 +56,7 @@ export function clientOperations(client: Client, workload: Workload, { keys, val
   const scan = (): Promise<unknown> =>
     client.page({ ...options, from: keys.next(), limit: 1 + random.below(SCANNED_ITEMS_MAX) });
   const { reads, updates, inserts, scans, modifies } = workload;
-  const start = chosen(random, [
+  const start = weightedChoice(random, [
     [reads, get],
     [updates, put],
     [inserts, insert],
@@ -69,7 +69,7 @@ export function clientOperations(client: Client, workload: Workload, { keys, val
 type Start = () => Promise<unknown>;
 
 /** Returns a function that starts one of the operations, chosen at random by weight. */
-function chosen(random: SeededRandom, shares: readonly (readonly [number, Start])[]): Start {
+function weightedChoice(random: SeededRandom, shares: readonly (readonly [number, Start])[]): Start {
   const used = shares.filter(([share]) => share > 0);
   const last = used.at(-1)![1];
   if (used.length === 1) return last;
@@ -84,12 +84,12 @@ function chosen(random: SeededRandom, shares: readonly (readonly [number, Start]
 }
 
 /** Echo requests with the same key and value sizes as the real workload. */
-export function echoOperations(echo: EchoClient, { keys, values }: Omit<Material, 'seed'>): Operations {
+export function echoOperations(echo: EchoClient, { keys, values }: Omit<WorkloadData, 'seed'>): Operations {
   return { start: () => echo.echo(keys.next(), values.next()), isRight: () => true };
 }
 
 /** No-ops that resolve once per event loop iteration, for measuring the load generator's own overhead. */
-export function noOperations({ keys, values }: Omit<Material, 'seed'>): Operations {
+export function noOperations({ keys, values }: Omit<WorkloadData, 'seed'>): Operations {
   let waiting: (() => void)[] = [];
   const answer = (): void => {
     const answered = waiting;

@@ -1,6 +1,6 @@
 /** The named benchmark workloads. */
 import type { Level } from '../../src/core/level.js';
-import type { Distribution } from './key-picks.js';
+import type { Distribution } from './key-sequence.js';
 
 /** An operation mix. The fractions add up to 1. */
 export interface Workload {

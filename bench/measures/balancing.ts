@@ -7,18 +7,18 @@ import { connect, type Client } from '../../src/index.js';
 import type { BenchOptions } from '../arguments.js';
 import { BenchCluster } from '../bench-cluster.js';
 import { CommandProcess } from '../command-process.js';
-import { KeyPicks } from '../load/key-picks.js';
-import { cpuOfAll, measure } from '../measure.js';
-import { VALUE_BYTES_USUAL } from '../plan.js';
+import { KeySequence } from '../load/key-sequence.js';
+import { totalCpuMicros, measure } from '../measure.js';
+import { DEFAULT_VALUE_BYTES } from '../plan.js';
 import { alignedTable, type Column } from '../text/aligned-table.js';
 import { Progress } from '../text/progress.js';
-import { micros, share, thousands } from '../text/figures.js';
-import { SharedLoad, type LoadCounts } from '../load/shared-load.js';
+import { micros, share, thousands } from '../text/number-format.js';
+import { MultiClientLoad, type LoadCounts } from '../load/multi-client-load.js';
 
-type Way = 'L4' | 'L7';
+type Routing = 'L4' | 'L7';
 
 interface BalancingRow extends LoadCounts {
-  readonly way: Way;
+  readonly way: Routing;
   /** The node that was paused during the measurement, or null. */
   readonly paused: string | null;
   readonly opsPerSecond: number;
@@ -49,17 +49,17 @@ const RECOVERY_MS = 30_000;
 
 export async function measureBalancing(options: Options): Promise<Balancing> {
   await using target = await BenchCluster.start(options);
-  await target.load(VALUE_BYTES_USUAL, options.keys, options.seed);
+  await target.load(DEFAULT_VALUE_BYTES, options.keys, options.seed);
   await using balancer = await CommandProcess.start('balance', '--cluster', target.cluster.file, '--drain', '1ms');
   const last = target.cluster.nodes.at(-1)!.id;
   const rows: BalancingRow[] = [];
   const progress = new Progress(5);
   // Discard the first run, which warms up the processes.
-  await measureWay('L4', null, { target, balancer, options, progress });
+  await measureRouting('L4', null, { target, balancer, options, progress });
   for (const paused of [null, last]) {
     for (const way of ['L4', 'L7'] as const) {
       await untilReady(target);
-      rows.push(await measureWay(way, paused, { target, balancer, options, progress }));
+      rows.push(await measureRouting(way, paused, { target, balancer, options, progress }));
     }
   }
   progress.stop();
@@ -74,7 +74,7 @@ interface Bench {
   readonly progress: Progress;
 }
 
-async function measureWay(way: Way, paused: string | null, bench: Bench): Promise<BalancingRow> {
+async function measureRouting(way: Routing, paused: string | null, bench: Bench): Promise<BalancingRow> {
   const { target, balancer, options, progress } = bench;
   const title = paused === null ? way : `${way}, ${paused} paused`;
   progress.begins(title);
@@ -102,16 +102,20 @@ async function measureWay(way: Way, paused: string | null, bench: Bench): Promis
   await Promise.all(clients.map((client) => client.close()));
   progress.ended(title, measured);
   const { opsPerSecond, latencyMs } = measured;
-  return { way, paused, opsPerSecond, p99Ms: latencyMs.p99, cpuMicrosPerCall: cpuOfAll(measured.cpu), ...seen! };
+  return { way, paused, opsPerSecond, p99Ms: latencyMs.p99, cpuMicrosPerCall: totalCpuMicros(measured.cpu), ...seen! };
 }
 
-async function loadBy(clients: readonly Client[], target: BenchCluster, { keys, seed }: Options): Promise<SharedLoad> {
-  const { space, values } = await target.load(VALUE_BYTES_USUAL, keys, seed);
-  return new SharedLoad(clients, CALLS_EACH, { keys: new KeyPicks(space, 'uniform', seed), values, seed });
+async function loadBy(
+  clients: readonly Client[],
+  target: BenchCluster,
+  { keys, seed }: Options,
+): Promise<MultiClientLoad> {
+  const { space, values } = await target.load(DEFAULT_VALUE_BYTES, keys, seed);
+  return new MultiClientLoad(clients, CALLS_EACH, { keys: new KeySequence(space, 'uniform', seed), values, seed });
 }
 
 /** Connects the clients sequentially, like processes that start at different times. */
-async function connectAll(way: Way, { cluster }: BenchCluster, { address }: CommandProcess): Promise<Client[]> {
+async function connectAll(way: Routing, { cluster }: BenchCluster, { address }: CommandProcess): Promise<Client[]> {
   const clients: Client[] = [];
   for (let index = 0; index < CLIENTS; index += 1) {
     const client =
@@ -138,7 +142,7 @@ async function untilReady({ cluster }: BenchCluster): Promise<void> {
 }
 
 /** Removes the paused node from the call counts. */
-function ofTheOthers(byNode: Readonly<Record<string, number>>, paused: string | null): Record<string, number> {
+function withoutPaused(byNode: Readonly<Record<string, number>>, paused: string | null): Record<string, number> {
   return Object.fromEntries(Object.entries(byNode).filter(([node]) => node !== paused));
 }
 
@@ -166,7 +170,7 @@ export function balancingLines({ clients, callsEach, seconds, pausedSeconds, row
       row.p99Ms.toFixed(1),
       micros(row.cpuMicrosPerCall),
       shares(row.callsByNode),
-      share(unevenness(ofTheOthers(row.callsByNode, row.paused))),
+      share(unevenness(withoutPaused(row.callsByNode, row.paused))),
       Object.values(row.connectionsByNode).join(' '),
       String(row.failed),
       row.longestStallMs.toFixed(0),

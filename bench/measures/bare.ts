@@ -12,12 +12,12 @@ import { BenchCluster } from '../bench-cluster.js';
 import { clientOperations, echoOperations } from '../load/operations.js';
 import { BareCluster } from '../bare/bare-cluster.js';
 import type { Operations } from '../load/closed-loop.js';
-import { KeyPicks } from '../load/key-picks.js';
-import { storeAll } from '../load/store-all.js';
-import { MARK_CASE, MARKS } from '../marks.js';
-import { measure, type Measure, type MeasuredProcess } from '../measure.js';
+import { KeySequence } from '../load/key-sequence.js';
+import { preload } from '../load/preload.js';
+import { TARGET_CASE, TARGETS } from '../targets.js';
+import { measure, type Measurement, type MeasuredProcess } from '../measure.js';
 import { Progress } from '../text/progress.js';
-import { micros, share, thousands } from '../text/figures.js';
+import { micros, share, thousands } from '../text/number-format.js';
 import { workloadNamed, type WorkloadName } from '../load/workloads.js';
 
 interface Bare {
@@ -31,8 +31,8 @@ interface BareRow {
   readonly workload: WorkloadName;
   /** Target throughput as a fraction of the echo throughput. */
   readonly mark: number;
-  readonly store: Measure;
-  readonly bare: Measure;
+  readonly store: Measurement;
+  readonly bare: Measurement;
 }
 
 type Options = Pick<BenchOptions, 'seconds' | 'keys' | 'seed'>;
@@ -44,33 +44,33 @@ const MEASURES = 6;
 
 export async function measureBare(options: Options): Promise<Bare> {
   await using store = await BenchCluster.start({ nodes: 3, replicas: 3, policy: 'PC/EC' });
-  const { space, values } = await store.load(MARK_CASE.valueBytes, options.keys, options.seed);
-  const material = () => ({ keys: new KeyPicks(space, 'uniform', options.seed), values, seed: options.seed });
+  const { space, values } = await store.load(TARGET_CASE.valueBytes, options.keys, options.seed);
+  const material = () => ({ keys: new KeySequence(space, 'uniform', options.seed), values, seed: options.seed });
   const progress = new Progress(MEASURES);
   const run = async (
     title: string,
     operations: Operations,
     processes: readonly MeasuredProcess[],
-  ): Promise<Measure> => {
+  ): Promise<Measurement> => {
     progress.begins(title);
     const measureMs = options.seconds * 1_000;
-    const { concurrency } = MARK_CASE;
+    const { concurrency } = TARGET_CASE;
     const measured = await measure(operations, { concurrency, warmupMs: measureMs, measureMs, processes });
     progress.ended(title, measured);
     return measured;
   };
-  const runStore = (workload: Compared): Promise<Measure> =>
+  const runStore = (workload: Compared): Promise<Measurement> =>
     run(workload, clientOperations(store.client, workloadNamed(workload), material()), store.processes);
-  const echo = (): Promise<Measure> => run('echo', echoOperations(store.echo, material()), store.processes);
+  const echo = (): Promise<Measurement> => run('echo', echoOperations(store.echo, material()), store.processes);
 
   const before = await echo();
   const put = await runStore('put-quorum');
   const get = await runStore('get-quorum');
   const putsOfAKey = 1 + (put.opsPerSecond * options.seconds * 1.5) / space.count;
-  const recordBytes = recordBytesAfter(Math.round(putsOfAKey), MARK_CASE.valueBytes);
+  const recordBytes = recordBytesAfter(Math.round(putsOfAKey), TARGET_CASE.valueBytes);
   await using cluster = await BareCluster.start(recordBytes);
-  await storeAll(space, (key) => cluster.put(key, values.next()));
-  const bare = (workload: Compared): Promise<Measure> =>
+  await preload(space, (key) => cluster.put(key, values.next()));
+  const bare = (workload: Compared): Promise<Measurement> =>
     run(`bare ${workload}`, bareOperations(cluster, workload, material()), cluster.processes);
   const rows = [rowOf('put-quorum', put, await bare('put-quorum')), rowOf('get-quorum', get, await bare('get-quorum'))];
   const after = await echo();
@@ -78,21 +78,21 @@ export async function measureBare(options: Options): Promise<Bare> {
   return { recordBytes, echoOpsPerSecond: (before.opsPerSecond + after.opsPerSecond) / 2, rows };
 }
 
-function rowOf(workload: Compared, store: Measure, bare: Measure): BareRow {
-  return { workload, mark: MARKS.find((mark) => mark.workload === workload)!.least, store, bare };
+function rowOf(workload: Compared, store: Measurement, bare: Measurement): BareRow {
+  return { workload, mark: TARGETS.find((mark) => mark.workload === workload)!.least, store, bare };
 }
 
 export function bareLines({ recordBytes, echoOpsPerSecond, rows }: Bare): string[] {
-  const line = (name: string, { opsPerSecond, cpu }: Measure): string => {
+  const line = (name: string, { opsPerSecond, cpu }: Measurement): string => {
     const [client, ...nodes] = cpu.map(({ cpuMicrosPerOperation }) => micros(cpuMicrosPerOperation));
     const speed = `${thousands(opsPerSecond).padStart(9)} ops/s, ${share(opsPerSecond / echoOpsPerSecond)} of the echo`;
     return `  ${name.padEnd(6)} ${speed}; client ${client}, nodes ${nodes.join(' ')} µs of CPU time`;
   };
   return [
-    `Echo ceiling: ${thousands(echoOpsPerSecond)} ops/s. A record of ${recordBytes} bytes is written for each value of ${MARK_CASE.valueBytes}.`,
+    `Echo ceiling: ${thousands(echoOpsPerSecond)} ops/s. A record of ${recordBytes} bytes is written for each value of ${TARGET_CASE.valueBytes}.`,
     ...rows.flatMap(({ workload, mark, store, bare }) => [
       '',
-      `${workload}, ${MARK_CASE.concurrency} in flight (target: ${mark} of the echo)`,
+      `${workload}, ${TARGET_CASE.concurrency} in flight (target: ${mark} of the echo)`,
       line('store', store),
       line('bare', bare),
     ]),

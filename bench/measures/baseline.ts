@@ -3,29 +3,29 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { THIS_CHECKOUT } from '../compare/checkout.js';
 import { compare, type CompareOptions, type Comparison } from '../compare/compare.js';
-import { findRow, type ComparisonMark } from '../compare/comparison-marks.js';
-import { comparisonLines } from '../compare/comparison-lines.js';
+import { findRow, type ComparisonTarget } from '../compare/comparison-targets.js';
+import { comparisonLines } from '../compare/comparison-report.js';
 import type { ComparedRow } from '../compare/comparison.js';
 import { alignedTable, type Column } from '../text/aligned-table.js';
-import { share } from '../text/figures.js';
+import { share } from '../text/number-format.js';
 
 const [SELF, BASELINE] = ['this', 'baseline'];
 const CALLS = ['put-quorum', 'get-quorum', 'get-one'];
-const ALONE = { call: 'put-quorum', concurrency: 1 };
-const CASES = [ALONE, ...[64, 256].flatMap((concurrency) => CALLS.map((call) => ({ call, concurrency })))];
+const SINGLE_CALLER = { call: 'put-quorum', concurrency: 1 };
+const CASES = [SINGLE_CALLER, ...[64, 256].flatMap((concurrency) => CALLS.map((call) => ({ call, concurrency })))];
 
-const throughput = (call: string, concurrency: number, bound: number): ComparisonMark => ({
+const throughput = (call: string, concurrency: number, bound: number): ComparisonTarget => ({
   ...{ side: SELF, call, concurrency, figure: 'opsPerSecond', bound },
   against: { side: BASELINE, call },
 });
-const MARKS: readonly ComparisonMark[] = [
+const TARGETS: readonly ComparisonTarget[] = [
   throughput('put-quorum', 64, 3),
   throughput('put-quorum', 256, 2.5),
   throughput('get-quorum', 64, 3),
   throughput('get-quorum', 256, 2.5),
   throughput('get-one', 64, 2.5),
   throughput('get-one', 256, 2),
-  { ...ALONE, side: SELF, figure: 'p50Ms', bound: 0.6, against: { side: BASELINE, call: ALONE.call } },
+  { ...SINGLE_CALLER, side: SELF, figure: 'p50Ms', bound: 0.6, against: { side: BASELINE, call: SINGLE_CALLER.call } },
 ];
 
 /** `folder` must contain a built checkout. */
@@ -38,7 +38,7 @@ export async function measureBaseline(folder: string, options: CompareOptions): 
     { name: BASELINE, checkout, cases: CASES },
     { name: SELF, checkout: THIS_CHECKOUT, cases: CASES },
   ];
-  return compare(sides, MARKS, options);
+  return compare(sides, TARGETS, options);
 }
 
 const COLUMNS: readonly Column[] = [

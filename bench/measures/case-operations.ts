@@ -2,7 +2,7 @@
 import type { BenchCluster } from '../bench-cluster.js';
 import type { Operations } from '../load/closed-loop.js';
 import { Counters } from '../load/counters.js';
-import { clientOperations, type Material } from '../load/operations.js';
+import { clientOperations, type WorkloadData } from '../load/operations.js';
 import type { Case } from '../plan.js';
 import { countersOf, isCounterWorkload, workloadNamed } from '../load/workloads.js';
 
@@ -11,7 +11,7 @@ interface CaseOperations extends Operations {
   audit(): Promise<Readonly<Record<string, number>>>;
 }
 
-export async function caseOperations(target: BenchCluster, one: Case, material: Material): Promise<CaseOperations> {
+export async function caseOperations(target: BenchCluster, one: Case, material: WorkloadData): Promise<CaseOperations> {
   const { workload, valueBytes, concurrency } = one;
   if (isCounterWorkload(workload)) {
     const plan = { callers: concurrency, counters: countersOf(workload), valueBytes, seed: material.seed };

@@ -2,24 +2,24 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BenchOptions } from '../arguments.js';
 import { BenchCluster } from '../bench-cluster.js';
-import { folderMiB, residentMiB } from '../footprint.js';
-import { KeyPicks } from '../load/key-picks.js';
+import { folderMiB, residentMiB } from '../resource-usage.js';
+import { KeySequence } from '../load/key-sequence.js';
 import { clientOperations } from '../load/operations.js';
 import { workloadNamed } from '../load/workloads.js';
-import { measure, type Measure } from '../measure.js';
-import { VALUE_BYTES_USUAL } from '../plan.js';
+import { measure, type Measurement } from '../measure.js';
+import { DEFAULT_VALUE_BYTES } from '../plan.js';
 import { cpuMicrosOf } from '../process-cpu.js';
 import { alignedTable } from '../text/aligned-table.js';
-import { errorCounts, milliseconds, thousands } from '../text/figures.js';
+import { errorCounts, milliseconds, thousands } from '../text/number-format.js';
 import { Progress } from '../text/progress.js';
 
 const CALLERS = 256;
 /** End times of the first intervals, in seconds. They are short in order to show the JIT warm-up. */
 const FIRST_ENDS = [3, 6, 12, 30, 60, 120];
-const STRETCH_SECONDS = 300;
+const INTERVAL_SECONDS = 300;
 const IDLE_SECONDS_MAX = 30;
 
-interface Stretch extends Measure {
+interface Interval extends Measurement {
   readonly untilSeconds: number;
   /** The highest memory use of any node at the end of the interval. */
   readonly memoryMiB: number;
@@ -27,7 +27,7 @@ interface Stretch extends Measure {
 }
 
 interface Endurance {
-  readonly stretches: readonly Stretch[];
+  readonly stretches: readonly Interval[];
   /** CPU use of an idle node after the run, as a fraction of one core. */
   readonly idleShare: number;
 }
@@ -38,12 +38,12 @@ export async function measureEndurance(minutes: number, options: Options): Promi
   await using bench = await BenchCluster.start(options);
   const { seed } = options;
   const { nodes } = bench.cluster;
-  const { space, values } = await bench.load(VALUE_BYTES_USUAL, options.keys, seed);
-  const keys = new KeyPicks(space, 'uniform', seed);
+  const { space, values } = await bench.load(DEFAULT_VALUE_BYTES, options.keys, seed);
+  const keys = new KeySequence(space, 'uniform', seed);
   const operations = clientOperations(bench.client, workloadNamed('put-quorum'), { keys, values, seed });
   const ends = endsUntil(minutes * 60);
   const progress = new Progress(ends.length);
-  const stretches: Stretch[] = [];
+  const stretches: Interval[] = [];
   for (const untilSeconds of ends) {
     const measureMs = (untilSeconds - (stretches.at(-1)?.untilSeconds ?? 0)) * 1_000;
     const measured = await measure(operations, {
@@ -63,7 +63,7 @@ export async function measureEndurance(minutes: number, options: Options): Promi
 }
 
 function endsUntil(seconds: number): number[] {
-  const later = Array.from({ length: seconds / STRETCH_SECONDS }, (_, i) => (i + 1) * STRETCH_SECONDS);
+  const later = Array.from({ length: seconds / INTERVAL_SECONDS }, (_, i) => (i + 1) * INTERVAL_SECONDS);
   return [...[...FIRST_ENDS, ...later].filter((end) => end < seconds), seconds];
 }
 

@@ -1,9 +1,9 @@
 /** Measures the time and memory that an idle cluster needs to recover a node that lost its disk. */
 import type { BenchOptions } from '../arguments.js';
 import { BenchCluster } from '../bench-cluster.js';
-import { residentMiB } from '../footprint.js';
-import { VALUE_BYTES_USUAL } from '../plan.js';
-import { thousands } from '../text/figures.js';
+import { residentMiB } from '../resource-usage.js';
+import { DEFAULT_VALUE_BYTES } from '../plan.js';
+import { thousands } from '../text/number-format.js';
 
 interface LostDisk {
   readonly keys: number;
@@ -15,7 +15,7 @@ interface LostDisk {
 
 export async function measureLostDisk({ keys, seed }: Pick<BenchOptions, 'keys' | 'seed'>): Promise<LostDisk> {
   await using bench = await BenchCluster.start({ nodes: 3 });
-  const { space } = await bench.load(VALUE_BYTES_USUAL, keys, seed);
+  const { space } = await bench.load(DEFAULT_VALUE_BYTES, keys, seed);
   const beganMs = performance.now();
   await bench.cluster.replace('n3');
   const seconds = (performance.now() - beganMs) / 1_000;

@@ -34,7 +34,7 @@ interface PagingPlan {
   readonly runs: number;
 }
 
-export const PAGING_USUAL: PagingPlan = { items: 10_000, depths: 11, runs: 7 };
+export const DEFAULT_PAGING_PLAN: PagingPlan = { items: 10_000, depths: 11, runs: 7 };
 
 const PAGE_ITEMS = 50;
 const COST_PREFIX = 'paging/cost/';
@@ -42,7 +42,7 @@ const CHURN_PREFIX = 'paging/churn/';
 /** Key count of the concurrent-write run, as a fraction of `items`. */
 const CHURN_SHARE = 0.1;
 const DELETED_EACH = 5;
-const PATIENCE = { timeoutMs: 30_000 } as const;
+const LONG_TIMEOUT = { timeoutMs: 30_000 } as const;
 
 export async function measurePaging(client: Client, plan: PagingPlan): Promise<PagingResult> {
   await fill(client, COST_PREFIX, plan.items);
@@ -58,7 +58,7 @@ export async function measurePaging(client: Client, plan: PagingPlan): Promise<P
 }
 
 async function costAt(client: Client, depth: number, runs: number): Promise<DepthCost> {
-  const range = { prefix: COST_PREFIX, limit: PAGE_ITEMS, ...PATIENCE };
+  const range = { prefix: COST_PREFIX, limit: PAGE_ITEMS, ...LONG_TIMEOUT };
   const before = depth === 0 ? undefined : await client.page({ ...range, offset: depth - 1, limit: 1 });
   const byCursor: PageOptions = { ...range, cursor: before?.pagination.nextCursor };
   return {
@@ -91,15 +91,15 @@ async function readUnderWrites(client: Client, paging: Paging, count: number): P
   const isDeleted = (index: number): boolean => index % DELETED_EACH === 0;
   let options: PageOptions = {};
   for (let round = 0; ; round += 1) {
-    const page = await client.page({ prefix, limit: PAGE_ITEMS, ...PATIENCE, ...options });
+    const page = await client.page({ prefix, limit: PAGE_ITEMS, ...LONG_TIMEOUT, ...options });
     for (const { key } of page.items) seen.set(key, (seen.get(key) ?? 0) + 1);
     const { nextCursor, nextOffset } = page.pagination;
     if (nextCursor === undefined) break;
     options = paging === 'cursor' ? { cursor: nextCursor } : { offset: nextOffset ?? 0 };
     // Inserts in the first half make offsets repeat keys. Deletes in the second half make them skip keys.
     const isFirstHalf = round < count / PAGE_ITEMS / 2;
-    if (isFirstHalf) await client.put(`${prefix}!${String(999_999 - round)}`, round, PATIENCE);
-    else for (const at of [2 * round, 2 * round + 1]) await client.delete(keys[at * DELETED_EACH]!, PATIENCE);
+    if (isFirstHalf) await client.put(`${prefix}!${String(999_999 - round)}`, round, LONG_TIMEOUT);
+    else for (const at of [2 * round, 2 * round + 1]) await client.delete(keys[at * DELETED_EACH]!, LONG_TIMEOUT);
   }
   const kept = keys.filter((_, index) => !isDeleted(index));
   return {
@@ -113,7 +113,7 @@ async function fill(client: Client, prefix: string, count: number): Promise<stri
   const keys = Array.from({ length: count }, (_, index) => `${prefix}${String(index).padStart(6, '0')}`);
   const entries = await client.putMany(
     keys.map((key) => ({ key, value: key })),
-    { ...PATIENCE, level: 'QUORUM' },
+    { ...LONG_TIMEOUT, level: 'QUORUM' },
   );
   for (const entry of entries) if (!entry.ok) throw entry.error;
   return keys;

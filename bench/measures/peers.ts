@@ -7,9 +7,9 @@ import {
   type Comparison,
   type PlannedSide,
 } from '../compare/compare.js';
-import type { ComparisonMark } from '../compare/comparison-marks.js';
+import type { ComparisonTarget } from '../compare/comparison-targets.js';
 import type { ComparedCase } from '../compare/comparison.js';
-import { comparisonLines } from '../compare/comparison-lines.js';
+import { comparisonLines } from '../compare/comparison-report.js';
 import { installClient, versionOf, type Peer } from '../compare/peer.js';
 import { PEERS } from '../compare/peers.js';
 
@@ -23,17 +23,17 @@ interface PeerComparison extends Comparison {
 const SELF = 'Fulcrum';
 const CONCURRENCY = [64, 256];
 /** The durability or consistency guarantee of each Fulcrum call. */
-const PROMISES = {
+const GUARANTEES = {
   'put-quorum': 'synced by two of three, linearizable',
   'get-quorum': 'linearizable',
   'get-one': 'one replica, may be stale',
 };
 
-const mark = (call: keyof typeof PROMISES, side: string, other: string, bound: number): ComparisonMark => ({
+const mark = (call: keyof typeof GUARANTEES, side: string, other: string, bound: number): ComparisonTarget => ({
   ...{ side: SELF, call, concurrency: 256, figure: 'opsPerSecond', bound },
   against: { side, call: other },
 });
-const MARKS = [
+const TARGETS = [
   mark('put-quorum', 'etcd', 'put', 8),
   mark('put-quorum', 'NATS', 'put', 2),
   mark('put-quorum', 'Redis', 'put', 0.4),
@@ -44,7 +44,7 @@ const MARKS = [
 export async function measurePeers(options: CompareOptions, peers = PEERS): Promise<PeerComparison> {
   const versions: Record<string, string> = {};
   const skipped: AbsentSide[] = [];
-  const sides: PlannedSide[] = [{ name: SELF, checkout: THIS_CHECKOUT, cases: casesOf(PROMISES) }];
+  const sides: PlannedSide[] = [{ name: SELF, checkout: THIS_CHECKOUT, cases: casesOf(GUARANTEES) }];
   for (const peer of peers) {
     const { name, promises } = peer;
     const found = findPeer(peer);
@@ -55,7 +55,7 @@ export async function measurePeers(options: CompareOptions, peers = PEERS): Prom
     versions[name] = found.version;
     sides.push({ name, peer: name, checkout: THIS_CHECKOUT, cases: casesOf(promises) });
   }
-  const compared = await compare(sides, MARKS, options);
+  const compared = await compare(sides, TARGETS, options);
   return { ...compared, versions, skipped };
 }
 
@@ -88,6 +88,6 @@ export function peersLines(comparison: PeerComparison): string[] {
       'Each store has three processes on loopback, and one client process with the same closed loop.',
       ...skipped.map(({ side, reason }) => `SKIPPED: ${side}: ${reason}`),
     ],
-    column: ['guarantee', ({ side, call }) => (promises.get(side) ?? PROMISES)[call as 'put-quorum']],
+    column: ['guarantee', ({ side, call }) => (promises.get(side) ?? GUARANTEES)[call as 'put-quorum']],
   });
 }

@@ -6,7 +6,7 @@ import type { BenchOptions } from '../arguments.js';
 import { BenchCluster } from '../bench-cluster.js';
 import { caseOperations } from './case-operations.js';
 import { CpuProfiler, type CpuProfile } from '../profile/cpu-profiler.js';
-import { KeyPicks } from '../load/key-picks.js';
+import { KeySequence } from '../load/key-sequence.js';
 import { measure, type MeasuredProcess } from '../measure.js';
 import { planOf, type Case, type Selection } from '../plan.js';
 import { PROFILE_FOLDER_VARIABLE, PROFILE_SIGNAL, profileFile } from '../profile/profile-files.js';
@@ -49,7 +49,7 @@ async function profileCase(one: Case, options: BenchOptions, folder: string): Pr
   await mkdir(into, { recursive: true });
   await using target = await startProfiled(options, into);
   const { space, values } = await target.load(one.valueBytes, options.keys, options.seed);
-  const keys = new KeyPicks(space, one.distribution, options.seed);
+  const keys = new KeySequence(space, one.distribution, options.seed);
   const operations = await caseOperations(target, one, { keys, values, seed: options.seed });
   const { processes } = target;
   const recording = new Recording(processes.slice(1), into);

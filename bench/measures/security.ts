@@ -11,18 +11,18 @@ import { CertificateFolder } from '../../src/adapters/cluster-file/certificate-f
 import type { TlsFiles } from '../../src/core/cluster-file/topology.js';
 import type { Client } from '../../src/index.js';
 import type { BenchOptions } from '../arguments.js';
-import { cpuOfAll, measure, type Measure } from '../measure.js';
+import { totalCpuMicros, measure, type Measurement } from '../measure.js';
 import { median } from '../median.js';
-import { thousands } from '../text/figures.js';
+import { thousands } from '../text/number-format.js';
 
-export const GUARDS = ['none', 'rights', 'TLS'] as const;
-type Guard = (typeof GUARDS)[number];
+export const SECURITY_MODES = ['none', 'rights', 'TLS'] as const;
+type SecurityMode = (typeof SECURITY_MODES)[number];
 
 interface SecurityCosts {
   readonly rounds: number;
   readonly seconds: number;
   readonly rows: readonly {
-    readonly guard: Guard;
+    readonly guard: SecurityMode;
     readonly opsPerSecond: number;
     /** Median of the per-round throughput ratios to the unsecured cluster. */
     readonly share: number;
@@ -39,7 +39,7 @@ const KEYS = 10_000;
 const VALUE = 'v'.repeat(100);
 
 interface Target {
-  readonly guard: Guard;
+  readonly guard: SecurityMode;
   readonly cluster: LocalCluster;
   readonly client: Client;
 }
@@ -48,17 +48,17 @@ export async function measureSecurity(options: Options, rounds = ROUNDS): Promis
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-bench-'));
   const targets: Target[] = [];
   try {
-    for (const guard of GUARDS) targets.push(await start(guard, options, folder));
+    for (const guard of SECURITY_MODES) targets.push(await start(guard, options, folder));
     // Create the keys and warm up the JIT compiler.
     for (const target of targets) await load(target, options.warmup);
-    const measured: Record<Guard, Measure[]> = { none: [], rights: [], TLS: [] };
+    const measured: Record<SecurityMode, Measurement[]> = { none: [], rights: [], TLS: [] };
     for (let round = 0; round < rounds; round += 1)
       for (const target of targets) measured[target.guard].push(await load(target, options.seconds));
-    const rows = GUARDS.map((guard) => ({
+    const rows = SECURITY_MODES.map((guard) => ({
       guard,
       opsPerSecond: median(measured[guard].map(({ opsPerSecond }) => opsPerSecond)),
       share: median(measured[guard].map((one, round) => one.opsPerSecond / measured.none[round]!.opsPerSecond)),
-      cpuMicros: median(measured[guard].map(({ cpu }) => cpuOfAll(cpu) ?? NaN)),
+      cpuMicros: median(measured[guard].map(({ cpu }) => totalCpuMicros(cpu) ?? NaN)),
     }));
     return { rounds, seconds: options.seconds, rows };
   } finally {
@@ -67,7 +67,7 @@ export async function measureSecurity(options: Options, rounds = ROUNDS): Promis
   }
 }
 
-async function start(guard: Guard, options: Options, folder: string): Promise<Target> {
+async function start(guard: SecurityMode, options: Options, folder: string): Promise<Target> {
   const { nodes, replicas, policy } = options;
   const tls = guard === 'TLS' ? await certificates(folder, nodes) : undefined;
   const cluster = await startCluster({ nodes, replicas, policy, tls, counterfactuals: 0 });
@@ -89,7 +89,7 @@ async function certificates(folder: string, nodes: number): Promise<TlsFiles> {
 }
 
 /** Half gets and half puts at QUORUM, of different keys. */
-function load({ client, cluster }: Target, seconds: number): Promise<Measure> {
+function load({ client, cluster }: Target, seconds: number): Promise<Measurement> {
   let next = 0;
   const operations = {
     start: () => {

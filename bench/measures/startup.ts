@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BenchOptions } from '../arguments.js';
 import { BenchCluster } from '../bench-cluster.js';
-import { VALUE_BYTES_USUAL } from '../plan.js';
+import { DEFAULT_VALUE_BYTES } from '../plan.js';
 
 interface Startup {
   readonly keys: number;
@@ -20,7 +20,7 @@ interface StartupRun {
 
 const RUNS = 3;
 const TREES_TIMEOUT_MS = 120_000;
-const LOOK_EVERY_MS = 100;
+const POLL_MS = 100;
 
 /** Uses a single node, so that it holds every key, and the policy that preloads fastest. */
 export async function measureStartup(
@@ -28,9 +28,9 @@ export async function measureStartup(
   runs = RUNS,
 ): Promise<Startup> {
   await using target = await BenchCluster.start({ nodes: 1, replicas: 1, policy: 'PC/EL' });
-  const { space } = await target.load(VALUE_BYTES_USUAL, keys, seed);
+  const { space } = await target.load(DEFAULT_VALUE_BYTES, keys, seed);
   const measured: StartupRun[] = [];
-  for (let run = 0; run < runs; run += 1) measured.push(await startAgain(target, space.name(space.count - 1)));
+  for (let run = 0; run < runs; run += 1) measured.push(await measureRestart(target, space.name(space.count - 1)));
   return { keys: space.count, runs: measured };
 }
 
@@ -42,7 +42,7 @@ export function startupLines({ keys, runs }: Startup): string[] {
   return [`A node with ${keys} keys, killed and started again:`, '', ...rows];
 }
 
-async function startAgain({ cluster }: BenchCluster, key: string): Promise<StartupRun> {
+async function measureRestart({ cluster }: BenchCluster, key: string): Promise<StartupRun> {
   await cluster.kill('n1');
   const begun = performance.now();
   await cluster.restart('n1');
@@ -58,7 +58,7 @@ async function startAgain({ cluster }: BenchCluster, key: string): Promise<Start
     const treesMs = performance.now() - begun;
     if (node?.report?.repair.treesComplete === true) return { readyMs, firstReadMs, treesMs };
     if (treesMs > TREES_TIMEOUT_MS) throw new Error(`The trees were not built within ${TREES_TIMEOUT_MS} ms`);
-    await sleep(LOOK_EVERY_MS);
+    await sleep(POLL_MS);
   }
 }
 

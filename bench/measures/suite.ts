@@ -1,24 +1,24 @@
 /** Runs the cases of a plan one after another, with an echo run before and after each. */
-import type { RunWatcher } from '../text/progress.js';
+import type { ProgressListener } from '../text/progress.js';
 import type { BenchCluster } from '../bench-cluster.js';
 import type { BenchOptions } from '../arguments.js';
 import { caseOperations } from './case-operations.js';
 import type { Operations } from '../load/closed-loop.js';
-import { KeyPicks } from '../load/key-picks.js';
+import { KeySequence } from '../load/key-sequence.js';
 import { KeySpace } from '../load/key-space.js';
-import { measure, type Measure } from '../measure.js';
-import { echoOperations, noOperations, Values, type Material } from '../load/operations.js';
+import { measure, type Measurement } from '../measure.js';
+import { echoOperations, noOperations, Values, type WorkloadData } from '../load/operations.js';
 import type { Case, Group, Plan } from '../plan.js';
-import { CONCURRENCY_USUAL, VALUE_BYTES_USUAL } from '../plan.js';
+import { DEFAULT_CONCURRENCY, DEFAULT_VALUE_BYTES } from '../plan.js';
 import { onlyInserts } from '../load/workloads.js';
 
 export interface CaseResult extends Case {
-  readonly measure: Measure;
+  readonly measure: Measurement;
   readonly echo: {
     /** Mean of the echo runs before and after the measurement. */
     readonly opsPerSecond: number;
-    readonly before: Measure;
-    readonly after: Measure;
+    readonly before: Measurement;
+    readonly after: Measurement;
   };
   /** Throughput as a fraction of the echo throughput, or null if no echo succeeded. */
   readonly ratio: number | null;
@@ -42,15 +42,15 @@ interface SuiteResult {
 type SuiteOptions = Pick<BenchOptions, 'seconds' | 'keys' | 'seed'>;
 
 /** Warm-up for a workload that is already JIT-compiled, as a fraction of the measurement's duration. */
-const WARM_AGAIN_SHARE = 0.25;
+const REWARM_FRACTION = 0.25;
 
 export class Suite {
   readonly #target: BenchCluster;
   readonly #options: SuiteOptions;
-  readonly #watcher: RunWatcher;
+  readonly #watcher: ProgressListener;
   readonly #warm = new Set<string>();
 
-  constructor(target: BenchCluster, options: SuiteOptions, watcher: RunWatcher) {
+  constructor(target: BenchCluster, options: SuiteOptions, watcher: ProgressListener) {
     this.#target = target;
     this.#options = options;
     this.#watcher = watcher;
@@ -76,9 +76,9 @@ export class Suite {
     const { keys, seed } = this.#options;
     const { space, unused, values } = await this.#target.load(valueBytes, keys, seed);
     const spaceOf = ({ workload }: Case): KeySpace => (onlyInserts(workload) ? unused : space);
-    const material = (one: Case) => ({ keys: new KeyPicks(spaceOf(one), one.distribution, seed), values, seed });
-    const echoes = { keys: new KeyPicks(space, 'uniform', seed), values };
-    const echo = (): Promise<Measure> =>
+    const material = (one: Case) => ({ keys: new KeySequence(spaceOf(one), one.distribution, seed), values, seed });
+    const echoes = { keys: new KeySequence(space, 'uniform', seed), values };
+    const echo = (): Promise<Measurement> =>
       this.#measure('echo', valueBytes, concurrency, echoOperations(this.#target.echo, echoes));
     const results: CaseResult[] = [];
     let before = await echo();
@@ -91,17 +91,17 @@ export class Suite {
     return results;
   }
 
-  async #measureCase(one: Case, material: Material): Promise<Measure> {
+  async #measureCase(one: Case, material: WorkloadData): Promise<Measurement> {
     const operations = await caseOperations(this.#target, one, material);
     const measured = await this.#measure(one.workload, one.valueBytes, one.concurrency, operations);
     return { ...measured, errors: { ...measured.errors, ...(await operations.audit()) } };
   }
 
-  async #measure(name: string, valueBytes: number, concurrency: number, operations: Operations): Promise<Measure> {
+  async #measure(name: string, valueBytes: number, concurrency: number, operations: Operations): Promise<Measurement> {
     const title = `${name}, ${valueBytes} B, ${concurrency} in flight`;
     this.#watcher.begins(title);
     const measureMs = this.#options.seconds * 1_000;
-    const warmupMs = this.#warm.has(name) ? measureMs * WARM_AGAIN_SHARE : measureMs;
+    const warmupMs = this.#warm.has(name) ? measureMs * REWARM_FRACTION : measureMs;
     const measured = await measure(operations, { concurrency, warmupMs, measureMs, processes: this.#target.processes });
     this.#target.checkNodes();
     this.#warm.add(name);
@@ -116,17 +116,17 @@ export function measuresOf(plan: Plan): number {
 }
 
 /** Measures the load generator's own overhead, using no-op operations. */
-export async function measureDriver({ seconds, keys, seed }: SuiteOptions): Promise<Measure> {
+export async function measureDriver({ seconds, keys, seed }: SuiteOptions): Promise<Measurement> {
   const operations = noOperations({
-    keys: new KeyPicks(new KeySpace(keys, VALUE_BYTES_USUAL), 'uniform', seed),
-    values: new Values(VALUE_BYTES_USUAL, seed),
+    keys: new KeySequence(new KeySpace(keys, DEFAULT_VALUE_BYTES), 'uniform', seed),
+    values: new Values(DEFAULT_VALUE_BYTES, seed),
   });
   const measureMs = Math.min(1, seconds) * 1_000;
   const processes = [{ name: 'client', pid: process.pid }];
-  return measure(operations, { concurrency: CONCURRENCY_USUAL, warmupMs: measureMs / 2, measureMs, processes });
+  return measure(operations, { concurrency: DEFAULT_CONCURRENCY, warmupMs: measureMs / 2, measureMs, processes });
 }
 
-function caseResult(one: Case, measured: Measure, before: Measure, after: Measure): CaseResult {
+function caseResult(one: Case, measured: Measurement, before: Measurement, after: Measurement): CaseResult {
   const opsPerSecond = (before.opsPerSecond + after.opsPerSecond) / 2;
   const ratio = opsPerSecond > 0 ? measured.opsPerSecond / opsPerSecond : null;
   const [cost, first, second] = [measured, before, after].map(cpuMicrosPerOperation);
@@ -135,7 +135,7 @@ function caseResult(one: Case, measured: Measure, before: Measure, after: Measur
 }
 
 /** Returns the CPU time per operation, summed over all processes. */
-function cpuMicrosPerOperation({ cpu }: Measure): number | null {
+function cpuMicrosPerOperation({ cpu }: Measurement): number | null {
   return cpu.reduce<number | null>((sum, cost) => {
     return sum === null || cost.cpuMicrosPerOperation === null ? null : sum + cost.cpuMicrosPerOperation;
   }, 0);

@@ -22,7 +22,7 @@ export interface ProfileSummary {
 const FUNCTIONS_SHOWN = 20;
 const FILES_SHOWN = 12;
 const IDLE = '(idle)';
-const RECEIPT_FILES = ['src/core/receipt.ts', 'src/adapters/wire/columns/reply-parts.ts'];
+const RECEIPT_FILES = ['src/core/receipt.ts', 'src/adapters/wire/columns/reply-fields.ts'];
 /** Functions outside `RECEIPT_FILES` that encode or decode receipts. */
 const RECEIPT_FUNCTIONS = ['gatherReceipt', 'receiptBits', '#receiptAt', 'toReceipt', 'serverMicros'];
 
@@ -31,7 +31,7 @@ type Frame = CpuProfile['nodes'][number]['callFrame'];
 export function summarize(profile: CpuProfile): ProfileSummary {
   const frames = new Map(profile.nodes.map(({ id, callFrame }) => [id, callFrame]));
   const callers = callersOf(profile);
-  const places = new Places();
+  const places = new SourceResolver();
   const functions = new Map<string, number>();
   const files = new Map<string, number>();
   let receipts = 0;
@@ -73,7 +73,7 @@ export function summaryText(title: string, { busyShare, functions, files, receip
 }
 
 /** Returns a frame's display name, including its source location, and its file. */
-function named(frame: Frame, caller: Frame | undefined, places: Places): { name: string; file: string } {
+function named(frame: Frame, caller: Frame | undefined, places: SourceResolver): { name: string; file: string } {
   const own = frame.functionName || (frame.url === '' ? '(native)' : '(anonymous)');
   const isCalled = caller !== undefined && isNative(frame);
   const { file, line } = places.of(isCalled ? caller : frame);
@@ -111,17 +111,17 @@ function largest(sums: Map<string, number>, total: number, count: number): SelfT
     .map(([name, micros]) => ({ name, share: micros / total }));
 }
 
-interface Place {
+interface SourceLocation {
   /** The shortened path, or '' if the frame has no file. */
   readonly file: string;
   readonly line: number;
 }
 
 /** Resolves frames in this project's code to source locations, using source maps. */
-class Places {
+class SourceResolver {
   readonly #maps = new Map<string, SourceMap | undefined>();
 
-  of({ url, lineNumber, columnNumber }: Frame): Place {
+  of({ url, lineNumber, columnNumber }: Frame): SourceLocation {
     const isOwn = url.startsWith('file:') && !url.includes('/node_modules/');
     const map = isOwn ? this.#map(fileURLToPath(url)) : undefined;
     const entry = map?.findEntry(lineNumber, columnNumber);

@@ -1,29 +1,29 @@
 /** The JSON report of the default run, and the table rows derived from it. */
 import type { MachineFacts } from '../../chaos/measure/machine.js';
 import type { Column } from '../text/aligned-table.js';
-import { errorCounts, machineLine, micros, milliseconds, share, thousands } from '../text/figures.js';
-import type { MarkOutcome, Shape } from '../marks.js';
-import type { Measure } from '../measure.js';
-import type { WatchingResult } from '../measures/watching.js';
+import { errorCounts, machineLine, micros, milliseconds, share, thousands } from '../text/number-format.js';
+import type { TargetOutcome, ClusterShape } from '../targets.js';
+import type { Measurement } from '../measure.js';
+import type { InstrumentationResult } from '../measures/instrumentation-overhead.js';
 import type { PagingResult } from '../measures/paging.js';
 import type { Case } from '../plan.js';
 import type { CaseResult, GroupFailure } from '../measures/suite.js';
 
 export interface Report {
   readonly machine: MachineFacts;
-  readonly cluster: Shape;
+  readonly cluster: ClusterShape;
   readonly options: { readonly seconds: number; readonly keys: number; readonly seed: number };
   /** The load generator's own overhead, measured with no-op operations. */
-  readonly driver: Measure;
+  readonly driver: Measurement;
   readonly results: readonly CaseResult[];
   /** Groups of cases that could not be measured. */
   readonly failures: readonly GroupFailure[];
   /** null if pagination was not measured. */
   readonly paging: PagingResult | null;
   /** null if instrumentation overhead was not measured. */
-  readonly watching: WatchingResult | null;
+  readonly watching: InstrumentationResult | null;
   readonly leftOut: readonly Case[];
-  readonly marks: readonly MarkOutcome[];
+  readonly marks: readonly TargetOutcome[];
   /** Cores used by unrelated processes during the run, or null if unavailable. */
   readonly othersCores: number | null;
   readonly warnings: readonly string[];
@@ -75,7 +75,7 @@ export function headingOf({ machine, cluster, options, driver }: Report): string
   ];
 }
 
-export function markLines(marks: readonly MarkOutcome[]): string[] {
+export function targetLines(marks: readonly TargetOutcome[]): string[] {
   return marks.map(({ workload, least, ratio, verdict }) => {
     const measured = ratio === null ? '' : `: ${share(ratio)}`;
     return `${verdict.toUpperCase()}  ${workload} at least ${share(least)} of the echo ceiling${measured}`;
@@ -91,7 +91,7 @@ function describeErrors({ measure, echo }: Pick<CaseResult, 'measure' | 'echo'>)
 }
 
 /** Returns the CPU time cells for the client and for the nodes. */
-function costs({ cpu }: Measure): [string, string] {
+function costs({ cpu }: Measurement): [string, string] {
   const [client, ...nodes] = cpu.map(({ cpuMicrosPerOperation }) => micros(cpuMicrosPerOperation));
   return [client ?? '-', nodes.join(' ')];
 }

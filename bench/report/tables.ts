@@ -2,8 +2,8 @@
 import Table from 'cli-table3';
 import { alignedTable } from '../text/aligned-table.js';
 import { pagingLines } from './paging-chart.js';
-import { watchingLines } from '../measures/watching.js';
-import { COLUMNS, headingOf, markLines, rowsOf, type Report } from './report.js';
+import { instrumentationLines } from '../measures/instrumentation-overhead.js';
+import { COLUMNS, headingOf, targetLines, rowsOf, type Report } from './report.js';
 
 export function terminalText(report: Report): string {
   const table = new Table({
@@ -12,7 +12,7 @@ export function terminalText(report: Report): string {
     style: { head: [], border: [], compact: true, 'padding-left': 1, 'padding-right': 1 },
   });
   table.push(...rowsOf(report));
-  const cases = report.results.length > 0 ? [table.toString(), '', ...markLines(report.marks)] : [];
+  const cases = report.results.length > 0 ? [table.toString(), '', ...targetLines(report.marks)] : [];
   return [...headingOf(report), '', ...cases, ...notes(report), ...pages(report)].join('\n');
 }
 
@@ -21,7 +21,7 @@ export function markdownText(report: Report): string {
   const list = (lines: readonly string[]): string[] => lines.map((text) => `- ${text}`);
   const drawn = pages(report);
   const chart = drawn.length === 0 ? [] : ['```', ...drawn, '```'];
-  const parts = [list(headingOf(report)), table, list(markLines(report.marks)), list(notes(report)), chart];
+  const parts = [list(headingOf(report)), table, list(targetLines(report.marks)), list(notes(report)), chart];
   return `${parts
     .filter((lines) => lines.length > 0)
     .map((lines) => lines.join('\n'))
@@ -29,7 +29,10 @@ export function markdownText(report: Report): string {
 }
 
 function pages({ paging, watching }: Report): string[] {
-  return [...(paging === null ? [] : pagingLines(paging)), ...(watching === null ? [] : watchingLines(watching))];
+  return [
+    ...(paging === null ? [] : pagingLines(paging)),
+    ...(watching === null ? [] : instrumentationLines(watching)),
+  ];
 }
 
 function notes({ warnings, failures, leftOut, results }: Report): string[] {

@@ -1,14 +1,14 @@
 /** Shows a progress bar on a terminal, and otherwise prints one line per measurement. */
 import cliProgress from 'cli-progress';
-import type { Measure } from '../measure.js';
+import type { Measurement } from '../measure.js';
 
 /** Receives an event when each measurement starts and ends. */
-export interface RunWatcher {
+export interface ProgressListener {
   begins(title: string): void;
-  ended(title: string, measured: Measure): void;
+  ended(title: string, measured: Measurement): void;
 }
 
-export class Progress implements RunWatcher {
+export class Progress implements ProgressListener {
   readonly #bar: cliProgress.SingleBar | undefined;
   readonly #total: number;
   #done = 0;
@@ -27,7 +27,7 @@ export class Progress implements RunWatcher {
     this.#bar?.update(this.#done, { title });
   }
 
-  ended(title: string, { opsPerSecond }: Pick<Measure, 'opsPerSecond'>): void {
+  ended(title: string, { opsPerSecond }: Pick<Measurement, 'opsPerSecond'>): void {
     this.#done += 1;
     if (this.#bar !== undefined) this.#bar.update(this.#done, { title });
     else process.stderr.write(`${this.#done}/${this.#total} ${title}: ${Math.round(opsPerSecond)} ops/s\n`);

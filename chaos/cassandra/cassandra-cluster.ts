@@ -4,16 +4,16 @@ import { closeSync, existsSync } from 'node:fs';
 import { mkdir, mkdtemp, realpath, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Janitor } from '../../cluster/processes/janitor.js';
-import { ownProcess, type OwnProcess } from '../../cluster/processes/node-child.js';
+import { Janitor } from '../../cluster/processes/orphan-cleanup.js';
+import { childHandle, type ChildHandle } from '../../cluster/processes/node-child.js';
 import { describeExit } from '../../cluster/processes/node-exit.js';
 import { openLog } from '../../cluster/processes/node-log.js';
 import { randomFreePorts } from '../../cluster/processes/ports.js';
-import { withTail } from '../../cluster/processes/readiness.js';
-import { endNow, pauseProcess, resumeProcess } from '../../cluster/processes/signals.js';
+import { withLogTail } from '../../cluster/processes/readiness.js';
+import { killAndWait, pauseProcess, resumeProcess } from '../../cluster/processes/signals.js';
 import { startFailure } from '../../cluster/processes/start-nodes.js';
 import { waitFor, waitUntil } from '../../cluster/processes/wait.js';
-import { invalidArgument, refusedForNow } from '../../src/core/errors.js';
+import { invalidArgument, retryableRefusal } from '../../src/core/errors.js';
 import { answersCql } from './cql-probe.js';
 import { cassandraInstallation, type Installation } from './installation.js';
 import { DATACENTER, javaArguments, settingsOf, type CassandraNode, type CassandraPlan } from './node-settings.js';
@@ -21,7 +21,7 @@ import { DATACENTER, javaArguments, settingsOf, type CassandraNode, type Cassand
 /** A node needs about 6 s of CPU time to start; the rest is margin for busy machines. */
 const START_TIMEOUT_MS = 180_000;
 /** Cassandra retries a peer that it marked as down only every few seconds. */
-const WHOLE_TIMEOUT_MS = 90_000;
+const CONNECT_TIMEOUT_MS = 90_000;
 /** Time allowed for the JVM to write its class data sharing (CDS) archive on exit. */
 const ARCHIVE_TIMEOUT_MS = 60_000;
 
@@ -44,7 +44,7 @@ export async function startCassandra(nodes = 3, rewire?: Rewire): Promise<Cassan
     const plan = { name: `cassandra-${port}`, folder, nodes: addresses, port, storagePort };
     cluster = new CassandraCluster((await rewire?.(plan, janitor)) ?? plan, installation, janitor);
     await Promise.all(addresses.map(({ id }) => cluster!.start(id)));
-    await cluster.whole();
+    await cluster.waitUntilConnected();
     return cluster;
   } catch (error) {
     await (cluster?.stop() ?? janitor.finish());
@@ -53,8 +53,8 @@ export async function startCassandra(nodes = 3, rewire?: Rewire): Promise<Cassan
 }
 
 export class CassandraCluster implements AsyncDisposable {
-  readonly #children = new Map<string, OwnProcess>();
-  readonly #killed = new WeakSet<OwnProcess>();
+  readonly #children = new Map<string, ChildHandle>();
+  readonly #killed = new WeakSet<ChildHandle>();
   readonly #archive: string;
   /** Temporary path to which the first node writes the CDS archive; undefined if the archive already exists. */
   readonly #newArchive: string | undefined;
@@ -95,17 +95,17 @@ export class CassandraCluster implements AsyncDisposable {
     const child = this.#spawn(node, folder);
     if ((await this.#answers(id, OWN, 1, START_TIMEOUT_MS)) || this.#killed.has(child)) return;
     const what = child.exit === undefined ? `was not ready within ${START_TIMEOUT_MS} ms` : describeExit(child.exit);
-    await endNow(child);
-    throw startFailure(withTail(`Cassandra node ${id} ${what}.`, folder));
+    await killAndWait(child);
+    throw startFailure(withLogTail(`Cassandra node ${id} ${what}.`, folder));
   }
 
   /** Resolves once every node can serve a query that needs all replicas. Throws TIMEOUT otherwise. */
-  async whole(question = SHARED): Promise<void> {
+  async waitUntilConnected(question = SHARED): Promise<void> {
     const copies = Math.min(this.plan.nodes.length, 3);
-    const all = this.plan.nodes.map(({ id }) => this.#answers(id, question, copies, WHOLE_TIMEOUT_MS));
+    const all = this.plan.nodes.map(({ id }) => this.#answers(id, question, copies, CONNECT_TIMEOUT_MS));
     if ((await Promise.all(all)).every(Boolean)) return;
-    const message = `The Cassandra nodes are running but cannot all reach each other after ${WHOLE_TIMEOUT_MS} ms.`;
-    throw refusedForNow('TIMEOUT', message);
+    const message = `The Cassandra nodes are running but cannot all reach each other after ${CONNECT_TIMEOUT_MS} ms.`;
+    throw retryableRefusal('TIMEOUT', message);
   }
 
   async #answers(id: string, question: string, copies: number, timeoutMs: number): Promise<boolean> {
@@ -118,7 +118,7 @@ export class CassandraCluster implements AsyncDisposable {
     return answer === true;
   }
 
-  #spawn(node: CassandraNode, folder: string): OwnProcess {
+  #spawn(node: CassandraNode, folder: string): ChildHandle {
     const leavesArchive = this.#newArchive !== undefined && node === this.plan.nodes[0];
     const sharing = leavesArchive
       ? `-XX:ArchiveClassesAtExit=${this.#newArchive}`
@@ -126,7 +126,7 @@ export class CassandraCluster implements AsyncDisposable {
     const log = openLog(folder);
     try {
       const args = [sharing, ...javaArguments(this.installation.lib, folder)];
-      const child = ownProcess(spawn(this.installation.java, args, { detached: true, stdio: ['ignore', log, log] }));
+      const child = childHandle(spawn(this.installation.java, args, { detached: true, stdio: ['ignore', log, log] }));
       this.#children.set(node.id, child);
       this.janitor.watch(child);
       return child;
@@ -139,7 +139,7 @@ export class CassandraCluster implements AsyncDisposable {
   kill(id: string): Promise<void> {
     const child = this.#child(id);
     this.#killed.add(child);
-    return endNow(child);
+    return killAndWait(child);
   }
 
   /** Sends SIGSTOP and waits until the process is suspended. */
@@ -155,9 +155,9 @@ export class CassandraCluster implements AsyncDisposable {
   /** Stops all nodes and deletes their data. Idempotent. */
   async stop(): Promise<void> {
     const first = this.#children.get(this.plan.nodes[0]!.id);
-    await Promise.all([...this.#children.values()].filter((one) => one !== first).map(endNow));
-    if (first !== undefined && this.#newArchive !== undefined) await this.#endOrderly(first, this.#newArchive);
-    if (first !== undefined) await endNow(first);
+    await Promise.all([...this.#children.values()].filter((one) => one !== first).map(killAndWait));
+    if (first !== undefined && this.#newArchive !== undefined) await this.#stopGracefully(first, this.#newArchive);
+    if (first !== undefined) await killAndWait(first);
     await this.janitor.finish();
   }
 
@@ -166,7 +166,7 @@ export class CassandraCluster implements AsyncDisposable {
   }
 
   /** Stops a node gracefully, because the JVM writes the CDS archive only on a clean exit. */
-  async #endOrderly(node: OwnProcess, archive: string): Promise<void> {
+  async #stopGracefully(node: ChildHandle, archive: string): Promise<void> {
     node.kill('SIGTERM');
     // A paused process handles SIGTERM only after it is resumed.
     node.kill('SIGCONT');
@@ -181,7 +181,7 @@ export class CassandraCluster implements AsyncDisposable {
     throw invalidArgument(`There is no node ${id}, only ${this.plan.nodes.map((one) => one.id).join(', ')}.`);
   }
 
-  #child(id: string): OwnProcess {
+  #child(id: string): ChildHandle {
     return this.#children.get(this.#node(id).id)!;
   }
 }

@@ -2,25 +2,25 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import type { Janitor } from '../../cluster/processes/janitor.js';
-import { ownProcess } from '../../cluster/processes/node-child.js';
+import type { Janitor } from '../../cluster/processes/orphan-cleanup.js';
+import { childHandle } from '../../cluster/processes/node-child.js';
 import { processState } from '../../cluster/processes/process-state.js';
 import { startFailure } from '../../cluster/processes/start-nodes.js';
 import { clientAddress, nodeNamed, type Topology } from '../../src/core/cluster-file/topology.js';
 import type { Policy } from '../../src/core/policy.js';
 import { connect, type Client } from '../../src/index.js';
-import { initKeyspace } from '../../src/adapters/cassandra/upkeep.js';
+import { initKeyspace } from '../../src/adapters/cassandra/maintenance.js';
 import { ChaosControls } from '../chaos-controls.js';
-import type { Look, Processes, TargetNode } from '../faults/fault.js';
+import type { PathProbe, Processes, TargetNode } from '../faults/fault.js';
 import { CLIENTS, type Network, type Upstream } from '../network.js';
 import { ProxiedLinks } from '../proxied-links.js';
-import type { Subject } from '../subject.js';
+import type { SystemUnderTest } from '../system-under-test.js';
 import { startCassandra, type CassandraCluster } from './cassandra-cluster.js';
-import type { Door } from './doors.js';
-import { lookInto } from './look.js';
+import type { Route } from './connection-router.js';
+import { cassandraProbe } from './path-probe.js';
 import type { CassandraPlan } from './node-settings.js';
 
-const DOORS = fileURLToPath(new URL('./doors.js', import.meta.url));
+const ROUTER_SCRIPT = fileURLToPath(new URL('./connection-router.js', import.meta.url));
 
 interface ChaosCassandraOptions {
   /** The policy with which clients connect. */
@@ -38,13 +38,13 @@ export async function startChaosCassandra({ policy, toxiproxy }: ChaosCassandraO
       const plan = { ...bare, nodes };
       const upstream: Upstream = (from, { id }) => at(plan, id, from === CLIENTS ? 'port' : 'storagePort');
       links = await ProxiedLinks.open({ folder: plan.folder, use: toxiproxy, janitor, upstream });
-      await openDoors(doorsOf(plan, await links.rewire(topologyOf(plan))), janitor);
+      await startRouter(routesOf(plan, await links.rewire(topologyOf(plan))), janitor);
       return plan;
     });
     try {
       const keyspace = { copies: cluster.plan.nodes.length, buckets: 1, tablesOnly: false };
       await initKeyspace(addressOf(cluster.addresses, policy), keyspace);
-      await cluster.whole('SELECT name FROM fulcrum.fulcrum_settings');
+      await cluster.waitUntilConnected('SELECT name FROM fulcrum.fulcrum_settings');
     } catch (error) {
       await cluster.stop();
       throw error;
@@ -56,10 +56,10 @@ export async function startChaosCassandra({ policy, toxiproxy }: ChaosCassandraO
   }
 }
 
-class ChaosCassandra implements Subject {
+class ChaosCassandra implements SystemUnderTest {
   readonly #clients = new Set<Client>();
   readonly processes: Processes;
-  readonly look: Look;
+  readonly look: PathProbe;
   readonly #controls = new ChaosControls(this);
 
   /** Use {@link startChaosCassandra} to create a cluster. */
@@ -68,7 +68,7 @@ class ChaosCassandra implements Subject {
     private readonly links: ProxiedLinks,
     private readonly policy: Policy,
   ) {
-    this.look = lookInto(cluster.plan);
+    this.look = cassandraProbe(cluster.plan);
     this.processes = {
       state: (id) => STATES[processState(cluster.pid(id))],
       kill: (id) => cluster.kill(id),
@@ -82,7 +82,7 @@ class ChaosCassandra implements Subject {
     return this.links.network;
   }
 
-  get toxiproxy(): Subject['toxiproxy'] {
+  get toxiproxy(): SystemUnderTest['toxiproxy'] {
     return this.links.toxiproxy;
   }
 
@@ -91,11 +91,14 @@ class ChaosCassandra implements Subject {
     return topologyOf(this.cluster.plan).nodes;
   }
 
-  get nodes(): Subject['nodes'] {
+  get nodes(): SystemUnderTest['nodes'] {
     return this.cluster.plan.nodes.map(({ id }, index) => ({ id, address: this.cluster.addresses[index]! }));
   }
 
-  async connect({ nodes = this.cluster.addresses, ...options }: Parameters<Subject['connect']>[0]): Promise<Client> {
+  async connect({
+    nodes = this.cluster.addresses,
+    ...options
+  }: Parameters<SystemUnderTest['connect']>[0]): Promise<Client> {
     const client = await connect({ url: addressOf(nodes, this.policy), ...options });
     this.#clients.add(client);
     return client;
@@ -124,7 +127,7 @@ class ChaosCassandra implements Subject {
         if (state === 'down') await processes.start(id);
       }),
     );
-    await this.cluster.whole();
+    await this.cluster.waitUntilConnected();
   }
 
   async stop(): Promise<void> {
@@ -155,7 +158,7 @@ function topologyOf(plan: CassandraPlan): Topology {
 }
 
 /** Returns two listeners per node on its broadcast address: one for clients and one for peers. */
-function doorsOf(plan: CassandraPlan, wired: Topology): Door[] {
+function routesOf(plan: CassandraPlan, wired: Topology): Route[] {
   return plan.nodes.flatMap(({ id, told }) => {
     const ways = plan.nodes.map((sender): [string, string] => {
       const dialled = wired.nodes.find((node) => node.id === sender.id)!.dial!;
@@ -169,12 +172,12 @@ function doorsOf(plan: CassandraPlan, wired: Topology): Door[] {
 }
 
 /** Starts the connection router process. The janitor stops it together with the nodes. */
-async function openDoors(doors: readonly Door[], janitor: Janitor): Promise<void> {
-  const child = spawn(process.execPath, [DOORS, JSON.stringify(doors)], {
+async function startRouter(routes: readonly Route[], janitor: Janitor): Promise<void> {
+  const child = spawn(process.execPath, [ROUTER_SCRIPT, JSON.stringify(routes)], {
     detached: true,
     stdio: ['pipe', 'pipe', 'ignore'],
   });
-  const started = ownProcess(child);
+  const started = childHandle(child);
   janitor.watch(started);
   const said = await Promise.race([once(child.stdout, 'data'), once(child, 'exit')]);
   child.stdout.destroy();

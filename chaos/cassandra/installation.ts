@@ -5,7 +5,7 @@ import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { refusedForGood, refusedForNow } from '../../src/core/errors.js';
+import { permanentRefusal, retryableRefusal } from '../../src/core/errors.js';
 
 export interface Installation {
   /** The Java executable. */
@@ -44,7 +44,7 @@ export async function cassandraInstallation(): Promise<Installation> {
 }
 
 function missing(what: string): Error {
-  return refusedForGood('UNAVAILABLE', `Cassandra ${VERSION} cannot be started here: it needs ${what}.`);
+  return permanentRefusal('UNAVAILABLE', `Cassandra ${VERSION} cannot be started here: it needs ${what}.`);
 }
 
 /** Downloads into a temporary directory and renames it, so that other processes never see a partial download. */
@@ -75,7 +75,7 @@ async function fetched(args: readonly string[]): Promise<void> {
       if (attempt < FETCH_ATTEMPTS) continue;
       const said = (error as { readonly stdout?: string }).stdout?.trim().slice(0, 500);
       const message = `Maven could not download Cassandra ${VERSION}. Try again, or check the Maven settings. Output: ${said}`;
-      throw refusedForNow('UNAVAILABLE', message, error);
+      throw retryableRefusal('UNAVAILABLE', message, error);
     }
   }
 }

@@ -3,7 +3,7 @@
  * respects real time. Weaker writes and unknown outcomes may be included or omitted (docs/protocol.md rule 12).
  */
 import { callsOf } from './call.js';
-import { explain } from './explainable.js';
+import { explain } from './key-linearizability.js';
 import { offendingWindow } from './offending-window.js';
 import { byKey, describe, type Operation } from './operation.js';
 import { versionFacts } from './version-facts.js';

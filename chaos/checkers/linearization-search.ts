@@ -9,10 +9,10 @@
  * - An optional call is applied only if the next call depends on it.
  * - The order that versions suggest is tried first (version-zones.ts).
  */
-import { LOOK, type Pool, type RegisterModel, type Step } from './register-model.js';
-import type { Need } from './register-states.js';
+import { READ_ONLY, type Pool, type RegisterModel, type Step } from './register-model.js';
+import type { Precondition } from './register-states.js';
 import type { Outcome } from './verdict.js';
-import { WantedPools, type PoolChoice } from './wanted-pools.js';
+import { OptionalCallIndex, type PoolChoice } from './optional-call-index.js';
 
 export interface SearchResult {
   readonly outcome: Outcome;
@@ -62,7 +62,7 @@ class LinearizationSearch {
   readonly #used: number[];
   /** Pools whose usage count cannot be derived from the register state and the linearized calls. */
   readonly #counted: readonly number[];
-  readonly #wanted: WantedPools;
+  readonly #wanted: OptionalCallIndex;
   /** The pool usage counts of each visited search state. A revisit that has used at least as many calls is pruned. */
   readonly #visited = new Map<string, (readonly number[])[]>();
   #visits = 0;
@@ -85,7 +85,7 @@ class LinearizationSearch {
   ) {
     const { steps, pools, table } = model;
     const count = steps.length;
-    this.#wanted = new WantedPools(model);
+    this.#wanted = new OptionalCallIndex(model);
     this.#count = count;
     this.#remaining = count;
     this.#state = initial;
@@ -102,7 +102,7 @@ class LinearizationSearch {
 
   run(budget: number): SearchResult {
     for (;;) {
-      this.#takeLooks();
+      this.#takeReads();
       if (this.#remaining === 0) return { outcome: 'valid', visited: this.#visits };
       if (this.#visits >= budget) return { outcome: 'undecided', visited: this.#visits };
       const open = this.#open();
@@ -125,21 +125,21 @@ class LinearizationSearch {
     return this.#ended === this.#count ? Infinity : this.model.steps[this.#byEnd[this.#ended]!]!.call.end;
   }
 
-  #takeLooks(): void {
+  #takeReads(): void {
     const { steps } = this.model;
     let reached = -Infinity;
     for (let horizon = this.#horizon(); horizon > reached && this.#remaining > 0; horizon = this.#horizon()) {
       reached = horizon;
       for (let i = this.#next[this.#count]!; i !== this.#count && steps[i]!.call.start < horizon; i = this.#next[i]!) {
         const { need, target } = steps[i]!;
-        if (target !== LOOK || !this.#satisfied(need, this.#state)) continue;
+        if (target !== READ_ONLY || !this.#satisfied(need, this.#state)) continue;
         this.#take(i);
         this.#before = NOTHING;
       }
     }
   }
 
-  #satisfied({ test, state }: Need, held: number): boolean {
+  #satisfied({ test, state }: Precondition, held: number): boolean {
     switch (test) {
       case 'any':
         return true;
@@ -224,12 +224,12 @@ class LinearizationSearch {
   }
 
   /** Returns false if the previous call was optional and this precondition already held without it. */
-  #uses(need: Need): boolean {
+  #uses(need: Precondition): boolean {
     return this.#before === NOTHING || !this.#satisfied(need, this.#before);
   }
 
   /** Returns false if the current state cannot recur and another remaining call still needs it. */
-  #mayLeave(need: Need, binding: boolean): boolean {
+  #mayLeave(need: Precondition, binding: boolean): boolean {
     if (!this.#unique[this.#state]) return true;
     const own = binding && need.test === 'is' && need.state === this.#state ? 1 : 0;
     return this.#demand[this.#state] === own;
@@ -239,7 +239,12 @@ class LinearizationSearch {
     const choices: Choice[] = [];
     for (const step of open) {
       const { call, need, target } = this.model.steps[step]!;
-      if (target === LOOK || !this.#satisfied(need, this.#state) || !this.#mayLeave(need, true) || !this.#uses(need))
+      if (
+        target === READ_ONLY ||
+        !this.#satisfied(need, this.#state) ||
+        !this.#mayLeave(need, true) ||
+        !this.#uses(need)
+      )
         continue;
       choices.push({ step, order: Math.min(this.#placeOf(target, waiting), call.end) });
     }

@@ -4,9 +4,9 @@
  * A mutation that crosses an edge of the window becomes optional, and a read that crosses one is dropped. Every window
  * of a linearizable history is linearizable from some value, so binary search can find both edges.
  */
-import { explain, type Before } from './explainable.js';
+import { explain, type Before } from './key-linearizability.js';
 import type { Call } from './call.js';
-import { leastThat } from './least-that.js';
+import { firstIndexWhere } from './binary-search.js';
 import { isMutation, writtenValue } from './operation.js';
 import type { VersionFacts } from './version-facts.js';
 import type { Counterexample, WindowOperation } from './verdict.js';
@@ -31,7 +31,7 @@ export function offendingWindow(
   return shrinker.thin(key, stretch.before === 'any value' ? shrinker.slide(stretch) : stretch);
 }
 
-interface Stretch {
+interface TimeWindow {
   readonly from: number;
   readonly to: number;
   readonly before: Before;
@@ -51,7 +51,7 @@ class Shrinker {
 
   /** Returns the end of the shortest non-linearizable prefix. */
   firstEnd(before: Before): number {
-    const place = leastThat(this.#ends.length - 1, (at) =>
+    const place = firstIndexWhere(this.#ends.length - 1, (at) =>
       this.#isInvalid({ from: -Infinity, to: this.#ends[at]!, before }),
     );
     return this.#ends[place]!;
@@ -61,14 +61,14 @@ class Shrinker {
   lastStart(to: number): number | undefined {
     if (!this.#isInvalid({ from: -Infinity, to, before: 'any value' })) return undefined;
     const last = this.#starts.length - 1;
-    const dropped = leastThat(last, (back) =>
+    const dropped = firstIndexWhere(last, (back) =>
       this.#isInvalid({ from: this.#starts[last - back]!, to, before: 'any value' }),
     );
     return this.#starts[last - dropped]!;
   }
 
   /** Returns a shorter invalid window later in the history, or `found` if there is none. */
-  slide(found: Stretch): Stretch {
+  slide(found: TimeWindow): TimeWindow {
     let best = found;
     let size = this.#inside(found).length;
     if (size > SLIDE_CALLS_MAX) return best;
@@ -84,7 +84,7 @@ class Shrinker {
   }
 
   /** Labels each operation in the window with its role in the violation. */
-  thin(key: string, stretch: Stretch): Counterexample {
+  thin(key: string, stretch: TimeWindow): Counterexample {
     const kept = this.#cut(stretch);
     const binding = kept.filter((call) => call.binding);
     const offending = binding.reduce((last, call) => (call.end > last.end ? call : last), binding[0]!);
@@ -113,7 +113,7 @@ class Shrinker {
   }
 
   /** Returns the shortest window that starts at call `first` and contains `size` required calls. */
-  #stretchOf(first: number, size: number): Stretch | undefined {
+  #stretchOf(first: number, size: number): TimeWindow | undefined {
     const from = this.#starts[first]!;
     const ends: number[] = [];
     for (let i = this.#placeOf(from); i < this.calls.length; i += 1) {
@@ -127,18 +127,18 @@ class Shrinker {
     return ends.length < size ? undefined : { from, to: ends[size - 1]!, before: 'any value' };
   }
 
-  #isInvalid(stretch: Stretch): boolean {
+  #isInvalid(stretch: TimeWindow): boolean {
     return explain(this.#cut(stretch), this.facts, stretch.before, ATTEMPT_BUDGET, stretch.from).outcome === 'invalid';
   }
 
-  #inside({ from, to }: Stretch): Call[] {
+  #inside({ from, to }: TimeWindow): Call[] {
     return this.calls.filter(({ binding, start, end }) => binding && start >= from && end <= to);
   }
 
   /**
    * Restricts the calls to a window. A mutation that crosses an edge may have applied outside, so it becomes optional.
    */
-  #cut({ from, to }: Stretch): Call[] {
+  #cut({ from, to }: TimeWindow): Call[] {
     return this.calls.flatMap((call) => {
       if (call.start >= to || (call.binding && call.end < from)) return [];
       if (!call.binding || (call.start >= from && call.end <= to)) return [call];
@@ -147,7 +147,7 @@ class Shrinker {
   }
 
   #placeOf(from: number): number {
-    return from === -Infinity ? 0 : leastThat(this.calls.length, (at) => this.calls[at]!.start >= from);
+    return from === -Infinity ? 0 : firstIndexWhere(this.calls.length, (at) => this.calls[at]!.start >= from);
   }
 }
 

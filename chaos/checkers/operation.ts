@@ -94,7 +94,7 @@ export function expectsAbsence({ kind, expect, expectValue }: Operation): boolea
  * Removes the version from a mutation whose receipt is not linearizable. Under PA, one operation can get two versions:
  * one from a coordinator in degraded mode and one from consensus through another coordinator.
  */
-export function withVouchedVersion(operation: Operation): Operation {
+export function withoutWeakVersion(operation: Operation): Operation {
   const { outcome, version, receipt } = operation;
   if (!isMutation(operation) || outcome !== 'ok' || version === undefined || receipt === undefined) return operation;
   return isLinearizable(operation) ? operation : { ...operation, version: undefined };

@@ -6,7 +6,7 @@
  * optional calls are grouped into pools.
  */
 import type { Call } from './call.js';
-import type { MetVersion, VersionFacts } from './version-facts.js';
+import type { MatchedVersion, VersionFacts } from './version-facts.js';
 import { isConditional, type Operation, expectsAbsence } from './operation.js';
 import {
   ABSENCE,
@@ -16,21 +16,21 @@ import {
   OTHER_PRESENT,
   PRESENCE,
   StateTable,
-  type Need,
+  type Precondition,
 } from './register-states.js';
 
 /** A call that the linearization must include. */
 export interface Step {
   readonly call: Call;
-  readonly need: Need;
-  /** The state after the call, or {@link LOOK} if the call is read-only. */
+  readonly need: Precondition;
+  /** The state after the call, or {@link READ_ONLY} if the call is read-only. */
   readonly target: number;
 }
-export const LOOK = -1;
+export const READ_ONLY = -1;
 
 /** Equivalent optional calls. Each may move the register to one of `targets`, once, at any time after its start. */
 export interface Pool {
-  readonly need: Need;
+  readonly need: Precondition;
   readonly targets: readonly number[];
   /** Start times, ascending. Using the earliest call first never rules out a linearization. */
   readonly starts: readonly number[];
@@ -43,7 +43,7 @@ export interface RegisterModel {
   readonly pools: readonly Pool[];
 }
 
-export function buildModel(calls: readonly Call[], facts: VersionFacts, met: readonly MetVersion[]): RegisterModel {
+export function buildModel(calls: readonly Call[], facts: VersionFacts, met: readonly MatchedVersion[]): RegisterModel {
   const table = new StateTable(facts, isVersioned(calls), hasExpiry(calls));
   for (const call of calls) if (!call.looks) table.addWriter(call);
   for (const { version, isTombstone } of met) table.addMet(version, isTombstone);
@@ -52,7 +52,7 @@ export function buildModel(calls: readonly Call[], facts: VersionFacts, met: rea
   calls.forEach((call, index) => {
     const need = needs[index]!;
     if (call.binding) {
-      steps.push({ call, need, target: call.looks ? LOOK : (table.writtenBy(call) ?? OTHER_ABSENT) });
+      steps.push({ call, need, target: call.looks ? READ_ONLY : (table.writtenBy(call) ?? OTHER_ABSENT) });
       if (need.test === 'is') table.demand[need.state]! += 1;
     }
   });
@@ -70,7 +70,7 @@ function isVersioned(calls: readonly Call[]): boolean {
   return calls.some(({ operation }) => operation.version !== undefined);
 }
 
-function needOf(call: Call, table: StateTable): Need {
+function needOf(call: Call, table: StateTable): Precondition {
   const { operation } = call;
   if (operation.kind === 'get') return table.needOfRead(operation);
   if (operation.outcome === 'fail') return needOfFailure(operation, table);
@@ -80,7 +80,7 @@ function needOf(call: Call, table: StateTable): Need {
 }
 
 /** Returns the precondition of a failed conditional write: the state it reported, or else any but the expected one. */
-function needOfFailure(operation: Operation, table: StateTable): Need {
+function needOfFailure(operation: Operation, table: StateTable): Precondition {
   const wanted = table.needOfCondition(operation);
   const wantedAbsent = expectsAbsence(operation);
   const found = operation.version === undefined ? undefined : table.find(operation.version);
@@ -92,9 +92,9 @@ function needOfFailure(operation: Operation, table: StateTable): Need {
   return wanted.test === 'is' ? { test: 'not', state: wanted.state } : ANY;
 }
 
-function poolsOf(calls: readonly Call[], needs: readonly Need[], table: StateTable): Pool[] {
-  const pools = new Map<string, { need: Need; targets: readonly number[]; starts: number[] }>();
-  const add = (need: Need, targets: readonly number[], start: number): void => {
+function poolsOf(calls: readonly Call[], needs: readonly Precondition[], table: StateTable): Pool[] {
+  const pools = new Map<string, { need: Precondition; targets: readonly number[]; starts: number[] }>();
+  const add = (need: Precondition, targets: readonly number[], start: number): void => {
     if (targets.length === 0) return;
     const name = `${need.test} ${need.state} ${targets.join()}`;
     const pool = pools.get(name);
@@ -115,7 +115,7 @@ function poolsOf(calls: readonly Call[], needs: readonly Need[], table: StateTab
 }
 
 /** Returns which of OTHER_PRESENT and OTHER_ABSENT could satisfy some call's precondition. */
-function wantedOthers(calls: readonly Call[], needs: readonly Need[], table: StateTable): number[] {
+function wantedOthers(calls: readonly Call[], needs: readonly Precondition[], table: StateTable): number[] {
   const tests = new Set(needs.map(({ test }) => test));
   const expiring = hasExpiry(calls);
   needs.forEach((need) => {

@@ -4,7 +4,7 @@ import type { Call } from './call.js';
 import type { VersionFacts } from './version-facts.js';
 
 /** A precondition: the register state in which a call would produce its recorded result. */
-export interface Need {
+export interface Precondition {
   readonly test: 'any' | 'is' | 'not' | 'absent' | 'present';
   /** The operand of the `is` and `not` tests. */
   readonly state: number;
@@ -18,10 +18,10 @@ export const OTHER_ABSENT = 2;
 /** An unreachable state. */
 export const IMPOSSIBLE = 3;
 
-export const ANY: Need = { test: 'any', state: -1 };
-export const ABSENCE: Need = { test: 'absent', state: -1 };
-export const PRESENCE: Need = { test: 'present', state: -1 };
-export const NEVER: Need = { test: 'is', state: IMPOSSIBLE };
+export const ANY: Precondition = { test: 'any', state: -1 };
+export const ABSENCE: Precondition = { test: 'absent', state: -1 };
+export const PRESENCE: Precondition = { test: 'present', state: -1 };
+export const NEVER: Precondition = { test: 'is', state: IMPOSSIBLE };
 
 export class StateTable {
   /** For each state, the number of required calls that need it. */
@@ -103,7 +103,7 @@ export class StateTable {
     return typeof value === 'string' ? this.#ofValue(value) : undefined;
   }
 
-  needOfRead({ value, version }: Operation): Need {
+  needOfRead({ value, version }: Operation): Precondition {
     if (value === null) {
       const tombstone = version === undefined || !this.versioned ? undefined : this.find(version);
       return tombstone === undefined ? ABSENCE : this.isAbsent(tombstone) ? { test: 'is', state: tombstone } : NEVER;
@@ -118,7 +118,7 @@ export class StateTable {
   }
 
   /** Returns the precondition under which a conditional write succeeds. */
-  needOfCondition(operation: Operation): Need {
+  needOfCondition(operation: Operation): Precondition {
     const { expect, expectValue } = operation;
     if (expectsAbsence(operation)) return ABSENCE;
     if (typeof expectValue === 'string') return { test: 'is', state: this.#ofValue(expectValue) };

@@ -21,7 +21,7 @@ export function versionFacts(operations: readonly Operation[]): VersionFacts {
 }
 
 /** A version that is known only because a conditional write matched it. */
-export interface MetVersion {
+export interface MatchedVersion {
   readonly version: string;
   /** True if a delete with an unknown outcome is assumed to have written the version. */
   readonly isTombstone: boolean;
@@ -31,7 +31,7 @@ export interface MetVersion {
 const TRIED_MAX = 3;
 
 /** Returns every combination of value and tombstone for the versions that are known only from conditions. */
-export function metVersions(calls: readonly Call[], facts: VersionFacts): readonly (readonly MetVersion[])[] {
+export function matchedVersions(calls: readonly Call[], facts: VersionFacts): readonly (readonly MatchedVersion[])[] {
   const shown = new Set(calls.flatMap(({ looks, operation: { version } }) => (looks ? [] : (version ?? []))));
   const met = new Set<string>();
   for (const { binding, looks, operation } of calls) {
@@ -40,7 +40,7 @@ export function metVersions(calls: readonly Call[], facts: VersionFacts): readon
     if (!shown.has(expect) && !facts.values.has(expect)) met.add(expect);
   }
   const mayBeTombstones = calls.some(({ binding, operation }) => !binding && operation.kind === 'delete');
-  let possibilities: MetVersion[][] = [[]];
+  let possibilities: MatchedVersion[][] = [[]];
   for (const version of [...met].slice(0, TRIED_MAX)) {
     possibilities = possibilities.flatMap((before) =>
       (mayBeTombstones ? [false, true] : [false]).map((isTombstone) => [...before, { version, isTombstone }]),

@@ -9,8 +9,8 @@
  * Otherwise, sorting blocks by min(m, M) yields the order that the search tries first. Only constraints without a
  * version (absent keys, failed conditions) can invalidate that order.
  */
-import { leastThat } from './least-that.js';
-import { LOOK, type RegisterModel } from './register-model.js';
+import { firstIndexWhere } from './binary-search.js';
+import { READ_ONLY, type RegisterModel } from './register-model.js';
 import { IMPOSSIBLE } from './register-states.js';
 
 interface Zones {
@@ -76,7 +76,7 @@ function usesOf(model: RegisterModel, initial: number): Map<number, VersionUse> 
     if (writes !== undefined) writes.writer = grow(writes.writer, call.start, call.end);
     const looked = need.test === 'is' ? uses.get(need.state) : undefined;
     if (looked === undefined) continue;
-    if (target === LOOK) looked.readers = grow(looked.readers, call.start, call.end);
+    if (target === READ_ONLY) looked.readers = grow(looked.readers, call.start, call.end);
     else looked.followers.push({ group: grow(undefined, call.start, call.end), target });
   }
   addAlternatives(uses, model, initial);
@@ -156,7 +156,7 @@ function overlapping(blocks: readonly Block[]): boolean {
   for (let i = 1; i < stretches.length; i += 1) if (stretches[i]!.firstEnd < stretches[i - 1]!.lastStart) return true;
   return blocks.some(({ firstEnd, lastStart }) => {
     if (firstEnd < lastStart) return false;
-    const around = stretches[leastThat(stretches.length, (at) => stretches[at]!.firstEnd >= lastStart) - 1];
+    const around = stretches[firstIndexWhere(stretches.length, (at) => stretches[at]!.firstEnd >= lastStart) - 1];
     return around !== undefined && around.firstEnd < lastStart && firstEnd < around.lastStart;
   });
 }

@@ -1,6 +1,6 @@
 /** The interfaces for faults and their targets. Faults can be combined freely. */
 import type { Network } from '../network.js';
-import { FulcrumError, refusedForNow } from '../../src/core/errors.js';
+import { FulcrumError, retryableRefusal } from '../../src/core/errors.js';
 import type { Credentials, Tls } from '../../src/ports/tls.js';
 import { waitFor } from '../../cluster/processes/wait.js';
 
@@ -38,7 +38,7 @@ export interface Processes {
 }
 
 /** The result of probing one network path to a node. */
-export interface PathSight {
+export interface PathProbeResult {
   /** Time until the server's first frame, or undefined if none arrived. */
   readonly firstFrameMs: number | undefined;
   /** Time from request to response, or undefined if no response arrived. */
@@ -47,7 +47,7 @@ export interface PathSight {
   readonly ended: boolean;
 }
 
-export interface LookOptions {
+export interface PathProbeOptions {
   /** Maximum duration of the probe. */
   readonly timeoutMs: number;
   /** Number of padding bytes to send before the request. The server ignores them. */
@@ -60,7 +60,11 @@ export interface LookOptions {
  * Probes node `to` through the proxy that `from` uses, or directly if `from` is undefined. Resolves with undefined if
  * the path does not support this probe.
  */
-export type Look = (from: string | undefined, to: string, options: LookOptions) => Promise<PathSight | undefined>;
+export type PathProbe = (
+  from: string | undefined,
+  to: string,
+  options: PathProbeOptions,
+) => Promise<PathProbeResult | undefined>;
 
 /** A cluster into which faults can be injected. */
 export interface ChaosTarget {
@@ -72,7 +76,7 @@ export interface ChaosTarget {
   /** The client certificate. `credentials.tls` takes precedence. */
   readonly tls?: Tls | undefined;
   /** Replaces the HTTP/2 probe for other stores, whose nodes send nothing until they receive a request. */
-  readonly look?: Look | undefined;
+  readonly look?: PathProbe | undefined;
 }
 
 /** Returns the credentials with which faults and probes connect to the target's nodes. */
@@ -106,7 +110,7 @@ export async function confirmed(fault: Fault): Promise<void> {
   }
   await fault.heal();
   const message = `The fault "${fault.description}" did not take effect within ${CONFIRM_TIMEOUT_MS} ms: ${missing}. It was undone.`;
-  throw refusedForNow('TIMEOUT', message);
+  throw retryableRefusal('TIMEOUT', message);
 }
 
 let labels = 0;

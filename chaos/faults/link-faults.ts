@@ -1,8 +1,8 @@
 /** Network faults. Each one adds a Toxiproxy toxic to one or more directed links. */
 import { type OptionNames, checkOptions } from '../../src/core/option-names.js';
 import { CLIENTS, isSamePair, type NewToxic, type Pair, type PlacedToxic } from '../network.js';
-import { lookAlong, type DirectionSight } from './path-probe.js';
-import { newLabel, type ChaosTarget, type Fault, type LookOptions } from './fault.js';
+import { probeLink, type LinkProbeResult } from './path-probe.js';
+import { newLabel, type ChaosTarget, type Fault, type PathProbeOptions } from './fault.js';
 import { invalidArgument } from '../../src/core/errors.js';
 
 interface Link {
@@ -17,16 +17,16 @@ interface Link {
 const LINK: OptionNames<Link> = { from: true, to: true, label: true };
 
 /** Probe timeout, in addition to the delay that the fault adds. */
-const PATIENCE_MS = 5_000;
+const PROBE_TIMEOUT_MS = 5_000;
 
 interface LinkFault {
   readonly description: string;
   /** The label of the fault's toxics. */
   readonly label: string;
   readonly toxic: NewToxic;
-  readonly look: LookOptions;
+  readonly look: PathProbeOptions;
   /** Returns undefined if the probe result confirms the fault, or else the reason why not. */
-  readonly missing: (sight: DirectionSight, pair: Pair) => string | undefined | Promise<string | undefined>;
+  readonly missing: (sight: LinkProbeResult, pair: Pair) => string | undefined | Promise<string | undefined>;
 }
 
 /** Returns a fault that adds the toxic to each of the directed links. */
@@ -47,7 +47,7 @@ export function pairsFault(target: ChaosTarget, pairs: readonly Pair[], fault: L
           if (!isPlaced(placed, pair, label)) return `${pair.from} > ${pair.to} has no toxic for this fault`;
           // A partition or a dead node masks the effect. In that case it is enough that the proxy lists the toxic.
           if (isHidden(placed, pair, label)) return undefined;
-          const sight = await lookAlong(target, pair.from, pair.to, fault.look);
+          const sight = await probeLink(target, pair.from, pair.to, fault.look);
           return sight.nodesAnswer ? fault.missing(sight, pair) : undefined;
         }),
       );
@@ -108,7 +108,7 @@ export function latency(target: ChaosTarget, options: LatencyOptions): Fault {
   const leastMs = ms - jitterMs - TOLERANCE_MS;
   return linkFault(target, link, 'latency', ` ${ms} ms${jitterMs > 0 ? ` ± ${jitterMs} ms` : ''}`, {
     toxic: { type: 'latency', attributes: { latency: ms, jitter: jitterMs } },
-    look: { timeoutMs: PATIENCE_MS + 2 * (ms + jitterMs) },
+    look: { timeoutMs: PROBE_TIMEOUT_MS + 2 * (ms + jitterMs) },
     missing({ asked, answered }, { from, to }) {
       if (asked !== undefined && !(Number(asked.roundTripMs) >= leastMs)) {
         return `${to} answers ${from} after ${asked.roundTripMs?.toFixed(1)} ms`;
@@ -127,7 +127,7 @@ export interface BandwidthOptions extends Link {
 }
 
 /** The probe sends enough data to take this long at the limited rate. Half of that time confirms the fault. */
-const LOOK_MS = 200;
+const PROBE_TRANSFER_MS = 200;
 
 const BANDWIDTH: OptionNames<BandwidthOptions> = { ...LINK, kbPerSecond: true };
 
@@ -139,11 +139,11 @@ export function bandwidth(target: ChaosTarget, options: BandwidthOptions): Fault
     throw invalidArgument(`Bandwidth must be a whole number of KB/s, at least 1, not ${kbPerSecond}.`);
   }
   // 1 KB/s is 1 byte per millisecond.
-  const padding = Math.min(kbPerSecond * LOOK_MS, 4_000_000);
+  const padding = Math.min(kbPerSecond * PROBE_TRANSFER_MS, 4_000_000);
   const leastMs = padding / kbPerSecond / 2;
   return linkFault(target, link, 'bandwidth', ` ${kbPerSecond} KB/s`, {
     toxic: { type: 'bandwidth', attributes: { rate: kbPerSecond } },
-    look: { timeoutMs: PATIENCE_MS + 2 * LOOK_MS, padding },
+    look: { timeoutMs: PROBE_TIMEOUT_MS + 2 * PROBE_TRANSFER_MS, padding },
     missing({ asked }, { from, to }) {
       if (asked === undefined || Number(asked.roundTripMs) >= leastMs) return undefined;
       return `${padding} bytes from ${from} to ${to} took ${asked.roundTripMs?.toFixed(1) ?? 'for ever'} ms`;
@@ -174,7 +174,7 @@ export function resets(target: ChaosTarget, options: ResetOptions): Fault {
     `${afterMs > 0 ? ` after ${afterMs} ms` : ''}${share < 1 ? ` for ${share} of the connections` : ''}`,
     {
       toxic: { type: 'reset_peer', attributes: { timeout: afterMs }, toxicity: share },
-      look: { timeoutMs: PATIENCE_MS + afterMs, untilEnded: true },
+      look: { timeoutMs: PROBE_TIMEOUT_MS + afterMs, untilEnded: true },
       missing({ asked, answered }, { from, to }) {
         // If only some connections are reset, the probe's connection may survive.
         if (share < 1) return undefined;

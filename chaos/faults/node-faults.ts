@@ -59,7 +59,7 @@ function diskFault(target: ChaosTarget, id: string, fault: DiskFault, descriptio
 }
 
 /** How long a power cut waits for a write to be in flight. An idle node is killed anyway. */
-const WRITES_PATIENCE_MS = 2_000;
+const WRITE_WAIT_MS = 2_000;
 
 /**
  * Returns a fault that simulates power loss: it stalls the disk, then kills the node, so unsynced writes are lost.
@@ -76,7 +76,7 @@ export function powerCut(target: ChaosTarget, id: string): Fault {
       await stalled.inject();
       const held = async (): Promise<number | undefined> =>
         (await chaosState(address, credentialsOf(target))).heldWrites || undefined;
-      await waitFor(held, WRITES_PATIENCE_MS);
+      await waitFor(held, WRITE_WAIT_MS);
       await killed.inject();
     },
   };

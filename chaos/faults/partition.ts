@@ -1,6 +1,6 @@
 /** Network partitions. Data is dropped while connections stay open, as with packet loss. */
 import { CLIENTS, isSamePair, type Pair } from '../network.js';
-import type { DirectionSight } from './path-probe.js';
+import type { LinkProbeResult } from './path-probe.js';
 import { pairsFault } from './link-faults.js';
 import { credentialsOf, newLabel, type ChaosTarget, type Fault } from './fault.js';
 import { parsePartition } from './partition-expression.js';
@@ -29,7 +29,7 @@ async function problemOf(
   target: ChaosTarget,
   cuts: readonly Pair[],
   cut: Pair,
-  sight: DirectionSight,
+  sight: LinkProbeResult,
 ): Promise<string | undefined> {
   const { from, to } = cut;
   if (sight.asked?.roundTripMs !== undefined) return `${to} still responds to ${from}`;
@@ -45,7 +45,7 @@ async function problemOf(
 async function oneWayProblem(
   target: ChaosTarget,
   { from, to }: Pair,
-  sight: DirectionSight,
+  sight: LinkProbeResult,
 ): Promise<string | undefined> {
   if (credentialsOf(target).tls !== undefined || target.look !== undefined) return undefined;
   if (sight.asked === undefined || sight.asked.firstFrameMs !== undefined) return undefined;

@@ -7,9 +7,15 @@ import { connect as connectSecurely } from 'node:tls';
 import { parseAddress, type HostPort } from '../../src/core/cluster-file/address.js';
 import type { Tls } from '../../src/ports/tls.js';
 import { CLIENTS } from '../network.js';
-import { credentialsOf, type ChaosTarget, type Look, type LookOptions, type PathSight } from './fault.js';
+import {
+  credentialsOf,
+  type ChaosTarget,
+  type PathProbe,
+  type PathProbeOptions,
+  type PathProbeResult,
+} from './fault.js';
 
-interface ProbeOptions extends LookOptions {
+interface ProbeOptions extends PathProbeOptions {
   /** The client's TLS credentials; undefined for plaintext connections. */
   readonly tls: Tls | undefined;
 }
@@ -20,7 +26,7 @@ const FRAME = { settings: 4, ping: 6, unknown: 0xee } as const;
 const ACK = 1;
 const PADDING_FRAME_BYTES = 8_192;
 
-async function probePath(address: string, options: ProbeOptions): Promise<PathSight> {
+async function probePath(address: string, options: ProbeOptions): Promise<PathProbeResult> {
   const at = parseAddress(address)!;
   return new Promise((resolve) => {
     const socket = dialled(at, options.tls);
@@ -92,23 +98,23 @@ function takeFrame(bytes: Buffer): Frame | undefined {
   return bytes.length < length ? undefined : { type: bytes[3]!, flags: bytes[4]!, bytes: length };
 }
 
-export interface DirectionSight {
+export interface LinkProbeResult {
   /** Probe result for a connection opened by the sender; undefined if that path cannot be probed. */
-  readonly asked: PathSight | undefined;
+  readonly asked: PathProbeResult | undefined;
   /** Probe result for a connection opened by the receiver; undefined if that path cannot be probed. */
-  readonly answered: PathSight | undefined;
+  readonly answered: PathProbeResult | undefined;
   /** True if the nodes respond to direct probes. Otherwise a silent link proves nothing. */
   readonly nodesAnswer: boolean;
 }
 
 /** Probes one direction of a link through every proxy that carries it. */
-export async function lookAlong(
+export async function probeLink(
   target: ChaosTarget,
   from: string,
   to: string,
-  options: LookOptions,
-): Promise<DirectionSight> {
-  const look = target.look ?? lookByHttp(target);
+  options: PathProbeOptions,
+): Promise<LinkProbeResult> {
+  const look = target.look ?? http2Probe(target);
   const ends = [from, to].filter((id) => id !== CLIENTS);
   const [asked, answered, bare] = await Promise.all([
     to === CLIENTS ? undefined : look(from, to, options),
@@ -118,7 +124,7 @@ export async function lookAlong(
   return { asked, answered, nodesAnswer: bare.every((sight) => sight?.roundTripMs !== undefined) };
 }
 
-function lookByHttp(target: ChaosTarget): Look {
+function http2Probe(target: ChaosTarget): PathProbe {
   const { targets, network } = target;
   const directly = new Map(targets.map(({ id, address }) => [id, address]));
   return (from, to, options) =>

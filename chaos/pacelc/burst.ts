@@ -25,7 +25,7 @@ const CALLERS = 80;
 const CALL_TIMEOUT_MS = 5_000;
 /** The burst stops after this time even if it has collected too few results. */
 const TIME_MAX_MS = 30_000;
-const LOOK_MS = 50;
+const POLL_MS = 50;
 
 export function claimsLinearizable({ engine, policy, level }: Phase): boolean {
   // Cassandra does not use Paxos for reads at ALL.
@@ -48,7 +48,7 @@ export async function burst(phase: Phase, { clients, seed, wanted }: BurstOption
   const untilMs = performance.now() + TIME_MAX_MS;
   let seen = 0;
   for (let read = 0; seen < wanted && performance.now() < untilMs;) {
-    await sleep(LOOK_MS);
+    await sleep(POLL_MS);
     for (; read < history.length; read += 1) if (history[read]!.receipt?.guarantee === 'linearizable') seen += 1;
     // Stop early if no linearizable result arrived within one call timeout.
     if (seen === 0 && untilMs - performance.now() < TIME_MAX_MS - CALL_TIMEOUT_MS) break;

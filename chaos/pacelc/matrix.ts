@@ -5,7 +5,7 @@ import type { Policy } from '../../src/core/policy.js';
 import { startSubject, type Engine, type SubjectOptions } from '../run/engines.js';
 import { pinnedClients } from '../run/run-scenario.js';
 import { phasesOf, type Phase } from './cells.js';
-import type { Cell } from './judge-cell.js';
+import type { Cell } from './evaluate-cell.js';
 import { runPhase, warmUp, type PhaseResult } from './run-phase.js';
 
 interface MatrixOptions extends Pick<SubjectOptions, 'toxiproxy'> {

@@ -1,7 +1,7 @@
 /** Renders the PACELC matrix as a self-contained HTML page with bar charts. */
-import { escapeHtml, htmlTable, pageOf } from '../report/page-parts.js';
+import { escapeHtml, htmlTable, pageOf } from '../report/page-layout.js';
 import { CONDITION_TITLES } from './cells.js';
-import type { Cell } from './judge-cell.js';
+import type { Cell } from './evaluate-cell.js';
 import type { Matrix } from './matrix.js';
 import { HEAD, machineText, policyText, rowOf, summaryOf } from './tables.js';
 

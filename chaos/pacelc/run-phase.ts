@@ -9,14 +9,14 @@ import { labelOf } from '../history-writer.js';
 import { Callers } from '../run/callers.js';
 import { awaitConvergence, readFinals } from '../run/replicas.js';
 import { judge } from '../run/run-scenario.js';
-import type { Subject } from '../subject.js';
+import type { SystemUnderTest } from '../system-under-test.js';
 import { keysOf, halfAndHalf } from '../workloads.js';
 import { burst, claimsLinearizable } from './burst.js';
 import { PARTITION, SLOW_MS, type Phase } from './cells.js';
-import { judgeCell, type Cell, type IsListed } from './judge-cell.js';
+import { evaluateCell, type Cell, type IsListed } from './evaluate-cell.js';
 
 interface PhaseOptions {
-  readonly cluster: Subject;
+  readonly cluster: SystemUnderTest;
   /** One client pinned to each node, by node id. */
   readonly clients: ReadonlyMap<string, Client>;
   readonly seconds: number;
@@ -68,7 +68,7 @@ export async function runPhase(phase: Phase, options: PhaseOptions): Promise<Pha
     await readFinals(more.keys, last, more.history);
     results.push(judge(more.history, clients.size));
   }
-  return { cells: judgeCell(phase, history, result, await listedIn(cluster)), ...totalsOf(results) };
+  return { cells: evaluateCell(phase, history, result, await listedIn(cluster)), ...totalsOf(results) };
 }
 
 /** Runs unmeasured calls at every level to warm up the JIT compilers, particularly the JVM's. */
@@ -81,7 +81,7 @@ export async function warmUp({ clients, seconds, seed }: Omit<PhaseOptions, 'clu
 }
 
 /** Returns a lookup into the cluster's conflict ledger. Cassandra has no ledger, so its lookup is always false. */
-async function listedIn(cluster: Subject): Promise<IsListed> {
+async function listedIn(cluster: SystemUnderTest): Promise<IsListed> {
   if (!(cluster instanceof ChaosCluster)) return () => false;
   const { conflicts } = await cluster.conflicts({ limit: CONFLICTS_MAX });
   const listed = new Set(conflicts.map(({ key, discarded }) => `${key} ${labelOf(discarded.value)}`));
@@ -101,7 +101,7 @@ function totalsOf(results: readonly CheckResult[]): Omit<PhaseResult, 'cells'> {
   };
 }
 
-async function enter({ condition }: Phase, cluster: Subject): Promise<void> {
+async function enter({ condition }: Phase, cluster: SystemUnderTest): Promise<void> {
   if (condition === 'slow') await cluster.latency('*', '*', SLOW_MS);
   if (condition === 'partition') await cluster.partition(PARTITION);
 }

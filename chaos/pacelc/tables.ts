@@ -1,7 +1,7 @@
 /** Formats the PACELC matrix for the terminal, Markdown and HTML. */
 import { GUARANTEES } from '../../src/core/receipt.js';
 import { CONDITION_TITLES, type Phase } from './cells.js';
-import type { Cell } from './judge-cell.js';
+import type { Cell } from './evaluate-cell.js';
 import type { Matrix } from './matrix.js';
 
 export const HEAD = [
@@ -75,20 +75,20 @@ export function machineText({ machine, toxiproxy, secondsPerPhase, seed }: Matri
 }
 
 /** The heading that starts the Cassandra section of the page. */
-const BESIDE = '## Comparison with Cassandra';
+const COMPARISON_HEADING = '## Comparison with Cassandra';
 
 /** Replaces this matrix's section of the Markdown page and keeps the other section. */
 export function withMatrix(page: string, matrix: Matrix, command: string): string {
-  const at = page.indexOf(BESIDE);
+  const at = page.indexOf(COMPARISON_HEADING);
   const [own, beside] = at < 0 ? [page, ''] : [page.slice(0, at), page.slice(at)];
   const isCompared = matrix.engines.length > 1;
   return isCompared
-    ? `${own.trimEnd()}\n\n${besideOf(matrix, command)}`
+    ? `${own.trimEnd()}\n\n${comparisonOf(matrix, command)}`
     : `${markdownOf(matrix, command)}\n${beside}`.trimEnd() + '\n';
 }
 
-function besideOf(matrix: Matrix, command: string): string {
-  return `${BESIDE}
+function comparisonOf(matrix: Matrix, command: string): string {
+  return `${COMPARISON_HEADING}
 
 Written by \`${command}\`.
 

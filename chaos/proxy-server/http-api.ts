@@ -9,14 +9,14 @@ import { ApiError, parseBody } from './requests.js';
 /** Compares equal to 2.12.0, because semantic versioning ignores build metadata. */
 const VERSION = '2.12.0+fulcrum';
 
-interface Answer {
+interface ApiResponse {
   readonly status: number;
   /** A string is sent unchanged, and any other value as JSON. */
   readonly body?: unknown;
   readonly type?: string;
 }
 
-interface Asked {
+interface ApiRequest {
   readonly proxies: Proxies;
   /** Name of the proxy in the path, decoded. */
   readonly proxy: string;
@@ -24,7 +24,7 @@ interface Asked {
   readonly body: () => Promise<unknown>;
 }
 
-type Handler = (asked: Asked) => Promise<Answer> | Answer;
+type Handler = (asked: ApiRequest) => Promise<ApiResponse> | ApiResponse;
 
 interface Route {
   readonly path: RegExp;
@@ -35,8 +35,8 @@ const HOSTS = hostNames('localhost', []);
 const JSON_TYPE = 'application/json';
 const TEXT_TYPE = 'text/plain; charset=utf-8';
 
-const ok = (body: unknown, status = 200): Answer => ({ status, body });
-const NOTHING: Answer = { status: 204 };
+const ok = (body: unknown, status = 200): ApiResponse => ({ status, body });
+const NOTHING: ApiResponse = { status: 204 };
 
 const showProxy: Handler = ({ proxies, proxy }) => ok(proxies.find(proxy).view);
 const updateProxy: Handler = async ({ proxies, proxy, body }) => {
@@ -95,7 +95,7 @@ export async function serve(proxies: Proxies, request: IncomingMessage, response
   send(response, await answerTo(proxies, request).catch(failure));
 }
 
-async function answerTo(proxies: Proxies, request: IncomingMessage): Promise<Answer> {
+async function answerTo(proxies: Proxies, request: IncomingMessage): Promise<ApiResponse> {
   const path = (request.url ?? '').replace(/[?#].*$/, '');
   const route = ROUTES.find((one) => one.path.test(path));
   if (route === undefined) return { status: 404, body: '404 page not found\n', type: TEXT_TYPE };
@@ -110,11 +110,11 @@ async function answerTo(proxies: Proxies, request: IncomingMessage): Promise<Ans
   return handler({ proxies, proxy, toxic, body: async () => parseBody(await textOf(request)) });
 }
 
-function showVersion(): Answer {
+function showVersion(): ApiResponse {
   return { status: 200, body: `{"version": "${VERSION}"}\n`, type: 'application/json;charset=utf-8' };
 }
 
-async function populate({ proxies, body }: Asked): Promise<Answer> {
+async function populate({ proxies, body }: ApiRequest): Promise<ApiResponse> {
   try {
     const { proxies: made, failure: problem } = await proxies.populate(await body());
     const views = made.map((proxy) => proxy.view);
@@ -127,7 +127,7 @@ async function populate({ proxies, body }: Asked): Promise<Answer> {
   }
 }
 
-function failure(problem: unknown): Answer {
+function failure(problem: unknown): ApiResponse {
   const details = detailsOf(problem);
   return { status: details.status, body: `${JSON.stringify(details)}\n`, type: TEXT_TYPE };
 }
@@ -136,7 +136,7 @@ function detailsOf(problem: unknown): { readonly error: string; readonly status:
   return { error: (problem as Error).message, status: problem instanceof ApiError ? problem.status : 500 };
 }
 
-function send(response: ServerResponse, { status, body, type = JSON_TYPE }: Answer): void {
+function send(response: ServerResponse, { status, body, type = JSON_TYPE }: ApiResponse): void {
   if (body === undefined) return void response.writeHead(status).end();
   const text = typeof body === 'string' ? body : JSON.stringify(body);
   const sniff = type === TEXT_TYPE ? { 'x-content-type-options': 'nosniff' } : {};

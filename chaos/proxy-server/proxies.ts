@@ -1,10 +1,10 @@
 /** All proxies of a server, by name. */
-import { Proxy, type ProxyPlace } from './proxy.js';
+import { Proxy, type ProxyAddresses } from './proxy.js';
 import { ApiError, badBody, fieldOf, fieldsOf } from './requests.js';
 
 interface WantedProxy {
   readonly name: string;
-  readonly place: ProxyPlace;
+  readonly place: ProxyAddresses;
   readonly enabled: boolean;
 }
 

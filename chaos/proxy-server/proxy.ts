@@ -7,7 +7,7 @@ import { Connection } from './connection.js';
 import { ApiError, fieldOf, fieldsOf, badBody, type Fields } from './requests.js';
 import { TOXICS, type Attributes, type Toxic } from './toxics.js';
 
-export interface ProxyPlace {
+export interface ProxyAddresses {
   readonly listen: string;
   readonly upstream: string;
 }
@@ -19,7 +19,7 @@ export class Proxy {
 
   constructor(
     readonly name: string,
-    public place: ProxyPlace,
+    public place: ProxyAddresses,
   ) {}
 
   get enabled(): boolean {
@@ -39,7 +39,7 @@ export class Proxy {
   }
 
   /** Returns whether these addresses differ from the current ones. Throws if `listen` is invalid. */
-  differs({ listen, upstream }: ProxyPlace): boolean {
+  differs({ listen, upstream }: ProxyAddresses): boolean {
     return this.place.listen !== formatAddress(listenAddress(listen)) || this.place.upstream !== upstream;
   }
 
@@ -76,7 +76,7 @@ export class Proxy {
     await once(server, 'close');
   }
 
-  async update(place: ProxyPlace, enabled: boolean): Promise<void> {
+  async update(place: ProxyAddresses, enabled: boolean): Promise<void> {
     if (this.differs(place)) {
       await this.stop();
       this.place = place;

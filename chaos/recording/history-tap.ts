@@ -5,8 +5,8 @@ import type { CallTap } from '../../src/client/calls/dispatch.js';
 import type { GetResult, MutateResult } from '../../src/client/results.js';
 import { KEEP_EXPIRY } from '../../src/core/register/operation.js';
 import { formatVersion } from '../../src/core/register/version.js';
-import type { Begun, HistoryWriter } from '../history-writer.js';
-import { askedOf } from './key-calls.js';
+import type { PendingOperation, HistoryWriter } from '../history-writer.js';
+import { invokeFieldsOf } from './key-calls.js';
 
 const codec = new MsgpackValueCodec();
 
@@ -17,16 +17,16 @@ export function historyTap(writer: HistoryWriter): CallTap {
       const condition = mutation.expect ?? undefined;
       const expect = typeof condition === 'object' ? formatVersion(condition) : condition;
       const options = { expect, opId: name ?? undefined };
-      if (mutation.kind !== 'put') return recording(writer.begin(key, 'delete', askedOf(options)), waiter);
+      if (mutation.kind !== 'put') return recording(writer.begin(key, 'delete', invokeFieldsOf(options)), waiter);
       const { value, encoding, ttlMs } = mutation;
       const expiry = { ttlMs: ttlMs > 0 ? ttlMs : undefined, keepExpiry: ttlMs === KEEP_EXPIRY };
-      const asked = askedOf({ ...options, ...expiry }, codec.decode(value, encoding));
+      const asked = invokeFieldsOf({ ...options, ...expiry }, codec.decode(value, encoding));
       return recording(writer.begin(key, expect === undefined ? 'put' : 'cas', asked), waiter);
     },
   };
 }
 
-function recording<R extends GetResult | MutateResult>(begun: Begun, waiter: Waiter<R>): Waiter<R> {
+function recording<R extends GetResult | MutateResult>(begun: PendingOperation, waiter: Waiter<R>): Waiter<R> {
   return {
     resolve(result, reply) {
       begun.succeeded(result);

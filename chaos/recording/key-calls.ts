@@ -4,7 +4,7 @@ import type { GetOptions, PutManyOptions } from '../../src/client/calls/options.
 import type { Client } from '../../src/client/client.js';
 import type { GetResult, MutateResult } from '../../src/client/results.js';
 import type { Session } from '../../src/client/session/session.js';
-import { labelOf, type Asked, type Begun, type HistoryWriter } from '../history-writer.js';
+import { labelOf, type InvokeFields, type PendingOperation, type HistoryWriter } from '../history-writer.js';
 
 /** The single-key methods of clients and sessions, with their kind in a history. */
 const KINDS = { get: 'get', put: 'put', compareAndSet: 'cas', create: 'create', delete: 'delete' } as const;
@@ -19,7 +19,9 @@ export function recordedKeyCalls(target: Client | Session, writer: HistoryWriter
       const options = (args[hasValue ? 1 : 0] ?? {}) as WriteOptions;
       // One options object may be shared by several calls, and each call ignores the options of the others.
       const used = kind === 'cas' ? options : { ...options, expect: undefined, keepExpiry: false };
-      const asked = hasValue ? askedOf(used, args[0]) : askedOf({ expect: options.expect, opId: options.opId });
+      const asked = hasValue
+        ? invokeFieldsOf(used, args[0])
+        : invokeFieldsOf({ expect: options.expect, opId: options.opId });
       const begun = writer.begin(key, kind, kind === 'get' ? {} : asked);
       try {
         const result = await (target[name as keyof typeof KINDS] as KeyCall).call(target, key, ...args);
@@ -42,15 +44,15 @@ export function recordedBatches(client: Client, writer: HistoryWriter): Pick<Cli
       return recordEntries(begun, client.getMany<T>(keys, options));
     },
     putMany(entries: readonly PutEntry[], options?: PutManyOptions) {
-      const begin = (entry: PutEntry | null): Begun =>
-        writer.begin(entry?.key ?? '', 'put', askedOf({ ttlMs: options?.ttlMs }, entry?.value));
+      const begin = (entry: PutEntry | null): PendingOperation =>
+        writer.begin(entry?.key ?? '', 'put', invokeFieldsOf({ ttlMs: options?.ttlMs }, entry?.value));
       return recordEntries(isList(entries) ? entries.map(begin) : [], client.putMany(entries, options));
     },
   };
 }
 
 async function recordEntries<R extends GetResult | MutateResult>(
-  begun: readonly Begun[],
+  begun: readonly PendingOperation[],
   call: Promise<Entry<R>[]>,
 ): Promise<Entry<R>[]> {
   try {
@@ -74,10 +76,10 @@ interface WriteOptions {
 }
 
 /** Returns the fields of a write's invoke event. A delete passes no `value`. */
-export function askedOf(
+export function invokeFieldsOf(
   { expect, ttlMs = Infinity, keepExpiry, opId }: WriteOptions,
   ...value: readonly unknown[]
-): Asked {
+): InvokeFields {
   return {
     ...(value.length === 0 ? {} : { value: labelOf(value[0]) }),
     ...(expect === undefined ? {} : { expect }),

@@ -2,7 +2,7 @@
 import type { Outcome, Verdict } from '../checkers/verdict.js';
 import { describe } from '../checkers/operation.js';
 import type { Engine } from '../run/engines.js';
-import type { Measured } from '../run/measures.js';
+import type { Measured } from '../run/run-metrics.js';
 import type { RunResult } from '../run/run-scenario.js';
 import type { Scenario } from '../scenario/scenario.js';
 

@@ -1,5 +1,5 @@
 /** Renders a run as an HTML page: the fault timeline, client metrics and verdicts. */
-import { escapeHtml, htmlTable, pageOf } from './page-parts.js';
+import { escapeHtml, htmlTable, pageOf } from './page-layout.js';
 import type { ReportData, ReportSpan } from './report-data.js';
 
 const VERDICT_CLASS = { valid: 'good', invalid: 'bad', undecided: 'unsure' } as const;

@@ -1,6 +1,6 @@
 /** Renders a linearizability counterexample as a text or HTML timeline. */
 import { describe } from '../checkers/operation.js';
-import { escapeHtml } from './page-parts.js';
+import { escapeHtml } from './page-layout.js';
 import type { Counterexample, Role, WindowOperation } from '../checkers/verdict.js';
 
 const MARKS: { readonly [R in Role]: string } = { offending: '>', needed: '*', possible: '?', bystander: ' ' };

@@ -1,12 +1,12 @@
 /** The stores that scenarios can run against, and the policies and actions that each supports. */
-import { KEYSPACE_POLICIES } from '../../src/adapters/cassandra/place.js';
+import { KEYSPACE_POLICIES } from '../../src/adapters/cassandra/connection-string.js';
 import { invalidArgument } from '../../src/core/errors.js';
 import { POLICIES, type Policy } from '../../src/core/policy.js';
 import { startChaosCassandra } from '../cassandra/chaos-cassandra.js';
 import { startChaosCluster } from '../chaos-cluster.js';
 import type { Action } from '../scenario/actions.js';
 import type { Scenario } from '../scenario/scenario.js';
-import type { Subject } from '../subject.js';
+import type { SystemUnderTest } from '../system-under-test.js';
 
 export const ENGINES = ['fulcrum', 'cassandra'] as const;
 export type Engine = (typeof ENGINES)[number];
@@ -27,7 +27,7 @@ export interface SubjectOptions {
 export function startSubject(
   { engine, ...options }: SubjectOptions,
   size: Partial<Pick<Scenario, 'nodes' | 'replicas'>> = {},
-): Promise<Subject> {
+): Promise<SystemUnderTest> {
   return engine === 'cassandra' ? startChaosCassandra(options) : startChaosCluster({ ...options, ...size });
 }
 
@@ -45,7 +45,7 @@ export function policiesOn(engine: Engine | undefined, wanted: readonly Policy[]
 }
 
 /** Throws INVALID_ARGUMENT if the scenario needs an action or a cluster size that the store does not support. */
-export function refuseForeign(engine: Engine | undefined, { name, nodes, replicas, steps }: Scenario): void {
+export function assertScenarioSupported(engine: Engine | undefined, { name, nodes, replicas, steps }: Scenario): void {
   if (engine !== 'cassandra') return;
   const foreign = steps.map(({ action }) => action.kind).filter((kind) => !CASSANDRA_ACTIONS.includes(kind));
   if (foreign.length > 0) {

@@ -9,11 +9,11 @@ import { isAcknowledged, pairOperations, type Operation } from '../checkers/oper
 import type { HistoryEvent } from '../history.js';
 import { historyTimeMs } from '../history-writer.js';
 import type { Scenario } from '../scenario/scenario.js';
-import type { Subject } from '../subject.js';
+import type { SystemUnderTest } from '../system-under-test.js';
 import { COUNTER_PREFIX, WORKLOADS } from '../workloads.js';
 import { Callers } from './callers.js';
-import { policiesOn, refuseForeign, startSubject, type Engine, type SubjectOptions } from './engines.js';
-import { measure, type Measured } from './measures.js';
+import { policiesOn, assertScenarioSupported, startSubject, type Engine, type SubjectOptions } from './engines.js';
+import { measure, type Measured } from './run-metrics.js';
 import { awaitConvergence, readFinals, repair, type Converged } from './replicas.js';
 import { StepPlayer, type Span } from './step-player.js';
 
@@ -78,7 +78,7 @@ const LEVELS: readonly (Level | undefined)[] = [undefined, undefined, undefined,
 export async function runScenario(scenario: Scenario, options: RunOptions): Promise<RunResult> {
   checkOptions('runScenario', options, RUN);
   const { engine, policy, toxiproxy, watcher } = options;
-  refuseForeign(engine, scenario);
+  assertScenarioSupported(engine, scenario);
   policiesOn(engine, [policy]);
   watcher?.phase('starting', []);
   const { nodes, replicas } = scenario;
@@ -91,7 +91,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
 }
 
 /** Returns one client per node, each connected only to that node. */
-export async function pinnedClients(cluster: Subject): Promise<Map<string, Client>> {
+export async function pinnedClients(cluster: SystemUnderTest): Promise<Map<string, Client>> {
   const clients = new Map<string, Client>();
   for (const { id, address } of cluster.nodes) {
     clients.set(id, await cluster.connect({ nodes: [address], discover: false, name: `at-${id}` }));
@@ -100,7 +100,7 @@ export async function pinnedClients(cluster: Subject): Promise<Map<string, Clien
 }
 
 async function runOn(
-  cluster: Subject,
+  cluster: SystemUnderTest,
   pinned: ReadonlyMap<string, Client>,
   scenario: Scenario,
   { engine = 'fulcrum', policy, seed, pauseMs = PAUSE_MS, watcher }: RunOptions,

@@ -10,7 +10,7 @@ import type { Step } from '../scenario/scenario.js';
 import { bandwidth, latency, resets } from '../faults/link-faults.js';
 import { clockSkew, slowDisk, stalledDisk, kill, pause, powerCut } from '../faults/node-faults.js';
 import { partition } from '../faults/partition.js';
-import type { Subject } from '../subject.js';
+import type { SystemUnderTest } from '../system-under-test.js';
 
 /** The period of one fault or action, on the clock of the history's events. */
 export interface Span {
@@ -42,7 +42,7 @@ export class StepPlayer {
   #active: Active[] = [];
 
   constructor(
-    private readonly cluster: Subject,
+    private readonly cluster: SystemUnderTest,
     private readonly onSpan?: OnSpan,
   ) {}
 
@@ -61,13 +61,13 @@ export class StepPlayer {
 
   async #perform({ action, forMs }: Step, endMs: number): Promise<void> {
     const title = Object.values(action).join(' ');
-    if (isInstant(action)) return this.#noted(title, () => this.#carryOut(action));
+    if (isInstant(action)) return this.#recordAction(title, () => this.#execute(action));
     let fault: Fault;
     try {
       fault = makeFault(this.cluster, action)!;
     } catch (error) {
       // The step names a node that is not a member at this time.
-      return this.#noted(title, () => {
+      return this.#recordAction(title, () => {
         throw error;
       });
     }
@@ -87,7 +87,7 @@ export class StepPlayer {
     }
   }
 
-  async #carryOut(action: Action): Promise<unknown> {
+  async #execute(action: Action): Promise<unknown> {
     const { cluster } = this;
     switch (action.kind) {
       case 'heal':
@@ -101,7 +101,7 @@ export class StepPlayer {
   }
 
   /** Runs a one-off action and records its duration and any error. */
-  async #noted(title: string, run: () => Promise<unknown>): Promise<void> {
+  async #recordAction(title: string, run: () => Promise<unknown>): Promise<void> {
     const span = this.#begin(title);
     try {
       await run();
@@ -178,7 +178,7 @@ async function change(cluster: ChaosCluster, action: Action): Promise<unknown> {
 }
 
 /** Returns the fault for an action, or undefined for a one-off action. */
-function makeFault(target: Subject, action: Action): Fault | undefined {
+function makeFault(target: SystemUnderTest, action: Action): Fault | undefined {
   switch (action.kind) {
     case 'partition':
       return partition(target, action.expression);

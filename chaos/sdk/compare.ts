@@ -11,7 +11,7 @@ import type { HistoryEvent } from '../history.js';
 import { historyTimeMs } from '../history-writer.js';
 import { halfAndHalf, keysOf } from '../workloads.js';
 import { Callers, groupOf } from '../run/callers.js';
-import { isAnswered, latencyOf } from '../run/measures.js';
+import { isAnswered, latencyOf } from '../run/run-metrics.js';
 import { judge, runProblem } from '../run/run-scenario.js';
 import { StepPlayer } from '../run/step-player.js';
 import { SITUATION_SECONDS, situations, type Situation } from './situations.js';

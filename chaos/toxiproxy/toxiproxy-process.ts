@@ -6,10 +6,10 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { randomFreePorts } from '../../cluster/processes/ports.js';
 import { getJson } from '../../cluster/processes/http-json.js';
-import { ownProcess, type OwnProcess } from '../../cluster/processes/node-child.js';
-import { endNow } from '../../cluster/processes/signals.js';
+import { childHandle, type ChildHandle } from '../../cluster/processes/node-child.js';
+import { killAndWait } from '../../cluster/processes/signals.js';
 import { waitFor } from '../../cluster/processes/wait.js';
-import { refusedForNow } from '../../src/core/errors.js';
+import { retryableRefusal } from '../../src/core/errors.js';
 
 const TOXIPROXY_PROGRAM = 'toxiproxy-server';
 
@@ -17,7 +17,7 @@ const EMBEDDED = fileURLToPath(new URL('../proxy-server/main.js', import.meta.ur
 const START_TIMEOUT_MS = 30_000;
 const PORT_ATTEMPTS = 3;
 
-export interface ToxiproxyProcess extends OwnProcess {
+export interface ToxiproxyProcess extends ChildHandle {
   /** http://host:port of the API. */
   readonly url: string;
 }
@@ -34,12 +34,12 @@ export async function startEmbedded({ withParent }: ProcessOptions): Promise<Tox
     detached: true,
     stdio: [withParent ? 'pipe' : 'ignore', 'pipe', 'ignore'],
   });
-  const started = ownProcess(child);
+  const started = childHandle(child);
   const line = await firstLine(child);
   child.stdout?.destroy();
   if (line !== undefined) return Object.assign(started, JSON.parse(line) as { url: string });
-  await endNow(started);
-  throw refusedForNow('UNAVAILABLE', 'The embedded Toxiproxy server did not start.');
+  await killAndWait(started);
+  throw retryableRefusal('UNAVAILABLE', 'The embedded Toxiproxy server did not start.');
 }
 
 /** Starts the toxiproxy-server executable at the path `program`. */
@@ -53,7 +53,7 @@ export async function startInstalled(program: string, options: ProcessOptions): 
       env: { ...process.env, LOG_LEVEL: 'error' },
     });
     closeSync(log);
-    const started = ownProcess(child);
+    const started = childHandle(child);
     const answered = await waitFor(async () => {
       if (started.exit !== undefined) return false;
       return (await getJson(`127.0.0.1:${port}`, '/version'))?.status === 200 ? true : undefined;
@@ -63,9 +63,9 @@ export async function startInstalled(program: string, options: ProcessOptions): 
     if (answered === true && !said.includes('address already in use')) {
       return Object.assign(started, { url: `http://127.0.0.1:${port}` });
     }
-    await endNow(started);
+    await killAndWait(started);
     if (attempt === PORT_ATTEMPTS)
-      throw refusedForNow('UNAVAILABLE', `${program} did not answer at port ${port}: ${said.trim()}`);
+      throw retryableRefusal('UNAVAILABLE', `${program} did not answer at port ${port}: ${said.trim()}`);
   }
 }
 

@@ -13,7 +13,7 @@ const ENTRY = fileURLToPath(new URL('../../src/bin/node-process.js', import.meta
 export type EndSignal = 'SIGTERM' | 'SIGKILL' | 'SIGCONT';
 
 /** A child of this process. */
-export interface OwnProcess {
+export interface ChildHandle {
   readonly pid: number;
   /** The exit status, or undefined while the process runs. */
   readonly exit: Exit | undefined;
@@ -21,7 +21,7 @@ export interface OwnProcess {
   onExit(run: (exit: Exit) => void): void;
 }
 
-export interface NodeChild extends OwnProcess {
+export interface NodeChild extends ChildHandle {
   readonly node: NodeTopology;
   /** Absolute path of the data folder. */
   readonly folder: string;
@@ -46,7 +46,7 @@ export function spawnNode(cluster: ClusterFile, node: NodeTopology, options: Spa
       detached: true,
       stdio: [options.withParent ? 'pipe' : 'ignore', 'ignore', log],
     });
-    return Object.assign(ownProcess(child), { node, folder });
+    return Object.assign(childHandle(child), { node, folder });
   } finally {
     closeSync(log);
   }
@@ -63,7 +63,7 @@ interface StartedChild {
 }
 
 /** Wraps and unrefs a child process. A caller that waits for the child must keep the event loop alive. */
-export function ownProcess(child: StartedChild): OwnProcess {
+export function childHandle(child: StartedChild): ChildHandle {
   child.unref();
   (child.stdin as { unref?: () => void } | null)?.unref?.();
   const listeners: ((exit: Exit) => void)[] = [];

@@ -1,7 +1,7 @@
 /** Opens and reads `node.log`, the file in a node's data folder that receives its stderr as JSON lines. */
 import { closeSync, fstatSync, mkdirSync, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
-import { refusedForGood } from '../../src/core/errors.js';
+import { permanentRefusal } from '../../src/core/errors.js';
 
 const TAIL_BYTES = 64 * 1024;
 
@@ -15,7 +15,7 @@ export function openLog(folder: string): number {
     return open(folder);
   } catch (error) {
     const message = `The folder ${folder} cannot be written: ${(error as Error).message}. Nothing was changed. Give this user write permission on it.`;
-    throw refusedForGood('UNAVAILABLE', message, error);
+    throw permanentRefusal('UNAVAILABLE', message, error);
   }
 }
 

@@ -27,12 +27,12 @@ const CLAIMED_MAX = 1_000;
  */
 export async function randomFreePorts(count: number, host = '127.0.0.1'): Promise<number[]> {
   const ports = new Set<number>();
-  while (ports.size < count) ports.add(await randomPortRun(1, host));
+  while (ports.size < count) ports.add(await randomPortRange(1, host));
   return [...ports];
 }
 
 /** Reserves `length` consecutive free ports at a random position and returns the first. */
-export async function randomPortRun(length: number, host = '127.0.0.1'): Promise<number> {
+export async function randomPortRange(length: number, host = '127.0.0.1'): Promise<number> {
   for (let claimed = 0; ;) {
     const first = randomInt(RANDOM_FIRST, RANDOM_LAST - length);
     const ports = Array.from({ length }, (_, index) => first + index);
@@ -63,7 +63,7 @@ export async function nextFreePort(from: number, except: ReadonlySet<number>, ho
  * Returns ports for a new node: the next free ones after those of the other nodes on its host, or after the default
  * ports if the host has no other node.
  */
-export async function portsBeside(
+export async function portsForNewNode(
   others: readonly Pick<NodeTopology, 'address' | 'http'>[],
   host: string,
 ): Promise<{ readonly grpc: number; readonly http: number }> {
@@ -152,7 +152,7 @@ interface ChosenPorts extends Ports {
   readonly moved: readonly MovedPort[];
 }
 
-interface PortWishes {
+interface PreferredPorts {
   /** The first of the consecutive gRPC ports to try. */
   readonly grpcFirst?: number | undefined;
   readonly httpFirst?: number | undefined;
@@ -162,7 +162,7 @@ interface PortWishes {
 export async function choosePorts(
   count: number,
   existing: Topology | undefined,
-  wishes: PortWishes,
+  wishes: PreferredPorts,
 ): Promise<ChosenPorts> {
   const chosen = new Set<number>();
   const moved: MovedPort[] = [];

@@ -37,7 +37,7 @@ export function progressOf(said: Readiness | undefined): string {
 }
 
 /** The node state to wait for. `listening` means that the node responds over HTTP but may not reach a majority. */
-export type Awaited = 'ready' | 'listening';
+export type StartupStage = 'ready' | 'listening';
 
 /**
  * Waits until the node reaches the `until` state. Returns undefined on success, or the problem if the node exits or
@@ -46,7 +46,7 @@ export type Awaited = 'ready' | 'listening';
 export async function awaitReady(
   child: NodeChild,
   timeoutMs = START_TIMEOUT_MS,
-  until: Awaited = 'ready',
+  until: StartupStage = 'ready',
 ): Promise<StartProblem | undefined> {
   let reason = 'it did not answer over HTTP';
   let progress = '';
@@ -66,11 +66,11 @@ export async function awaitReady(
   );
   if (ready === 'ready') return undefined;
   const what = child.exit === undefined ? `was not ready within ${timeoutMs} ms: ${reason}` : describeExit(child.exit);
-  return { exit: child.exit, message: withTail(`Node ${child.node.id} ${what}.`, child.folder) };
+  return { exit: child.exit, message: withLogTail(`Node ${child.node.id} ${what}.`, child.folder) };
 }
 
 /** Appends the end of the node log in `folder` to a message. */
-export function withTail(sentence: string, folder: string): string {
+export function withLogTail(sentence: string, folder: string): string {
   const tail = logTail(folder);
   return tail.length === 0
     ? sentence
@@ -102,7 +102,7 @@ export async function awaitLinks(
   { timeoutMs = LINKS_TIMEOUT_MS, all = false }: AwaitLinksOptions = {},
 ): Promise<boolean> {
   return waitUntil(async () => {
-    const answers = await Promise.all(nodes.map(reachedBy));
+    const answers = await Promise.all(nodes.map(reachablePeers));
     if (all && answers.includes(undefined)) return false;
     const alive = nodes.filter((_, index) => answers[index] !== undefined).map((node) => node.id);
     return answers.every((reached, index) => {
@@ -113,7 +113,7 @@ export async function awaitLinks(
 }
 
 /** Returns the peers that this node can reach, or undefined if the node does not respond. */
-async function reachedBy(node: LinkedNode): Promise<ReadonlySet<string> | undefined> {
+async function reachablePeers(node: LinkedNode): Promise<ReadonlySet<string> | undefined> {
   const said = await readinessAt(node.http);
   // Another program may have taken the port of a node that is down.
   if (said?.node !== node.id) return undefined;

@@ -10,13 +10,13 @@ import { processStart, processState } from './process-state.js';
 import type { ClusterFile } from '../../src/adapters/cluster-file/cluster-file.js';
 
 /** Identifies a process that need not be a child of this one. */
-export interface FoundProcess {
+export interface ProcessIdentity {
   readonly pid: number;
   /** The process's start time, used to detect pid reuse. */
   readonly start: string;
 }
 
-export interface RunFile extends FoundProcess {
+export interface RunFile extends ProcessIdentity {
   readonly node: string;
   readonly incarnation: string;
   readonly address: string;
@@ -26,12 +26,12 @@ export interface RunFile extends FoundProcess {
 const FILE = 'run.json';
 
 /** Returns the identity of the running process with this pid. */
-export function foundProcess(pid: number): FoundProcess {
+export function processIdentity(pid: number): ProcessIdentity {
   return { pid, start: processStart(pid) ?? '' };
 }
 
-export async function writeRunFile(folder: string, run: Omit<RunFile, keyof FoundProcess>): Promise<void> {
-  const whole: RunFile = { ...run, ...foundProcess(process.pid) };
+export async function writeRunFile(folder: string, run: Omit<RunFile, keyof ProcessIdentity>): Promise<void> {
+  const whole: RunFile = { ...run, ...processIdentity(process.pid) };
   await writeFileAtomic(join(folder, FILE), `${JSON.stringify(whole, null, 2)}\n`);
 }
 
@@ -45,16 +45,16 @@ export function runningNode(folder: string): RunFile | undefined {
 }
 
 /** Whether a process with this pid and start time is still running. */
-export function isAlive({ pid, start }: FoundProcess): boolean {
+export function isAlive({ pid, start }: ProcessIdentity): boolean {
   return processState(pid) !== 'gone' && processStart(pid) === start;
 }
 
 /** Returns the process that wrote this pid file, if it is still running. */
-function running(file: string): FoundProcess | undefined {
+function running(file: string): ProcessIdentity | undefined {
   try {
-    const found = JSON.parse(readFileSync(file, 'utf8')) as Partial<FoundProcess> | null;
+    const found = JSON.parse(readFileSync(file, 'utf8')) as Partial<ProcessIdentity> | null;
     if (!Number.isInteger(found?.pid) || typeof found?.start !== 'string') return undefined;
-    return isAlive(found as FoundProcess) ? (found as FoundProcess) : undefined;
+    return isAlive(found as ProcessIdentity) ? (found as ProcessIdentity) : undefined;
   } catch {
     return undefined;
   }
@@ -65,7 +65,7 @@ export const RESTART_SIGNAL = 'SIGUSR2';
 const RESTART_MARK = 'restart';
 
 export async function writeSupervisorFile(cluster: ClusterFile): Promise<void> {
-  await writeFileAtomic(supervisorFile(cluster), `${JSON.stringify(foundProcess(process.pid))}\n`);
+  await writeFileAtomic(supervisorFile(cluster), `${JSON.stringify(processIdentity(process.pid))}\n`);
 }
 
 export async function removeSupervisorFile(cluster: ClusterFile): Promise<void> {
@@ -73,12 +73,12 @@ export async function removeSupervisorFile(cluster: ClusterFile): Promise<void> 
 }
 
 /** Returns the foreground `fulcrum up` process that supervises this cluster, if any. */
-export function runningSupervisor(cluster: ClusterFile): FoundProcess | undefined {
+export function runningSupervisor(cluster: ClusterFile): ProcessIdentity | undefined {
   return running(supervisorFile(cluster));
 }
 
 /** Asks the supervisor to start the node that keeps its data in this folder. */
-export async function requestRestart(supervisor: FoundProcess, folder: string): Promise<void> {
+export async function requestRestart(supervisor: ProcessIdentity, folder: string): Promise<void> {
   // A new node has no data folder yet.
   await mkdir(folder, { recursive: true, mode: 0o700 });
   await writeFile(join(folder, RESTART_MARK), '');

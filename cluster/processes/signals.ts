@@ -1,7 +1,7 @@
 /** Stops, pauses and resumes processes, and waits for each signal to take effect. */
-import { refusedForNow } from '../../src/core/errors.js';
-import type { EndSignal, OwnProcess } from './node-child.js';
-import { isAlive, type FoundProcess } from './run-file.js';
+import { retryableRefusal } from '../../src/core/errors.js';
+import type { EndSignal, ChildHandle } from './node-child.js';
+import { isAlive, type ProcessIdentity } from './run-file.js';
 import { processState, type ProcessState } from './process-state.js';
 import { waitUntil } from './wait.js';
 
@@ -11,7 +11,7 @@ const GONE_TIMEOUT_MS = 10_000;
 const PAUSE_TIMEOUT_MS = 5_000;
 
 /** A child process, or a process identified by its run file. */
-type Running = OwnProcess | FoundProcess;
+type Running = ChildHandle | ProcessIdentity;
 
 /** Sends SIGTERM and waits for the process to exit. Returns false if it had to be killed. */
 export async function stopProcess(running: Running): Promise<boolean> {
@@ -19,12 +19,12 @@ export async function stopProcess(running: Running): Promise<boolean> {
   // A paused process cannot handle SIGTERM until it is resumed.
   send(running, 'SIGCONT');
   if (await waitUntil(() => isGone(running), STOP_TIMEOUT_MS)) return true;
-  await endNow(running);
+  await killAndWait(running);
   return false;
 }
 
 /** Sends SIGKILL and waits for the process to exit. */
-export async function endNow(running: Running): Promise<void> {
+export async function killAndWait(running: Running): Promise<void> {
   const { pid } = running;
   send(running, 'SIGKILL');
   await confirm(
@@ -52,15 +52,15 @@ function send(running: Running, signal: EndSignal): void {
 
 /** Sends SIGSTOP and waits until the process is paused. */
 export function pauseProcess(pid: number): Promise<void> {
-  return turn(pid, 'SIGSTOP', 'stopped');
+  return signalAndWait(pid, 'SIGSTOP', 'stopped');
 }
 
 /** Sends SIGCONT and waits until the process is running. */
 export function resumeProcess(pid: number): Promise<void> {
-  return turn(pid, 'SIGCONT', 'running');
+  return signalAndWait(pid, 'SIGCONT', 'running');
 }
 
-async function turn(pid: number, signal: 'SIGSTOP' | 'SIGCONT', state: ProcessState): Promise<void> {
+async function signalAndWait(pid: number, signal: 'SIGSTOP' | 'SIGCONT', state: ProcessState): Promise<void> {
   process.kill(pid, signal);
   const problem = (): string => `is ${processState(pid)} ${PAUSE_TIMEOUT_MS} ms after ${signal}, not ${state}.`;
   await confirm(() => processState(pid) === state, PAUSE_TIMEOUT_MS, problem, pid);
@@ -68,5 +68,5 @@ async function turn(pid: number, signal: 'SIGSTOP' | 'SIGCONT', state: ProcessSt
 
 async function confirm(holds: () => boolean, timeoutMs: number, problem: () => string, pid: number): Promise<void> {
   if (await waitUntil(holds, timeoutMs)) return;
-  throw refusedForNow('TIMEOUT', `Process ${pid} ${problem()}`);
+  throw retryableRefusal('TIMEOUT', `Process ${pid} ${problem()}`);
 }

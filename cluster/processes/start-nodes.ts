@@ -3,8 +3,8 @@ import { awaitLinks, awaitReady, type StartProblem } from './readiness.js';
 import { type ClusterFile, folderOf } from '../../src/adapters/cluster-file/cluster-file.js';
 import { NODE_EXIT } from './node-exit.js';
 import { spawnNode, type NodeChild, type SpawnOptions } from './node-child.js';
-import { endNow } from './signals.js';
-import { refusedForGood, type FulcrumError } from '../../src/core/errors.js';
+import { killAndWait } from './signals.js';
+import { permanentRefusal, type FulcrumError } from '../../src/core/errors.js';
 import type { NodeTopology } from '../../src/core/cluster-file/topology.js';
 import { runningNode } from './run-file.js';
 
@@ -44,7 +44,7 @@ export async function startMissing(cluster: ClusterFile): Promise<void> {
 }
 
 export function startFailure(message: string): FulcrumError {
-  return refusedForGood('UNAVAILABLE', message);
+  return permanentRefusal('UNAVAILABLE', message);
 }
 
 interface Started {
@@ -67,12 +67,12 @@ async function startNodes(
     }
   } catch (error) {
     // Spawning failed, usually on an unwritable folder. Kill the nodes that were already started.
-    await Promise.all(children.map(endNow));
+    await Promise.all(children.map(killAndWait));
     throw error;
   }
   const problem = await firstProblem(children);
   if (problem === undefined) await awaitLinks(cluster.topology.nodes);
-  else await Promise.all(children.map(endNow));
+  else await Promise.all(children.map(killAndWait));
   return { children, problem };
 }
 

@@ -1,7 +1,7 @@
 /** Builds the CLI from a list of commands: argument parsing, help, usage errors and exit codes. */
 import { Command, CommanderError } from 'commander';
 import { type FulcrumError, invalidArgument } from '../core/errors.js';
-import { ownRelease } from './own-release.js';
+import { packageVersion } from './package-version.js';
 import { EXIT, EXIT_CODES_HELP, exitCodeOf, type ExitCode } from './terminal/exit-codes.js';
 import { Output } from './terminal/output.js';
 
@@ -41,7 +41,7 @@ export async function wholeProgram(commands: readonly ListedCommand[]): Promise<
 function createProgram(commands: readonly ListedCommand[]): Command {
   const program = new Command('fulcrum')
     .description('A distributed key-value store that reports the consistency guarantee of every response.')
-    .version(ownRelease(), '--version', 'print the version')
+    .version(packageVersion(), '--version', 'print the version')
     .helpOption('--help', 'print this help')
     .helpCommand(false)
     .configureOutput({ outputError: () => undefined })

@@ -5,14 +5,14 @@ export const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
  * Resolves with the name of the first stop signal. Later signals call `again`; without it, repeating the signal
  * terminates the process.
  */
-export function toldToStop(again?: (signal: string) => void): Promise<string> {
+export function waitForStopSignal(again?: (signal: string) => void): Promise<string> {
   return new Promise((resolve) => {
     let isTold = false;
-    const hear = (signal: string): void => {
+    const onSignal = (signal: string): void => {
       if (isTold) return again?.(signal);
       isTold = true;
       resolve(signal);
     };
-    for (const signal of STOP_SIGNALS) process[again === undefined ? 'once' : 'on'](signal, hear);
+    for (const signal of STOP_SIGNALS) process[again === undefined ? 'once' : 'on'](signal, onSignal);
   });
 }

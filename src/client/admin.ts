@@ -1,28 +1,28 @@
 /** The admin client: node status, policy, membership, users and the conflict ledger of a cluster. */
-import { snapshot } from './calls/capture.js';
+import { snapshot } from './calls/copy-arguments.js';
 import { compareKeys } from '../core/scan/key-range.js';
-import { FulcrumError, refusedForNow } from '../core/errors.js';
+import { FulcrumError, retryableRefusal } from '../core/errors.js';
 import { checkOptions, type OptionNames } from '../core/option-names.js';
-import type { AcceptedLoss, MemberChange } from '../core/members/layout.js';
+import type { AcceptedLoss, MemberChange } from '../core/members/rebalance-plan.js';
 import type { Policy } from '../core/policy.js';
-import type { Grants } from '../core/rights.js';
+import type { Grants } from '../core/permissions.js';
 import type { Clock } from '../ports/clock.js';
 import type { AdminCalls, PolicyStep, ReportedConflict, UserReport } from '../ports/admin.js';
 import type { NodeAddress } from '../ports/pipe.js';
-import { changedMembers, type ChangingCluster, type SeenMembers } from './member-change.js';
+import { runMemberChange, type ChangingCluster, type SeenMembers } from './member-change.js';
 import {
-  checkLossUnderstood,
+  checkAcceptLossSupported,
   checkReplaceable,
   latestReport,
   membersOf,
   type Members,
   type NodeStatus,
 } from './members.js';
-import type { GivenNode } from './nodes/nodes.js';
+import type { SeedNode } from './nodes/node-pool.js';
 
 const STATUS_TIMEOUT_MS = 2_000;
 /** The timeout of the second status request. If every node timed out, this process was probably just busy. */
-const PATIENT_STATUS_TIMEOUT_MS = 8_000;
+const STATUS_RETRY_TIMEOUT_MS = 8_000;
 const PAGE_TIMEOUT_MS = 5_000;
 /** A membership change takes a quorum read and a conditional quorum write. */
 const CHANGE_MEMBERS_TIMEOUT_MS = 15_000;
@@ -65,13 +65,13 @@ const RIGHTS: OptionNames<Partial<Grants>> = { read: true, write: true, admin: t
 
 /** A client for the Admin service of all nodes, created by `connectAdmin`. Failed calls reject with a FulcrumError. */
 export class Admin {
-  readonly #given: readonly GivenNode[];
+  readonly #given: readonly SeedNode[];
   readonly #open: (address: string) => AdminCalls;
   readonly #clock: Clock;
   readonly #calls = new Map<string, AdminCalls>();
   #isClosed = false;
 
-  constructor(given: readonly GivenNode[], open: (address: string) => AdminCalls, clock: Clock) {
+  constructor(given: readonly SeedNode[], open: (address: string) => AdminCalls, clock: Clock) {
     this.#given = given;
     this.#open = open;
     this.#clock = clock;
@@ -83,13 +83,13 @@ export class Admin {
    * @throws UNAVAILABLE if no node responds within 10 s.
    */
   async status(): Promise<readonly NodeStatus[]> {
-    const asked = await this.#askGiven();
+    const asked = await this.#querySeeds();
     const known = latestReport(asked);
-    if (known === undefined) throw nobodyAnswers(asked);
+    if (known === undefined) throw noNodeReachable(asked);
     return Promise.all(
       known.nodes.map(async ({ id, address }) => {
         const given = asked.find((one) => one.report?.node === id || one.id === id);
-        return given === undefined ? this.#ask({ id, address }) : { ...given, id };
+        return given === undefined ? this.#queryStatus({ id, address }) : { ...given, id };
       }),
     );
   }
@@ -142,7 +142,7 @@ export class Admin {
       ask: (nodes) => this.#readyOf(nodes).changeMembers(change, CHANGE_MEMBERS_TIMEOUT_MS),
       look: () => this.#members(),
     };
-    return changedMembers(cluster, change, timeoutMs, onProgress);
+    return runMemberChange(cluster, change, timeoutMs, onProgress);
   }
 
   /** Call this before wiping a node's disk. Rejects with UNAVAILABLE if some keys have no majority without the node. */
@@ -205,12 +205,12 @@ export class Admin {
     const known = await this.status();
     const latest = latestReport(known)!.members;
     const others = Object.entries(latest.addresses).filter(([id]) => known.every((node) => node.id !== id));
-    const asked = await Promise.all(others.map(([id, { clients }]) => this.#ask({ id, address: clients })));
+    const asked = await Promise.all(others.map(([id, { clients }]) => this.#queryStatus({ id, address: clients })));
     return { members: membersOf([...known, ...asked], latest), latest };
   }
 
   async #acceptLoss(change: AcceptedLoss): Promise<Members> {
-    checkLossUnderstood(await this.members(), change.lost);
+    checkAcceptLossSupported(await this.members(), change.lost);
     await (await this.#ready(change.lost)).changeMembers(change, CHANGE_MEMBERS_TIMEOUT_MS);
     return this.members();
   }
@@ -238,15 +238,17 @@ export class Admin {
     } while (after !== '');
   }
 
-  async #askGiven(): Promise<readonly NodeStatus[]> {
-    const asked = await Promise.all(this.#given.map(({ address, id = address }) => this.#ask({ id, address })));
+  async #querySeeds(): Promise<readonly NodeStatus[]> {
+    const asked = await Promise.all(this.#given.map(({ address, id = address }) => this.#queryStatus({ id, address })));
     if (asked.some(({ report }) => report !== undefined)) return asked;
     return Promise.all(
-      asked.map(async (node) => (node.problem?.code === 'TIMEOUT' ? this.#ask(node, PATIENT_STATUS_TIMEOUT_MS) : node)),
+      asked.map(async (node) =>
+        node.problem?.code === 'TIMEOUT' ? this.#queryStatus(node, STATUS_RETRY_TIMEOUT_MS) : node,
+      ),
     );
   }
 
-  async #ask({ id, address }: NodeAddress, timeoutMs = STATUS_TIMEOUT_MS): Promise<NodeStatus> {
+  async #queryStatus({ id, address }: NodeAddress, timeoutMs = STATUS_TIMEOUT_MS): Promise<NodeStatus> {
     try {
       return { id, address, report: await this.#callsTo(address).status(timeoutMs), problem: undefined };
     } catch (error) {
@@ -264,10 +266,10 @@ export class Admin {
   }
 }
 
-function nobodyAnswers(asked: readonly NodeStatus[]): FulcrumError {
+function noNodeReachable(asked: readonly NodeStatus[]): FulcrumError {
   const who = asked.map(({ id, problem }) => `${id} (${problem?.message ?? 'no answer'})`).join('; ');
   const message = `No node of the cluster answers, and nothing was changed. Start it with "fulcrum up", or check these addresses: ${who}`;
-  return refusedForNow('UNAVAILABLE', message);
+  return retryableRefusal('UNAVAILABLE', message);
 }
 
 /**
@@ -282,7 +284,7 @@ export async function* mergedConflicts(
     const waiting = heads.flatMap(({ next }) => (next.done === true ? [] : [next.value]));
     const [first, ...rest] = waiting.sort(compareNames);
     if (first === undefined) return;
-    yield rest.filter((other) => compareNames(first, other) === 0).reduce(mergedSightings, first);
+    yield rest.filter((other) => compareNames(first, other) === 0).reduce(mergeReports, first);
     for (const head of heads) {
       if (head.next.done !== true && compareNames(first, head.next.value) === 0) head.next = await head.ledger.next();
     }
@@ -299,7 +301,7 @@ function nameOf({ key, discarded }: ReportedConflict): string {
 }
 
 /** Merges two reports of one conflict: keeps the earlier time, all holders, and the winner that is certain. */
-function mergedSightings(a: ReportedConflict, b: ReportedConflict): ReportedConflict {
+function mergeReports(a: ReportedConflict, b: ReportedConflict): ReportedConflict {
   const [first, second] = a.seenAtMs <= b.seenAtMs ? [a, b] : [b, a];
   const surer = second.certain && !first.certain ? second : first;
   const heldBy = [...new Set([...first.heldBy, ...second.heldBy])].sort();

@@ -6,7 +6,7 @@ import type { Policy } from '../core/policy.js';
 import type { Reply, Request } from '../core/request.js';
 import type { PipeRequest } from '../ports/pipe.js';
 import type { ClusterClock } from './cluster-clock.js';
-import { Waiting } from './deadlines.js';
+import { ListEntry } from './timer-wheel.js';
 import type { CircuitBreaker, Lease } from './resilience/circuit-breaker.js';
 import type { CallObserver } from './telemetry.js';
 import type { LoadScore } from './resilience/load-score.js';
@@ -24,7 +24,7 @@ import type { LoadScore } from './resilience/load-score.js';
 type Phase = 'new' | 'throttled' | 'inLine' | 'refused' | 'asked' | 'pausing' | 'ended';
 
 /** A channel that sends attempts to one node, with the client's view of that node's health. */
-export interface Carrier {
+export interface AttemptChannel {
   readonly name: string;
   readonly ready: boolean;
   /** True if the node has stopped responding to heartbeats. */
@@ -57,7 +57,7 @@ export type CallClass = (typeof CALL_CLASSES)[number];
 /** The estimated memory overhead of a call, excluding its key and value. */
 const CALL_BYTES = 512;
 
-export abstract class Call extends Waiting {
+export abstract class Call extends ListEntry {
   phase: Phase = 'new';
   /** When the call was made, on the monotonic clock. */
   startedMs = 0;
@@ -103,7 +103,7 @@ export abstract class Call extends Waiting {
     /** The combined size of the key and value. */
     readonly payloadBytes: number,
     /** The node that must serve this call, or null if any node may. */
-    readonly target: Carrier | null,
+    readonly target: AttemptChannel | null,
     readonly callClass: CallClass,
   ) {
     super();
@@ -160,7 +160,7 @@ export class Attempt implements PipeRequest {
 
   constructor(
     readonly call: Call,
-    readonly carrier: Carrier,
+    readonly carrier: AttemptChannel,
     public request: Request,
     /** The timeout of this attempt, in milliseconds. */
     public patienceMs: number,
@@ -169,30 +169,30 @@ export class Attempt implements PipeRequest {
 }
 
 /** Returns whether the attempt is pending: it has not been answered, lost or timed out. */
-export function isOut(attempt: Attempt): boolean {
+export function isPending(attempt: Attempt): boolean {
   return attempt.lease !== null;
 }
 
 /** Returns whether any attempt of the call is pending. */
-export function hasOut(call: Call): boolean {
-  for (let attempt = call.last; attempt !== null; attempt = attempt.previous) if (isOut(attempt)) return true;
+export function hasPendingAttempt(call: Call): boolean {
+  for (let attempt = call.last; attempt !== null; attempt = attempt.previous) if (isPending(attempt)) return true;
   return false;
 }
 
 /** Returns the earliest time at which an in-flight attempt of the call times out. */
-export function firstDue(call: Call): number {
+export function earliestTimeoutMs(call: Call): number {
   let dueMs = Infinity;
   for (let attempt = call.last; attempt !== null; attempt = attempt.previous) {
-    if (isOut(attempt) && attempt.sentMs > 0) dueMs = Math.min(dueMs, attempt.sentMs + attempt.patienceMs);
+    if (isPending(attempt) && attempt.sentMs > 0) dueMs = Math.min(dueMs, attempt.sentMs + attempt.patienceMs);
   }
   return dueMs;
 }
 
 /** Returns when the call's oldest in-flight attempt was sent. */
-export function oldestOut(call: Call): number {
+export function oldestSentMs(call: Call): number {
   let sentMs = Infinity;
   for (let attempt = call.last; attempt !== null; attempt = attempt.previous) {
-    if (isOut(attempt) && attempt.sentMs > 0) sentMs = Math.min(sentMs, attempt.sentMs);
+    if (isPending(attempt) && attempt.sentMs > 0) sentMs = Math.min(sentMs, attempt.sentMs);
   }
   return sentMs;
 }

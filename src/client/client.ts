@@ -1,23 +1,23 @@
 import type { Level } from '../core/level.js';
 import { checkOptions } from '../core/option-names.js';
 import type { ValueReply } from '../core/request.js';
-import type { CursorSeal } from '../ports/cursor-seal.js';
+import type { CursorSigner } from '../ports/cursor-signer.js';
 import type { ChangeTransport } from '../ports/changes.js';
 import type { ValueCodec } from '../ports/value-codec.js';
 import type { CallTap } from './calls/dispatch.js';
 import type { Settings } from './calls/settings.js';
 import { SESSION, type SessionOptions } from './calls/options.js';
 import { KeyCalls } from './key-calls.js';
-import { Engine, type EngineParts } from './calls/engine.js';
+import { Engine, type EngineDeps } from './calls/engine.js';
 import { listKeys, type ListKeysOptions } from './scan/key-listing.js';
 import type { ClientListener } from './events.js';
 import type { ClientMetrics } from './metrics.js';
 import type { ClusterView } from './nodes/cluster-view.js';
-import type { NodeBreaker } from './nodes/nodes.js';
+import type { NodeBreaker } from './nodes/node-pool.js';
 import { Collection } from './collections/collection.js';
 import type { StandardSchema } from './collections/standard-schema.js';
 import { NearCache } from './cache/near-cache.js';
-import { ReadAtHand } from './results.js';
+import { LocalReadResult } from './results.js';
 import { Session } from './session/session.js';
 import type { Lease } from './lock/lease.js';
 import type { LockOptions } from './lock/lock.js';
@@ -25,16 +25,16 @@ import { Locks } from './lock/locks.js';
 import { Scanner } from './scan/scan.js';
 import { PAGE, SCAN, type Page, type PageOptions, type ScanItem, type ScanOptions } from './scan/scan-options.js';
 import type { Watcher } from './watch/watcher.js';
-import { dropsChanged } from './watch/cache-watch.js';
+import { cacheInvalidator } from './watch/cache-invalidation.js';
 import type { KeyListener } from './watch/key-listener.js';
 import { Watches } from './watch/watches.js';
 import type { WatchOptions } from './watch/watch-options.js';
 
 const ANY_LEVEL = {};
 
-export interface ClientParts extends Omit<EngineParts, 'client'> {
+export interface ClientDeps extends Omit<EngineDeps, 'client'> {
   readonly codec: ValueCodec;
-  readonly seal: CursorSeal;
+  readonly seal: CursorSigner;
   readonly changes: ChangeTransport;
   /** For a client embedded in a node: reads the local replica synchronously, or returns undefined if it cannot. */
   readonly atHand?: (key: string) => ValueReply | undefined;
@@ -50,7 +50,7 @@ export interface ClientParts extends Omit<EngineParts, 'client'> {
 export class Client extends KeyCalls {
   readonly #settings: Settings;
   readonly #engine: Engine;
-  readonly #parts: ClientParts;
+  readonly #deps: ClientDeps;
   readonly #scanner: Scanner;
   readonly #watches: Watches;
   readonly #locks: Locks;
@@ -59,11 +59,11 @@ export class Client extends KeyCalls {
   /** The in-process cache, or undefined unless `connect` was given `nearCache`. This client's writes update it. */
   readonly nearCache: NearCache | undefined;
 
-  private constructor(settings: Settings, engine: Engine, parts: ClientParts) {
+  private constructor(settings: Settings, engine: Engine, parts: ClientDeps) {
     super(settings, engine, parts);
     this.#settings = settings;
     this.#engine = engine;
-    this.#parts = parts;
+    this.#deps = parts;
     if (settings.nearCache !== undefined) {
       this.nearCache = new NearCache(settings.nearCache, { ...parts, nodes: engine.nodes, dispatch: this.dispatch });
       this.dispatch.cache = this.nearCache;
@@ -76,11 +76,11 @@ export class Client extends KeyCalls {
     this.#scanner = new Scanner(settings, { ...parts, engine });
     const { cursorSecret } = settings;
     this.#watches = new Watches({ ...parts, transport: parts.changes, engine, dispatch: this.dispatch, cursorSecret });
-    if (settings.nearCache?.watch === true) this.#watches.follow(dropsChanged(this.nearCache!));
+    if (settings.nearCache?.watch === true) this.#watches.follow(cacheInvalidator(this.nearCache!));
   }
 
   /** Internal: use `connect`. Rejects with UNAVAILABLE if no node is reachable. */
-  static async open(settings: Settings, parts: ClientParts): Promise<Client> {
+  static async open(settings: Settings, parts: ClientDeps): Promise<Client> {
     const client = { node: settings.name, incarnation: parts.random.hex64() };
     const engine = new Engine(settings, { ...parts, client });
     try {
@@ -99,7 +99,7 @@ export class Client extends KeyCalls {
 
   /** The state of each node's circuit breaker. */
   get breakers(): NodeBreaker[] {
-    return this.#engine.nodes.breakers(this.#parts.clock.monotonicMs());
+    return this.#engine.nodes.breakers(this.#deps.clock.monotonicMs());
   }
 
   /** Returns JSON-serializable counters and latency histograms since the client was created, by operation and level. */
@@ -198,7 +198,7 @@ export class Client extends KeyCalls {
     const asked: SessionOptions = typeof options === 'string' ? { token: options } : options;
     checkOptions('session', asked, SESSION);
     const { cursorSecret } = this.#settings;
-    return new Session(asked, { ...this.#parts, cursorSecret, engine: this.#engine, dispatch: this.dispatch });
+    return new Session(asked, { ...this.#deps, cursorSecret, engine: this.#engine, dispatch: this.dispatch });
   }
 
   /**
@@ -219,7 +219,7 @@ export class Client extends KeyCalls {
    * send reported to `tap`. They are closed with this client.
    */
   tapped(tap: CallTap): Pick<Client, 'update' | 'lock'> {
-    const client = new Client({ ...this.#settings, nearCache: undefined }, this.#engine, this.#parts);
+    const client = new Client({ ...this.#settings, nearCache: undefined }, this.#engine, this.#deps);
     client.dispatch.cache = this.nearCache;
     client.dispatch.tap = tap;
     this.#tapped.push(client);
@@ -232,11 +232,11 @@ export class Client extends KeyCalls {
   }
 
   /** Internal, for the Redis endpoint: reads the local replica at ONE. Returns undefined if `get` must be used. */
-  atHand(key: string, level?: Level): ReadAtHand | undefined {
-    const { atHand, codec } = this.#parts;
+  atHand(key: string, level?: Level): LocalReadResult | undefined {
+    const { atHand, codec } = this.#deps;
     if (atHand === undefined || (level ?? this.dispatch.level(ANY_LEVEL)) !== 'ONE') return undefined;
     const reply = atHand(key);
-    return reply && new ReadAtHand(reply, codec);
+    return reply && new LocalReadResult(reply, codec);
   }
 
   /** Internal, for the Redis endpoint: reports changed keys without values. Returns a function that unsubscribes. */
@@ -250,7 +250,7 @@ export class Client extends KeyCalls {
    */
   listKeys(options: ListKeysOptions = {}): AsyncGenerator<readonly string[], void, undefined> {
     return listKeys(
-      { engine: this.#engine, clock: this.#parts.clock },
+      { engine: this.#engine, clock: this.#deps.clock },
       { timeoutMs: this.#settings.timeoutMs, ...options },
     );
   }

@@ -78,7 +78,7 @@ export class ClusterClock {
   /** Returns a new operation ID. IDs increase strictly, unless the cluster's clocks are set back. */
   mint(nowMs: number): Ballot {
     const now = Math.ceil(this.#estimate(nowMs));
-    if (Math.max(this.#minted, this.#seen) > now + 2 * CLOCK_BOUND) this.#beginAnew();
+    if (Math.max(this.#minted, this.#seen) > now + 2 * CLOCK_BOUND) this.#reset();
     const time = Math.max(now, this.#minted + 1, this.#seen + 1);
     this.#minted = time;
     return { time, node: this.client.node, incarnation: this.client.incarnation, sub: 0 };
@@ -88,7 +88,7 @@ export class ClusterClock {
    * Resets the timestamps after the cluster's clocks were set back; otherwise replicas would refuse new operations as
    * too far in the future. A new incarnation keeps IDs unique when timestamps repeat.
    */
-  #beginAnew(): void {
+  #reset(): void {
     this.client = { node: this.client.node, incarnation: this.newIncarnation() };
     this.#minted = 0;
     this.#seen = 0;

@@ -59,7 +59,7 @@ export class Events {
   }
 
   /** Emits an event. Listeners are called asynchronously, so a listener that throws cannot affect a call. */
-  tell(event: ClientEvent): void {
+  emit(event: ClientEvent): void {
     for (const listener of this.#listeners) this.clock.defer(() => listener(event));
   }
 }

@@ -3,16 +3,16 @@ import { exponentialBackoffMs } from '../core/backoff.js';
 import {
   FulcrumError,
   invalidArgument,
-  refusedForGood,
-  refusedForNow,
-  withoutStop,
+  permanentRefusal,
+  retryableRefusal,
+  withoutFinalPeriod,
   type ErrorCode,
 } from '../core/errors.js';
 import { causeOnly, withoutNestedClaim } from '../core/nested-failure.js';
 import { RETRY_BACKOFF_MAX_MS, RETRY_BACKOFF_MIN_MS } from '../core/defaults.js';
 
 /** The fields of a call that determine its error. */
-interface Tried {
+interface CallSummary {
   readonly title: string;
   readonly mutates: boolean;
   /** Whether the call has an idempotency key, which makes it safe to repeat (docs/protocol.md rule 20). */
@@ -45,7 +45,7 @@ export function isAnswer(code: ErrorCode): boolean {
  * A write fails definitely only if none of its attempts can take effect (docs/protocol.md rule 21). A definitely
  * refused attempt sent no accept (rule 7f). A lost or unanswered attempt makes the outcome unknown.
  */
-export function outcomeOf(call: Tried, failure: FulcrumError): FulcrumError {
+export function outcomeOf(call: CallSummary, failure: FulcrumError): FulcrumError {
   if (isAnswer(failure.code)) return failure;
   if (failure.code === 'OUTCOME_UNKNOWN') return reportedUnknown(call, failure);
   if (!call.mutates || call.unresolved === 0) return asDefinite(failure);
@@ -72,7 +72,7 @@ function asDefinite(failure: FulcrumError): FulcrumError {
  * Adapts a node's OUTCOME_UNKNOWN for the caller. The client's own retries reuse the operation ID and are always safe,
  * but the caller may retry only a write that has an idempotency key.
  */
-function reportedUnknown({ isNamed }: Tried, failure: FulcrumError): FulcrumError {
+function reportedUnknown({ isNamed }: CallSummary, failure: FulcrumError): FulcrumError {
   const message = withoutNestedClaim(failure.message);
   if (failure.retryable === isNamed && message === failure.message) return failure;
   return new FulcrumError({ ...failure.toJSON(), message, retryable: isNamed }, { cause: failure.cause });
@@ -87,35 +87,35 @@ export function pauseBefore(nextTry: number, failure: FulcrumError, unit: number
   return (failure.retryAfterMs ?? 0) + unit * bound;
 }
 
-export function unanswered(call: Tried, node: string, waitedMs: number): FulcrumError {
+export function unanswered(call: CallSummary, node: string, waitedMs: number): FulcrumError {
   const message = `node ${node} did not answer the ${call.title} within ${Math.round(waitedMs)} ms`;
   return new FulcrumError({ code: 'TIMEOUT', message, definite: !call.mutates, retryable: true });
 }
 
-export function connectionLost(call: Tried, node: string, sent: boolean, cause: Error): FulcrumError {
-  const message = `the connection to node ${node} was lost ${sent ? 'during' : 'before'} the ${call.title}: ${withoutStop(cause.message)}`;
+export function connectionLost(call: CallSummary, node: string, sent: boolean, cause: Error): FulcrumError {
+  const message = `the connection to node ${node} was lost ${sent ? 'during' : 'before'} the ${call.title}: ${withoutFinalPeriod(cause.message)}`;
   const definite = !sent || !call.mutates;
   return new FulcrumError({ code: 'UNAVAILABLE', message, definite, retryable: true }, { cause });
 }
 
-export function nobodyToAsk(call: Tried, nodes: string, cause: Error | undefined): FulcrumError {
+export function noNodeAvailable(call: CallSummary, nodes: string, cause: Error | undefined): FulcrumError {
   const message = `no node is available for the ${call.title}: ${nodes}`;
   return unreached(message, cause);
 }
 
 /** Returns whether a node closed the connection because authentication failed. */
-export function isUnknownCaller(reason: Error | undefined): reason is FulcrumError {
+export function isAuthFailure(reason: Error | undefined): reason is FulcrumError {
   return reason instanceof FulcrumError && reason.code === 'UNAUTHENTICATED';
 }
 
 /** Returns the error for a call with no usable node: UNAUTHENTICATED if that was the cause, otherwise UNAVAILABLE. */
 export function unreached(message: string, cause: Error | undefined): FulcrumError {
-  const isUnknown = isUnknownCaller(cause);
+  const isUnknown = isAuthFailure(cause);
   const code = isUnknown ? 'UNAUTHENTICATED' : 'UNAVAILABLE';
   return new FulcrumError({ code, message, definite: true, retryable: !isUnknown }, { cause });
 }
 
-export function wrongAnswer(call: Tried, node: string, kind: string): FulcrumError {
+export function wrongAnswer(call: CallSummary, node: string, kind: string): FulcrumError {
   const message = `node ${node} answered the ${call.title} with an unexpected reply of kind ${JSON.stringify(kind)}`;
   return new FulcrumError({ code: 'UNAVAILABLE', message, definite: !call.mutates, retryable: true });
 }
@@ -124,27 +124,27 @@ export function wrongAnswer(call: Tried, node: string, kind: string): FulcrumErr
  * The call ran out of time inside the client. A burst can fail 100,000 calls at once, so the error has no stack trace:
  * it would show only the client's timer, and capturing it would delay the replies to the calls in flight.
  */
-export function outOfTime(call: Tried): FulcrumError {
+export function outOfTime(call: CallSummary): FulcrumError {
   const message =
     `the ${call.title} ran out of time while it was queued in this client; nothing was sent. ` +
     'Send it again, with fewer calls at once or a longer timeoutMs';
   const { stackTraceLimit } = Error;
   // Unlike an assignment, Reflect.set does not throw if Error is frozen.
   Reflect.set(Error, 'stackTraceLimit', 0);
-  const error = refusedForNow('TIMEOUT', message);
+  const error = retryableRefusal('TIMEOUT', message);
   Reflect.set(Error, 'stackTraceLimit', stackTraceLimit);
   return error;
 }
 
-export function lineIsFull(call: Tried, waiting: number): FulcrumError {
+export function queueIsFull(call: CallSummary, waiting: number): FulcrumError {
   const message =
     `the ${call.title} was not sent: ${waiting} calls of this client are waiting already. ` +
     'Wait for some of them, or raise maxWaiting';
-  return refusedForNow('OVERLOADED', message);
+  return retryableRefusal('OVERLOADED', message);
 }
 
 /** Returns the error for a large write that would time out behind the large writes ahead of it. */
-export function tooMuchAhead(call: Tried, aheadBytes: number, missingMs: number): FulcrumError {
+export function largeWriteBacklog(call: CallSummary, aheadBytes: number, missingMs: number): FulcrumError {
   const retryAfterMs = Math.ceil(missingMs);
   const message =
     `the ${call.title} was not sent: it would time out behind ${Math.round(aheadBytes / 1024)} KiB of large values. ` +
@@ -152,12 +152,15 @@ export function tooMuchAhead(call: Tried, aheadBytes: number, missingMs: number)
   return new FulcrumError({ code: 'OVERLOADED', message, definite: true, retryable: true, retryAfterMs });
 }
 
-export function clientIsClosed(call: Tried): FulcrumError {
-  return refusedForGood('UNAVAILABLE', `the ${call.title} was not sent: this client is closed`);
+export function clientIsClosed(call: CallSummary): FulcrumError {
+  return permanentRefusal('UNAVAILABLE', `the ${call.title} was not sent: this client is closed`);
 }
 
 /** Returns the error for a call that has too few usable replicas because circuit breakers are open. */
-export function circuitOpen(call: Tried, { broken, required, received, retryAfterMs }: Broken): FulcrumError {
+export function circuitOpen(
+  call: CallSummary,
+  { broken, required, received, retryAfterMs }: OpenBreakers,
+): FulcrumError {
   const message =
     `the ${call.title} was not sent: the circuit breakers of ${broken.join(', ')} are open after repeated failures ` +
     `(replicas needed: ${required}, available: ${received}). ` +
@@ -175,7 +178,7 @@ export function circuitOpen(call: Tried, { broken, required, received, retryAfte
 }
 
 /** The nodes with open circuit breakers, and the numbers of replicas that a call needs and has left. */
-export interface Broken {
+export interface OpenBreakers {
   readonly broken: readonly string[];
   readonly required: number;
   readonly received: number;
@@ -183,7 +186,7 @@ export interface Broken {
 }
 
 /** Returns the error for an aborted call. It is definite unless a write was sent and may take effect. */
-export function aborted(call: Tried, reason: unknown): FulcrumError {
+export function aborted(call: CallSummary, reason: unknown): FulcrumError {
   const definite = !call.mutates || call.unresolved === 0;
   const fate = definite
     ? 'Nothing was changed'
@@ -193,7 +196,7 @@ export function aborted(call: Tried, reason: unknown): FulcrumError {
 }
 
 /** Returns the error for a call refused by the client's own rate limit. `reason` is the throttle's error. */
-export function throttledHere(call: Tried, reason: unknown): FulcrumError {
+export function throttledHere(call: CallSummary, reason: unknown): FulcrumError {
   const known = reason instanceof FulcrumError ? reason : undefined;
   const message = `the ${call.title} was not sent: ${known?.message ?? String(reason)}`;
   const { retryAfterMs } = known ?? {};
@@ -201,7 +204,7 @@ export function throttledHere(call: Tried, reason: unknown): FulcrumError {
   return new FulcrumError(details, { cause: reason });
 }
 
-export function aboveBurst(call: Tried, cost: number, burst: number): FulcrumError {
+export function aboveBurst(call: CallSummary, cost: number, burst: number): FulcrumError {
   const message =
     `the ${call.title} was not sent: it costs ${cost} tokens, and the throttle of this client never holds more than ` +
     `${burst}. Raise its burst, or send less at once`;

@@ -1,6 +1,6 @@
 /** The client's read and write methods, for single keys and batches. */
 import { checkOptions } from '../core/option-names.js';
-import type { CursorSeal } from '../ports/cursor-seal.js';
+import type { CursorSigner } from '../ports/cursor-signer.js';
 import { getMany, putMany, type Entry, type PutEntry } from './calls/batch.js';
 import type { Waiter } from './calls/calls.js';
 import { Dispatch } from './calls/dispatch.js';
@@ -20,9 +20,9 @@ import {
   type PutOptions,
   type UpdateOptions,
 } from './calls/options.js';
-import { resolve, soughtBy, type Resolution, type Sought } from './calls/resolve.js';
+import { resolve, parseWriteRef, type Resolution, type WriteRef } from './calls/resolve.js';
 import { checkKey, type Settings } from './calls/settings.js';
-import { ANYTHING, expectationOf } from './calls/writes.js';
+import { UNCONDITIONAL, expectationOf } from './calls/writes.js';
 import type { GetResult, MutateResult } from './results.js';
 import { resolveOpId } from './update/idempotent-update.js';
 import type { UpdateContext } from './update/key-requests.js';
@@ -35,7 +35,7 @@ export abstract class KeyCalls {
   protected readonly dispatch: Dispatch;
   readonly #engine: Engine;
   protected readonly updater: Updater;
-  readonly #seal: CursorSeal;
+  readonly #seal: CursorSigner;
 
   protected constructor(settings: Settings, engine: Engine, parts: Omit<UpdateContext, 'dispatch'>) {
     this.#engine = engine;
@@ -76,7 +76,7 @@ export abstract class KeyCalls {
   put(key: string, value: unknown, options: PutOptions = NO_OPTIONS): Promise<MutateResult> {
     return new Promise((resolve, reject) => {
       checkOptions('put', options, PUT);
-      this.dispatch.put(key, value, ANYTHING, options, this.dispatch.deadline(options), { resolve, reject });
+      this.dispatch.put(key, value, UNCONDITIONAL, options, this.dispatch.deadline(options), { resolve, reject });
     });
   }
 
@@ -190,10 +190,10 @@ export abstract class KeyCalls {
   async resolve(key: string, operation: string, options: CallOptions = NO_OPTIONS): Promise<Resolution> {
     checkOptions('resolve', options, CALL);
     checkKey(key);
-    const sought = soughtBy(key, operation);
+    const sought = parseWriteRef(key, operation);
     const deadlineMs = this.dispatch.deadline(options);
     const { signal } = options;
-    const resolveOne = (target: string, write: Sought): Promise<Resolution> =>
+    const resolveOne = (target: string, write: WriteRef): Promise<Resolution> =>
       resolve(target, write, {
         look: (what, level) => this.dispatch.look(target, what, level, { signal }, deadlineMs),
         replicas: this.#engine.nodes.ring.homeReplicas(target).length,

@@ -1,19 +1,19 @@
 /** Requests a membership change (join, decommission or replication factor) and waits for the rebalance to finish. */
 import { causeOnly } from '../core/nested-failure.js';
 import { FulcrumError, type ErrorCode } from '../core/errors.js';
-import type { LayoutChange } from '../core/members/layout.js';
+import type { LayoutChange } from '../core/members/rebalance-plan.js';
 import type { MemberReport } from '../ports/admin.js';
 import type { Clock } from '../ports/clock.js';
 import { latestReport, type Members, type NodeStatus } from './members.js';
 
 /** How long the request is retried: enough for a node to restart, without hanging on a cluster that has no majority. */
-const ASKING_MS = 30_000;
+const SUBMIT_TIMEOUT_MS = 30_000;
 /** Transient errors, caused by a node crash, a brief loss of quorum, or a concurrent membership change. */
-const PASSING: readonly ErrorCode[] = ['UNAVAILABLE', 'TIMEOUT', 'OUTCOME_UNKNOWN'];
+const TRANSIENT_CODES: readonly ErrorCode[] = ['UNAVAILABLE', 'TIMEOUT', 'OUTCOME_UNKNOWN'];
 
 /** The initial polling interval, which grows to the maximum below. */
-const LOOK_MS = 200;
-const LOOK_MS_MAX = 1_000;
+const POLL_MIN_MS = 200;
+const POLL_MAX_MS = 1_000;
 
 /** The combined member status from all nodes, and the newest membership configuration among them. */
 export interface SeenMembers {
@@ -32,7 +32,7 @@ export interface ChangingCluster {
 }
 
 /** Submits the change and resolves when rebalancing has finished. See `Admin.changeMembers` for the errors. */
-export async function changedMembers(
+export async function runMemberChange(
   cluster: ChangingCluster,
   change: LayoutChange,
   timeoutMs: number,
@@ -40,7 +40,7 @@ export async function changedMembers(
 ): Promise<Members> {
   const { clock } = cluster;
   const beganMs = clock.monotonicMs();
-  const before = await takenOn(cluster, beganMs + Math.min(timeoutMs, ASKING_MS));
+  const before = await submitChange(cluster, beganMs + Math.min(timeoutMs, SUBMIT_TIMEOUT_MS));
   for (let [most, looks] = [0, 0]; ; looks += 1) {
     // Tolerate failed polls, because nodes may be briefly unreachable.
     let failure: unknown;
@@ -48,19 +48,19 @@ export async function changedMembers(
     if (seen?.members.wanted === null) {
       if (isMade(change, seen.latest)) return seen.members;
       // A newer epoch without the change means it was reverted. At the old epoch, it has not propagated yet.
-      if (seen.latest.epoch > before.epoch) throw takenBack(seen.latest);
+      if (seen.latest.epoch > before.epoch) throw changeReverted(seen.latest);
     } else if (seen !== undefined) {
       most = Math.max(most, seen.members.left);
       onProgress?.(1 - seen.members.left / most);
     }
     if (clock.monotonicMs() > beganMs + timeoutMs)
-      throw seen === undefined ? progressUnknown(timeoutMs, failure) : stillMoving(timeoutMs);
+      throw seen === undefined ? progressUnknown(timeoutMs, failure) : stillRebalancing(timeoutMs);
     await pause(cluster, looks);
   }
 }
 
 /** Retries the change, which is idempotent, until a node accepts it. Returns the previous membership configuration. */
-async function takenOn(cluster: ChangingCluster, endMs: number): Promise<MemberReport> {
+async function submitChange(cluster: ChangingCluster, endMs: number): Promise<MemberReport> {
   const { clock, status, ask } = cluster;
   // Fail immediately if no node responds at the start: the addresses are wrong or the cluster is not running.
   let nodes = await status();
@@ -73,7 +73,7 @@ async function takenOn(cluster: ChangingCluster, endMs: number): Promise<MemberR
     } catch (error) {
       if (!(error instanceof FulcrumError)) throw error;
       // If an earlier attempt may have been accepted, a later refusal leaves the outcome unknown.
-      if (!PASSING.includes(error.code)) throw failure?.definite === false ? refusedSince(error) : error;
+      if (!TRANSIENT_CODES.includes(error.code)) throw failure?.definite === false ? refusedSince(error) : error;
       if (failure?.definite !== false || !error.definite) failure = error;
       if (clock.monotonicMs() >= endMs) throw failure;
     }
@@ -83,7 +83,7 @@ async function takenOn(cluster: ChangingCluster, endMs: number): Promise<MemberR
 
 /** Sleeps between polls, longer as `times` grows. Throws ABORTED if the admin client was closed. */
 async function pause({ clock, isClosed }: ChangingCluster, times: number): Promise<void> {
-  await new Promise<void>((resolve) => clock.setTimer(Math.min(LOOK_MS * 1.1 ** times, LOOK_MS_MAX), resolve));
+  await new Promise<void>((resolve) => clock.setTimer(Math.min(POLL_MIN_MS * 1.1 ** times, POLL_MAX_MS), resolve));
   if (!isClosed()) return;
   const message =
     'The admin client was closed. If the change was accepted, it continues. Repeat the request to follow it.';
@@ -95,7 +95,7 @@ function isMade(change: LayoutChange, { nodes, replicas }: MemberReport): boolea
   return nodes.includes(change.node) === (change.kind === 'add');
 }
 
-function takenBack({ nodes, replicas }: MemberReport): FulcrumError {
+function changeReverted({ nodes, replicas }: MemberReport): FulcrumError {
   const now = `the nodes are ${nodes.join(', ')}, and the replication factor is ${replicas}`;
   const message = `Another request reverted this membership change: ${now}. Repeat the request if you still want the change.`;
   return new FulcrumError({ code: 'CONDITION_FAILED', message, definite: true, retryable: false });
@@ -108,7 +108,7 @@ function refusedSince(refusal: FulcrumError): FulcrumError {
   return new FulcrumError({ code: 'OUTCOME_UNKNOWN', message, definite: false, retryable: false }, { cause: refusal });
 }
 
-function stillMoving(timeoutMs: number): FulcrumError {
+function stillRebalancing(timeoutMs: number): FulcrumError {
   const message = `Rebalancing has not finished after ${timeoutMs} ms and continues in the background. Repeat the request to follow it.`;
   return new FulcrumError({ code: 'TIMEOUT', message, definite: false, retryable: true });
 }

@@ -1,12 +1,12 @@
 /** Combines the status reports of all nodes into one view of the cluster's membership. */
-import type { Layout } from '../core/members/layout.js';
+import type { Layout } from '../core/members/rebalance-plan.js';
 import { Ring, type Membership } from '../core/ring.js';
-import { workLeft } from '../core/members/progress.js';
+import { workLeft } from '../core/members/rebalance-progress.js';
 import type { MemberReport, NodeReport } from '../ports/admin.js';
 import type { NodeAddress } from '../ports/pipe.js';
 import type { FulcrumError } from '../core/errors.js';
-import { invalidArgument, refusedForNow } from '../core/errors.js';
-import { isSaid, WIRE_VERSION_MIN } from '../core/wire-version.js';
+import { invalidArgument, retryableRefusal } from '../core/errors.js';
+import { supportsFeature, WIRE_VERSION_MIN } from '../core/wire-version.js';
 
 /** One node's status report, or the error from requesting it. */
 export interface NodeStatus extends NodeAddress {
@@ -77,7 +77,7 @@ export function membersOf(nodes: readonly NodeStatus[], latest: MemberReport): M
       reason: report?.members.reason ?? '',
       learnt: report?.members.learnt ?? 0,
       share: ring.shareOf(id),
-      release: report?.release ?? heardOf(id, nodes),
+      release: report?.release ?? lastKnownRelease(id, nodes),
       wireVersion: report === undefined ? 0 : report.wireVersion || WIRE_VERSION_MIN,
     })),
     wanted: goal ?? latest.next,
@@ -90,9 +90,9 @@ export function membersOf(nodes: readonly NodeStatus[], latest: MemberReport): M
  * Throws INVALID_ARGUMENT if any node may run a release that does not support `accept-loss`. Lost nodes that are down
  * are exempt, because nodes that started later cannot learn their wire version.
  */
-export function checkLossUnderstood({ nodes, wireVersion }: Members, lost: readonly string[]): void {
-  if (isSaid('acceptedLoss', wireVersion)) return;
-  for (const node of nodes.filter((one) => !isSaid('acceptedLoss', one.wireVersion))) {
+export function checkAcceptLossSupported({ nodes, wireVersion }: Members, lost: readonly string[]): void {
+  if (supportsFeature('acceptedLoss', wireVersion)) return;
+  for (const node of nodes.filter((one) => !supportsFeature('acceptedLoss', one.wireVersion))) {
     if (node.state !== 'down')
       throw invalidArgument(`Upgrade ${node.id} to this release before accepting a data loss. Nothing was changed.`);
     if (!lost.includes(node.id))
@@ -109,7 +109,7 @@ export function checkReplaceable(id: string, nodes: readonly NodeStatus[]): void
   const absent = others.map((node) => node.id).filter((other) => !voters.includes(other));
   const why =
     ring.replicas < 3 ? 'since they have fewer than three replicas' : `until ${absent.join(', ')} can vote again`;
-  throw refusedForNow(
+  throw retryableRefusal(
     'UNAVAILABLE',
     `Cannot wipe the disk of ${id}: without it some keys have no majority, ${why}. Nothing was changed. ` +
       'If disks are permanently lost, run: npx fulcrum members --accept-loss',
@@ -117,7 +117,7 @@ export function checkReplaceable(id: string, nodes: readonly NodeStatus[]): void
 }
 
 /** Returns the last release that other nodes recorded for an unreachable node. */
-function heardOf(id: string, nodes: readonly NodeStatus[]): string {
+function lastKnownRelease(id: string, nodes: readonly NodeStatus[]): string {
   return nodes.map(({ report }) => report?.peerReleases[id]).find(Boolean) ?? '';
 }
 

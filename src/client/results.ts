@@ -48,7 +48,7 @@ export function toGetResult(key: string, reply: ValueReply, codec: ValueCodec): 
 }
 
 /** The result of an in-process read of the local replica. The value and receipt are built only on access. */
-export class ReadAtHand implements Pick<GetResult, 'found' | 'value' | 'receipt'> {
+export class LocalReadResult implements Pick<GetResult, 'found' | 'value' | 'receipt'> {
   constructor(
     private readonly reply: ValueReply,
     private readonly codec: ValueCodec,

@@ -23,7 +23,7 @@ export interface AccessRules {
   readonly isSecured?: boolean | undefined;
 }
 
-interface Asker {
+interface Requester {
   readonly headers: IncomingHttpHeaders;
   readonly remoteAddress: string | undefined;
 }
@@ -36,10 +36,10 @@ export interface HttpRefusal {
 }
 
 /** Checks read access, which every request needs. Returns undefined if access is allowed. */
-export function refusalToLook(rules: AccessRules, { headers, remoteAddress }: Asker): HttpRefusal | undefined {
+export function checkReadAccess(rules: AccessRules, { headers, remoteAddress }: Requester): HttpRefusal | undefined {
   if (!rules.isOpen && !isLoopback(remoteAddress)) return NOT_LOOPBACK;
   const host = headers.host?.toLowerCase();
-  if (host !== undefined && rules.hosts.includes(host)) return strangerRefusal(rules, headers, remoteAddress);
+  if (host !== undefined && rules.hosts.includes(host)) return checkRemoteToken(rules, headers, remoteAddress);
   return {
     status: 421,
     code: 'wrong_host',
@@ -48,7 +48,7 @@ export function refusalToLook(rules: AccessRules, { headers, remoteAddress }: As
 }
 
 /** Requires the token from remote clients, even for reads. Browsers send it as the Basic auth password. */
-function strangerRefusal(
+function checkRemoteToken(
   { token }: AccessRules,
   headers: IncomingHttpHeaders,
   remoteAddress: string | undefined,
@@ -59,8 +59,8 @@ function strangerRefusal(
 }
 
 /** Checks a request that changes the cluster. Returns undefined if the request is allowed. */
-export function refusalToChange(rules: AccessRules, asker: Asker): HttpRefusal | undefined {
-  return refusalToLook(rules, asker) ?? originRefusal(rules, asker.headers) ?? contentRefusal(rules, asker.headers);
+export function checkControlAccess(rules: AccessRules, asker: Requester): HttpRefusal | undefined {
+  return checkReadAccess(rules, asker) ?? originRefusal(rules, asker.headers) ?? contentRefusal(rules, asker.headers);
 }
 
 /** Rejects cross-origin requests. A missing Origin (as from curl) is allowed, because the token is still required. */

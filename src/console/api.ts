@@ -11,13 +11,13 @@ import type { Guarantee } from '../core/receipt.js';
  * - `learning`: the node is recovering from possible data loss.
  * - `joining`: the node is new and is receiving its first keys.
  */
-export type ShownState = 'up' | 'not-ready' | 'learning' | 'joining' | 'paused' | 'silent' | 'down' | 'starting';
+export type NodeDisplayState = 'up' | 'not-ready' | 'learning' | 'joining' | 'paused' | 'silent' | 'down' | 'starting';
 
 export interface NodeView {
   readonly id: string;
   readonly address: string;
   readonly pid: number | null;
-  readonly state: ShownState;
+  readonly state: NodeDisplayState;
   /** The node's reported reason for not being ready. Absent if the node is ready or does not respond. */
   readonly reason?: string | undefined;
   /** Latency injected into every link of the node, or 0. */
@@ -63,7 +63,7 @@ export interface LoadSettings {
 }
 
 /** Request statistics for one consistency level over a time window, measured at the clients. */
-export interface LevelFigures {
+export interface LevelMetrics {
   readonly answered: number;
   readonly failed: number;
   /** Successful requests whose receipt is marked `degraded`. */
@@ -91,18 +91,18 @@ export type PerLevel<T> = Readonly<Record<Level, T>>;
 export interface SecondView {
   /** End of the second, in Unix milliseconds. */
   readonly atMs: number;
-  readonly levels: PerLevel<LevelFigures>;
+  readonly levels: PerLevel<LevelMetrics>;
 }
 
 /** A level's guarantee in a healthy cluster, and the reasons why recent requests fell short of it. */
-export interface LevelPromise {
+export interface ExpectedGuarantee {
   readonly guarantee: Guarantee;
   /** Human-readable explanations. Empty if every request met the guarantee. */
   readonly reasons: readonly string[];
 }
 
 /** Counterfactual statistics: the results that recently sampled reads would have had at one consistency level. */
-export interface WouldHave {
+export interface CounterfactualView {
   /** Number of sampled reads. */
   readonly asked: number;
   /** Latency at the coordinator, in milliseconds. Latencies and shares are undefined if no read was sampled. */
@@ -115,7 +115,7 @@ export interface WouldHave {
   readonly calibrationError: number | undefined;
 }
 
-export interface HappeningView {
+export interface EventView {
   readonly id: number;
   readonly atMs: number;
   readonly kind: 'answer' | 'weak' | 'stale' | 'error' | 'operator';
@@ -152,7 +152,7 @@ export interface CanaryView {
   readonly explanation?: string | undefined;
 }
 
-export interface ShownCluster {
+export interface ClusterSummary {
   readonly name: string;
   readonly replicas: number;
   readonly policy: Policy;
@@ -166,7 +166,7 @@ export interface ShownCluster {
 export interface ConsoleView {
   /** Server time, in Unix milliseconds. */
   readonly nowMs: number;
-  readonly cluster: ShownCluster;
+  readonly cluster: ClusterSummary;
   readonly nodes: readonly NodeView[];
   readonly links: readonly LinkView[];
   /** Groups of connected nodes. Without a partition there is one group. */
@@ -177,10 +177,10 @@ export interface ConsoleView {
   readonly load: LoadSettings;
   /** Number of seconds that `levels` covers, at most ten. */
   readonly measuredSeconds: number;
-  readonly levels: PerLevel<LevelFigures>;
-  readonly promises: PerLevel<LevelPromise>;
-  readonly wouldHave: PerLevel<WouldHave>;
-  readonly recent: readonly HappeningView[];
+  readonly levels: PerLevel<LevelMetrics>;
+  readonly promises: PerLevel<ExpectedGuarantee>;
+  readonly wouldHave: PerLevel<CounterfactualView>;
+  readonly recent: readonly EventView[];
   readonly conflicts: readonly ConflictView[];
   readonly conflictCount: number;
   readonly canary: CanaryView;

@@ -9,8 +9,8 @@
  */
 import type { CanaryVerdict, CanaryView } from './api.js';
 import { KEY_PREFIX, KEY_TTL_MS } from './load-generator.js';
-import { failureOf } from './plain-words.js';
-import type { NodeCaller, CanaryEvent, ConsoleClock, Judge, Judgement } from './ports.js';
+import { failureOf } from './event-format.js';
+import type { PinnedClient, CanaryEvent, ConsoleClock, HistoryChecker, HistoryVerdict } from './ports.js';
 
 /** Mean pause between two operations of a client. */
 const PAUSE_MS = 120;
@@ -18,9 +18,9 @@ const PAUSE_MS = 120;
 const EPOCH_MS = 60_000;
 const EVENTS_MAX = 3_000;
 
-interface CanaryParts {
-  readonly callers: readonly NodeCaller[];
-  readonly judge: Judge;
+interface CanaryDeps {
+  readonly callers: readonly PinnedClient[];
+  readonly judge: HistoryChecker;
   readonly clock: ConsoleClock;
   readonly random: () => number;
 }
@@ -31,9 +31,9 @@ interface Epoch {
   readonly events: CanaryEvent[];
 }
 
-interface Judged {
-  readonly claims: Judgement;
-  readonly plain: Judgement;
+interface CheckedHistory {
+  readonly claims: HistoryVerdict;
+  readonly plain: HistoryVerdict;
   readonly operations: number;
   readonly failed: number;
   readonly seconds: number;
@@ -41,12 +41,12 @@ interface Judged {
 
 export class Canary {
   #epoch: Epoch;
-  #finished: Judged | undefined;
-  #running: Judged | undefined;
+  #finished: CheckedHistory | undefined;
+  #running: CheckedHistory | undefined;
   #isOn = false;
   #round = 0;
 
-  constructor(private readonly parts: CanaryParts) {
+  constructor(private readonly parts: CanaryDeps) {
     this.#epoch = this.#newEpoch();
   }
 
@@ -77,7 +77,7 @@ export class Canary {
 
   view(): CanaryView {
     const parts = [this.#finished, this.#running].filter((one) => one !== undefined);
-    const sum = (read: (one: Judged) => number): number => parts.reduce((total, one) => total + read(one), 0);
+    const sum = (read: (one: CheckedHistory) => number): number => parts.reduce((total, one) => total + read(one), 0);
     const vouched = sum((one) => one.claims.checked);
     return {
       claims: vouched === 0 ? 'idle' : worst(parts.map((one) => one.claims.verdict)),
@@ -97,7 +97,7 @@ export class Canary {
     return { key: `${KEY_PREFIX}canary/${name}`, beganMs: this.parts.clock.monotonicMs(), events: [] };
   }
 
-  #judged({ events, beganMs }: Epoch): Judged {
+  #judged({ events, beganMs }: Epoch): CheckedHistory {
     const { judge, clock } = this.parts;
     const count = (type: CanaryEvent['type']): number => events.filter((event) => event.type === type).length;
     return {
@@ -110,7 +110,7 @@ export class Canary {
   }
 
   /** Runs one client's request loop. Each operation is recorded in the epoch in which it started. */
-  async #call(caller: NodeCaller, round: number): Promise<void> {
+  async #call(caller: PinnedClient, round: number): Promise<void> {
     const { clock, random } = this.parts;
     for (let number = 1; this.#isOn && this.#round === round; number += 1) {
       const { key, events } = this.#epoch;
@@ -125,7 +125,7 @@ export class Canary {
     }
   }
 
-  async #perform(caller: NodeCaller, key: string, kind: 'get' | 'put', value: string): Promise<End> {
+  async #perform(caller: PinnedClient, key: string, kind: 'get' | 'put', value: string): Promise<End> {
     try {
       if (kind === 'put') {
         const { version, receipt } = await caller.put(key, value, { level: 'QUORUM', ttlMs: KEY_TTL_MS });

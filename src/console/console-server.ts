@@ -5,22 +5,22 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Tls } from '../ports/tls.js';
-import { openHttpPort, wayOf } from '../edge/http-port.js';
+import { openHttpPort, connectionSecurityOf } from '../edge/http-port.js';
 import { JSON_TYPE, send } from '../edge/http-server.js';
-import { isLoopback } from '../core/exposure.js';
-import { refusalToChange, refusalToLook, type AccessRules, type HttpRefusal } from './access.js';
+import { isLoopback } from '../core/insecure-bind.js';
+import { checkControlAccess, checkReadAccess, type AccessRules, type HttpRefusal } from './access.js';
 import type { Console } from './console.js';
 import { parseControl } from './control-request.js';
-import { failureOf } from './plain-words.js';
-import { WatchingPages } from './watching-pages.js';
+import { failureOf } from './event-format.js';
+import { EventStreams } from './event-streams.js';
 
 /** A console and the ids of its cluster's nodes. */
-export interface ShownConsole {
+export interface ServedConsole {
   readonly console: Console;
   readonly nodes: readonly string[];
 }
 
-interface ConsoleServerOptions extends ShownConsole {
+interface ConsoleServerOptions extends ServedConsole {
   /** The secret required by requests that change the cluster. */
   readonly token: string;
   /** Bind address, loopback by default. Any other address allows remote access. */
@@ -36,7 +36,7 @@ interface ConsoleServer {
   readonly url: string;
   readonly port: number;
   /** Switches to a new console after a membership change. The caller must close the previous console. */
-  show(shown: ShownConsole): void;
+  show(shown: ServedConsole): void;
   close(): Promise<void>;
 }
 
@@ -48,11 +48,11 @@ const REQUEST_TIMEOUT_MS = 10_000;
 export async function startConsoleServer(options: ConsoleServerOptions): Promise<ConsoleServer> {
   const { host = LOOPBACK, token } = options;
   const files = await readStaticFiles();
-  const watchers = new WatchingPages(() => site.shown.console);
+  const watchers = new EventStreams(() => site.shown.console);
   const where = { host, port: options.port, tls: options.tls };
   let answer = (_: IncomingMessage, response: ServerResponse): void => void response.destroy();
   const server = await openHttpPort(where, { requestTimeout: REQUEST_TIMEOUT_MS }, (request, response) => {
-    const { isLocal, isEncrypted } = wayOf(request);
+    const { isLocal, isEncrypted } = connectionSecurityOf(request);
     if (isLocal || isEncrypted || options.tls === undefined) answer(request, response);
     else refuse(response, NOT_SECURE);
   });
@@ -60,7 +60,7 @@ export async function startConsoleServer(options: ConsoleServerOptions): Promise
   const isOpen = !isLoopback(host);
   const isSecured = options.tls !== undefined;
   const rules: AccessRules = { token, hosts: hostsOf(host, port), isOpen, isSecured };
-  const site: Site = new Site(options, rules, files, watchers);
+  const site: ConsoleHandler = new ConsoleHandler(options, rules, files, watchers);
   answer = (request, response) => void site.answer(request, response);
   return {
     url: `${isSecured ? 'https' : 'http'}://${host.includes(':') ? `[${host}]` : host}:${port}/#token=${token}`,
@@ -78,12 +78,12 @@ export async function startConsoleServer(options: ConsoleServerOptions): Promise
   };
 }
 
-class Site {
+class ConsoleHandler {
   constructor(
-    public shown: ShownConsole,
+    public shown: ServedConsole,
     private readonly rules: AccessRules,
     private readonly files: ReadonlyMap<string, StaticFile>,
-    private readonly watchers: WatchingPages,
+    private readonly watchers: EventStreams,
   ) {}
 
   async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -92,12 +92,12 @@ class Site {
       const path = (request.url ?? '/').split('?', 1)[0]!;
       if (path === '/api/control') {
         if (request.method !== 'POST') return wrongMethod(response, 'POST');
-        const refusal = refusalToChange(this.rules, asker);
+        const refusal = checkControlAccess(this.rules, asker);
         return refusal === undefined ? await this.#control(request, response) : refuse(response, refusal);
       }
       if (request.method !== 'GET' && request.method !== 'HEAD') return wrongMethod(response, 'GET, HEAD');
-      const refusal = refusalToLook(this.rules, asker);
-      return refusal === undefined ? await this.#look(path, response) : refuse(response, refusal);
+      const refusal = checkReadAccess(this.rules, asker);
+      return refusal === undefined ? await this.#handleGet(path, response) : refuse(response, refusal);
     } catch (error) {
       const { message } = failureOf(error);
       if (response.headersSent) response.destroy();
@@ -105,7 +105,7 @@ class Site {
     }
   }
 
-  async #look(path: string, response: ServerResponse): Promise<void> {
+  async #handleGet(path: string, response: ServerResponse): Promise<void> {
     if (path === '/api/state') return sendJson(response, 200, await this.shown.console.freshView());
     if (path === '/api/events') {
       if (this.watchers.add(response, PAGE_HEADERS)) return;

@@ -2,32 +2,32 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ConsoleView, Control, SecondView } from './api.js';
 import { Canary } from './canary.js';
-import { ClusterPicture } from './cluster-picture.js';
+import { ClusterMonitor } from './cluster-monitor.js';
 import { Controls } from './controls.js';
-import { Happenings } from './happenings.js';
-import { LevelStats, wouldHaveOf } from './level-stats.js';
+import { EventFeed } from './event-feed.js';
+import { LevelStats, counterfactualViewOf } from './level-stats.js';
 import { perLevel } from '../core/level.js';
 import { LoadGenerator } from './load-generator.js';
-import type { NodeCaller, ConsoleClock, ConsoleCluster, Judge, PolicyNote } from './ports.js';
-import { promiseOf, reasonsOf } from './reasons.js';
-import type { TourStage } from './tour/stage.js';
+import type { PinnedClient, ConsoleClock, ConsoleCluster, HistoryChecker, SavedPolicy } from './ports.js';
+import { expectedGuarantee, reasonsOf } from './guarantee-explanations.js';
+import type { TourCluster } from './tour/step-types.js';
 import { Tour } from './tour/tour.js';
 
-const LOOK_EVERY_MS = 400;
+const POLL_INTERVAL_MS = 400;
 /** Polling interval while an operator action is running. */
-const LOOK_OFTEN_MS = 100;
+const FAST_POLL_INTERVAL_MS = 100;
 const SECOND_MS = 1_000;
 /** Interval for polling the policy, conflict ledger, clocks and disks, and for checking the canary. */
-const INQUIRE_EVERY_MS = 2_000;
+const DETAILS_POLL_INTERVAL_MS = 2_000;
 /** Maximum time that `close` waits for the tour's changes to be undone. */
-const END_WITHIN_MS = 10_000;
+const CLOSE_TIMEOUT_MS = 10_000;
 
-export interface ConsoleParts {
+export interface ConsoleDeps {
   readonly cluster: ConsoleCluster;
-  readonly judge: Judge;
+  readonly judge: HistoryChecker;
   readonly clock: ConsoleClock;
   readonly random: () => number;
-  readonly policyNote: PolicyNote;
+  readonly policyNote: SavedPolicy;
 }
 
 interface ConsoleListener {
@@ -37,31 +37,31 @@ interface ConsoleListener {
 
 /** Polls the cluster and generates load only while there is at least one listener. */
 export class Console {
-  readonly #happenings: Happenings;
+  readonly #events: EventFeed;
   readonly #stats = new LevelStats();
   readonly #load: LoadGenerator;
   readonly #canary: Canary;
   readonly #controls: Controls;
-  readonly #picture: ClusterPicture;
+  readonly #monitor: ClusterMonitor;
   readonly #tour: Tour;
   readonly #listeners = new Set<ConsoleListener>();
   readonly #timers: NodeJS.Timeout[] = [];
   /** Tail of the promise chain that serializes operator actions. */
   #lastControl: Promise<void> = Promise.resolve();
 
-  constructor(private readonly parts: ConsoleParts) {
+  constructor(private readonly parts: ConsoleDeps) {
     const { cluster, clock, random, judge, policyNote } = parts;
-    this.#happenings = new Happenings(clock);
-    this.#controls = new Controls({ cluster, happenings: this.#happenings, look: () => this.#lookAtAll() });
-    this.#picture = new ClusterPicture(cluster, clock, this.#controls);
+    this.#events = new EventFeed(clock);
+    this.#controls = new Controls({ cluster, happenings: this.#events, look: () => this.#pollAll() });
+    this.#monitor = new ClusterMonitor(cluster, clock, this.#controls);
     const callers = cluster.nodes.map(({ id }) => cluster.caller(id));
-    this.#load = new LoadGenerator({ callers, stats: this.#stats, happenings: this.#happenings, clock, random });
+    this.#load = new LoadGenerator({ callers, stats: this.#stats, happenings: this.#events, clock, random });
     this.#canary = new Canary({ callers, judge, clock, random });
     this.#tour = new Tour({
       stage: this.#stage(callers),
       note: policyNote,
       changed: () => this.#publish(),
-      inTurn: (work) => this.#inTurn(work),
+      inTurn: (work) => this.#enqueue(work),
     });
   }
 
@@ -80,7 +80,7 @@ export class Console {
 
   view(): ConsoleView {
     const nowMs = this.parts.clock.wallMs();
-    const picture = this.#picture.view();
+    const picture = this.#monitor.view();
     const { seconds, levels } = this.#stats.summary(nowMs);
     return {
       nowMs,
@@ -89,11 +89,11 @@ export class Console {
       measuredSeconds: seconds,
       levels,
       promises: perLevel((level) => ({
-        guarantee: promiseOf(level, picture.cluster.policy),
+        guarantee: expectedGuarantee(level, picture.cluster.policy),
         reasons: reasonsOf(level, levels[level], picture.cluster),
       })),
-      wouldHave: wouldHaveOf(this.parts.cluster.live()),
-      recent: this.#happenings.recent(),
+      wouldHave: counterfactualViewOf(this.parts.cluster.live()),
+      recent: this.#events.recent(),
       canary: this.#canary.view(),
       tour: this.#tour.view(),
     };
@@ -101,7 +101,7 @@ export class Console {
 
   /** Returns an up-to-date view, polling first if background polling is stopped. */
   async freshView(): Promise<ConsoleView> {
-    if (this.#listeners.size === 0) await this.#lookAtAll();
+    if (this.#listeners.size === 0) await this.#pollAll();
     return this.view();
   }
 
@@ -112,21 +112,21 @@ export class Console {
   async control(control: Control): Promise<void> {
     switch (control.do) {
       case 'tour-stay':
-        return this.#tour.stay(control.page);
+        return this.#tour.heartbeat(control.page);
       case 'tour-leave':
         return this.#tour.leave(control.page);
       case 'tour':
         // The tour cuts links, so fail early if the cluster has no fault-injection proxies.
-        this.#controls.needLinks();
-        this.#tour.stay(control.page);
-        return this.#inTurn(() => this.#tour.perform(control.step));
+        this.#controls.requireLinks();
+        this.#tour.heartbeat(control.page);
+        return this.#enqueue(() => this.#tour.perform(control.step));
       case 'load':
-        return this.#inTurn(async () => void (this.#load.settings = control.settings));
+        return this.#enqueue(async () => void (this.#load.settings = control.settings));
       case 'heal':
         // Skip the queue: an earlier action may be waiting for a majority that only healing can restore.
-        return this.#inTurn(() => this.#controls.heal(), Promise.resolve());
+        return this.#enqueue(() => this.#controls.heal(), Promise.resolve());
       default:
-        return this.#inTurn(() => this.#controls.perform(control));
+        return this.#enqueue(() => this.#controls.perform(control));
     }
   }
 
@@ -134,21 +134,21 @@ export class Console {
   async close(): Promise<void> {
     this.#listeners.clear();
     this.#stop();
-    const late = sleep(END_WITHIN_MS, `No answer within ${END_WITHIN_MS} ms.`, { ref: false });
+    const late = sleep(CLOSE_TIMEOUT_MS, `No answer within ${CLOSE_TIMEOUT_MS} ms.`, { ref: false });
     const detail = await Promise.race([this.#tour.end(), late]).catch(String);
     if (detail === undefined) return;
     const message = "The tour's changes were not undone. Run `fulcrum chaos heal` and check `fulcrum policy`.";
     process.emitWarning(message, { code: 'FULCRUM_TOUR_NOT_UNDONE', detail });
   }
 
-  #inTurn(work: () => Promise<void>, before = this.#lastControl): Promise<void> {
+  #enqueue(work: () => Promise<void>, before = this.#lastControl): Promise<void> {
     const done = before.then(async () => {
-      const often = setInterval(() => void this.#look(), LOOK_OFTEN_MS);
+      const often = setInterval(() => void this.#poll(), FAST_POLL_INTERVAL_MS);
       try {
         await work();
       } finally {
         clearInterval(often);
-        await this.#lookAtAll();
+        await this.#pollAll();
       }
     });
     this.#lastControl = Promise.allSettled([this.#lastControl, done]).then(() => undefined);
@@ -159,9 +159,9 @@ export class Console {
     const every = (ms: number, work: () => void | Promise<void>): void => {
       this.#timers.push(setInterval(() => void Promise.resolve(work()).catch(() => undefined), ms).unref());
     };
-    every(LOOK_EVERY_MS, () => this.#look());
-    every(INQUIRE_EVERY_MS, () => this.#picture.inquire());
-    every(INQUIRE_EVERY_MS, () => this.#canary.judge());
+    every(POLL_INTERVAL_MS, () => this.#poll());
+    every(DETAILS_POLL_INTERVAL_MS, () => this.#monitor.pollDetails());
+    every(DETAILS_POLL_INTERVAL_MS, () => this.#canary.judge());
     every(SECOND_MS, () => {
       const second = this.#stats.closeSecond(this.parts.clock.wallMs());
       for (const listener of this.#listeners) listener.second(second);
@@ -169,7 +169,7 @@ export class Console {
     });
     this.#load.start();
     this.#canary.start();
-    void this.#lookAtAll();
+    void this.#pollAll();
   }
 
   #stop(): void {
@@ -183,30 +183,30 @@ export class Console {
     for (const listener of this.#listeners) listener.view(view);
   }
 
-  async #lookAtAll(): Promise<void> {
-    await this.#picture.look();
-    await this.#picture.inquire();
+  async #pollAll(): Promise<void> {
+    await this.#monitor.pollNodesAndLinks();
+    await this.#monitor.pollDetails();
     this.#publish();
   }
 
   /** Polls nodes and links, and publishes immediately if anything except round-trip times has changed. */
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const shape = (): string => {
-      const { links, ...rest } = this.#picture.view();
+      const { links, ...rest } = this.#monitor.view();
       return JSON.stringify([rest, links.map(({ state, fault }) => [state, fault])]);
     };
     const before = shape();
-    await this.#picture.look();
+    await this.#monitor.pollNodesAndLinks();
     if (shape() !== before) this.#publish();
   }
 
   /** Routes the tour's actions through the operator controls, so that they appear in the view. */
-  #stage(callers: readonly NodeCaller[]): TourStage {
+  #stage(callers: readonly PinnedClient[]): TourCluster {
     const { nodes, operator } = this.parts.cluster;
     return {
       nodes: nodes.map(({ id }) => id),
       caller: (node) => callers.find((one) => one.node === node)!,
-      drawApart: (apart) => this.#controls.drawApart(apart),
+      isolate: (apart) => this.#controls.isolate(apart),
       heal: () => this.#controls.heal(),
       changePolicy: (policy) => this.#controls.changePolicy(policy),
       operator,

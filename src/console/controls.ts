@@ -2,38 +2,38 @@
 import { invalidArgument } from '../core/errors.js';
 import type { Policy } from '../core/policy.js';
 import type { Control } from './api.js';
-import type { UnderWay } from './cluster-picture.js';
-import type { Happenings } from './happenings.js';
+import type { PendingActions } from './cluster-monitor.js';
+import type { EventFeed } from './event-feed.js';
 import type { ConsoleCluster, LinkFaults } from './ports.js';
 
-interface ControlsParts {
+interface ControlsDeps {
   readonly cluster: ConsoleCluster;
-  readonly happenings: Happenings;
+  readonly happenings: EventFeed;
   /** Refreshes the cluster view. */
   readonly look: () => Promise<void>;
 }
 
 /** Each action resolves once it has taken effect, or rejects with a FulcrumError. */
-export class Controls implements UnderWay {
+export class Controls implements PendingActions {
   readonly starting = new Set<string>();
   policyWanted: Policy | undefined;
   drawn: readonly string[] = [];
 
-  constructor(private readonly parts: ControlsParts) {}
+  constructor(private readonly parts: ControlsDeps) {}
 
   async perform(control: Exclude<Control, { readonly do: 'load' | `tour${string}` }>): Promise<void> {
     switch (control.do) {
       case 'cut':
-        await this.needLinks().cut(control.a, control.b);
+        await this.requireLinks().cut(control.a, control.b);
         return this.#done(`${control.a}—${control.b} cut`);
       case 'mend':
-        await this.needLinks().mend(control.a, control.b);
+        await this.requireLinks().restore(control.a, control.b);
         return this.#done(`${control.a}—${control.b} restored`);
       case 'slow':
-        await this.needLinks().slow(control.node, control.ms);
+        await this.requireLinks().slow(control.node, control.ms);
         return this.#done(`every link of ${control.node} ${control.ms > 0 ? `+${control.ms} ms` : 'at full speed'}`);
       case 'partition':
-        return this.drawApart(control.apart);
+        return this.isolate(control.apart);
       case 'kill':
       case 'pause':
       case 'resume':
@@ -46,11 +46,11 @@ export class Controls implements UnderWay {
     }
   }
 
-  async drawApart(apart: readonly string[]): Promise<void> {
+  async isolate(apart: readonly string[]): Promise<void> {
     const { nodes } = this.parts.cluster;
     // Isolating all nodes together leaves no other side, so treat it as no partition.
     this.drawn = apart.length === nodes.length ? [] : apart;
-    await this.needLinks().drawApart(this.drawn);
+    await this.requireLinks().isolate(this.drawn);
     const rest = nodes.map(({ id }) => id).filter((id) => !this.drawn.includes(id));
     this.#done(this.drawn.length === 0 ? 'no link is cut' : `partition: ${this.drawn.join(' ')} | ${rest.join(' ')}`);
   }
@@ -77,7 +77,7 @@ export class Controls implements UnderWay {
   }
 
   /** Returns the link controls. Throws INVALID_ARGUMENT if the cluster has no fault-injection proxies. */
-  needLinks(): LinkFaults {
+  requireLinks(): LinkFaults {
     const { links } = this.parts.cluster;
     if (links !== undefined) return links;
     throw invalidArgument('Link faults are not enabled for this cluster. Start it with: fulcrum up --chaos');

@@ -4,7 +4,7 @@ import type { ConsoleClock } from './ports.js';
 
 const KEPT_MAX = 100;
 /** Shorter faults are discarded: they are intermediate states seen while proxies are updated one by one. */
-const BLINK_MS = 500;
+const MIN_DURATION_MS = 500;
 
 export interface SeenFault extends Pick<FaultView, 'kind' | 'label'> {
   /** Stable identity for a fault whose label can change. Defaults to the label. */
@@ -28,7 +28,7 @@ export class FaultTimeline {
       const still = going.get(nameOf(fault));
       going.delete(nameOf(fault));
       if (still !== undefined) return [{ ...fault, label: still.label }];
-      return fault.kind === 'fault' && nowMs - fault.fromMs < BLINK_MS ? [] : [{ ...fault, toMs: nowMs }];
+      return fault.kind === 'fault' && nowMs - fault.fromMs < MIN_DURATION_MS ? [] : [{ ...fault, toMs: nowMs }];
     });
     const begun = [...going.values()].map((one) => ({ ...one, id: (this.#lastId += 1), fromMs: nowMs }));
     this.#faults = [...known, ...begun].slice(-KEPT_MAX);

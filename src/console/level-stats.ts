@@ -1,7 +1,7 @@
 /** Client-side statistics per consistency level: per second for the charts, and over ten seconds for the summary. */
-import type { ClusterLive } from '../core/live/cluster-live.js';
+import type { ClusterLive } from '../core/live/cluster-stats.js';
 import { LEVELS, perLevel, type Level } from '../core/level.js';
-import type { PerLevel, WouldHave, LevelFigures, SecondView } from './api.js';
+import type { PerLevel, CounterfactualView, LevelMetrics, SecondView } from './api.js';
 import type { ErrorCode } from '../core/errors.js';
 import type { Guarantee, Receipt } from '../core/receipt.js';
 
@@ -55,7 +55,7 @@ export class LevelStats {
   }
 
   /** Aggregates up to the last ten seconds. */
-  summary(nowMs: number): { readonly seconds: number; readonly levels: PerLevel<LevelFigures> } {
+  summary(nowMs: number): { readonly seconds: number; readonly levels: PerLevel<LevelMetrics> } {
     // The extra 500 ms allows for late timers.
     const recent = this.#past
       .slice(-SUMMARY_SECONDS)
@@ -97,7 +97,7 @@ function viewOf({ atMs, levels }: { readonly atMs: number; readonly levels: PerL
   return { atMs, levels: perLevel((level) => figuresOf([levels[level]])) };
 }
 
-function figuresOf(tallies: readonly Tally[]): LevelFigures {
+function figuresOf(tallies: readonly Tally[]): LevelMetrics {
   const sums = counts((name) => tallies.reduce((total, tally) => total + tally[name], 0));
   const latencies = tallies.flatMap((tally) => tally.latencies).sort((a, b) => a - b);
   const { stale, staleVersions, staleMs } = sums;
@@ -131,7 +131,7 @@ export function percentile(sorted: readonly number[], q: number): number | undef
 const round = (value: number): number => Math.round(value * 100) / 100;
 
 /** Summarizes the results that recently sampled reads would have had at each consistency level. */
-export function wouldHaveOf({ counterfactual, staleness }: ClusterLive): PerLevel<WouldHave> {
+export function counterfactualViewOf({ counterfactual, staleness }: ClusterLive): PerLevel<CounterfactualView> {
   return perLevel((level) => {
     const index = LEVELS.indexOf(level);
     const reads = counterfactual.levels[index]?.reads;

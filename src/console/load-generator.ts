@@ -1,11 +1,11 @@
 /** Generates the traffic that the console displays, with one client pinned to each node. */
 import { LEVELS, type Level } from '../core/level.js';
 import type { LoadSettings } from './api.js';
-import { failureOf } from './plain-words.js';
-import { KeyBook } from './key-book.js';
+import { failureOf } from './event-format.js';
+import { StaleReadTracker } from './stale-read-tracker.js';
 import type { LevelStats } from './level-stats.js';
-import type { NodeCaller, ConsoleClock } from './ports.js';
-import type { Happenings } from './happenings.js';
+import type { PinnedClient, ConsoleClock } from './ports.js';
+import type { EventFeed } from './event-feed.js';
 
 export const RATE_MAX = 2_000;
 /** Prefix of every key that the console writes. All these keys have a TTL. */
@@ -20,10 +20,10 @@ const CATCH_UP_MS = 100;
 
 const LOAD_DEFAULT: LoadSettings = { running: true, ratePerSecond: 60, readShare: 0.6, level: 'EACH' };
 
-interface LoadParts {
-  readonly callers: readonly NodeCaller[];
+interface LoadDeps {
+  readonly callers: readonly PinnedClient[];
   readonly stats: LevelStats;
-  readonly happenings: Happenings;
+  readonly happenings: EventFeed;
   readonly clock: ConsoleClock;
   /** Returns a uniform random number in [0, 1). */
   readonly random: () => number;
@@ -31,7 +31,7 @@ interface LoadParts {
 
 export class LoadGenerator {
   settings = LOAD_DEFAULT;
-  readonly #book = new KeyBook();
+  readonly #tracker = new StaleReadTracker();
   /** Random run id, used to ignore the sequence numbers in values left by an earlier run. */
   readonly #run: string;
   #timer: NodeJS.Timeout | undefined;
@@ -40,7 +40,7 @@ export class LoadGenerator {
   #made = 0;
   #inFlight = 0;
 
-  constructor(private readonly parts: LoadParts) {
+  constructor(private readonly parts: LoadDeps) {
     this.#run = Math.floor(parts.random() * 2 ** 32).toString(36);
   }
 
@@ -75,19 +75,19 @@ export class LoadGenerator {
     const caller = callers[Math.floor(this.#made / LEVELS.length) % callers.length]!;
     this.#made += 1;
     const key = `${KEY_PREFIX}load/${Math.floor(random() * KEYS)}`;
-    const number = random() < readShare ? undefined : this.#book.beginWrite(key);
+    const number = random() < readShare ? undefined : this.#tracker.beginWrite(key);
     this.#inFlight += 1;
     const call = number === undefined ? this.#read(caller, key, level) : this.#write(caller, key, level, number);
     void call.finally(() => (this.#inFlight -= 1));
   }
 
-  async #read(caller: NodeCaller, key: string, level: Level): Promise<void> {
+  async #read(caller: PinnedClient, key: string, level: Level): Promise<void> {
     const { clock, stats, happenings } = this.parts;
-    const newest = this.#book.newest(key);
+    const newest = this.#tracker.newest(key);
     const beganMs = clock.monotonicMs();
     try {
       const { value, receipt } = await caller.get(key, { level });
-      const lag = this.#book.lagOf(key, this.#numberIn(value), newest, beganMs);
+      const lag = this.#tracker.lagOf(key, this.#numberIn(value), newest, beganMs);
       stats.answered(level, receipt, clock.monotonicMs() - beganMs, lag);
       happenings.answered(caller.node, receipt, lag);
     } catch (error) {
@@ -95,7 +95,7 @@ export class LoadGenerator {
     }
   }
 
-  async #write(caller: NodeCaller, key: string, level: Level, number: number): Promise<void> {
+  async #write(caller: PinnedClient, key: string, level: Level, number: number): Promise<void> {
     const { clock, stats, happenings } = this.parts;
     const beganMs = clock.monotonicMs();
     let isAcknowledged = false;
@@ -107,11 +107,11 @@ export class LoadGenerator {
     } catch (error) {
       this.#failed(caller, 'put', level, error);
     } finally {
-      this.#book.endWrite(key, number, isAcknowledged, clock.monotonicMs());
+      this.#tracker.endWrite(key, number, isAcknowledged, clock.monotonicMs());
     }
   }
 
-  #failed(caller: NodeCaller, operation: 'get' | 'put', level: Level, error: unknown): void {
+  #failed(caller: PinnedClient, operation: 'get' | 'put', level: Level, error: unknown): void {
     const failure = failureOf(error);
     this.parts.stats.failed(level, failure.code);
     this.parts.happenings.failed(caller.node, operation, level, failure);

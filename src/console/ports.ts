@@ -1,9 +1,9 @@
 /** Interfaces through which the console reaches a cluster. They are implemented in src/bin/console. */
-import type { ClusterLive } from '../core/live/cluster-live.js';
+import type { ClusterLive } from '../core/live/cluster-stats.js';
 import type { Level } from '../core/level.js';
 import type { Policy } from '../core/policy.js';
 import type { Receipt } from '../core/receipt.js';
-import type { CanaryVerdict, ConflictView, ShownState } from './api.js';
+import type { CanaryVerdict, ConflictView, NodeDisplayState } from './api.js';
 
 export interface ConsoleCluster {
   readonly name: string;
@@ -20,13 +20,13 @@ export interface ConsoleCluster {
   /** Returns the merged live statistics that the nodes report every second. */
   live(): ClusterLive;
   /** Returns a client pinned to this node. */
-  caller(node: string): NodeCaller;
+  caller(node: string): PinnedClient;
 }
 
 export interface NodeObservation {
   readonly id: string;
   readonly pid: number | null;
-  readonly state: ShownState;
+  readonly state: NodeDisplayState;
   /** The node's reported reason for not being ready. */
   readonly reason?: string | undefined;
   /** The node's view of its peers. Empty if the node does not respond. */
@@ -69,11 +69,11 @@ export interface LinkFaults {
   observe(): Promise<readonly LinkFault[]>;
   cut(a: string, b: string): Promise<void>;
   /** Removes all faults from the link. */
-  mend(a: string, b: string): Promise<void>;
+  restore(a: string, b: string): Promise<void>;
   /** Sets the delay in each direction of every link of the node, replacing any previous delay. */
   slow(node: string, ms: number): Promise<void>;
   /** Replaces all cuts with a partition between these nodes and the rest. An empty list removes all cuts. */
-  drawApart(nodes: readonly string[]): Promise<void>;
+  isolate(nodes: readonly string[]): Promise<void>;
 }
 
 export interface PolicyStatus {
@@ -92,7 +92,7 @@ export interface Operator {
 }
 
 /** Persists the policy to restore after the tour, in case this process crashes. */
-export interface PolicyNote {
+export interface SavedPolicy {
   write(policy: Policy): Promise<void>;
   /** Deletes the saved policy once it has been restored. */
   clear(): Promise<void>;
@@ -111,7 +111,7 @@ interface Written {
 }
 
 /** A client pinned to one node. Its methods reject with a FulcrumError. */
-export interface NodeCaller {
+export interface PinnedClient {
   readonly node: string;
   get(key: string, options: { readonly level?: Level; readonly allowStale?: boolean }): Promise<Read>;
   put(key: string, value: unknown, options: { readonly level?: Level; readonly ttlMs?: number }): Promise<Written>;
@@ -131,7 +131,7 @@ export interface CanaryEvent {
   readonly receipt?: Receipt;
 }
 
-export interface Judgement {
+export interface HistoryVerdict {
   readonly verdict: Exclude<CanaryVerdict, 'idle'>;
   /** Number of operations on which the verdict is based. */
   readonly checked: number;
@@ -139,7 +139,7 @@ export interface Judgement {
 }
 
 /** Checks the complete history of one key for linearizability. */
-export type Judge = (events: readonly CanaryEvent[]) => Judgement;
+export type HistoryChecker = (events: readonly CanaryEvent[]) => HistoryVerdict;
 
 export interface ConsoleClock {
   /** Returns Unix time in milliseconds. */

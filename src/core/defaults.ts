@@ -18,7 +18,7 @@ export const BIGINT_BITS_MAX = 16_384;
 /** Larger values travel on a second stream, so that they do not delay small ones. */
 export const LARGE_VALUE_BYTES = 16 * 1024;
 /** Maximum bytes of large values in flight per client. More adds no throughput (npm run bench -- --large-values). */
-export const LARGE_UNDER_WAY_BYTES = 4 * 1024 * 1024;
+export const LARGE_IN_FLIGHT_BYTES = 4 * 1024 * 1024;
 /**
  * Extends the attempt timeout by about 1 s per MiB of large values in flight. Three nodes on a busy laptop handle 5
  * MiB/s.
@@ -65,7 +65,7 @@ export const COMBINED_OPERATIONS_MAX = OP_WINDOW_SIZE / 4;
 export const OPERATION_LIFETIME_MS = 30_000;
 
 /** How long an idempotency key stays bound to its operation (rule 20). */
-export const CLAIM_LIFETIME_MS = 24 * 3_600_000;
+export const IDEMPOTENCY_LIFETIME_MS = 24 * 3_600_000;
 
 /** How often a node sweeps expired values. */
 export const SWEEP_PERIOD_MS = 1_000;
@@ -99,18 +99,18 @@ export const ANTI_ENTROPY_LEAVES = 16;
 export const ANTI_ENTROPY_KEYS = 512;
 export const ANTI_ENTROPY_LEAVES_MAX = 128;
 /** Keys repaired concurrently per comparison. At the maximum value size they fill half of a link's send queue. */
-export const ANTI_ENTROPY_MENDS = 32;
+export const ANTI_ENTROPY_CONCURRENCY = 32;
 /**
  * Rebalance throttle: a node that sends keys pauses for this multiple of its transfer time when it serves
- * `GIVING_BUSY_CALLS_PER_SECOND` (replica traffic included), and less under lighter load. Measure the effect on clients
+ * `TRANSFER_BUSY_CALLS_PER_SECOND` (replica traffic included), and less under lighter load. Measure the effect on clients
  * with `npm run bench -- --moving`.
  */
-export const GIVING_REST = 10;
-export const GIVING_BUSY_CALLS_PER_SECOND = 500;
+export const TRANSFER_PAUSE_FACTOR = 10;
+export const TRANSFER_BUSY_CALLS_PER_SECOND = 500;
 /**
  * Maximum pause multiple under heavier load. Applies only to the bulk copy, when every key still has all its voters.
  */
-export const COPYING_REST_MAX = 30;
+export const COPY_PAUSE_FACTOR_MAX = 30;
 
 /** The default and maximum number of items in a scan page. */
 export const PAGE_ITEMS = 50;
@@ -122,7 +122,7 @@ export const PAGE_EXAMINED_MAX = 10_000;
 /** Maximum scan offset. Each page requested by offset lists all earlier keys again. */
 export const PAGE_OFFSET_MAX = 100_000;
 /** Maximum records examined per list request, which take a few milliseconds. */
-export const LISTED_AT_ONCE_MAX = 1_000;
+export const LIST_BATCH_MAX = 1_000;
 /** Maximum bytes read, and key bytes retained, per list request. Large values or long keys shorten the page. */
 export const LISTED_BYTES_MAX = 1024 * 1024;
 export const LISTED_KEY_BYTES_MAX = 128 * 1024;
@@ -132,7 +132,7 @@ export const LIST_GRACE_MS = 100;
 /** Distinct keys in a node's change history for watches, at about 150 bytes each. */
 export const CHANGED_KEYS_MAX = 200_000;
 /** Maximum changes per watch notification. */
-export const CHANGES_AT_ONCE_MAX = 1_000;
+export const CHANGE_BATCH_MAX = 1_000;
 /** How long changes are buffered before watchers are notified. */
 export const WATCH_PAUSE_MS = 5;
 /** How often an idle watcher is sent the current change log position. */
@@ -162,7 +162,7 @@ export const IN_FLIGHT_BYTES_MAX = 256 * 1024 * 1024;
 /** Maximum total bytes of replies buffered for slow clients. Read results beyond it are dropped. */
 export const UNREAD_BYTES_MAX = 256 * 1024 * 1024;
 /** Maximum records per disk read, which bounds memory use when values are large. */
-export const LOADED_AT_ONCE_MAX = 256;
+export const LOAD_BATCH_MAX = 256;
 /** Backpressure: once this many bytes are queued for a peer, further requests to it fail as unreachable. */
 export const LINK_QUEUE_BYTES_MAX = 64 * 1024 * 1024;
 
@@ -249,7 +249,7 @@ export const PROBATION_MIN_MS = 2 * HEARTBEAT_MS;
 /** Leaves time for a few heartbeats within the 2 s target for using a recovered node. */
 export const PROBATION_MAX_MS = 1_500;
 /** A link's failure count drops by one for each healthy period of this length. */
-export const LOSS_FORGIVEN_MS = 10_000;
+export const LINK_FAILURE_DECAY_MS = 10_000;
 
 /** Maximum bytes of hints per target node. Anti-entropy repairs the writes that do not fit. */
 export const HINT_BYTES_MAX = 128 * 1024 * 1024;

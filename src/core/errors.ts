@@ -148,12 +148,12 @@ export function messageOf(error: unknown): string {
 }
 
 /** Strips the final period so that a message can be embedded in another. */
-export function withoutStop(message: string): string {
+export function withoutFinalPeriod(message: string): string {
   return message.replace(/\.$/, '');
 }
 
 /** Creates a retryable error for a request that had no effect. */
-export function refusedForNow(code: ErrorCode, message: string, cause?: unknown): FulcrumError {
+export function retryableRefusal(code: ErrorCode, message: string, cause?: unknown): FulcrumError {
   return new FulcrumError(
     { code, message, definite: true, retryable: true },
     cause === undefined ? undefined : { cause },
@@ -161,7 +161,7 @@ export function refusedForNow(code: ErrorCode, message: string, cause?: unknown)
 }
 
 /** Creates a non-retryable error for a request that had no effect. */
-export function refusedForGood(code: ErrorCode, message: string, cause?: unknown): FulcrumError {
+export function permanentRefusal(code: ErrorCode, message: string, cause?: unknown): FulcrumError {
   return new FulcrumError(
     { code, message, definite: true, retryable: false },
     cause === undefined ? undefined : { cause },
@@ -169,11 +169,11 @@ export function refusedForGood(code: ErrorCode, message: string, cause?: unknown
 }
 
 export function invalidArgument(message: string, cause?: unknown): FulcrumError {
-  return refusedForGood('INVALID_ARGUMENT', message, cause);
+  return permanentRefusal('INVALID_ARGUMENT', message, cause);
 }
 
 /** Creates the error that a closed or closing store returns. */
 export function closedFailure(): FulcrumError {
   const message = 'The store is closed because its node is stopping. Nothing was changed. Ask another node.';
-  return refusedForGood('UNAVAILABLE', message);
+  return permanentRefusal('UNAVAILABLE', message);
 }

@@ -42,7 +42,7 @@ function markOf(object: object): Mark | undefined {
 const JSON_LENGTH_MAX = 32 * 1024 * 1024;
 
 /** A size budget shared by all values that go into one JSON document. */
-export class JsonRoom {
+export class JsonSizeBudget {
   #used = 0;
 
   constructor(private readonly lengthMax = JSON_LENGTH_MAX) {}
@@ -54,7 +54,7 @@ export class JsonRoom {
 }
 
 /** Converts a value to tagged JSON. Throws INVALID_ARGUMENT if it is too large or too deeply nested. */
-export function toJson(value: unknown, room = new JsonRoom(), depth = 1): Json {
+export function toJson(value: unknown, room = new JsonSizeBudget(), depth = 1): Json {
   room.take(typeof value === 'string' ? value.length + 3 : 3);
   switch (typeof value) {
     case 'undefined':
@@ -77,7 +77,7 @@ export function toJson(value: unknown, room = new JsonRoom(), depth = 1): Json {
   }
 }
 
-function objectToJson(value: object, room: JsonRoom, depth: number): Json {
+function objectToJson(value: object, room: JsonSizeBudget, depth: number): Json {
   const convert = (item: unknown): Json => toJson(item, room, depth);
   if (Array.isArray(value)) return value.map(convert);
   if (value instanceof Map) return { $map: [...value].map(([key, item]) => [convert(key), convert(item)]) };

@@ -3,7 +3,7 @@
  * retry are true of that attempt only, and would lead the reader to apply a write twice. Nodes send cause, effect and
  * remedy as one string, so the cause has to be cut out of the text.
  */
-import { withoutStop } from './errors.js';
+import { withoutFinalPeriod } from './errors.js';
 
 /** Ends the message of a node's OUTCOME_UNKNOWN, in every release. */
 const MAY_HAVE_BEEN_APPLIED = ': the write may have been applied';
@@ -24,7 +24,7 @@ export function causeOnly(message: string): string {
     return causeOnly(message.slice(start, remedy < 0 ? undefined : remedy));
   }
   const claim = masked.search(NO_EFFECT);
-  if (claim < 0) return withoutStop(message);
+  if (claim < 0) return withoutFinalPeriod(message);
   const kept = masked.slice(0, claim).replace(TRAILING_CONJUNCTION, '');
   if (kept === '') return 'an attempt was refused';
   const unclosed = kept.split('(').length - kept.split(')').length;

@@ -11,7 +11,7 @@ export type Policy = (typeof POLICIES)[number];
 export const POLICY_DEFAULT: Policy = 'PC/EC';
 
 /** A node's current policy, and the state of the last policy change (docs/protocol.md rule 19). */
-export interface PolicyStand {
+export interface PolicyState {
   readonly policy: Policy;
   /** Increases with every policy change; the highest epoch wins. */
   readonly epoch: number;
@@ -33,7 +33,7 @@ function strengthens(from: Policy, to: Policy): boolean {
  * Whether replicas must converge before the new policy's guarantees apply (docs/protocol.md rule 19). An unfinished
  * earlier change also requires this. PA/EL guarantees no consistency, so switching to it is always possible.
  */
-export function needsBarrier(from: Pick<PolicyStand, 'policy' | 'settled'>, to: Policy): boolean {
+export function needsBarrier(from: Pick<PolicyState, 'policy' | 'settled'>, to: Policy): boolean {
   return to !== 'PA/EL' && (!from.settled || strengthens(from.policy, to));
 }
 

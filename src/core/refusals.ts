@@ -225,14 +225,14 @@ export function reservedKey(): ErrorReply {
 }
 
 /** Refuses a list request from another membership epoch, because this node's listing could be incomplete. */
-export function otherMembers(): ErrorReply {
+export function membershipMismatch(): ErrorReply {
   return never(
     'CONDITION_FAILED',
     'the client and this node have different membership configurations. Nothing was read',
   );
 }
 
-export function notHome(): ErrorReply {
+export function notReplica(): ErrorReply {
   return notNow(
     'STALE_EPOCH',
     'the request was forwarded to a node that is not a replica of the key: the nodes disagree on the membership. Nothing was done',
@@ -240,7 +240,7 @@ export function notHome(): ErrorReply {
 }
 
 /** The idempotency record could not be written, so this attempt did not run the operation. */
-export function notClaimed(name: string, cause: ErrorDetails | undefined): ErrorReply {
+export function opIdNotRegistered(name: string, cause: ErrorDetails | undefined): ErrorReply {
   return notNow(
     cause?.code === 'TIMEOUT' ? 'TIMEOUT' : 'UNAVAILABLE',
     `the operation id ${JSON.stringify(name)} could not be registered${cause === undefined ? '' : ` (${cause.message})`}. ` +

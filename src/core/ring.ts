@@ -2,7 +2,7 @@
  * Consistent hashing with virtual nodes: maps each key to an ordered list of replicas. During a rebalance
  * (docs/protocol.md rule 18) the ring holds both the old and the new placement, and determines who votes.
  */
-import { RESERVED_PREFIX } from './claim.js';
+import { RESERVED_PREFIX } from './idempotency-record.js';
 import { VIRTUAL_NODES } from './defaults.js';
 import { hashText } from './hash.js';
 import { majority } from './level.js';
@@ -17,7 +17,7 @@ export interface Membership {
  * The reserved key that stores the membership configuration. Every member replicates it. Majorities before and after a
  * single join or decommission always overlap, so this key needs no rebalancing and never waits for other keys.
  */
-export const SEATS_KEY = `${RESERVED_PREFIX}seats`;
+export const MEMBERSHIP_KEY = `${RESERVED_PREFIX}seats`;
 
 /** Separates the old and new replica sets in a group name. Node ids cannot contain it. */
 const MOVING_TO = '>';
@@ -54,7 +54,7 @@ export class Ring {
   #ends!: Uint32Array;
   /** `#arcs[i]` covers the hashes up to `#ends[i]`. */
   #arcs!: readonly Arc[];
-  #seatsArc!: Arc;
+  #membershipArc!: Arc;
   #distinctArcs!: readonly Arc[];
   #homeSets!: readonly (readonly string[])[];
   #nodes!: readonly string[];
@@ -66,11 +66,11 @@ export class Ring {
 
   constructor(options: RingOptions) {
     this.#virtualNodes = options.virtualNodes ?? VIRTUAL_NODES;
-    this.become(options);
+    this.setMembership(options);
   }
 
   /** Rebuilds the ring for a new membership. */
-  become({ move, lost = [], ...members }: RingOptions): void {
+  setMembership({ move, lost = [], ...members }: RingOptions): void {
     const circle = circleOf(members, this.#virtualNodes);
     const next = move == null ? circle : circleOf(move.to, this.#virtualNodes);
     const isSettling = move?.isSettling === true;
@@ -87,9 +87,9 @@ export class Ring {
       arcs.set(name, arc);
       return arc;
     });
-    this.#seatsArc = { ...this.#arcOf(namesOf(members.nodes), namesOf(members.nodes), false), group: 'seats' };
-    this.#distinctArcs = [...arcs.values(), this.#seatsArc];
-    this.#homeSets = [...new Set([this.#seatsArc, ...arcs.values()].map(({ homes }) => homes))];
+    this.#membershipArc = { ...this.#arcOf(namesOf(members.nodes), namesOf(members.nodes), false), group: 'seats' };
+    this.#distinctArcs = [...arcs.values(), this.#membershipArc];
+    this.#homeSets = [...new Set([this.#membershipArc, ...arcs.values()].map(({ homes }) => homes))];
     this.#nodes = namesOf(members.nodes);
     this.#members = namesOf([...members.nodes, ...(move?.to.nodes ?? [])]);
   }
@@ -129,7 +129,7 @@ export class Ring {
   }
 
   arcOf(key: string): Arc {
-    if (key === SEATS_KEY) return this.#seatsArc;
+    if (key === MEMBERSHIP_KEY) return this.#membershipArc;
     return this.#arcs[placeOf(this.#ends, hashText(key))]!;
   }
 
@@ -231,7 +231,7 @@ export function sharedBy(one: string, other: string): (arc: Arc) => boolean {
 
 /** Whether the node stores the arc's keys as a voter, an outgoing replica or a learner. */
 export function keeps(arc: Arc, node: string): boolean {
-  return hasSeat(arc, node) || arc.learners.includes(node);
+  return isVoterOrLeaving(arc, node) || arc.learners.includes(node);
 }
 
 /**
@@ -252,7 +252,7 @@ export function isLeaving({ homes }: Arc, node: string): boolean {
 }
 
 /** Whether the node votes for the arc, or would again if the rebalance step were cancelled. */
-export function hasSeat(arc: Arc, node: string): boolean {
+export function isVoterOrLeaving(arc: Arc, node: string): boolean {
   return arc.homes.includes(node) || isLeaving(arc, node);
 }
 

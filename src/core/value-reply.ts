@@ -1,14 +1,14 @@
 /** Builds the reply to a read from a replica record. */
 import type { Micros } from './register/ballot.js';
-import type { Record } from './register/register.js';
+import type { ReplicaRecord } from './register/register.js';
 import type { State } from './register/state.js';
 import { NO_VERSION, sameVersion } from './register/version.js';
 import type { ReceiptShape } from './receipt.js';
 import type { GetRequest, ValueReply } from './request.js';
-import { showsWhatWasSeen } from './session/seen-state.js';
+import { satisfiesSession } from './session/seen-state.js';
 
 /** A record that is durable locally or was confirmed by a quorum. */
-interface WhatWasRead extends Pick<Record, 'accepted' | 'state'> {
+interface RecordRead extends Pick<ReplicaRecord, 'accepted' | 'state'> {
   /** Whether the value has expired on this node's clock. */
   readonly expired: boolean;
 }
@@ -25,7 +25,7 @@ function expiryIf(value: Uint8Array | null, state: State | null): Micros | undef
 /** Omits the value if the caller has this version, and sets `behind` if the caller's session has seen a newer one. */
 export function valueReply(
   { known, after, whole }: GetRequest,
-  { accepted, state, expired }: WhatWasRead,
+  { accepted, state, expired }: RecordRead,
   receipt: ReceiptShape,
   serverMicros: number,
 ): ValueReply {
@@ -39,7 +39,7 @@ export function valueReply(
     version,
     accepted,
     unchanged: isKnown ? (value === null ? 'absent' : 'found') : undefined,
-    behind: after !== undefined && !showsWhatWasSeen({ accepted, state }, after) ? true : undefined,
+    behind: after !== undefined && !satisfiesSession({ accepted, state }, after) ? true : undefined,
     expiresAt: expiryIf(value, state),
     state: stateIf(whole, value, state),
     receipt,

@@ -8,19 +8,19 @@ export const WIRE_VERSION_MIN = 8;
 export const WIRE_VERSION_MAX = 9;
 
 /** The wire version that introduced each feature. */
-const SAID_SINCE = {
+const FEATURE_VERSIONS = {
   /** Nodes exchange their release numbers in the peer handshake. */
   release: 9,
   /** A node's data can be declared lost. An older node would still count that node as a voter. */
   acceptedLoss: 9,
 } as const;
 
-export function isSaid(what: keyof typeof SAID_SINCE, wireVersion: number): boolean {
-  return wireVersion >= SAID_SINCE[what];
+export function supportsFeature(what: keyof typeof FEATURE_VERSIONS, wireVersion: number): boolean {
+  return wireVersion >= FEATURE_VERSIONS[what];
 }
 
 /** A node's software version. */
-export interface Edition {
+export interface SoftwareVersion {
   /** The release, such as 0.1.0; empty if not reported. */
   readonly release: string;
   /** The highest wire version that the node supports. */
@@ -28,10 +28,10 @@ export interface Edition {
 }
 
 /** The version assumed for a node that has not reported one. */
-export const FIRST_EDITION: Edition = { release: '', wireVersion: WIRE_VERSION_MIN };
+export const UNKNOWN_SOFTWARE_VERSION: SoftwareVersion = { release: '', wireVersion: WIRE_VERSION_MIN };
 
 /** A node's view of the software versions in its cluster. */
-export interface Editions extends Edition {
+export interface ClusterVersions extends SoftwareVersion {
   /** The highest wire version that all members are known to support. */
   readonly commonWireVersion: number;
   /** The release that each peer last reported. */

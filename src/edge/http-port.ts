@@ -1,15 +1,15 @@
 /**
- * Serves HTTP and, if certificates are configured, HTTPS on the same port. Handlers use {@link Way} to restrict plain
+ * Serves HTTP and, if certificates are configured, HTTPS on the same port. Handlers use {@link ConnectionSecurity} to restrict plain
  * HTTP to local clients and public routes.
  */
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerOptions } from 'node:http';
 import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
 import { createServer as createFront, type Server as TcpServer } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { isLoopback } from '../core/exposure.js';
+import { isLoopback } from '../core/insecure-bind.js';
 import type { Tls } from '../ports/tls.js';
 import { close, listen } from './http-server.js';
-import { certificateOf, handOver, renewing } from './tls-front.js';
+import { certificateOf, routeByFirstByte, startCertificateReload } from './tls-detection.js';
 
 export interface HttpPort {
   readonly port: number;
@@ -30,9 +30,9 @@ export async function openHttpPort(
   }
   const { tls } = where;
   const secure = createSecureServer({ ...options, ...certificateOf(tls) }, answer);
-  const front = createFront((socket) => handOver(socket, plain, secure, plain.headersTimeout));
+  const front = createFront((socket) => routeByFirstByte(socket, plain, secure, plain.headersTimeout));
   const port = await listen(front, where.port, where.host);
-  const timer = renewing(secure, tls);
+  const timer = startCertificateReload(secure, tls);
   return {
     port,
     close: (graceMs) => {
@@ -43,13 +43,13 @@ export async function openHttpPort(
 }
 
 /** Security properties of a request's connection. */
-export interface Way {
+export interface ConnectionSecurity {
   /** Whether the client has a loopback address. */
   readonly isLocal: boolean;
   readonly isEncrypted: boolean;
 }
 
-export function wayOf({ socket }: IncomingMessage): Way {
+export function connectionSecurityOf({ socket }: IncomingMessage): ConnectionSecurity {
   const from = (socket.remoteAddress ?? '').replace(/^::ffff:/, '');
   return { isLocal: isLoopback(from), isEncrypted: (socket as Partial<TLSSocket>).encrypted === true };
 }

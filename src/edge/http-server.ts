@@ -41,7 +41,7 @@ export function send(
 }
 
 /** Streams a response with backpressure, until the source ends or the client disconnects. */
-export async function sendPieces(
+export async function sendStream(
   response: ServerResponse,
   status: number,
   headers: Readonly<Record<string, string>>,

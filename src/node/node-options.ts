@@ -1,13 +1,13 @@
-import type { Layout } from '../core/members/layout.js';
+import type { Layout } from '../core/members/rebalance-plan.js';
 import type { ProcessId } from '../core/register/ballot.js';
-import type { Policy, PolicyStand } from '../core/policy.js';
+import type { Policy, PolicyState } from '../core/policy.js';
 import type { Clock } from '../ports/clock.js';
-import type { FollowCodec, NoteCodec, RecordCodec } from '../ports/codecs.js';
+import type { FollowCodec, MetadataCodec, RecordCodec } from '../ports/codecs.js';
 import type { Log } from '../ports/log.js';
 import type { PeerTransport } from '../ports/peers.js';
 import type { Random } from '../ports/random.js';
 import type { LoggedStore } from '../ports/store.js';
-import type { NodeMemory } from './replica/node-memory.js';
+import type { PersistentMetadata } from './replica/persistent-metadata.js';
 
 /** Configuration and dependencies of a node. */
 export interface NodeOptions {
@@ -25,16 +25,16 @@ export interface NodeOptions {
   readonly transport: PeerTransport;
   readonly log: Log;
   readonly cacheBytesMax: number;
-  readonly noteCodec: NoteCodec;
+  readonly noteCodec: MetadataCodec;
   readonly followCodec: FollowCodec;
   readonly recordCodec: RecordCodec;
   readonly tombstoneGraceMs?: number;
   /** Fraction of requests sampled to measure what other consistency levels would have returned. Default: 0. */
   readonly counterfactualShare?: number | undefined;
   /** Called when the policy changes, and when the guarantees of a stronger policy take effect. */
-  readonly onStand?: (stand: PolicyStand) => void;
+  readonly onStand?: (stand: PolicyState) => void;
   /** Persistent metadata, loaded from the store. */
-  readonly memory: NodeMemory;
+  readonly memory: PersistentMetadata;
   /** Whether the local startup checks found no sign of lost data. */
   readonly isWhole: boolean;
   /** Called when the current or planned placement of keys may have changed. */

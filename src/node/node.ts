@@ -2,11 +2,11 @@
 import type { Ballot, Micros } from '../core/register/ballot.js';
 import { TOMBSTONE_GRACE_MS } from '../core/defaults.js';
 import { majority, type Level } from '../core/level.js';
-import type { Standing } from '../core/members/standing.js';
+import type { MemberStatus } from '../core/members/member-status.js';
 import type { NodeState, NodeStats } from '../core/live/node-stats.js';
-import type { Layout } from '../core/members/layout.js';
-import { lostIn } from '../core/members/seats.js';
-import { defaultLevel, type PolicyStand } from '../core/policy.js';
+import type { Layout } from '../core/members/rebalance-plan.js';
+import { lostIn } from '../core/members/membership-config.js';
+import { defaultLevel, type PolicyState } from '../core/policy.js';
 import {
   sizeOf,
   type GetRequest,
@@ -15,51 +15,51 @@ import {
   type Request,
   type ValueReply,
 } from '../core/request.js';
-import { Ring, SEATS_KEY } from '../core/ring.js';
-import type { UserNews } from '../ports/access.js';
+import { Ring, MEMBERSHIP_KEY } from '../core/ring.js';
+import type { UserListVersion } from '../ports/access.js';
 import type { AdminService } from '../ports/admin.js';
 import type { Caller, Kv } from '../ports/kv.js';
 import type { Epochs } from '../ports/peers.js';
-import { Admission } from './requests/admission.js';
+import { Admission } from './requests/load-shedding.js';
 import { refusedChange } from './repair/policy-change.js';
-import { Background } from './repair/background.js';
+import { BackgroundTasks } from './repair/background-tasks.js';
 import { Coordinator } from './requests/coordinator.js';
-import { Glance } from './requests/glance.js';
-import { NamedCall } from './requests/named-call.js';
+import { LocalReadFastPath } from './requests/local-read-fast-path.js';
+import { IdempotentWrite } from './requests/idempotent-write.js';
 import { ForwardCall } from './requests/forward-call.js';
-import { conflictsHere, listHere } from './requests/list-here.js';
-import { askedAnew, awaitsSeat, whenMoved } from './requests/moving-key.js';
-import { Live } from './live/live.js';
-import { HeardLogs } from './peers/heard-logs.js';
-import { Pending, type Taker } from './requests/pending.js';
-import { takingPart, type TakingPart } from './taking-part.js';
-import { wholeRecords } from './repair/whole-records.js';
+import { listLocalConflicts, listLocalKeys } from './requests/local-listing.js';
+import { retryAfterMove, awaitsVoteTransfer, whenMoved } from './requests/rebalance-retry.js';
+import { LiveStatsCollector } from './live/live-stats.js';
+import { PeerWalPositions } from './peers/peer-wal-positions.js';
+import { PendingRequest, type RequestOwner } from './requests/pending-request.js';
+import { wireMembership, type MembershipComponents } from './membership-wiring.js';
+import { readBackupRecords } from './repair/backup-reads.js';
 import { refusalOf, SELF, type NodeClock, type Source } from './requests/request-check.js';
-import type { Tools } from './requests/tools.js';
-import { toolsOf } from './node-tools.js';
+import type { CoordinatorContext } from './requests/coordinator-context.js';
+import { createNodeContext } from './create-node-context.js';
 import * as refusals from '../core/refusals.js';
 import type { NodeOptions } from './node-options.js';
 
-const NO_USERS_KEPT: UserNews = { isKnown: true, epoch: 0, heard: () => undefined };
+const NO_USER_REGISTRY: UserListVersion = { isKnown: true, epoch: 0, heard: () => undefined };
 
 type Done = (reply: Reply) => void;
 
-export class Node implements Kv, NodeClock, Taker {
+export class Node implements Kv, NodeClock, RequestOwner {
   /** Live statistics. */
-  readonly live: Live;
+  readonly live: LiveStatsCollector;
   /** Executes internal requests, which may access reserved keys. */
-  readonly own: Kv = { execute: (request, done) => this.#executeOwn(request, done) };
+  readonly own: Kv = { execute: (request, done) => this.#executeInternal(request, done) };
   /** Repair and other background tasks. */
-  readonly #background: Background;
+  readonly #background: BackgroundTasks;
   readonly #options: NodeOptions;
   readonly #ring: Ring;
-  readonly #part: TakingPart;
+  readonly #membership: MembershipComponents;
   readonly #coordinator: Coordinator;
-  readonly #glance: Glance;
-  readonly #tools: Tools;
+  readonly #localReads: LocalReadFastPath;
+  readonly #tools: CoordinatorContext;
   readonly #admission = new Admission();
-  readonly #executeOwn: Kv['execute'] = (request, done) => this.#execute(request, done, SELF);
-  #users = NO_USERS_KEPT;
+  readonly #executeInternal: Kv['execute'] = (request, done) => this.#execute(request, done, SELF);
+  #users = NO_USER_REGISTRY;
   #forwarded = 0;
   #stopped: Promise<void> | undefined;
   #drained: (() => void) | undefined;
@@ -69,15 +69,15 @@ export class Node implements Kv, NodeClock, Taker {
     this.#options = options;
     const { self, cluster, store, memory } = options;
     this.#ring = new Ring({ ...(memory.seats.layout ?? cluster), lost: lostIn(memory.seats) });
-    const heard = new HeardLogs(self.node, memory.heard);
-    this.#tools = toolsOf(options, heard, this.#ring, this.#admission);
-    this.live = new Live({
+    const heard = new PeerWalPositions(self.node, memory.heard);
+    this.#tools = createNodeContext(options, heard, this.#ring, this.#admission);
+    this.live = new LiveStatsCollector({
       cluster: cluster.name ?? '',
       tools: this.#tools,
       share: options.counterfactualShare ?? 0,
       state: () => this.#state(),
     });
-    this.#background = new Background({
+    this.#background = new BackgroundTasks({
       tools: this.#tools,
       ring: this.#ring,
       store,
@@ -87,17 +87,17 @@ export class Node implements Kv, NodeClock, Taker {
       acknowledgedOf: (key) => this.live.acknowledgedOf(key),
       calls: () => this.live.calls + this.#tools.replica.served,
       graceMs: options.tombstoneGraceMs ?? TOMBSTONE_GRACE_MS,
-      execute: this.#executeOwn,
+      execute: this.#executeInternal,
       onFatal: options.onFatal,
     });
-    this.#part = takingPart({
+    this.#membership = wireMembership({
       ...options,
       tools: this.#tools,
       ring: this.#ring,
       background: this.#background,
       heard,
       position: store.position,
-      execute: this.#executeOwn,
+      execute: this.#executeInternal,
       onVote: () => {
         this.#background.start();
         options.onVote?.();
@@ -105,18 +105,18 @@ export class Node implements Kv, NodeClock, Taker {
       onSeats: () => options.onLayout?.(),
     });
     this.#coordinator = new Coordinator(this.#tools, this.#background.policy, this.#background);
-    this.#glance = new Glance(this, this.#tools, this.#background.policy, this.#admission);
+    this.#localReads = new LocalReadFastPath(this, this.#tools, this.#background.policy, this.#admission);
     this.#tools.timed = (write) => this.live.timed(write);
     this.#tools.replica.watchedBy(this.#background);
   }
 
   /** Starts the node. `users` exchanges the epoch of the user list with peers through heartbeats. */
-  start(users: UserNews = NO_USERS_KEPT): void {
+  start(users: UserListVersion = NO_USER_REGISTRY): void {
     this.#users = users;
     this.#background.trees.start();
-    this.#part.members.start(() =>
+    this.#membership.members.start(() =>
       this.#tools.links.start({
-        ...this.#part.service,
+        ...this.#membership.service,
         users,
         epochs: () => this.epochs,
         position: () => this.#options.store.position,
@@ -128,46 +128,46 @@ export class Node implements Kv, NodeClock, Taker {
   }
 
   /** This node's current policy and policy epoch. */
-  get stand(): PolicyStand {
+  get stand(): PolicyState {
     return this.#background.policy.stand;
   }
 
   /** Changes the cluster's policy and reports progress. A non-voter refuses, because its policy may be outdated. */
   changePolicy(...[policy, report]: Parameters<AdminService['changePolicy']>): void {
-    const { votes, standing } = this.#part.members;
+    const { votes, standing } = this.#membership.members;
     if (votes) this.#background.policy.change(policy, report);
     else report(refusedChange(policy, this.stand.epoch, standing.reason));
   }
 
   /** The policy and membership epochs, which every request between nodes carries. */
   get epochs(): Epochs {
-    return { policy: this.stand.epoch, config: this.#part.members.seats.epoch };
+    return { policy: this.stand.epoch, config: this.#membership.members.seats.epoch };
   }
 
   execute(request: Request, done: (reply: Reply) => void, caller?: Caller): void {
     this.#execute(request, done, { origin: 'client', connection: caller?.connection ?? '' });
   }
 
-  glance(request: GetRequest, caller?: Caller): ValueReply | undefined {
-    return this.#part.members.votes && !this.#stopping ? this.#glance.answer(request, caller) : undefined;
+  tryLocalRead(request: GetRequest, caller?: Caller): ValueReply | undefined {
+    return this.#membership.members.votes && !this.#stopping ? this.#localReads.answer(request, caller) : undefined;
   }
 
   /** Requests a membership change. The callback receives the rejection, or undefined once the change is committed. */
   changeMembers(...args: Parameters<AdminService['changeMembers']>): void {
-    this.#part.changes.ask(...args);
+    this.#membership.changes.ask(...args);
   }
 
   /** The cluster's nodes, and any rebalance in progress. */
   get layout(): Layout {
-    return this.#part.changes.layout;
+    return this.#membership.changes.layout;
   }
 
   /** Returns the nodes whose data an operator has declared lost. */
-  readonly lost = (): readonly string[] => lostIn(this.#part.members.seats);
+  readonly lost = (): readonly string[] => lostIn(this.#membership.members.seats);
 
   /** Whether this node votes and, if not, why. */
-  get standing(): Standing {
-    return this.#part.members.standing;
+  get standing(): MemberStatus {
+    return this.#membership.members.standing;
   }
 
   get id(): string {
@@ -184,9 +184,9 @@ export class Node implements Kv, NodeClock, Taker {
 
   /** Whether this node can serve requests: it votes, has loaded the user list and can reach a majority. */
   ready(): boolean {
-    const nodes = this.#ring.homeReplicas(SEATS_KEY);
+    const nodes = this.#ring.homeReplicas(MEMBERSHIP_KEY);
     const reachable = nodes.filter((id) => id === this.id || this.reaches(id)).length;
-    const isReady = this.#part.members.votes && this.#users.isKnown && !this.#stopping;
+    const isReady = this.#membership.members.votes && this.#users.isKnown && !this.#stopping;
     return isReady && reachable >= majority(nodes.length);
   }
 
@@ -211,10 +211,15 @@ export class Node implements Kv, NodeClock, Taker {
     return {
       ready: this.ready(),
       standing: this.standing,
-      members: { epoch: this.epochs.config, layout: this.layout, lost: this.lost(), moved: this.#part.mover.moved },
+      members: {
+        epoch: this.epochs.config,
+        layout: this.layout,
+        lost: this.lost(),
+        moved: this.#membership.mover.moved,
+      },
       inFlightRequests: this.#admission.requests,
-      peers: this.#tools.links.stats().map((link) => ({ ...link, ...this.#background.doneFor(link.id) })),
-      ...this.#background.state(this.#part.members.learnt),
+      peers: this.#tools.links.stats().map((link) => ({ ...link, ...this.#background.peerStats(link.id) })),
+      ...this.#background.state(this.#membership.members.learnt),
     };
   }
 
@@ -225,12 +230,12 @@ export class Node implements Kv, NodeClock, Taker {
 
   /** Lists a page of this node's conflict ledger after the cursor `after` ('' for the first page). */
   conflicts(...args: Parameters<AdminService['conflicts']>): void {
-    conflictsHere(this.#admission, (...page) => this.#background.conflicts(...page), ...args);
+    listLocalConflicts(this.#admission, (...page) => this.#background.conflicts(...page), ...args);
   }
 
   /** Reads full records for a backup. This node must be a replica of the keys. */
   records(...args: Parameters<AdminService['records']>): void {
-    wholeRecords(this.#executeOwn, this.#ring, ...args);
+    readBackupRecords(this.#executeInternal, this.#ring, ...args);
   }
 
   /** Rejects new requests, then waits for in-flight requests and disk writes to finish. */
@@ -240,8 +245,8 @@ export class Node implements Kv, NodeClock, Taker {
   }
 
   async #drain(): Promise<void> {
-    this.#part.members.stop();
-    this.#part.mover.stop();
+    this.#membership.members.stop();
+    this.#membership.mover.stop();
     this.#background.stop();
     this.live.stop();
     if (this.#admission.requests > 0) {
@@ -261,11 +266,11 @@ export class Node implements Kv, NodeClock, Taker {
 
   #execute(request: Request, done: (reply: Reply) => void, source: Source): void {
     const { origin, connection } = source;
-    const { members } = this.#part;
+    const { members } = this.#membership;
     if (this.#stopping && origin !== 'self') done(refusals.stopping());
     else if (!members.votes) done(refusals.notVoting(members.standing.reason));
     else if (request.kind === 'list')
-      listHere({ ...this.#options, admission: this.#admission, node: this }, request, connection, done);
+      listLocalKeys({ ...this.#options, admission: this.#admission, node: this }, request, connection, done);
     else this.#executeOnKey(request, done, source);
   }
 
@@ -278,13 +283,20 @@ export class Node implements Kv, NodeClock, Taker {
     if (full !== undefined) return this.#refuse(request, refusals.overloaded(full), source, done);
     const homes = this.#ring.homeReplicas(request.key);
     const startedMs = this.#options.clock.monotonicMs();
-    const pending = new Pending(this, request, this.#levelOf(request), homes, startedMs, done);
+    const pending = new PendingRequest(this, request, this.#levelOf(request), homes, startedMs, done);
     pending.source = source;
     pending.heldBytes = bytes;
     if (!pending.homes.includes(this.id)) this.#forward(pending, source);
-    else if (request.kind === 'get') this.#coordinator.get(pending as Pending<GetRequest>);
-    else if (request.name === null || origin === 'self') this.#coordinator.mutate(pending as Pending<MutateRequest>);
-    else new NamedCall(this.#tools, this.#executeOwn, pending as Pending<MutateRequest>, request.name).start();
+    else if (request.kind === 'get') this.#coordinator.get(pending as PendingRequest<GetRequest>);
+    else if (request.name === null || origin === 'self')
+      this.#coordinator.mutate(pending as PendingRequest<MutateRequest>);
+    else
+      new IdempotentWrite(
+        this.#tools,
+        this.#executeInternal,
+        pending as PendingRequest<MutateRequest>,
+        request.name,
+      ).start();
   }
 
   #refuse(request: GetRequest | MutateRequest, reply: Reply, { origin }: Source, done: (reply: Reply) => void): void {
@@ -292,21 +304,22 @@ export class Node implements Kv, NodeClock, Taker {
     done(reply);
   }
 
-  holdMore(pending: Pending, bytes: number): string | undefined {
+  holdMore(pending: PendingRequest, bytes: number): string | undefined {
     const full = this.#admission.takeMore(bytes, pending.source.connection);
     if (full === undefined) pending.heldBytes += bytes;
     return full;
   }
 
-  ended(pending: Pending, reply: Reply, done: Done): void {
-    if (reply.kind !== 'error' || !awaitsSeat(this.#tools, pending, reply.error)) this.#end(pending, reply, done);
+  ended(pending: PendingRequest, reply: Reply, done: Done): void {
+    if (reply.kind !== 'error' || !awaitsVoteTransfer(this.#tools, pending, reply.error))
+      this.#end(pending, reply, done);
     else whenMoved(this.#tools, pending, () => this.#end(pending, reply, done));
   }
 
-  #end(pending: Pending, reply: Reply, done: Done): void {
+  #end(pending: PendingRequest, reply: Reply, done: Done): void {
     this.#admission.release(pending.heldBytes, pending.source.connection);
     if (reply.kind === 'error' && !this.#stopping) {
-      const request = askedAnew(this.#tools, pending, reply.error);
+      const request = retryAfterMove(this.#tools, pending, reply.error);
       const later = reply.error.definite ? done : (next: Reply): void => done(refusals.afterMove(next));
       if (request !== undefined) return this.#executeOnKey(request, later, pending.source);
     }
@@ -319,9 +332,9 @@ export class Node implements Kv, NodeClock, Taker {
     return request.level ?? defaultLevel(this.stand.policy);
   }
 
-  #forward(pending: Pending, { origin }: Source): void {
+  #forward(pending: PendingRequest, { origin }: Source): void {
     if (origin === 'peer') {
-      pending.answer(refusals.notHome());
+      pending.answer(refusals.notReplica());
       return;
     }
     this.#forwarded += 1;

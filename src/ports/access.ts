@@ -1,9 +1,9 @@
 /** Authentication, authorization and user management, as used by a node's servers. */
 import type { ErrorDetails } from '../core/errors.js';
-import type { Grants, Right, Users } from '../core/rights.js';
+import type { Grants, Right, Users } from '../core/permissions.js';
 
 /** The credentials that a caller presents. */
-export interface Shown {
+export interface PresentedCredentials {
   /** A user token in the form `name:secret`. */
   readonly token: string | undefined;
   /** The name in the caller's TLS certificate. */
@@ -20,13 +20,13 @@ export interface Identity {
 
 export interface Access {
   /** Authenticates a caller. Returns an error if the credentials match no user. */
-  identify(shown: Shown): Identity | ErrorDetails;
+  identify(shown: PresentedCredentials): Identity | ErrorDetails;
   /** Returns an error if the caller lacks the permission on the prefix. */
   refusal(who: Identity, right: Right, prefix: string): ErrorDetails | undefined;
 }
 
 /** The version of a node's user list. Nodes exchange it in heartbeats to detect changes. */
-export interface UserNews {
+export interface UserListVersion {
   /** False until the user list is loaded at startup. The node serves no client before then. */
   readonly isKnown: boolean;
   /** Increases with every change to the users. */

@@ -1,16 +1,16 @@
 /** The server and client interfaces of the Admin service, independent of the transport. */
 import type { NodeStats, PeerStats, RepairStats } from '../core/live/node-stats.js';
 import type { LiveWatcher } from '../core/live/watchers.js';
-import type { Grants } from '../core/rights.js';
+import type { Grants } from '../core/permissions.js';
 import type { UserChange } from './access.js';
 import type { Policy } from '../core/policy.js';
-import type { MemberAddress, MemberChange } from '../core/members/layout.js';
+import type { MemberAddress, MemberChange } from '../core/members/rebalance-plan.js';
 import type { Membership } from '../core/ring.js';
-import type { Standing } from '../core/members/standing.js';
+import type { MemberStatus } from '../core/members/member-status.js';
 import type { Conflict } from '../core/repair/conflict-ledger.js';
 import type { Micros } from '../core/register/ballot.js';
-import type { Record } from '../core/register/register.js';
-import type { Editions } from '../core/wire-version.js';
+import type { ReplicaRecord } from '../core/register/register.js';
+import type { ClusterVersions } from '../core/wire-version.js';
 import type { NodeAddress } from './pipe.js';
 
 /** The node-side implementation of the Admin service. */
@@ -37,7 +37,7 @@ export interface RefusedChange {
 /** `records` holds null for a key with no value. For `missing`, see {@link RecordReport}. */
 export type RecordsDone = (
   error: Error | null,
-  records: readonly (Record | null)[],
+  records: readonly (ReplicaRecord | null)[],
   missing: readonly string[],
 ) => void;
 
@@ -86,7 +86,7 @@ export interface UserReport {
 }
 
 /** One node's view of the membership, and its rebalance progress. */
-export interface MemberReport extends Standing, Membership {
+export interface MemberReport extends MemberStatus, Membership {
   /** Increases with every membership change; the highest epoch wins. */
   readonly epoch: number;
   /** The addresses of all nodes, including joining and leaving ones. */
@@ -104,7 +104,7 @@ export interface MemberReport extends Standing, Membership {
 }
 
 /** A node's reply to a status request. */
-export interface NodeReport extends Editions {
+export interface NodeReport extends ClusterVersions {
   readonly cluster: string;
   readonly node: string;
   /** 64 random bits drawn when the process started, as 16 hexadecimal digits. */

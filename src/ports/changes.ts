@@ -1,11 +1,11 @@
 /** Change streams, through which a node notifies watchers of changed keys. */
 import type { KeyChange } from '../core/watch/change-history.js';
-import type { LogPlace } from '../core/watch/coverage.js';
+import type { ChangeLogPosition } from '../core/watch/gap-detection.js';
 import type { KeyRange } from '../core/scan/key-range.js';
 
 export type ChangedRange = Pick<KeyRange, 'from' | 'to'>;
 
-export interface ChangePage extends LogPlace {
+export interface ChangePage extends ChangeLogPosition {
   /** The latest change of each key. Intermediate changes are omitted. */
   readonly changes: readonly KeyChange[];
   /** The end position of the change log when the stream was opened. */
@@ -26,7 +26,7 @@ export interface Follower {
   /** The disjoint key ranges that the subscriber may see. */
   readonly ranges: readonly ChangedRange[];
   /** The position to resume from; undefined for future changes only. */
-  readonly since: LogPlace | undefined;
+  readonly since: ChangeLogPosition | undefined;
   /** Delivers a page. Returning false applies backpressure: no more pages are sent until `resume` is called. */
   take(page: ChangePage): boolean;
   /** Ends the stream. The subscriber must open a new one to continue. */
@@ -54,7 +54,7 @@ export interface ChangeTransport {
   follow(
     address: string,
     range: ChangedRange,
-    since: LogPlace | undefined,
+    since: ChangeLogPosition | undefined,
     listener: ChangeListener,
     node?: string,
   ): () => void;

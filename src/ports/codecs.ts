@@ -2,8 +2,8 @@
 import type { Ballot } from '../core/register/ballot.js';
 import type { Conflict } from '../core/repair/conflict-ledger.js';
 import type { FollowContext, FollowMessage } from '../core/register/owner-path.js';
-import type { KeptHint } from '../core/repair/hints.js';
-import type { Record } from '../core/register/register.js';
+import type { StoredHint } from '../core/repair/hints.js';
+import type { ReplicaRecord } from '../core/register/register.js';
 
 export interface Follows {
   readonly context: FollowContext;
@@ -29,28 +29,28 @@ export interface FollowCodec {
  * - `windowless`: a copy with an empty window, only for serving reads.
  * - `lent`: no copy. The value and window become invalid as soon as any record changes.
  */
-export type Reading = 'whole' | 'windowless' | 'lent';
+export type RecordReadMode = 'whole' | 'windowless' | 'lent';
 
 /** Encodes records for disk (`encode`, with a checksum) and for the cache (`write`, without one). */
 export interface RecordCodec {
   /** Returns a temporary buffer that the caller must write out or copy. Throws for an invalid record. */
-  encode(record: Record): Uint8Array;
+  encode(record: ReplicaRecord): Uint8Array;
   /** Returns a record that shares no memory with `bytes`. Throws if they are corrupt. */
-  decode(bytes: Uint8Array): Record;
+  decode(bytes: Uint8Array): ReplicaRecord;
   /** Returns the number of bytes that `write` needs. */
-  sizeOf(record: Record): number;
+  sizeOf(record: ReplicaRecord): number;
   /** Encodes the record at offset `at`. Throws for an invalid record. */
-  write(record: Record, bytes: Uint8Array, at: number): void;
+  write(record: ReplicaRecord, bytes: Uint8Array, at: number): void;
   /** Decodes, without validation, a record that this process encoded with `write`. */
-  read(bytes: Uint8Array, at: number, end: number, reading: Reading): Record;
+  read(bytes: Uint8Array, at: number, end: number, reading: RecordReadMode): ReplicaRecord;
   /** Like `read`, but decodes only the accepted ballot. */
   readAccepted(bytes: Uint8Array, at: number): Ballot;
 }
 
 /** Encodes hints and conflict ledger entries. Unpacking throws on malformed input. */
-export interface NoteCodec {
-  packHint(hint: KeptHint): Uint8Array;
-  unpackHint(bytes: Uint8Array): KeptHint;
+export interface MetadataCodec {
+  packHint(hint: StoredHint): Uint8Array;
+  unpackHint(bytes: Uint8Array): StoredHint;
   packConflict(conflict: Conflict): Uint8Array;
   unpackConflict(bytes: Uint8Array): Conflict;
 }

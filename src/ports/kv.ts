@@ -19,5 +19,5 @@ export interface Kv {
   /** Runs a request. Pass `caller` to apply per-client limits and permissions. */
   execute(request: Request, done: (reply: Reply) => void, caller?: Caller): void;
   /** A synchronous fast path for reads served from memory. If it returns undefined, call `execute` instead. */
-  glance?(request: GetRequest, caller?: Caller): ValueReply | undefined;
+  tryLocalRead?(request: GetRequest, caller?: Caller): ValueReply | undefined;
 }

@@ -1,6 +1,6 @@
 import type { Micros, ProcessId } from '../core/register/ballot.js';
-import type { MemberAddress } from '../core/members/layout.js';
-import type { LogMark } from '../core/members/log-mark.js';
+import type { MemberAddress } from '../core/members/rebalance-plan.js';
+import type { WalPosition } from '../core/members/wal-position.js';
 import type {
   AcceptMessage,
   PeerReply,
@@ -28,7 +28,7 @@ export interface Epochs {
 export type RequestFrame =
   | (FrameHead & { readonly kind: 'prepare'; readonly messages: readonly PrepareMessage[] })
   | (FrameHead & { readonly kind: 'accept'; readonly messages: readonly AcceptMessage[] })
-  | WholeFrame
+  | SingleReplyFrame
   | (FrameHead & { readonly kind: 'read'; readonly messages: readonly ReadMessage[] })
   | (FrameHead & { readonly kind: 'forward'; readonly messages: readonly Request[] })
   | (FrameHead & { readonly kind: 'repair'; readonly messages: readonly RepairRequest[] });
@@ -51,7 +51,7 @@ interface WriteFrame extends FrameHead {
 }
 
 /** A batch that gets a single reply ({@link AgreedFrame}) instead of one per message. */
-export type WholeFrame = FollowFrame | CompareFrame | WriteFrame;
+export type SingleReplyFrame = FollowFrame | CompareFrame | WriteFrame;
 
 interface FrameHead {
   /** The frame id, chosen by the sender and returned as `to` in replies. */
@@ -133,12 +133,12 @@ export interface PeerTransport {
 export interface LinkEnd {
   readonly process: ProcessId;
   /** The WAL id and position that the process found at startup. */
-  readonly log: LogMark;
+  readonly log: WalPosition;
 }
 
 export interface LinkReceiver {
   /** The WAL id and position that this node reports in handshakes. */
-  readonly log: LogMark;
+  readonly log: WalPosition;
   /** Returns the durable WAL position to attach to an outgoing frame (docs/protocol.md rule 2a). */
   position(): number;
   /** Called for an incoming link. Returns false to reject it because a newer process of that node is known. */

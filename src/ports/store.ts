@@ -1,16 +1,16 @@
 import type { Micros } from '../core/register/ballot.js';
 import type { KeyPage, KeyRange } from '../core/scan/key-range.js';
-import type { Record } from '../core/register/register.js';
+import type { ReplicaRecord } from '../core/register/register.js';
 
 export interface StoreEntry {
   readonly key: string;
-  readonly record: Record;
+  readonly record: ReplicaRecord;
 }
 
 /** A key's new record, or null to purge it (docs/protocol.md rule 17). */
 export interface StoreChange {
   readonly key: string;
-  readonly record: Record | null;
+  readonly record: ReplicaRecord | null;
   /** True if the key has a value both before and after, so that key listings are unaffected. */
   readonly overwrites?: boolean;
 }
@@ -19,16 +19,16 @@ export interface StoreChange {
  * The namespaces of a node's metadata entries, each sorted by name: `meta` (node state), `hint` (hinted handoff),
  * `conflict` (conflict ledger), `place` (Merkle leaf index), `tombstone` (deleted keys) and `log` (WAL checkpoint).
  */
-export const NOTE_SPACES = ['meta', 'hint', 'conflict', 'place', 'tombstone', 'log'] as const;
-export type NoteSpace = (typeof NOTE_SPACES)[number];
+export const METADATA_SPACES = ['meta', 'hint', 'conflict', 'place', 'tombstone', 'log'] as const;
+export type MetadataSpace = (typeof METADATA_SPACES)[number];
 
-export interface Note {
+export interface MetadataEntry {
   readonly name: string;
   readonly bytes: Uint8Array;
 }
 
-export interface NoteChange {
-  readonly space: NoteSpace;
+export interface MetadataChange {
+  readonly space: MetadataSpace;
   readonly name: string;
   /** Null deletes the entry. */
   readonly bytes: Uint8Array | null;
@@ -44,14 +44,14 @@ export interface StoreFrame {
 /** Recomputes a frame's records during WAL replay. Records that are already newer than the frame are left unchanged. */
 export interface FrameReplay {
   keysOf(bytes: Uint8Array): readonly string[];
-  replay(bytes: Uint8Array, recordOf: (key: string) => Record | undefined): readonly StoreChange[];
+  replay(bytes: Uint8Array, recordOf: (key: string) => ReplicaRecord | undefined): readonly StoreChange[];
 }
 
 /** An atomic write. `frames` apply first; if a key is also in `records`, that record is its newest. */
 export interface StoreBatch {
   readonly frames?: readonly StoreFrame[];
   readonly records: readonly StoreChange[];
-  readonly notes: readonly NoteChange[];
+  readonly notes: readonly MetadataChange[];
 }
 
 export interface RecordPage {
@@ -71,7 +71,7 @@ export type Done<T> = (error: Error | null, result: T) => void;
 /** Durable records of one node. Every implementation passes test/conformance/store.ts. */
 export interface Store {
   /** Reads one record per key, or undefined for a missing key. Sees every completed write. */
-  read(keys: readonly string[], done: Done<readonly (Record | undefined)[]>): void;
+  read(keys: readonly string[], done: Done<readonly (ReplicaRecord | undefined)[]>): void;
   /** Writes the batch atomically, and calls back after it is synced to disk (docs/protocol.md rule 3). */
   write(batch: StoreBatch, done: (error: Error | null) => void): void;
   /** Lists the keys in a range. Examines at most `limit` records, including those that hold only a promise. */
@@ -79,7 +79,7 @@ export interface Store {
   /** Pages through all records in key order, including tombstones and bare promises. Pass '' as `after` to start. */
   scan(after: string, limit: number, done: Done<RecordPage>): void;
   /** Pages through the metadata entries with this name prefix, in byte order. Pass '' as `after` to start. */
-  notes(space: NoteSpace, prefix: string, after: string, limit: number, done: Done<readonly Note[]>): void;
+  notes(space: MetadataSpace, prefix: string, after: string, limit: number, done: Done<readonly MetadataEntry[]>): void;
   /**
    * Pages through the expiry index up to `until`, ordered by time and key. Pass null as `after` to start. Entries are
    * written atomically with their records but may be outdated. Records older than the index have no entry.

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { BALLOT_TIME_MAX, NO_BALLOT, type Ballot } from '../../src/core/register/ballot.js';
 import { OpWindow, type WindowEntry } from '../../src/core/register/op-window.js';
-import type { Record } from '../../src/core/register/register.js';
+import type { ReplicaRecord } from '../../src/core/register/register.js';
 import { State } from '../../src/core/register/state.js';
 import type { Version } from '../../src/core/register/version.js';
 
@@ -56,7 +56,7 @@ export const states: fc.Arbitrary<State> = fc
   })
   .map((fields) => new State(fields));
 
-export const records: fc.Arbitrary<Record> = fc
+export const records: fc.Arbitrary<ReplicaRecord> = fc
   .record({
     kind: fc.constantFrom('promise', 'accepted', 'promised above', 'accepted alone'),
     promised: ballots,

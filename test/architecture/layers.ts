@@ -54,7 +54,7 @@ const layers: Readonly<Record<string, Layer>> = {
 const unlimited = ['chaos/', 'bench/', 'test/'];
 
 /** Imports that the layer table does not allow, and files that belong to no layer. */
-export function layerFaults(sources: Sources): string[] {
+export function layerViolations(sources: Sources): string[] {
   return [...sources].flatMap(([path, text]) => {
     if (unlimited.some((folder) => path.startsWith(folder))) return [];
     const name = layerOf(path);

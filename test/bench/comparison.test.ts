@@ -1,8 +1,8 @@
 import test from 'ava';
 import { interleaved, rowOf, type ComparedRow } from '../../bench/compare/comparison.js';
-import { judge, markLine, type ComparisonMark } from '../../bench/compare/comparison-marks.js';
+import { checkComparisonTargets, targetLine, type ComparisonTarget } from '../../bench/compare/comparison-targets.js';
 import { median, quantile } from '../../bench/median.js';
-import type { Measure } from '../../bench/measure.js';
+import type { Measurement } from '../../bench/measure.js';
 
 const put = { call: 'put', concurrency: 64 };
 const get = { call: 'get', concurrency: 64 };
@@ -29,7 +29,7 @@ test('the median is the middle value, or the mean of the two middle values', (t)
   t.is(median([]), NaN);
 });
 
-function measured(opsPerSecond: number, changes: Partial<Measure> = {}): Measure {
+function measured(opsPerSecond: number, changes: Partial<Measurement> = {}): Measurement {
   const cpu = ['client', 'n1', 'n2'].map((name, at) => ({ name, cpuMicrosPerOperation: 10 * (at + 1) }));
   const latencyMs = { p50: 1, p99: 2, p999: 3, max: 4 };
   return { operations: 1, seconds: 1, opsPerSecond, latencyMs, cpu, errors: {}, ...changes };
@@ -44,7 +44,7 @@ test('a result row has the medians of its rounds, total server CPU time and all 
   });
 });
 
-const mark: ComparisonMark = {
+const mark: ComparisonTarget = {
   ...{ side: 'a', ...put, figure: 'opsPerSecond', bound: 2 },
   against: { side: 'b', call: 'put' },
 };
@@ -54,18 +54,19 @@ const row = (side: string, opsPerSecond: number, changes: Partial<ComparedRow> =
 });
 
 test('a throughput target is a minimum ratio, and a latency target is a maximum ratio', (t) => {
-  const verdictOn = (one: ComparisonMark, rows: readonly ComparedRow[]): string => judge([one], rows)[0]!.verdict;
+  const verdictOn = (one: ComparisonTarget, rows: readonly ComparedRow[]): string =>
+    checkComparisonTargets([one], rows)[0]!.verdict;
   t.is(verdictOn(mark, [row('a', 20), row('b', 10)]), 'pass');
   t.is(verdictOn(mark, [row('a', 19), row('b', 10)]), 'miss');
-  const latency: ComparisonMark = { ...mark, figure: 'p50Ms', bound: 0.5 };
+  const latency: ComparisonTarget = { ...mark, figure: 'p50Ms', bound: 0.5 };
   t.is(verdictOn(latency, [row('a', 1, { p50Ms: 2 }), row('b', 1, { p50Ms: 4 })]), 'pass');
   t.is(verdictOn(latency, [row('a', 1, { p50Ms: 3 }), row('b', 1, { p50Ms: 4 })]), 'miss');
 });
 
 test('a target is missed if either system had errors, and not measured if one is absent', (t) => {
   const errors = { TIMEOUT: 1 };
-  t.is(judge([mark], [row('a', 99, { errors }), row('b', 10)])[0]!.verdict, 'miss');
-  t.is(judge([mark], [row('a', 99), row('b', 10, { errors })])[0]!.verdict, 'miss');
-  const [alone] = judge([mark], [row('a', 99)]);
-  t.is(markLine(alone!), 'NOT MEASURED: a put, 64 in flight, at least 2 times b put');
+  t.is(checkComparisonTargets([mark], [row('a', 99, { errors }), row('b', 10)])[0]!.verdict, 'miss');
+  t.is(checkComparisonTargets([mark], [row('a', 99), row('b', 10, { errors })])[0]!.verdict, 'miss');
+  const [alone] = checkComparisonTargets([mark], [row('a', 99)]);
+  t.is(targetLine(alone!), 'NOT MEASURED: a put, 64 in flight, at least 2 times b put');
 });

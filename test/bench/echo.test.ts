@@ -1,6 +1,6 @@
 import test from 'ava';
 import { EchoClient } from '../../bench/echo.js';
-import { world } from '../client/connected.js';
+import { world } from '../client/client-fixture.js';
 
 const CLIENT = { node: 'bench', incarnation: '00000000000000cc' };
 

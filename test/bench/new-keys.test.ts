@@ -1,7 +1,7 @@
 import test from 'ava';
 import type { Client } from '../../src/index.js';
 import { BenchCluster } from '../../bench/bench-cluster.js';
-import { KeyPicks } from '../../bench/load/key-picks.js';
+import { KeySequence } from '../../bench/load/key-sequence.js';
 import { KeySpace } from '../../bench/load/key-space.js';
 import { clientOperations, Values } from '../../bench/load/operations.js';
 import { planOf } from '../../bench/plan.js';
@@ -16,7 +16,7 @@ test('put-new writes each key once at QUORUM and never writes a preloaded key', 
       return Promise.resolve({});
     },
   } as unknown as Client;
-  const keys = new KeyPicks(new KeySpace(10, 100), 'uniform', 1);
+  const keys = new KeySequence(new KeySpace(10, 100), 'uniform', 1);
   const operations = clientOperations(client, workloadNamed('put-new'), { keys, values: new Values(100, 1), seed: 1 });
   for (let i = 0; i < 50; i += 1) await operations.start();
   t.is(new Set(put.map(({ key }) => key)).size, 50);

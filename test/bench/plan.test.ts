@@ -1,5 +1,5 @@
 import test from 'ava';
-import { planOf, UNDER_WAY_BYTES_MAX } from '../../bench/plan.js';
+import { planOf, IN_FLIGHT_BYTES_MAX } from '../../bench/plan.js';
 import { STORE_WORKLOAD_NAMES } from '../../bench/load/workloads.js';
 
 test('the default plan has every workload at the default size, plus other sizes and concurrencies', (t) => {
@@ -45,7 +45,7 @@ test('a full plan has every combination except those with too many bytes in flig
   // Two distributions per workload (one for ycsb-d and put-new), five sizes, five concurrencies, plus two counter
   // cases.
   t.is(cases.length + leftOut.length, (STORE_WORKLOAD_NAMES.length * 2 - 2) * 5 * 5 + 2);
-  t.true(cases.every(({ valueBytes, concurrency }) => valueBytes * concurrency <= UNDER_WAY_BYTES_MAX));
+  t.true(cases.every(({ valueBytes, concurrency }) => valueBytes * concurrency <= IN_FLIGHT_BYTES_MAX));
   t.deepEqual([...new Set(leftOut.map((one) => `${one.valueBytes} ${one.concurrency}`))], ['262144 1024']);
 });
 

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { GUARDS, measureSecurity, securityLines } from '../../bench/measures/security.js';
+import { SECURITY_MODES, measureSecurity, securityLines } from '../../bench/measures/security.js';
 
 test('clusters with permissions and with TLS are compared with an unsecured cluster', async (t) => {
   const measured = await measureSecurity(
@@ -8,8 +8,8 @@ test('clusters with permissions and with TLS are compared with an unsecured clus
   );
   t.deepEqual(
     measured.rows.map(({ guard }) => guard),
-    [...GUARDS],
+    [...SECURITY_MODES],
   );
   t.true(measured.rows.every(({ opsPerSecond, share }) => opsPerSecond > 0 && share > 0));
-  t.is(securityLines(measured).length, 1 + GUARDS.length);
+  t.is(securityLines(measured).length, 1 + SECURITY_MODES.length);
 });

@@ -7,7 +7,7 @@ import { COMMANDS } from '../../src/bin/commands.js';
 import { wholeProgram } from '../../src/bin/program.js';
 
 /** The unbundled CLI, which lets the test observe the modules that are loaded. */
-const WHOLE = fileURLToPath(new URL('../../src/bin/whole.js', import.meta.url));
+const WHOLE = fileURLToPath(new URL('../../src/bin/full-cli.js', import.meta.url));
 
 /** Preload script that prints, on exit, which of the slow-loading packages were loaded. */
 const AT_EXIT = `import modules from 'node:module';

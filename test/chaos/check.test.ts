@@ -3,7 +3,16 @@ import { check, renderVerdicts } from '../../chaos/check.js';
 import { timelineHtml, timelineText } from '../../chaos/report/timeline.js';
 import { judge, runProblem } from '../../chaos/run/run-scenario.js';
 import { atomicHistory } from './support/atomic-register.js';
-import { call, failedPut, get, operationsOf, put, unknownPut, vouched, weakPut } from './support/written-history.js';
+import {
+  call,
+  failedPut,
+  get,
+  operationsOf,
+  put,
+  unknownPut,
+  withGuarantee,
+  weakPut,
+} from './support/history-builders.js';
 
 const stale = [
   ...put('a', 0, 1, 'x', 'v1'),
@@ -13,7 +22,7 @@ const stale = [
 ];
 
 test('under PA, a session write may be acknowledged with one version and read with another', (t) => {
-  const told = put('a', 0, 1, 'x', 'v1', { session: 's', ...vouched('eventual') });
+  const told = put('a', 0, 1, 'x', 'v1', { session: 's', ...withGuarantee('eventual') });
   const { verdict, ...result } = check([...told, ...get('b', 2, 3, 'x', 'v2', { final: true })]);
   t.is(verdict, 'valid', renderVerdicts({ verdict, ...result }));
   const promised = put('a', 0, 1, 'x', 'v1', { session: 's' });
@@ -94,7 +103,11 @@ for (const [what, calls, reason] of [
   ['only failures', [failedPut('a', 0, 1, 'x'), unknownPut('a', 2, 'y')], /No operation succeeded/],
   ['no receipts', [call('a', 0, 1, 'put', { value: 'y' }, {}), bareRead], /No read has a receipt/],
   ['receipts on writes only', [put('a', 0, 1, 'y', 'v1'), bareRead], /No read has a receipt/],
-  ['only eventual results', [weakPut('a', 0, 1, 'y', 'v1'), get('a', 2, 3, 'x', 'v0', vouched('eventual'))], /stale/],
+  [
+    'only eventual results',
+    [weakPut('a', 0, 1, 'y', 'v1'), get('a', 2, 3, 'x', 'v0', withGuarantee('eventual'))],
+    /stale/,
+  ],
 ] as const) {
   test(`a history with ${what} is undecided, and the result says why`, (t) => {
     for (const result of [check(calls.flat()), judge(calls.flat(), 3)]) {

@@ -2,7 +2,7 @@ import test from 'ava';
 import { parseHistory, serializeHistory, type HistoryEvent } from '../../chaos/history.js';
 import { pairOperations } from '../../chaos/checkers/operation.js';
 import { FulcrumError } from '../../src/core/errors.js';
-import { get, put, unknownPut } from './support/written-history.js';
+import { get, put, unknownPut } from './support/history-builders.js';
 
 const written = [...put('c1', 0, 1, 'a', 'v1'), ...unknownPut('c2', 2, 'b'), ...get('c1', 3, 4, 'a', 'v1')];
 const line = (event: object): string => JSON.stringify(event);

@@ -1,14 +1,14 @@
 /** Fake replicas with real register states and delayed replication, for session tests. */
 import { compareBallots, type Ballot } from '../../src/core/register/ballot.js';
-import { applyOperations, latencyState } from '../../src/core/register/mutation.js';
+import { applyOperations, lwwState } from '../../src/core/register/mutation.js';
 import { makeOperation, type Operation } from '../../src/core/register/operation.js';
-import { accept, emptyRecord, type Record } from '../../src/core/register/register.js';
+import { accept, emptyRecord, type ReplicaRecord } from '../../src/core/register/register.js';
 import type { GetRequest, MutateRequest, Reply, Request } from '../../src/core/request.js';
 import { NO_BALLOT } from '../../src/core/register/ballot.js';
 import { State } from '../../src/core/register/state.js';
 import { valueReply } from '../../src/core/value-reply.js';
 import type { Seeded } from '../chaos/support/seeded.js';
-import type { Connected } from './connected.js';
+import type { Connected } from './client-fixture.js';
 import { RECEIPT } from '../core/receipts.js';
 
 const NODE = { node: 'n1', incarnation: '00000000000000bb' };
@@ -16,7 +16,7 @@ const NODE = { node: 'n1', incarnation: '00000000000000bb' };
 export class LaggingReplicas {
   readonly #here: Connected;
   readonly #random: Seeded;
-  readonly #records = new Map<string, Map<string, Record>>();
+  readonly #records = new Map<string, Map<string, ReplicaRecord>>();
   /** The maximum replication delay. */
   lagMs = 200;
   /** Nodes whose clocks are so far ahead that every value with a TTL has expired on them. */
@@ -55,7 +55,7 @@ export class LaggingReplicas {
     const now = this.#here.clock.physicalMicros() + aheadMs * 1_000;
     const id = { ...NODE, node, time: now, sub: 0 };
     const put = { kind: 'put', value, encoding: 'bytes', ttlMs: 0, expect: null } as const;
-    this.#accept(node, key, id, latencyState(makeOperation(id, 'latency', put)), now);
+    this.#accept(node, key, id, lwwState(makeOperation(id, 'latency', put)), now);
   }
 
   /** Copies one replica's state to the replicas that lack it. */
@@ -70,7 +70,7 @@ export class LaggingReplicas {
     for (const records of this.#records.values()) records.delete(key);
   }
 
-  recordOf(node: string, key: string): Record {
+  recordOf(node: string, key: string): ReplicaRecord {
     return this.#records.get(node)!.get(key) ?? emptyRecord(NO_BALLOT);
   }
 
@@ -88,7 +88,7 @@ export class LaggingReplicas {
   }
 
   #writeHere(node: string, { key, operation }: MutateRequest): Reply {
-    const state = latencyState(operation);
+    const state = lwwState(operation);
     const took = this.#accept(node, key, operation.id, state);
     for (const other of this.#here.cluster.nodes) if (other !== node) this.#later(other, key, operation.id, state);
     return this.#mutated(operation, operation.id, state, !took);
@@ -122,7 +122,7 @@ export class LaggingReplicas {
     return result.kind === 'changed' || result.kind === 'unchanged';
   }
 
-  #newest(nodes: readonly string[], key: string): Record {
+  #newest(nodes: readonly string[], key: string): ReplicaRecord {
     return nodes
       .map((node) => this.recordOf(node, key))
       .reduce((a, b) => (compareBallots(a.accepted, b.accepted) >= 0 ? a : b));

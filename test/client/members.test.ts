@@ -1,5 +1,5 @@
 import test from 'ava';
-import { checkLossUnderstood, type Member, type Members } from '../../src/client/members.js';
+import { checkAcceptLossSupported, type Member, type Members } from '../../src/client/members.js';
 
 const DOWN = 0;
 
@@ -13,15 +13,15 @@ function members(common: number, ...spoken: readonly number[]): Members {
 }
 
 test('accept-loss is allowed if only the lost nodes have an unknown version', (t) => {
-  t.notThrows(() => checkLossUnderstood(members(8, 9, DOWN, DOWN), ['n2', 'n3']));
+  t.notThrows(() => checkAcceptLossSupported(members(8, 9, DOWN, DOWN), ['n2', 'n3']));
 });
 
 test('accept-loss is refused while any node runs an older release', (t) => {
-  t.throws(() => checkLossUnderstood(members(8, 8, DOWN, DOWN), ['n2', 'n3']), { message: /Upgrade n1 to this/ });
-  t.throws(() => checkLossUnderstood(members(8, 9, 8, DOWN), ['n2', 'n3']), { message: /Upgrade n2 to this/ });
+  t.throws(() => checkAcceptLossSupported(members(8, 8, DOWN, DOWN), ['n2', 'n3']), { message: /Upgrade n1 to this/ });
+  t.throws(() => checkAcceptLossSupported(members(8, 9, 8, DOWN), ['n2', 'n3']), { message: /Upgrade n2 to this/ });
 });
 
 test('accept-loss is refused if a remaining node is down and its version is unknown', (t) => {
-  t.throws(() => checkLossUnderstood(members(8, 9, DOWN, DOWN), ['n2']), { message: /n3 does not answer/ });
-  t.notThrows(() => checkLossUnderstood(members(9, 9, DOWN, DOWN), ['n2']));
+  t.throws(() => checkAcceptLossSupported(members(8, 9, DOWN, DOWN), ['n2']), { message: /n3 does not answer/ });
+  t.notThrows(() => checkAcceptLossSupported(members(9, 9, DOWN, DOWN), ['n2']));
 });

@@ -9,9 +9,9 @@ import {
   choosePorts,
   isFree,
   nextFreePort,
-  portsBeside,
+  portsForNewNode,
   randomFreePorts,
-  randomPortRun,
+  randomPortRange,
   claimPort,
 } from '../../cluster/processes/ports.js';
 import { localTopology } from '../../cluster/planned-topology.js';
@@ -29,7 +29,7 @@ test('random ports are distinct and below the ephemeral range', async (t) => {
 });
 
 test('every port in a consecutive range is reserved for the calling process', async (t) => {
-  const first = await randomPortRun(4);
+  const first = await randomPortRange(4);
   const others = [0, 1, 2, 3].map((index) => first + index);
   t.true(others.every((port) => !claimPort(port)));
   t.deepEqual(await Promise.all(others.map((port) => isFree(port))), [true, true, true, true]);
@@ -95,12 +95,12 @@ test('a cluster keeps its ports, and a taken port is replaced and reported', asy
 });
 
 test('a new node gets the next ports on its host, or the defaults if it is the first there', async (t) => {
-  const first = await randomPortRun(8);
+  const first = await randomPortRange(8);
   const others = [0, 1].map((index) => ({
     address: `127.0.0.1:${first + index}`,
     http: `127.0.0.1:${first + 4 + index}`,
   }));
-  t.deepEqual(await portsBeside(others, '127.0.0.1'), { grpc: first + 2, http: first + 6 });
-  const elsewhere = await portsBeside(others, '127.0.0.2');
+  t.deepEqual(await portsForNewNode(others, '127.0.0.1'), { grpc: first + 2, http: first + 6 });
+  const elsewhere = await portsForNewNode(others, '127.0.0.2');
   t.true(elsewhere.grpc >= 7_401 && elsewhere.grpc < first && elsewhere.http >= 7_501);
 });

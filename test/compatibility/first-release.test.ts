@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
 import { startCluster, type LocalCluster } from '../../cluster/index.js';
-import { formatTopology, topologyIn } from '../../src/core/cluster-file/topology.js';
+import { formatTopology, parseClusterFile } from '../../src/core/cluster-file/topology.js';
 import { CURRENT } from './release.js';
 
 const REFUSED = { code: 'INVALID_ARGUMENT' };
@@ -40,12 +40,14 @@ test.serial('unknown fields in cluster.json cause one warning each and survive r
 test('unknown fields stay with their node when another node is removed', (t) => {
   const second = { id: 'n2', address: '127.0.0.1:3', http: '127.0.0.1:4', rack: 'b' };
   const text = JSON.stringify({ ...ANNOTATED, nodes: [NODE, second] });
-  const topology = topologyIn(text, 'cluster.json');
+  const topology = parseClusterFile(text, 'cluster.json');
   t.like(JSON.parse(formatTopology({ ...topology, nodes: topology.nodes.slice(1) }, text)), { nodes: [second] });
 });
 
 test('an unknown field does not hide an error in cluster.json', (t) => {
-  t.throws(() => topologyIn(JSON.stringify({ ...ANNOTATED, replicas: 2 }), 'cluster.json'), { message: /2 replicas/ });
+  t.throws(() => parseClusterFile(JSON.stringify({ ...ANNOTATED, replicas: 2 }), 'cluster.json'), {
+    message: /2 replicas/,
+  });
 });
 
 test('one options object works for reads, writes and scans', async (t) => {

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { NO_BALLOT, type Ballot } from '../../src/core/register/ballot.js';
 import { OpWindow } from '../../src/core/register/op-window.js';
-import type { Record } from '../../src/core/register/register.js';
+import type { ReplicaRecord } from '../../src/core/register/register.js';
 import { State, type StateFields } from '../../src/core/register/state.js';
 import { versionOf } from '../../src/core/register/version.js';
 
@@ -45,21 +45,21 @@ export function stateOf(fields: Partial<StateFields> = {}): State {
   });
 }
 
-export function recordOf(fields: Partial<StateFields> = {}, time = 1): Record {
+export function recordOf(fields: Partial<StateFields> = {}, time = 1): ReplicaRecord {
   const accepted = ballotAt(time);
   const state = stateOf({ version: versionOf(accepted, 0), ...fields });
   return { promised: accepted, accepted, state, maxOpTime: state.opTimeMax };
 }
 
-export function textRecord(text: string): Record {
+export function textRecord(text: string): ReplicaRecord {
   return recordOf({ value: new TextEncoder().encode(text) });
 }
 
 export const tombstone = recordOf({ value: null });
-export const promiseOnly: Record = { promised: ballotAt(7), accepted: NO_BALLOT, state: null, maxOpTime: 5 };
+export const promiseOnly: ReplicaRecord = { promised: ballotAt(7), accepted: NO_BALLOT, state: null, maxOpTime: 5 };
 
 /** Converts a record to plain data for deepEqual, without its cached encoding. */
-export function plain(record: Record | undefined): unknown {
+export function plain(record: ReplicaRecord | undefined): unknown {
   if (record?.state === null || record === undefined) return record;
   const { state } = record;
   const value = state.value === null ? null : Buffer.from(state.value).toString('base64');
@@ -67,12 +67,12 @@ export function plain(record: Record | undefined): unknown {
   return { ...record, state: Object.assign({}, state, { value, window: state.window.entries() }) };
 }
 
-export function textOf(record: Record | undefined): string | undefined {
+export function textOf(record: ReplicaRecord | undefined): string | undefined {
   const value = record?.state?.value;
   return value === undefined || value === null ? undefined : new TextDecoder().decode(value);
 }
 
-export const recordKinds: readonly (readonly [string, Record])[] = [
+export const recordKinds: readonly (readonly [string, ReplicaRecord])[] = [
   ['a promise without a state', promiseOnly],
   ['a record with a promise above its accepted ballot', { ...recordOf(), promised: ballotAt(9, 3) }],
   ['an accepted record without a promise', { ...recordOf(), promised: NO_BALLOT }],

@@ -1,9 +1,9 @@
 /** Promise wrappers for the callback-based Store methods. */
-import type { Record } from '../../src/core/register/register.js';
+import type { ReplicaRecord } from '../../src/core/register/register.js';
 import type { KeyPage, KeyRange } from '../../src/core/scan/key-range.js';
-import type { Expiry, Note, NoteChange, RecordPage, Store, StoreChange } from '../../src/ports/store.js';
+import type { Expiry, MetadataEntry, MetadataChange, RecordPage, Store, StoreChange } from '../../src/ports/store.js';
 
-export function read(store: Store, keys: readonly string[]): Promise<readonly (Record | undefined)[]> {
+export function read(store: Store, keys: readonly string[]): Promise<readonly (ReplicaRecord | undefined)[]> {
   return new Promise((resolve, reject) => {
     store.read(keys, (error, records) => {
       if (error === null) resolve(records);
@@ -12,7 +12,11 @@ export function read(store: Store, keys: readonly string[]): Promise<readonly (R
   });
 }
 
-export function write(store: Store, records: readonly StoreChange[], notes: readonly NoteChange[] = []): Promise<void> {
+export function write(
+  store: Store,
+  records: readonly StoreChange[],
+  notes: readonly MetadataChange[] = [],
+): Promise<void> {
   return new Promise((resolve, reject) => {
     store.write({ records, notes }, (error) => {
       if (error === null) resolve();
@@ -31,7 +35,7 @@ export function scan(store: Store, after = '', limit = 1000): Promise<RecordPage
 }
 
 /** Lists the metadata entries in the `conflict` namespace. */
-export function notes(store: Store, prefix = '', after = '', limit = 1000): Promise<readonly Note[]> {
+export function notes(store: Store, prefix = '', after = '', limit = 1000): Promise<readonly MetadataEntry[]> {
   return new Promise((resolve, reject) => {
     store.notes('conflict', prefix, after, limit, (error, found) => {
       if (error === null) resolve(found);

@@ -1,10 +1,10 @@
 /** The conformance suite that every Store implementation must pass (src/ports/store.ts). */
 import type { TestFn } from 'ava';
-import type { Record } from '../../src/core/register/register.js';
+import type { ReplicaRecord } from '../../src/core/register/register.js';
 import { NO_KEYS } from '../../src/core/scan/key-range.js';
 import { checkExpiries } from './expiries.js';
 import { checkListing } from './listing.js';
-import { checkNotes, checkRemoval } from './notes.js';
+import { checkNotes, checkRemoval } from './metadata.js';
 import type { Check, OpenedStore } from './opened-store.js';
 import { oddKeys, plain, recordKinds, recordOf, textOf, textRecord, tombstone } from './records.js';
 import { EVERYTHING, list, read, write } from './store-calls.js';
@@ -113,7 +113,7 @@ function checkCalls(check: Check): void {
   check(
     'a batch with an unencodable record is rejected entirely, and the next batch succeeds',
     async (t, { store }) => {
-      const impossible: Record = { ...recordOf(), state: null };
+      const impossible: ReplicaRecord = { ...recordOf(), state: null };
       await t.throwsAsync(
         write(store, [
           { key: 'good', record: textRecord('good') },

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { refusalToChange, refusalToLook, TOKEN_HEADER, type AccessRules } from '../../src/console/access.js';
+import { checkControlAccess, checkReadAccess, TOKEN_HEADER, type AccessRules } from '../../src/console/access.js';
 
 const RULES: AccessRules = { token: 'secret', hosts: ['127.0.0.1:7600', 'localhost:7600'], isOpen: false };
 const GOOD = {
@@ -11,7 +11,7 @@ const GOOD = {
 };
 
 function change(headers: Readonly<Record<string, string | undefined>>, remoteAddress = '127.0.0.1', rules = RULES) {
-  return refusalToChange(rules, { headers: { ...GOOD, ...headers }, remoteAddress })?.code;
+  return checkControlAccess(rules, { headers: { ...GOOD, ...headers }, remoteAddress })?.code;
 }
 
 test('same-origin control requests are accepted under any local host name', (t) => {
@@ -41,7 +41,7 @@ test('a cross-origin request is rejected even with the token', (t) => {
 test('an unknown Host header is rejected for both reads and changes', (t) => {
   for (const host of ['evil.example', 'evil.example:7600', '127.0.0.1', '127.0.0.1:80', undefined]) {
     t.is(change({ host }), 'wrong_host', host);
-    t.is(refusalToLook(RULES, { headers: { host }, remoteAddress: '127.0.0.1' })?.code, 'wrong_host', host);
+    t.is(checkReadAccess(RULES, { headers: { host }, remoteAddress: '127.0.0.1' })?.code, 'wrong_host', host);
   }
 });
 

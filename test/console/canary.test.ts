@@ -2,7 +2,7 @@ import test from 'ava';
 import { waitUntil } from '../../cluster/processes/wait.js';
 import { judge } from '../../src/bin/console/start-console.js';
 import { Canary } from '../../src/console/canary.js';
-import type { NodeCaller } from '../../src/console/ports.js';
+import type { PinnedClient } from '../../src/console/ports.js';
 import type { Guarantee } from '../../src/core/receipt.js';
 import { receiptOf } from './scripted-cluster.js';
 
@@ -12,7 +12,7 @@ const clock = { wallMs: () => Date.now(), monotonicMs: () => performance.now() }
 /** Creates a canary whose clients use one shared register or separate ones, with receipts claiming `guarantee`. */
 function canaryOver(isShared: boolean, guarantee: Guarantee): Canary {
   const shared = { value: undefined as unknown };
-  const caller = (node: string): NodeCaller => {
+  const caller = (node: string): PinnedClient => {
     const register = isShared ? shared : { value: undefined as unknown };
     return {
       node,

@@ -4,8 +4,8 @@ import { TOKEN_HEADER } from '../../src/console/access.js';
 import type { ConsoleView } from '../../src/console/api.js';
 import { Console } from '../../src/console/console.js';
 import { startConsoleServer } from '../../src/console/console-server.js';
-import { PAGES_MAX } from '../../src/console/watching-pages.js';
-import { NODES, partsFor, ScriptedCluster } from './scripted-cluster.js';
+import { PAGES_MAX } from '../../src/console/event-streams.js';
+import { NODES, depsFor, ScriptedCluster } from './scripted-cluster.js';
 
 const TOKEN = 'token-of-this-test';
 
@@ -16,7 +16,7 @@ interface Answer {
 }
 
 async function serve(t: ExecutionContext, cluster = new ScriptedCluster()) {
-  const console = new Console(partsFor(cluster));
+  const console = new Console(depsFor(cluster));
   const server = await startConsoleServer({ console, nodes: NODES, token: TOKEN, port: 0 });
   t.teardown(() => server.close());
   const { port } = server;

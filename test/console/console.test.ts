@@ -2,12 +2,12 @@ import test, { type ExecutionContext } from 'ava';
 import { waitUntil } from '../../cluster/processes/wait.js';
 import type { ConsoleView, LinkState } from '../../src/console/api.js';
 import { Console } from '../../src/console/console.js';
-import { NODES, partsFor, ScriptedCluster } from './scripted-cluster.js';
+import { NODES, depsFor, ScriptedCluster } from './scripted-cluster.js';
 
 const WAIT_MS = 20_000;
 
 function started(t: ExecutionContext, cluster = new ScriptedCluster()) {
-  const console = new Console(partsFor(cluster));
+  const console = new Console(depsFor(cluster));
   t.teardown(() => console.close());
   return { console, cluster };
 }
@@ -47,7 +47,7 @@ test('isolating all nodes together creates no partition', async (t) => {
 
 test('faults injected outside the console are shown until they end', async (t) => {
   const { console, cluster } = started(t);
-  cluster.hurt('n2', 'n3', '100 KB/s');
+  cluster.injectFault('n2', 'n3', '100 KB/s');
   cluster.states.set('n1', 'paused');
   cluster.insides.set('n2', 'clock +1000 ms');
   const seen = await console.freshView();
@@ -63,7 +63,7 @@ test('healing removes all faults, including those injected outside the console',
   const { console, cluster } = started(t);
   await console.control({ do: 'partition', apart: ['n1'] });
   await console.control({ do: 'pause', node: 'n2' });
-  cluster.hurt('n2', 'n3', '+20 ms');
+  cluster.injectFault('n2', 'n3', '+20 ms');
   cluster.insides.set('n3', 'disk stands still');
   t.deepEqual(inForce(await console.freshView()), [
     'n1 | n2 n3',

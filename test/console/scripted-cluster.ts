@@ -1,14 +1,14 @@
 /** An in-memory fake cluster and the other dependencies for console tests. */
-import type { ConsoleParts } from '../../src/console/console.js';
+import type { ConsoleDeps } from '../../src/console/console.js';
 import type {
-  NodeCaller,
+  PinnedClient,
   ConsoleCluster,
   LinkFault,
   LinkFaults,
   NodeObservation,
   Operator,
 } from '../../src/console/ports.js';
-import { clusterLive, type ClusterLive } from '../../src/core/live/cluster-live.js';
+import { clusterLive, type ClusterLive } from '../../src/core/live/cluster-stats.js';
 import { FulcrumError } from '../../src/core/errors.js';
 import type { Policy } from '../../src/core/policy.js';
 import type { Receipt } from '../../src/core/receipt.js';
@@ -33,7 +33,7 @@ export class ScriptedCluster implements ConsoleCluster {
   }
 
   /** Injects a one-way link fault directly, bypassing the console. */
-  hurt(from: string, to: string, text: string): void {
+  injectFault(from: string, to: string, text: string): void {
     this.mend(from, to);
     const slowMs = Number(/^\+(\d+) ms$/.exec(text)?.[1] ?? 0);
     this.linkFaults.push({ from, to, text, isCut: text === 'cut', slowMs });
@@ -51,7 +51,7 @@ export class ScriptedCluster implements ConsoleCluster {
         [b, a],
       ] as const)
         if (text === undefined) this.mend(from, to);
-        else this.hurt(from, to, text);
+        else this.injectFault(from, to, text);
     };
     return {
       observe: async () => this.linkFaults,
@@ -59,7 +59,7 @@ export class ScriptedCluster implements ConsoleCluster {
         this.asked.push(`cut ${a} ${b}`);
         bothWays(a, b, 'cut');
       },
-      mend: async (a, b) => {
+      restore: async (a, b) => {
         this.asked.push(`mend ${a} ${b}`);
         bothWays(a, b);
       },
@@ -67,7 +67,7 @@ export class ScriptedCluster implements ConsoleCluster {
         this.asked.push(`slow ${node} ${ms}`);
         for (const other of others([node])) bothWays(node, other, ms === 0 ? undefined : `+${ms} ms`);
       },
-      drawApart: async (apart) => {
+      isolate: async (apart) => {
         this.asked.push(`apart ${apart.join(' ')}`);
         this.linkFaults = this.linkFaults.filter(({ isCut }) => !isCut);
         for (const a of apart) for (const b of others(apart)) bothWays(a, b, 'cut');
@@ -110,7 +110,7 @@ export class ScriptedCluster implements ConsoleCluster {
     return clusterLive([]);
   }
 
-  caller(node: string): NodeCaller {
+  caller(node: string): PinnedClient {
     return {
       node,
       get: async () => ({ value: undefined, version: undefined, receipt: this.#answer('get', node) }),
@@ -141,7 +141,7 @@ export function receiptOf(fields: Partial<Receipt> = {}): Receipt {
   return { ...RECEIPT, version: 'v', serverMs: 1, ...fields };
 }
 
-export function partsFor(cluster: ScriptedCluster): ConsoleParts {
+export function depsFor(cluster: ScriptedCluster): ConsoleDeps {
   return {
     cluster,
     judge: () => ({ verdict: 'valid', checked: 0 }),

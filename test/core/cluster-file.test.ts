@@ -3,7 +3,7 @@ import Ajv from 'ajv';
 import test from 'ava';
 import { CLUSTER_SCHEMA } from '../../src/core/cluster-file/schema.js';
 import { readJson } from '../../src/core/cluster-file/json-document.js';
-import { parseTopology, topologyIn } from '../../src/core/cluster-file/topology.js';
+import { parseTopology, parseClusterFile } from '../../src/core/cluster-file/topology.js';
 import { FulcrumError } from '../../src/core/errors.js';
 
 const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
@@ -15,7 +15,7 @@ const [LEAST, MOST] = [...PAGE.matchAll(/```json\n(.*?)```/gs)].map(([, text]) =
 function problems(text: string): string[] {
   const warnings: string[] = [];
   try {
-    topologyIn(text, 'cluster.json', (warning) => warnings.push(warning));
+    parseClusterFile(text, 'cluster.json', (warning) => warnings.push(warning));
   } catch (error) {
     if (!(error instanceof FulcrumError) || error.code !== 'INVALID_ARGUMENT') throw error;
     const [first, ...lines] = error.message.split('\n');
@@ -27,7 +27,7 @@ function problems(text: string): string[] {
 }
 
 test('a minimal cluster file gets defaults for all optional fields', (t) => {
-  const { policy, replicas, nodes } = topologyIn(LEAST, 'cluster.json');
+  const { policy, replicas, nodes } = parseClusterFile(LEAST, 'cluster.json');
   t.deepEqual([policy, replicas, nodes[1]?.folder], ['PC/EC', 3, 'n2']);
   const two = { name: 'two', nodes: nodes.slice(0, 2) };
   t.is(parseTopology(two).replicas, 2);

@@ -128,7 +128,7 @@ test("the nodes' shares of the key space sum to the replication factor", (t) => 
 test('a moved key is detected even if other keys keep its old replica set', (t) => {
   const ring = new Ring({ nodes: names(4), replicas: 3 });
   const before = new Map(keys.map((key) => [key, ring.homeReplicas(key)]));
-  ring.become({ nodes: names(5), replicas: 3 });
+  ring.setMembership({ nodes: names(5), replicas: 3 });
   const moved = keys.filter((key) => !ring.isAt(key, before.get(key)!));
   const lists = new Set(ring.homeSets);
   t.true(

@@ -13,7 +13,7 @@ const { scripts } = JSON.parse(readFileSync(join(CHECKOUT, 'package.json'), 'utf
   scripts: Readonly<Record<string, string>>;
 };
 /** Built-in npm commands, which need no script in package.json. */
-const OF_NPM = ['ci', 'install', 'pack', 'version'];
+const NPM_BUILTINS = ['ci', 'install', 'pack', 'version'];
 const NO_OPTION = '--no-program-has-this';
 const fulcrum = shellCommands('npx fulcrum');
 const npm = shellCommands('npm');
@@ -47,7 +47,7 @@ test('the systemd, container and Kubernetes examples start a node with valid opt
  * Runs a script with `words` followed by an invalid option, and returns its stderr. Scripts report the first unknown
  * option, so an error about the last one shows that `words` are valid.
  */
-function complaintOf(script: string, words: readonly string[]): string {
+function stderrOf(script: string, words: readonly string[]): string {
   const program = /^node scripts\/run\.mjs (\S+)$/.exec(script)?.[1];
   if (program === undefined) throw new Error(`"${script}" is not run by scripts/run.mjs`);
   return spawnSync(process.execPath, [join(BUILT, program), ...words, NO_OPTION], { encoding: 'utf8' }).stderr;
@@ -60,7 +60,7 @@ test('documented npm scripts, examples and options exist', async (t) => {
   for (const { place, words } of npm) {
     const line = `${place}: npm ${words.join(' ')}`;
     const [name = '', ...given] = words[0] === 'run' ? words.slice(1) : words;
-    if (OF_NPM.includes(name)) continue;
+    if (NPM_BUILTINS.includes(name)) continue;
     const script = scripts[name];
     const options = given.filter((word) => word !== '--');
     if (script === undefined) t.fail(`${line}: there is no such script`);
@@ -79,5 +79,5 @@ test('documented npm scripts, examples and options exist', async (t) => {
     }
   }
   for (const [script, { options, lines }] of givenTo)
-    t.regex(complaintOf(script, options), new RegExp(`nknown option '${NO_OPTION}'`), lines.join('\n'));
+    t.regex(stderrOf(script, options), new RegExp(`nknown option '${NO_OPTION}'`), lines.join('\n'));
 });

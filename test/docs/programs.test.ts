@@ -9,16 +9,16 @@ import { cliIn } from '../integration/cli/run-cli.js';
 import { CHECKOUT, codeBlocks, shellCommands } from './code-blocks.js';
 import { projectOf, syntaxErrors, typeErrors, type Program, type Project } from './programs.js';
 
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 const AVA = join(CHECKOUT, 'node_modules', 'ava', 'entrypoints', 'cli.mjs');
 
-interface Ended {
+interface ExitResult {
   readonly code: number | null;
   readonly said: string;
 }
 
 /** Runs a sample with Node, or with its test runner if the sample is a test, and waits for it to exit. */
-function run({ file, text }: Program, folder: string): Promise<Ended> {
+function run({ file, text }: Program, folder: string): Promise<ExitResult> {
   const runner = text.includes("from 'ava'")
     ? [AVA, '--timeout=1m', file]
     : text.includes("from 'node:test'")
@@ -29,7 +29,7 @@ function run({ file, text }: Program, folder: string): Promise<Ended> {
     cwd: folder,
     env,
     stdio: ['ignore', 'pipe', 'pipe'],
-    timeout: PATIENCE_MS,
+    timeout: TIMEOUT_MS,
   });
   let said = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (data: Buffer) => (said += data.toString()));
@@ -40,9 +40,9 @@ function run({ file, text }: Program, folder: string): Promise<Ended> {
 }
 
 /** Commands that are safe to run on the shared cluster. The other commands have their own tests. */
-const HARMLESS = new Set(['put', 'get', 'del', 'scan', 'status', 'conflicts']);
+const SAFE_COMMANDS = new Set(['put', 'get', 'del', 'scan', 'status', 'conflicts']);
 /** Options that refer to the reader's own hosts or files. Commands that use them are not run. */
-const ELSEWHERE = ['--nodes', '--cluster', '--file'];
+const EXTERNAL_OPTIONS = ['--nodes', '--cluster', '--file'];
 
 let project: Project;
 let plain: LocalCluster;
@@ -75,7 +75,7 @@ test('every code sample compiles under strict settings and uses only Node 20 syn
 });
 
 test.serial('every code sample runs and exits successfully', async (t) => {
-  t.timeout(5 * PATIENCE_MS);
+  t.timeout(5 * TIMEOUT_MS);
   for (const program of project.programs) {
     const { addresses } = program.text.includes('tls:') ? secured : plain;
     await writeFile(program.file, program.plain.replaceAll('127.0.0.1:7401', addresses[0]!));
@@ -86,7 +86,7 @@ test.serial('every code sample runs and exits successfully', async (t) => {
 
 test.serial('the documented commands that read and write keys succeed', async (t) => {
   const isHarmless = ([name = '', ...rest]: readonly string[]): boolean =>
-    HARMLESS.has(name) && !ELSEWHERE.some((option) => rest.includes(option));
+    SAFE_COMMANDS.has(name) && !EXTERNAL_OPTIONS.some((option) => rest.includes(option));
   const commands = shellCommands('npx fulcrum').filter(({ words }) => isHarmless(words));
   t.true(commands.length >= 3);
   for (const { words } of commands) {

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { ABSENT_GROUPS } from '../../src/edge/redis/commands/absent.js';
+import { UNSUPPORTED_GROUPS } from '../../src/edge/redis/commands/unsupported.js';
 import { REDIS_COMMANDS } from '../../src/edge/redis/commands/table.js';
 import { CHECKOUT } from './code-blocks.js';
 
@@ -14,7 +14,7 @@ test('docs/redis.md lists each Redis command correctly as supported or unsupport
   const told = namesIn(here);
   for (const name of REDIS_COMMANDS.keys()) t.true(told.has(name), name);
   const refused = namesIn(absent);
-  for (const { names, instead } of ABSENT_GROUPS) {
+  for (const { names, instead } of UNSUPPORTED_GROUPS) {
     for (const name of names.split(' ')) t.true(refused.has(name), name);
     t.true(absent.includes(instead), `the page advises something else: ${instead}`);
   }

@@ -1,25 +1,25 @@
-import type { Record } from '../../src/core/register/register.js';
+import type { ReplicaRecord } from '../../src/core/register/register.js';
 import type { KeyPage, KeyRange } from '../../src/core/scan/key-range.js';
 import type {
   Done,
   Expiry,
   LoggedStore,
-  Note,
-  NoteSpace,
+  MetadataEntry,
+  MetadataSpace,
   RecordPage,
   StoreBatch,
   StoreChange,
 } from '../../src/ports/store.js';
 import { listRecords } from '../sim/cluster/list-records.js';
-import { NoteShelf } from '../sim/cluster/note-shelf.js';
+import { InMemoryMetadata } from '../sim/cluster/in-memory-metadata.js';
 import type { Timeline } from './timeline.js';
 
 /** An in-memory store. Reads and writes complete in the next event loop iteration, unless the test holds them. */
 export class FakeStore implements LoggedStore {
-  readonly records = new Map<string, Record>();
+  readonly records = new Map<string, ReplicaRecord>();
   /** The batches that were written and read, in order. */
   readonly writes: StoreBatch[] = [];
-  readonly shelf = new NoteShelf();
+  readonly shelf = new InMemoryMetadata();
   readonly reads: (readonly string[])[] = [];
   readonly expiries: Expiry[] = [];
   /** Number of completed writes. */
@@ -36,7 +36,7 @@ export class FakeStore implements LoggedStore {
 
   constructor(private readonly timeline: Timeline) {}
 
-  read(keys: readonly string[], done: Done<readonly (Record | undefined)[]>): void {
+  read(keys: readonly string[], done: Done<readonly (ReplicaRecord | undefined)[]>): void {
     this.reads.push(keys);
     this.#later(this.holdReads, () => {
       done(
@@ -69,7 +69,13 @@ export class FakeStore implements LoggedStore {
     });
   }
 
-  notes(space: NoteSpace, prefix: string, after: string, limit: number, done: Done<readonly Note[]>): void {
+  notes(
+    space: MetadataSpace,
+    prefix: string,
+    after: string,
+    limit: number,
+    done: Done<readonly MetadataEntry[]>,
+  ): void {
     this.#later(false, () => {
       const failure = this.failure ?? this.noteFailure;
       done(failure, failure === null ? this.shelf.list(space, prefix, after, limit) : []);

@@ -4,10 +4,10 @@ import type { Form, Operation } from '../../src/core/register/operation.js';
 import { defaultLevel, formOf, type Policy } from '../../src/core/policy.js';
 import type { GetRequest, MutateReply, MutateRequest, Reply, Request, ValueReply } from '../../src/core/request.js';
 import { Ring } from '../../src/core/ring.js';
-import { noteCodec } from '../../src/adapters/disk/note-codec.js';
+import { noteCodec } from '../../src/adapters/disk/metadata-codec.js';
 import { recordCodec } from '../../src/adapters/disk/record-codec.js';
-import { followCodec } from '../../src/adapters/wire/follow-codec.js';
-import { memoryFrom } from '../../src/node/replica/node-memory.js';
+import { replicationCodec } from '../../src/adapters/wire/replication-codec.js';
+import { decodeMetadata } from '../../src/node/replica/persistent-metadata.js';
 import { Node } from '../../src/node/node.js';
 import type { NodeOptions } from '../../src/node/node-options.js';
 import { FakeNetwork, type FakeTransport } from './fake-network.js';
@@ -96,7 +96,7 @@ export class TestCluster {
 
   ask(id: string, request: Request): Answer {
     const { node } = this.of(id);
-    const seen = request.kind === 'get' ? node.glance(request) : undefined;
+    const seen = request.kind === 'get' ? node.tryLocalRead(request) : undefined;
     const answer: Answer = { replies: seen === undefined ? [] : [seen] };
     if (seen === undefined) node.execute(request, (reply) => answer.replies.push(reply));
     return answer;
@@ -184,9 +184,9 @@ export class TestCluster {
       log: silentLog,
       random: { unit: () => 0.5, hex64: () => `${id}${(drawn += 1)}`.replace('n', '').padStart(16, '0') },
       noteCodec,
-      followCodec,
+      followCodec: replicationCodec,
       recordCodec,
-      memory: memoryFrom([], cluster.policy),
+      memory: decodeMetadata([], cluster.policy),
       isWhole: true,
       onRemoved: () => undefined,
       onFatal: (error) => fatal.push(error),

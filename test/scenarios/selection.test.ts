@@ -2,7 +2,7 @@
 import test from 'ava';
 import { runScenario } from '../../chaos/run/run-scenario.js';
 import { stretched } from '../../chaos/scenario/scenario.js';
-import { findScenario } from '../../chaos/scenario/shipped.js';
+import { findScenario } from '../../chaos/scenario/load.js';
 import type { Policy } from '../../src/core/policy.js';
 
 /** The runs are shortened to leave slow machines time for startup and checking. */

@@ -11,23 +11,23 @@ import { prefersConsistency, type Policy } from '../../src/core/policy.js';
 import { Faults } from './plan/faults.js';
 import type { AttemptsOptions } from './plan/attempts.js';
 import { beginScan } from './plan/begin-scan.js';
-import { checkClocksBounded } from './judge/clocks-bounded.js';
-import { differing } from './judge/differing.js';
-import { forgetDeletion } from './judge/forget-deletion.js';
-import { judge } from './judge/judge.js';
-import { outliveOne } from './outlive-one.js';
+import { checkClocksBounded } from './checkers/clocks-bounded.js';
+import { describeDivergence } from './checkers/replica-divergence.js';
+import { checkTombstonePurge } from './checkers/tombstone-purge.js';
+import { checkRunHistory } from './checkers/history-checker.js';
+import { checkFastClockRecovery } from './fast-clock-recovery.js';
 import type { Plan } from './plan/plan.js';
-import { conflictsOn } from './judge/lineage.js';
-import { Recorder } from './judge/recorder.js';
-import { settlePolicy } from './judge/settle-policy.js';
+import { conflictsOn } from './checkers/lineage.js';
+import { Recorder } from './checkers/recorder.js';
+import { settlePolicy } from './checkers/settle-policy.js';
 import { SimClient } from './cluster/sim-client.js';
 import { SimCluster } from './cluster/sim-cluster.js';
 import { valuesOn } from './cluster/sim-disk.js';
 import { EPOCH } from './cluster/sim-clock.js';
 import type { SimNode } from './cluster/sim-node.js';
-import { describeError, Violation } from './judge/violation.js';
-import { Watch } from './judge/watch.js';
-import { describeReply, traced } from './judge/transcript.js';
+import { describeError, Violation } from './checkers/violation.js';
+import { InvariantChecker } from './checkers/invariant-checker.js';
+import { describeReply, traced } from './checkers/transcript.js';
 
 export interface RunResult {
   readonly violation: Violation | undefined;
@@ -44,7 +44,7 @@ export interface RunResult {
 
 const LINKS_UP_MS = 3_000;
 /** Long enough for several consecutive joins and removals. */
-const MOVED_MS = 60_000;
+const REBALANCE_MS = 60_000;
 const CLIENTS_MS = 30_000;
 /** Exceeds both the delay of duplicate requests and the heartbeat interval. */
 const SETTLE_LEAST_MS = 400;
@@ -53,14 +53,14 @@ const SETTLE_MOST_MS = 9_000;
 /** Exceeds the delay of any frame or slow disk write. */
 const LAST_REPAIRS_MS = 2_000;
 /** Long enough for hinted handoff to time out on lost replies and retry. */
-const HAND_OVER_MS = 3 * TOTAL_TIMEOUT_MS + HINT_SWEEP_PERIOD_MS;
+const HINTED_HANDOFF_MS = 3 * TOTAL_TIMEOUT_MS + HINT_SWEEP_PERIOD_MS;
 const FINAL_TIMEOUT_MS = 1_500;
 
 export function runPlan(plan: Plan, options: { readonly trace?: boolean } = {}): RunResult {
   const run = new PlanRun(plan, options.trace === true);
   let violation: Violation | undefined;
   try {
-    run.carryOut();
+    run.runAndCheck();
   } catch (error) {
     violation = error instanceof Violation ? error : new Violation('no exceptions', describeError(error));
   }
@@ -70,7 +70,7 @@ export function runPlan(plan: Plan, options: { readonly trace?: boolean } = {}):
 
 class PlanRun {
   readonly #plan: Plan;
-  readonly #watch = new Watch();
+  readonly #watch = new InvariantChecker();
   readonly #cluster: SimCluster;
   readonly #ring: Ring;
   readonly #recorder: Recorder;
@@ -122,7 +122,7 @@ class PlanRun {
     return this.#cluster.steps;
   }
 
-  carryOut(): void {
+  runAndCheck(): void {
     const cluster = this.#cluster;
     for (const node of cluster.nodes) node.start();
     cluster.run(LINKS_UP_MS, () => cluster.allReachEachOther());
@@ -143,8 +143,8 @@ class PlanRun {
     this.#alignClocks();
     this.#settleMembers();
     this.#policy = settlePolicy(cluster, this.#plan.keys);
-    this.#outliveOne();
-    this.#handOver();
+    this.#checkClockRecovery();
+    this.#drainHints();
     for (const key of this.#plan.keys) this.#converge(key);
     const disks = cluster.machines.map(({ disk }) => disk);
     const lasting = valuesOn(disks);
@@ -156,8 +156,14 @@ class PlanRun {
       key: conflict.key,
       version: formatVersion(conflict.discarded.version),
     }));
-    for (const key of this.#plan.keys) this.#forget(key);
-    judge({ events: this.history, replicas: this.#plan.replicas, lasting, discarded, hasLost: this.#watch.hasLost });
+    for (const key of this.#plan.keys) this.#checkPurge(key);
+    checkRunHistory({
+      events: this.history,
+      replicas: this.#plan.replicas,
+      lasting,
+      discarded,
+      hasLost: this.#watch.hasLost,
+    });
   }
 
   #runClients(): void {
@@ -203,10 +209,10 @@ class PlanRun {
   #settleMembers(): void {
     const cluster = this.#cluster;
     const { scheduler } = cluster;
-    cluster.runToRest(scheduler.nowMs + MOVED_MS);
+    cluster.runUntilRebalanced(scheduler.nowMs + REBALANCE_MS);
     if (!cluster.isAtRest) throw new Violation('rebalancing finishes', JSON.stringify(cluster.layout));
     cluster.wishes.judge(cluster.layout);
-    this.#ring.become(cluster.layout);
+    this.#ring.setMembership(cluster.layout);
     cluster.run(scheduler.nowMs + SETTLE_MOST_MS, () => cluster.allReachEachOther());
     cluster.run(scheduler.nowMs + SETTLE_LEAST_MS);
   }
@@ -228,19 +234,25 @@ class PlanRun {
     this.#cluster.run(scheduler.nowMs + LINKS_UP_MS, () => this.#cluster.allReachEachOther());
   }
 
-  #outliveOne(): void {
+  #checkClockRecovery(): void {
     const { keys, seed: victim } = this.#plan;
     const { highestBallotTime } = this.#watch;
     const homesOf = (key: string): readonly string[] => this.#ring.homeReplicas(key);
-    outliveOne(this.#cluster, { keys, homesOf, victim, highestBallotTime, ask: (...what) => this.#ask(...what) });
+    checkFastClockRecovery(this.#cluster, {
+      keys,
+      homesOf,
+      victim,
+      highestBallotTime,
+      ask: (...what) => this.#ask(...what),
+    });
     this.#alignClocks();
   }
 
   /** Checks that hinted handoff delivers every hint. */
-  #handOver(): void {
+  #drainHints(): void {
     const { scheduler, nodes } = this.#cluster;
     const kept = (): string[] => nodes.flatMap(({ disk }) => disk.notes('hint', 1).map(({ name }) => name));
-    this.#cluster.run(scheduler.nowMs + HAND_OVER_MS, () => kept().length === 0);
+    this.#cluster.run(scheduler.nowMs + HINTED_HANDOFF_MS, () => kept().length === 0);
     const left = kept();
     if (left.length > 0) throw new Violation('every hint is delivered', JSON.stringify(left));
   }
@@ -255,14 +267,14 @@ class PlanRun {
     const { scheduler } = cluster;
     cluster.run(scheduler.nowMs + 200);
     // A concurrent repair may still be in flight to the last replica.
-    cluster.run(scheduler.nowMs + LAST_REPAIRS_MS, () => differing(key, nodes) === undefined);
-    const left = differing(key, nodes);
+    cluster.run(scheduler.nowMs + LAST_REPAIRS_MS, () => describeDivergence(key, nodes) === undefined);
+    const left = describeDivergence(key, nodes);
     if (left !== undefined) throw new Violation('convergence', `${key} after a read at ALL: ${left}`);
   }
 
-  #forget(key: string): void {
+  #checkPurge(key: string): void {
     this.#say(`purge ${key}`);
-    forgetDeletion(this.#cluster, {
+    checkTombstonePurge(this.#cluster, {
       key,
       graceMs: this.#plan.graceMs,
       homes: this.#ring.homeReplicas(key).map((name) => this.#cluster.node(name)),
@@ -306,7 +318,11 @@ class PlanRun {
         name: null,
       });
       this.#say(`final touch of ${key} at ${node.name}: ${reply === undefined ? 'no answer' : describeReply(reply)}`);
-      if (reply?.kind === 'error' && reply.error.code === 'CONDITION_FAILED' && differing(key, nodes) === undefined)
+      if (
+        reply?.kind === 'error' &&
+        reply.error.code === 'CONDITION_FAILED' &&
+        describeDivergence(key, nodes) === undefined
+      )
         return;
     }
     throw new Violation('a healed cluster answers', `no conditional delete of ${key} at ALL synchronized the replicas`);

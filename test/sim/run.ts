@@ -1,7 +1,7 @@
 /** `npm run sim`: runs deterministic cluster simulations from consecutive seeds. */
 import { parseArgs } from 'node:util';
 import { drawMemberPlan, drawPlan, type SchedulerKind } from './plan/draw-plan.js';
-import { reportFailure, replay } from './judge/report.js';
+import { reportFailure, replay } from './checkers/report.js';
 import { runPlan } from './run-plan.js';
 
 const HELP = `Simulates a cluster under random faults, one run per seed, until an invariant is violated or a limit is reached.

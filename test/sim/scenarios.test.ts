@@ -1,5 +1,5 @@
 import test from 'ava';
-import { clockSetBack, twoProcessesOfOneNode } from './cluster/identities.js';
+import { checkBallotsAfterClockRollback, checkBallotsAcrossProcesses } from './cluster/ballot-uniqueness.js';
 import { expectedOf, runScenario } from './scenarios/scenario.js';
 import { SCENARIOS } from './scenarios/scenarios.js';
 
@@ -10,9 +10,9 @@ for (const { name, title, text } of SCENARIOS) {
 }
 
 test('D10: two processes with the same node id never generate the same ballot', (t) => {
-  t.is(twoProcessesOfOneNode(), undefined);
+  t.is(checkBallotsAcrossProcesses(), undefined);
 });
 
 test('D10: no ballot is reused after the clock moves backwards', (t) => {
-  t.is(clockSetBack(), undefined);
+  t.is(checkBallotsAfterClockRollback(), undefined);
 });

@@ -1,9 +1,17 @@
 /** Produces and reads a backup as a sequence of files: the part files first, then the manifest. */
-import { isReserved } from '../../core/claim.js';
+import { isReserved } from '../../core/idempotency-record.js';
 import type { Micros } from '../../core/register/ballot.js';
 import { CodecError } from '../wire/codec-error.js';
 import { FORMAT, MANIFEST_FILE, packManifest, unpackManifest, type ListedPart, type Manifest } from './manifest.js';
-import { cutIntoParts, isWhole, packPart, PART_BYTES, unpackPart, type BackupEntry, type BackupFile } from './parts.js';
+import {
+  cutIntoParts,
+  isIntact,
+  packPart,
+  PART_BYTES,
+  unpackPart,
+  type BackupEntry,
+  type BackupFile,
+} from './part-files.js';
 
 interface Contents {
   /** The name of the cluster. */
@@ -61,7 +69,7 @@ export async function readBackup(
   let manifest: Manifest | undefined;
   for await (const file of files) {
     if (file.name === MANIFEST_FILE) manifest = unpackManifest(file.bytes);
-    else if (isWhole(file)) {
+    else if (isIntact(file)) {
       whole.add(file.name);
       await take(await unpackPart(file));
     } else damaged.add(file.name);

@@ -1,9 +1,9 @@
 /** Stores a backup in a folder. A later backup to the same folder is incremental: it writes only new part files. */
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { PRIVATE_FOLDER, readIfThere, syncFolder, writeFileAtomic } from '../disk/private-files.js';
+import { PRIVATE_FOLDER, readIfExists, syncFolder, writeFileAtomic } from '../disk/private-files.js';
 import { MANIFEST_FILE, unpackManifest, type Manifest } from './manifest.js';
-import { isPartName, isWhole, type BackupFile } from './parts.js';
+import { isPartName, isIntact, type BackupFile } from './part-files.js';
 
 /** Counts the part files that were written rather than reused. */
 interface Written {
@@ -25,7 +25,7 @@ export async function saveBackup(folder: string, files: AsyncIterable<BackupFile
     kept.add(file.name);
     // The part files must be durable before the manifest that lists them.
     if (isLast) await syncFolder(folder);
-    else if (await isThere(folder, file.name)) continue;
+    else if (await hasIntactFile(folder, file.name)) continue;
     await writeFileAtomic(join(folder, file.name), file.bytes);
     if (isLast) continue;
     written.parts += 1;
@@ -58,12 +58,12 @@ export async function manifestIn(folder: string): Promise<Manifest | undefined> 
   return file && unpackManifest(file.bytes);
 }
 
-async function isThere(folder: string, name: string): Promise<boolean> {
+async function hasIntactFile(folder: string, name: string): Promise<boolean> {
   const file = await read(folder, name);
-  return file !== undefined && isWhole(file);
+  return file !== undefined && isIntact(file);
 }
 
 async function read(folder: string, name: string): Promise<BackupFile | undefined> {
-  const bytes = await readIfThere(join(folder, name));
+  const bytes = await readIfExists(join(folder, name));
   return bytes && { name, bytes };
 }

@@ -1,7 +1,7 @@
 /** The manifest lists a backup's part files. It is written last, so its presence marks the backup as complete. */
 import type { Micros } from '../../core/register/ballot.js';
 import { CodecError } from '../wire/codec-error.js';
-import { isPartName, sha256, type BackupFile } from './parts.js';
+import { isPartName, sha256, type BackupFile } from './part-files.js';
 
 export interface Manifest {
   readonly format: number;

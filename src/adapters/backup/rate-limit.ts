@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import type { BackupEntry } from './parts.js';
+import type { BackupEntry } from './part-files.js';
 
 /** Limits a backup or restore to a number of key and record bytes per second, averaged since its start. */
 export class RateLimit {

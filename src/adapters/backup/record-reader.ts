@@ -5,9 +5,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Micros } from '../../core/register/ballot.js';
 import { Ring } from '../../core/ring.js';
-import { refusedForNow, type FulcrumError } from '../../core/errors.js';
+import { retryableRefusal, type FulcrumError } from '../../core/errors.js';
 import type { AdminCalls, NodeReport } from '../../ports/admin.js';
-import type { BackupEntry } from './parts.js';
+import type { BackupEntry } from './part-files.js';
 
 interface Source {
   readonly calls: AdminCalls;
@@ -15,11 +15,11 @@ interface Source {
   atOnce: number;
 }
 
-const KEYS_AT_ONCE = 256;
+const BATCH_KEYS_MAX = 256;
 const STATUS_TIMEOUT_MS = 2_000;
 const RECORDS_TIMEOUT_MS = 30_000;
 /** How long to retry an unreadable key, for example while a node that the majority needs is starting. */
-const PATIENCE_MS = 30_000;
+const RETRY_TIMEOUT_MS = 30_000;
 const PAUSE_MS = 250;
 
 export class RecordReader {
@@ -31,7 +31,7 @@ export class RecordReader {
   /** Nodes that are ready, by name. */
   #sources = new Map<string, Source>();
   /** Selects which of a key's replicas to query. Incremented after a failure. */
-  #turn = 0;
+  #replicaIndex = 0;
   #isClosed = false;
 
   /**
@@ -52,20 +52,20 @@ export class RecordReader {
 
   /**
    * Returns the records in the given order, skipping keys without a value. Throws if a key stays unreadable for
-   * `PATIENCE_MS`.
+   * `RETRY_TIMEOUT_MS`.
    */
   async read(keys: readonly string[]): Promise<readonly BackupEntry[]> {
     const found = new Map<string, Uint8Array>();
-    const endMs = performance.now() + PATIENCE_MS;
-    if (this.#sources.size === 0) await this.#look();
+    const endMs = performance.now() + RETRY_TIMEOUT_MS;
+    if (this.#sources.size === 0) await this.#refreshNodes();
     for (let left = keys; left.length > 0; left = keys.filter((key) => !found.has(key))) {
       const problem = await this.#readSome(left, found);
       if (problem === undefined) continue;
       if (performance.now() > endMs) throw problem;
-      this.#turn += 1;
+      this.#replicaIndex += 1;
       await pause(PAUSE_MS);
       if (this.#isClosed) throw problem;
-      await this.#look();
+      await this.#refreshNodes();
     }
     return keys.flatMap((key) => {
       const record = found.get(key)!;
@@ -75,36 +75,36 @@ export class RecordReader {
 
   /** Adds records to `found`. Returns an error if some keys could not be read. */
   async #readSome(keys: readonly string[], found: Map<string, Uint8Array>): Promise<Error | undefined> {
-    if (this.#sources.size === 0) return nobodyReady(keys[0]!);
+    if (this.#sources.size === 0) return noReplicaReady(keys[0]!);
     const shares = new Map<Source, string[]>();
     let problem: Error | undefined;
     for (const key of keys) {
       const homes = this.#ring.homeReplicas(key).filter((id) => this.#sources.has(id));
-      const source = this.#sources.get(homes[this.#turn % homes.length] ?? '');
-      if (source === undefined) problem = nobodyReady(key);
+      const source = this.#sources.get(homes[this.#replicaIndex % homes.length] ?? '');
+      if (source === undefined) problem = noReplicaReady(key);
       else if (!shares.get(source)?.push(key)) shares.set(source, [key]);
     }
-    const asked = [...shares].map(([source, share]) => this.#ask(source, share, found));
+    const asked = [...shares].map(([source, share]) => this.#fetch(source, share, found));
     for (const answer of await Promise.allSettled(asked))
       if (answer.status === 'rejected') problem = answer.reason as Error;
     return problem;
   }
 
-  async #ask(source: Source, keys: readonly string[], found: Map<string, Uint8Array>): Promise<void> {
+  async #fetch(source: Source, keys: readonly string[], found: Map<string, Uint8Array>): Promise<void> {
     for (let at = 0; at < keys.length;) {
       const some = keys.slice(at, at + source.atOnce);
       const { records, clock, missing } = await source.calls.records(some, RECORDS_TIMEOUT_MS);
-      if (records.length === 0) throw nobodyReady(some[0]!);
+      if (records.length === 0) throw noReplicaReady(some[0]!);
       for (const [index, record] of records.entries()) found.set(some[index]!, record);
       for (const node of missing) this.onMissing?.(node);
       this.clock = Math.max(this.clock, clock);
-      source.atOnce = records.length < some.length ? records.length : Math.min(KEYS_AT_ONCE, source.atOnce * 2);
+      source.atOnce = records.length < some.length ? records.length : Math.min(BATCH_KEYS_MAX, source.atOnce * 2);
       at += records.length;
     }
   }
 
   /** Refreshes the hash ring and the set of ready nodes. */
-  async #look(): Promise<void> {
+  async #refreshNodes(): Promise<void> {
     const asked = this.addresses.map((address) => this.#callsTo(address).status(STATUS_TIMEOUT_MS));
     const reports = (await Promise.allSettled(asked)).flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
     const known = reports[0];
@@ -118,7 +118,7 @@ export class RecordReader {
 
   #sourceOf({ node, nodes }: NodeReport): Source {
     const { address } = nodes.find(({ id }) => id === node)!;
-    return this.#sources.get(node) ?? { calls: this.#callsTo(address), atOnce: KEYS_AT_ONCE };
+    return this.#sources.get(node) ?? { calls: this.#callsTo(address), atOnce: BATCH_KEYS_MAX };
   }
 
   #callsTo(address: string): AdminCalls {
@@ -128,9 +128,9 @@ export class RecordReader {
   }
 }
 
-function nobodyReady(key: string): FulcrumError {
+function noReplicaReady(key: string): FulcrumError {
   const message =
     `No replica of ${JSON.stringify(key)} is ready. Nothing was changed; run the backup again when the replicas ` +
     'are ready. Part files that were already saved are reused';
-  return refusedForNow('UNAVAILABLE', message);
+  return retryableRefusal('UNAVAILABLE', message);
 }

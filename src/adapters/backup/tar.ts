@@ -1,7 +1,7 @@
 /** Streams a backup as a POSIX ustar archive. `tar x` and `tar c` convert between the archive and a backup folder. */
 import { basename } from 'node:path';
 import { CodecError } from '../wire/codec-error.js';
-import type { BackupFile } from './parts.js';
+import type { BackupFile } from './part-files.js';
 
 const BLOCK_BYTES = 512;
 /** Offset and length of the tar header fields. */

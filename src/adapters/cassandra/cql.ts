@@ -6,7 +6,7 @@ import { PIPE_RECONNECT_MAX_MS, RECONNECT_BACKOFF_MIN_MS } from '../../core/defa
 import { FulcrumError, invalidArgument, messageOf } from '../../core/errors.js';
 import { timeout } from '../../core/refusals.js';
 import { serverFailure } from './failures.js';
-import type { Place } from './place.js';
+import type { CassandraConnection } from './connection-string.js';
 
 /** SERIAL is a read that Paxos orders with conditional writes. */
 export type CqlLevel = 'ONE' | 'QUORUM' | 'ALL' | 'SERIAL';
@@ -51,9 +51,9 @@ const STATEMENTS_MAX = 512;
  * @param only - use only the listed hosts, not discovered ones
  * @param within - select the keyspace; pass false if it may not exist yet
  */
-export async function openCql(place: Place, only: boolean, within = true): Promise<Cql> {
+export async function openCql(place: CassandraConnection, only: boolean, within = true): Promise<Cql> {
   const driver = await loadDriver();
-  const allowed = only ? await Promise.all(place.hosts.map(dialled)) : undefined;
+  const allowed = only ? await Promise.all(place.hosts.map(resolveHost)) : undefined;
   const client = new driver.Client(optionsOf(driver, place, allowed, within));
   try {
     await client.connect();
@@ -75,7 +75,7 @@ async function loadDriver(): Promise<Driver> {
 }
 
 /** Resolves a host to ip:port, which is how the driver identifies nodes. */
-async function dialled(host: string): Promise<string> {
+async function resolveHost(host: string): Promise<string> {
   const { host: name, port } = parseAddress(host)!;
   const { address } = await lookup(name).catch((cause: unknown) => {
     throw serverFailure(Object.assign(cause as Error, { name: 'NoHostAvailableError' }), {
@@ -89,7 +89,7 @@ async function dialled(host: string): Promise<string> {
 /** Builds the driver options. Driver retries are disabled because the SDK retries with the same operation ID. */
 function optionsOf(
   { policies }: Driver,
-  place: Place,
+  place: CassandraConnection,
   allowed: readonly string[] | undefined,
   within: boolean,
 ): DseClientOptions {
@@ -136,20 +136,20 @@ class DriverSession implements Cql {
   readonly datacenter: string;
   readonly #levels: Readonly<Record<CqlLevel, number>>;
   /** Hosts that the driver has removed. It keeps reconnecting to them even after shutdown, so `close` stops them. */
-  readonly #struckOff: StoppableHost[] = [];
-  #underWay = 0;
+  readonly #removedHosts: StoppableHost[] = [];
+  #inFlight = 0;
   readonly #waiting: (() => void)[] = [];
 
   constructor(
     private readonly client: Client,
     { types: { consistencies } }: Driver,
-    { keyspace, datacenter }: Place,
+    { keyspace, datacenter }: CassandraConnection,
   ) {
     const { one: ONE, quorum: QUORUM, all: ALL, serial: SERIAL } = consistencies;
     this.#levels = { ONE, QUORUM, ALL, SERIAL };
     this.datacenter = datacenter ?? client.hosts.values()[0]?.datacenter ?? 'cassandra';
     this.replicas = replicasOf(client, keyspace);
-    client.on('hostRemove', (host: StoppableHost) => this.#struckOff.push(host));
+    client.on('hostRemove', (host: StoppableHost) => this.#removedHosts.push(host));
   }
 
   async run(
@@ -160,8 +160,8 @@ class DriverSession implements Cql {
   ): Promise<CqlAnswer> {
     const { SERIAL: serialConsistency, [level]: consistency } = this.#levels;
     const endMs = performance.now() + timeoutMs;
-    if (this.#underWay >= STATEMENTS_MAX) await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    else this.#underWay += 1;
+    if (this.#inFlight >= STATEMENTS_MAX) await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    else this.#inFlight += 1;
     try {
       const leftMs = Math.ceil(endMs - performance.now());
       if (leftMs <= 0) throw new FulcrumError(timeout("the request waited in this client's queue").error);
@@ -173,7 +173,7 @@ class DriverSession implements Cql {
     } finally {
       // Pass the free slot to the oldest queued statement.
       const next = this.#waiting.shift();
-      if (next === undefined) this.#underWay -= 1;
+      if (next === undefined) this.#inFlight -= 1;
       else next();
     }
   }
@@ -185,7 +185,7 @@ class DriverSession implements Cql {
 
   async close(): Promise<void> {
     await this.client.shutdown();
-    await Promise.all(this.#struckOff.map((host) => host.shutdown(false)));
+    await Promise.all(this.#removedHosts.map((host) => host.shutdown(false)));
   }
 }
 

@@ -1,8 +1,8 @@
 /** Presents a Cassandra keyspace to the SDK as a single node. The driver chooses the server for each request. */
-import { isReserved } from '../../core/claim.js';
+import { isReserved } from '../../core/idempotency-record.js';
 import { CLOCK_BOUND_MS, CONNECT_TIMEOUT_MS } from '../../core/defaults.js';
 import { invalidArgument, type FulcrumError } from '../../core/errors.js';
-import { BallotMint } from '../../core/register/hlc.js';
+import { BallotGenerator } from '../../core/register/hlc.js';
 import * as refusals from '../../core/refusals.js';
 import type { Reply, Request } from '../../core/request.js';
 import type { ChangeTransport } from '../../ports/changes.js';
@@ -11,15 +11,15 @@ import type { Hello, NodeAddress, Pipe, PipeEvents, PipeTransport } from '../../
 import type { Random } from '../../ports/random.js';
 import { openCql, type Cql } from './cql.js';
 import { isUnprepared } from './failures.js';
-import { KeyOrder } from './key-order.js';
-import { NamedWrite } from './named-writes.js';
-import { readPlace, type Place } from './place.js';
+import { KeyIndex } from './key-index.js';
+import { IdempotentWrite } from './idempotent-write.js';
+import { parseCassandraUrl, type CassandraConnection } from './connection-string.js';
 import { Receipts } from './receipts.js';
 import { failureReply, KeyRows } from './key-rows.js';
-import { LOOK, readSettings, unprepared } from './schema.js';
+import { READ_CLOCK, readSettings, unprepared } from './schema.js';
 import { ServerClock } from './server-clock.js';
 
-export interface KeyspaceParts {
+export interface KeyspaceDeps {
   readonly clock: Clock;
   readonly random: Random;
 }
@@ -30,22 +30,22 @@ export const ATTEMPT_MS = 2_500;
 /** Executes SDK requests against an open keyspace. */
 export class Keyspace {
   readonly #rows: KeyRows;
-  readonly #order: KeyOrder;
+  readonly #order: KeyIndex;
   readonly #receipts: Receipts;
-  readonly #mint: BallotMint;
+  readonly #mint: BallotGenerator;
   readonly time: ServerClock;
 
   constructor(
     readonly cql: Cql,
-    readonly place: Pick<Place, 'keyspace' | 'policy' | 'hosts'>,
+    readonly place: Pick<CassandraConnection, 'keyspace' | 'policy' | 'hosts'>,
     buckets: number,
-    private readonly parts: KeyspaceParts,
+    private readonly parts: KeyspaceDeps,
   ) {
     const { clock, random } = parts;
     const { policy } = place;
     this.time = new ServerClock(clock);
     this.#receipts = new Receipts(policy, cql.replicas);
-    this.#order = new KeyOrder({ cql, clock, time: this.time, buckets });
+    this.#order = new KeyIndex({ cql, clock, time: this.time, buckets });
     this.#rows = new KeyRows({
       ...parts,
       cql,
@@ -55,7 +55,7 @@ export class Keyspace {
       order: this.#order,
     });
     const self = { node: 'client', incarnation: random.hex64() };
-    this.#mint = new BallotMint(self, CLOCK_BOUND_MS * 1_000, () => random.hex64());
+    this.#mint = new BallotGenerator(self, CLOCK_BOUND_MS * 1_000, () => random.hex64());
   }
 
   /** Executes a request. Failures resolve as error replies. */
@@ -71,7 +71,7 @@ export class Keyspace {
       receipts: this.#receipts,
       mint: this.#mint,
     };
-    return new NamedWrite(parts, request, request.name).run();
+    return new IdempotentWrite(parts, request, request.name).run();
   }
 
   hello(): Hello {
@@ -112,9 +112,9 @@ class KeyspacePipe implements Pipe {
   /** Answers a health probe if any Cassandra node responds. */
   echo(batch: Parameters<Pipe['echo']>[0]): void {
     const { cql, time } = this.keyspace;
-    cql.run(LOOK, [], 'ONE', CONNECT_TIMEOUT_MS).then(
+    cql.run(READ_CLOCK, [], 'ONE', CONNECT_TIMEOUT_MS).then(
       ({ rows }) => {
-        time.heard(rows[0]?.['now']);
+        time.observe(rows[0]?.['now']);
         if (this.#isOpen) this.events.echoed(batch.map(({ id }) => id));
       },
       () => undefined,
@@ -170,9 +170,9 @@ class KeyspaceTransport implements PipeTransport {
 export async function openKeyspace(
   url: string,
   discover: boolean,
-  parts: KeyspaceParts,
+  parts: KeyspaceDeps,
 ): Promise<{ readonly nodes: readonly NodeAddress[]; readonly transport: PipeTransport }> {
-  const place = await readPlace(url);
+  const place = await parseCassandraUrl(url);
   const open = async (): Promise<Keyspace> => {
     const cql = await openCql(place, !discover).catch((error: unknown) => {
       throw isUnprepared(error) ? unprepared(place.keyspace, error) : error;
@@ -180,7 +180,7 @@ export async function openKeyspace(
     try {
       const { buckets, now } = await readSettings(cql, place.keyspace, CONNECT_TIMEOUT_MS);
       const keyspace = new Keyspace(cql, place, buckets, parts);
-      keyspace.time.heard(now);
+      keyspace.time.observe(now);
       return keyspace;
     } catch (error) {
       await cql.close();

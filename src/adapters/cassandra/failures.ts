@@ -1,6 +1,6 @@
 /** Maps Cassandra and driver errors to SDK errors. This is the only file that interprets their codes. */
 import { causeOnly } from '../../core/nested-failure.js';
-import { FulcrumError, messageOf, withoutStop, type ErrorCode, type ErrorDetails } from '../../core/errors.js';
+import { FulcrumError, messageOf, withoutFinalPeriod, type ErrorCode, type ErrorDetails } from '../../core/errors.js';
 
 /** Error codes of the CQL native protocol. */
 const BAD_CREDENTIALS = 0x0100;
@@ -15,7 +15,7 @@ const UNAUTHORIZED = 0x2100;
 const INVALID = 0x2200;
 
 /** The driver error fields that this module reads. */
-interface Told {
+interface DriverError {
   readonly name?: string;
   readonly code?: number;
   /** Set on UNAVAILABLE errors. */
@@ -30,7 +30,7 @@ interface Told {
   readonly innerErrors?: Readonly<Record<string, Error>>;
 }
 
-interface Asked {
+interface StatementInfo {
   readonly level: string;
   /** Whether the statement can change a key's value. If so, a missing response means an unknown outcome. */
   readonly changes: boolean;
@@ -40,27 +40,27 @@ interface Asked {
  * Converts a driver error. A write's error is marked definite if the coordinator rejected the request or the driver
  * never sent it. "Known limits" in docs/cassandra.md lists two rejections after which the write may still be stored.
  */
-export function serverFailure(error: unknown, asked: Asked): FulcrumError {
+export function serverFailure(error: unknown, asked: StatementInfo): FulcrumError {
   if (error instanceof FulcrumError) return error;
-  const { told, why } = saidBy(error);
+  const { told, why } = causeOf(error);
   return new FulcrumError(detailsOf(told, why, asked), { cause: error });
 }
 
 /** Returns whether the error indicates a missing keyspace or table. */
 export function isUnprepared(error: unknown): error is FulcrumError {
-  return error instanceof FulcrumError && (error.cause as Told | undefined)?.code === INVALID;
+  return error instanceof FulcrumError && (error.cause as DriverError | undefined)?.code === INVALID;
 }
 
 /** Extracts the cause. If no host was available, uses the first host's error. */
-function saidBy(error: unknown): { readonly told: Told; readonly why: string } {
-  const told = error as Told;
+function causeOf(error: unknown): { readonly told: DriverError; readonly why: string } {
+  const told = error as DriverError;
   const [host, reason] = Object.entries(told.innerErrors ?? {})[0] ?? [];
   if (host === undefined || reason === undefined) return { told, why: messageOf(error) };
   if (reason.name === 'AuthenticationError') return { told: reason, why: reason.message };
   return { told, why: `${host}: ${reason.message}` };
 }
 
-function detailsOf(told: Told, why: string, asked: Asked): ErrorDetails {
+function detailsOf(told: DriverError, why: string, asked: StatementInfo): ErrorDetails {
   switch (told.code) {
     case UNAVAILABLE:
       return notDone('UNAVAILABLE', tooFew(told, asked), { required: told.required, received: told.alive });
@@ -74,7 +74,7 @@ function detailsOf(told: Told, why: string, asked: Asked): ErrorDetails {
         `Cassandra denied access: ${why}. docs/cassandra.md lists the required permissions`,
       );
     case OVERLOADED:
-      return asked.changes ? unsure(why) : notDone('OVERLOADED', `Cassandra is overloaded: ${why}`, {});
+      return asked.changes ? unknownOutcome(why) : notDone('OVERLOADED', `Cassandra is overloaded: ${why}`, {});
     case READ_TIMEOUT:
     case READ_FAILURE:
     case WRITE_TIMEOUT:
@@ -85,24 +85,24 @@ function detailsOf(told: Told, why: string, asked: Asked): ErrorDetails {
   }
 }
 
-function withoutCode(told: Told, why: string, asked: Asked): ErrorDetails {
-  if (told.name === 'AuthenticationError') return never('UNAUTHENTICATED', withoutStop(why));
+function withoutCode(told: DriverError, why: string, asked: StatementInfo): ErrorDetails {
+  if (told.name === 'AuthenticationError') return never('UNAUTHENTICATED', withoutFinalPeriod(why));
   if (told.name === 'NoHostAvailableError' || told.requestNotWritten === true) {
-    return notDone('UNAVAILABLE', `no Cassandra node is reachable: ${withoutStop(why)}`, {});
+    return notDone('UNAVAILABLE', `no Cassandra node is reachable: ${withoutFinalPeriod(why)}`, {});
   }
-  if (told.name === 'BusyConnectionError') return notDone('OVERLOADED', withoutStop(why), {});
+  if (told.name === 'BusyConnectionError') return notDone('OVERLOADED', withoutFinalPeriod(why), {});
   const isLost = told.isSocketError === true || told.name === 'OperationTimedOutError';
   if (!isLost && told.code !== undefined) return never('INVALID_ARGUMENT', `Cassandra rejected the statement: ${why}`);
-  if (asked.changes) return unsure(why);
-  return notDone(told.isSocketError === true ? 'UNAVAILABLE' : 'TIMEOUT', withoutStop(why), {});
+  if (asked.changes) return unknownOutcome(why);
+  return notDone(told.isSocketError === true ? 'UNAVAILABLE' : 'TIMEOUT', withoutFinalPeriod(why), {});
 }
 
-function unanswered({ blockFor: required, received }: Told, { level, changes }: Asked): ErrorDetails {
+function unanswered({ blockFor: required, received }: DriverError, { level, changes }: StatementInfo): ErrorDetails {
   const why = `${received ?? 0} of the ${required ?? 0} replicas that ${level} requires responded in time`;
-  return changes ? { ...unsure(why), required, received } : notDone('TIMEOUT', why, { required, received });
+  return changes ? { ...unknownOutcome(why), required, received } : notDone('TIMEOUT', why, { required, received });
 }
 
-function tooFew({ required, alive }: Told, { level }: Asked): string {
+function tooFew({ required, alive }: DriverError, { level }: StatementInfo): string {
   return `${level} needs ${required} replicas of this key and ${alive} can be reached`;
 }
 
@@ -114,10 +114,10 @@ function notDone(code: ErrorCode, why: string, counts: Counts): ErrorDetails {
 }
 
 function never(code: ErrorCode, message: string): ErrorDetails {
-  return { code, message: `${withoutStop(message)}. Nothing was done`, definite: true, retryable: false };
+  return { code, message: `${withoutFinalPeriod(message)}. Nothing was done`, definite: true, retryable: false };
 }
 
-function unsure(why: string): ErrorDetails {
+function unknownOutcome(why: string): ErrorDetails {
   const message = `${causeOnly(why)}: the write may have been applied, now or later. The same operation may be sent again`;
   return { code: 'OUTCOME_UNKNOWN', message, definite: false, retryable: true };
 }

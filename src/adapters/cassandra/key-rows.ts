@@ -2,19 +2,19 @@
 import { FulcrumError, messageOf } from '../../core/errors.js';
 import { defaultLevel, prefersConsistency } from '../../core/policy.js';
 import * as refusals from '../../core/refusals.js';
-import { latencyState } from '../../core/register/mutation.js';
+import { lwwState } from '../../core/register/mutation.js';
 import type { ErrorReply, GetRequest, MutateRequest, Reply } from '../../core/request.js';
 import { valueReply } from '../../core/value-reply.js';
-import { DecidedWrite, type DecidedWriteParts } from './decided-write.js';
-import { DecisionTurns } from './key-turns.js';
+import { LwtWrite, type LwtWriteDeps } from './lwt-write.js';
+import { LwtQueue } from './lwt-queue.js';
 import { acceptedAt, revisionOf, secondsToKeep, stateCell, type StoredRow } from './rows.js';
 import { WRITE } from './schema.js';
-import { Work } from './work.js';
+import { RequestContext } from './request-context.js';
 
 export class KeyRows {
-  readonly #turns = new DecisionTurns();
+  readonly #turns = new LwtQueue();
 
-  constructor(private readonly parts: DecidedWriteParts) {}
+  constructor(private readonly parts: LwtWriteDeps) {}
 
   /** Reads a key. Failures resolve as error replies. */
   get(request: GetRequest): Promise<Reply> {
@@ -25,9 +25,9 @@ export class KeyRows {
   mutate(request: MutateRequest): Promise<Reply> {
     const { key, operation } = request;
     if (operation.form !== 'consensus') return this.#write(request).catch(failureReply);
-    const write = new DecidedWrite(this.parts, request, this.#work(request));
+    const write = new LwtWrite(this.parts, request, this.#work(request));
     const name = `${revisionOf(operation)}.${operation.fingerprint}.${key}`;
-    return this.#turns.take(key, name, () => write.run()).catch(failureReply);
+    return this.#turns.enqueue(key, name, () => write.run()).catch(failureReply);
   }
 
   async #read(request: GetRequest): Promise<Reply> {
@@ -44,7 +44,7 @@ export class KeyRows {
     const expired = row.state?.isExpired(time.now()) === true;
     const isWeak = isDecided && row.state?.weak === true;
     const receipt = this.parts.receipts.of({
-      ...work.given('get'),
+      ...work.receiptFields('get'),
       guarantee:
         work.isDegraded || work.level === 'ONE' ? 'eventual' : isDecided && !isWeak ? 'linearizable' : 'quorum',
       afterLatencyWrite: isWeak,
@@ -56,19 +56,19 @@ export class KeyRows {
   async #write(request: MutateRequest): Promise<Reply> {
     const { key, operation, above } = request;
     const work = this.#work(request);
-    const state = latencyState(operation);
+    const state = lwwState(operation);
     const accepted = acceptedAt(Math.max(operation.id.time, (above?.time ?? 0) + 1));
     if (state.hasValue) await this.parts.order.add(key, work.level, work.leftMs);
     const kept = secondsToKeep(state, operation.id.time);
     await work.run(WRITE, [kept, BigInt(accepted.time), stateCell(state), revisionOf(operation), key]);
     const guarantee = work.level === 'ONE' ? 'eventual' : 'quorum';
-    const receipt = this.parts.receipts.of({ ...work.given(operation.mutation.kind), guarantee });
+    const receipt = this.parts.receipts.of({ ...work.receiptFields(operation.mutation.kind), guarantee });
     const { serverMicros } = work;
     return { kind: 'mutated', version: state.version, accepted, existed: null, receipt, serverMicros };
   }
 
-  #work({ level, timeoutMs }: GetRequest | MutateRequest): Work {
-    return new Work(this.parts, level ?? defaultLevel(this.parts.policy), timeoutMs);
+  #work({ level, timeoutMs }: GetRequest | MutateRequest): RequestContext {
+    return new RequestContext(this.parts, level ?? defaultLevel(this.parts.policy), timeoutMs);
   }
 }
 

@@ -5,7 +5,7 @@ import { requiredReplicas, type Level } from '../../core/level.js';
 import type { Policy } from '../../core/policy.js';
 import type { Guarantee, OperationKind, ReceiptShape } from '../../core/receipt.js';
 
-interface Given {
+interface ReceiptInput {
   readonly operation: OperationKind;
   readonly level: Level;
   readonly guarantee: Guarantee;
@@ -23,7 +23,7 @@ export class Receipts {
     private readonly replicas: number,
   ) {}
 
-  of({ level, degraded = false, replayed = false, afterLatencyWrite = false, ...given }: Given): ReceiptShape {
+  of({ level, degraded = false, replayed = false, afterLatencyWrite = false, ...given }: ReceiptInput): ReceiptShape {
     const required = requiredReplicas(level, this.replicas);
     return {
       ...given,

@@ -25,13 +25,13 @@ export const WRITE = changes(
   'UPDATE fulcrum_values USING TTL ? AND TIMESTAMP ? SET state = ?, revision = ? WHERE key = ?',
 );
 /** A lightweight transaction. The expected `revision` is null if the row does not exist. */
-export const DECIDE = changes(
+export const COMPARE_AND_SET = changes(
   'UPDATE fulcrum_values USING TTL ? SET state = ?, revision = ? WHERE key = ? IF revision = ?',
 );
 export const READ_REVISION = reads('SELECT revision, writetime(revision) AS written FROM fulcrum_values WHERE key = ?');
 
 export const LIST_KEY = reads('INSERT INTO fulcrum_keys (bucket, key, listed) VALUES (?, ?, true) USING TIMESTAMP ?');
-export const LOOK = reads('SELECT toUnixTimestamp(now()) AS now FROM system.local');
+export const READ_CLOCK = reads('SELECT toUnixTimestamp(now()) AS now FROM system.local');
 const SETTINGS = reads('SELECT name, value, toUnixTimestamp(now()) AS now FROM fulcrum_settings');
 
 /** Lets `sweep` check a row without fetching its value. Only deleted and expiring values have a TTL. */

@@ -8,7 +8,7 @@ export class ServerClock {
   constructor(private readonly clock: Clock) {}
 
   /** Records a server time in milliseconds. The estimate lags by however long the response was delayed. */
-  heard(now: unknown): void {
+  observe(now: unknown): void {
     if (typeof now === 'bigint') this.#ahead = Number(now) * 1_000 - this.clock.physicalMicros();
   }
 

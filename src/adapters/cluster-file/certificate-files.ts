@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import type { TlsFiles, Topology } from '../../core/cluster-file/topology.js';
-import { ROOT } from '../../core/rights.js';
+import { ROOT } from '../../core/permissions.js';
 import type { ClusterFile } from './cluster-file.js';
 
 const DAY_MS = 86_400_000;
@@ -23,7 +23,7 @@ export async function expiries({ file, topology }: ClusterFile): Promise<Readonl
   const ends = await Promise.all(
     certificatesOf(topology).map(async (path): Promise<[string, number] | undefined> => {
       try {
-        return [path, certificateEnd(await readFile(resolve(dirname(file), path)))];
+        return [path, certificateExpiryMs(await readFile(resolve(dirname(file), path)))];
       } catch {
         return undefined;
       }
@@ -33,7 +33,7 @@ export async function expiries({ file, topology }: ClusterFile): Promise<Readonl
 }
 
 /** Returns the certificate's expiry time in Unix milliseconds. */
-export function certificateEnd(cert: Uint8Array): number {
+export function certificateExpiryMs(cert: Uint8Array): number {
   return Date.parse(new X509Certificate(cert).validTo);
 }
 

@@ -2,9 +2,14 @@
 import { readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { formatTopology, topologyIn, type NodeTopology, type Topology } from '../../core/cluster-file/topology.js';
+import {
+  formatTopology,
+  parseClusterFile,
+  type NodeTopology,
+  type Topology,
+} from '../../core/cluster-file/topology.js';
 import { invalidArgument, messageOf } from '../../core/errors.js';
-import { readIfThere, writeFileAtomic } from '../disk/private-files.js';
+import { readIfExists, writeFileAtomic } from '../disk/private-files.js';
 import { clusterSecret } from './cluster-secret.js';
 
 export const CLUSTER_FILE = 'cluster.json';
@@ -18,10 +23,10 @@ export interface ClusterFile {
 /** Returns undefined if the file does not exist. Throws INVALID_ARGUMENT if it is unreadable or invalid. */
 export async function readClusterFile(path: string): Promise<ClusterFile | undefined> {
   const file = resolve(path);
-  const text = await readIfThere(file).catch((error: unknown) => {
+  const text = await readIfExists(file).catch((error: unknown) => {
     throw invalidArgument(`The cluster file ${file} cannot be read: ${messageOf(error)}`, error);
   });
-  return text === undefined ? undefined : { file, topology: topologyIn(text.toString(), file, warnOnce) };
+  return text === undefined ? undefined : { file, topology: parseClusterFile(text.toString(), file, warnOnce) };
 }
 
 /** Warnings already emitted. A process may read the same file many times. */
@@ -34,9 +39,9 @@ function warnOnce(warning: string): void {
 }
 
 /** Rereads the cluster file. Returns the previous topology if the file is unreadable or invalid. */
-export function presentTopology({ file, topology }: ClusterFile): Topology {
+export function reloadTopology({ file, topology }: ClusterFile): Topology {
   try {
-    return topologyIn(readFileSync(file, 'utf8'), file);
+    return parseClusterFile(readFileSync(file, 'utf8'), file);
   } catch {
     return topology;
   }
@@ -46,7 +51,7 @@ export function presentTopology({ file, topology }: ClusterFile): Topology {
 export async function writeClusterFile(path: string, topology: Topology): Promise<ClusterFile> {
   const file = resolve(path);
   await mkdir(dirname(file), { recursive: true, mode: 0o700 });
-  await writeFileAtomic(file, formatTopology(topology, (await readIfThere(file))?.toString()));
+  await writeFileAtomic(file, formatTopology(topology, (await readIfExists(file))?.toString()));
   await clusterSecret(file);
   return { file, topology };
 }

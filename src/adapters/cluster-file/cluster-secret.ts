@@ -6,8 +6,8 @@ import { link, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { FulcrumError } from '../../core/errors.js';
 import { invalidArgument } from '../../core/errors.js';
-import { ROOT } from '../../core/rights.js';
-import { closeToOthers, PRIVATE_FILE } from '../disk/private-files.js';
+import { ROOT } from '../../core/permissions.js';
+import { restrictToOwner, PRIVATE_FILE } from '../disk/private-files.js';
 
 export const SECRET_FILE = 'cluster.secret';
 
@@ -17,7 +17,7 @@ const SECRET_BYTES = 32;
 export async function clusterSecret(clusterFile: string): Promise<Uint8Array> {
   const file = join(dirname(clusterFile), SECRET_FILE);
   const secret = (await read(file)) ?? (await make(file));
-  await closeToOthers(file);
+  await restrictToOwner(file);
   return secret;
 }
 

@@ -5,8 +5,12 @@
  */
 import { join, resolve } from 'node:path';
 import { parseAddress } from '../../core/cluster-file/address.js';
-import { decodedPart, parametersOf, unusable } from '../../core/cluster-file/connection-text.js';
-import { ROOT } from '../../core/rights.js';
+import {
+  decodedPart,
+  parametersOf,
+  invalidConnectionString,
+} from '../../core/cluster-file/connection-string-parsing.js';
+import { ROOT } from '../../core/permissions.js';
 import type { Credentials } from '../../ports/tls.js';
 import { readTls } from './tls-files.js';
 
@@ -27,7 +31,7 @@ export async function readConnectionString(text: string): Promise<Connection> {
   const [, user, secret, hosts = '', query] = FORM.exec(text) ?? [];
   const nodes = hosts.split(',');
   if (nodes.some((node) => parseAddress(node) === undefined)) {
-    throw unusable(
+    throw invalidConnectionString(
       'expected fulcrum://NAME:SECRET@HOST:PORT,HOST:PORT/?tls=FOLDER (the credentials and tls are optional)',
     );
   }

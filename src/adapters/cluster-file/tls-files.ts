@@ -6,7 +6,7 @@ import { createSecureContext } from 'node:tls';
 import { types } from 'node:util';
 import type { FulcrumError } from '../../core/errors.js';
 import { invalidArgument } from '../../core/errors.js';
-import { ROOT } from '../../core/rights.js';
+import { ROOT } from '../../core/permissions.js';
 import { checkOptions, type OptionNames } from '../../core/option-names.js';
 import type { Credentials, Tls } from '../../ports/tls.js';
 import { readFileSync, statSync } from 'node:fs';
@@ -35,7 +35,7 @@ const OPTION_NAMES: TlsNames = { ca: 'tls.ca', cert: 'tls.cert', key: 'tls.key' 
 
 /** Validates TLS options. Throws INVALID_ARGUMENT with the invalid option and the remedy. */
 export function checkedTls(given: TlsOptions, names: TlsNames = OPTION_NAMES): Tls {
-  if (given instanceof CurrentTls) return given;
+  if (given instanceof ReloadingTls) return given;
   if (!isObject(given)) throw refusal('tls must be { ca, cert, key, name? }, each in PEM form');
   checkOptions('tls', given, TLS);
   const { name } = given;
@@ -125,11 +125,11 @@ export async function readTls({ ca, cert, key, name }: TlsPaths, folder: string)
   const paths = { ca: resolve(folder, ca), cert: resolve(folder, cert), key: resolve(folder, key) };
   // Read sequentially so that the error is deterministic if several files are missing.
   const files = { ca: await read(paths.ca), cert: await read(paths.cert), key: await read(paths.key), name };
-  return new CurrentTls(checkedTls(files, paths), paths);
+  return new ReloadingTls(checkedTls(files, paths), paths);
 }
 
 /** Reloads the TLS files when they change. Keeps the previous content if an update is partial or invalid. */
-class CurrentTls implements Tls {
+class ReloadingTls implements Tls {
   readonly name: string | undefined;
   readonly #paths: TlsNames;
   #tls: Tls;

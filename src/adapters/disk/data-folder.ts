@@ -13,7 +13,7 @@ import {
   makePrivate,
   PRIVATE_FILE,
   PRIVATE_FOLDER,
-  readIfThere,
+  readIfExists,
   syncFolder,
   writeFileAtomic,
 } from './private-files.js';
@@ -93,9 +93,9 @@ export function markDamaged(folder: string, what: string): void {
 }
 
 /** Returns the damage that an earlier process recorded, or undefined if there is none. */
-export async function foundDamaged(folder: string): Promise<string | undefined> {
+export async function readDamageMarker(folder: string): Promise<string | undefined> {
   const file = join(folder, DAMAGE_FILE);
-  const marker = await readIfThere(file).catch((cause: unknown) => {
+  const marker = await readIfExists(file).catch((cause: unknown) => {
     const message = `${file} marks this node's data as damaged, but cannot be read: ${(cause as Error).message}. Nothing was changed. Make the file readable and start the node again.`;
     throw invalidArgument(message, cause);
   });
@@ -116,7 +116,7 @@ export async function setAside(folder: string): Promise<string> {
 }
 
 async function readIdentity(file: string): Promise<IdentityFile | undefined> {
-  const text = (await readIfThere(file))?.toString();
+  const text = (await readIfExists(file))?.toString();
   return text === undefined ? undefined : { text, ...stampOf(await stat(file, { bigint: true })) };
 }
 

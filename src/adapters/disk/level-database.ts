@@ -1,9 +1,9 @@
 /** Opens a LevelDB database and defines its tuning, key prefixes and startup checks. */
 import { mkdir, readdir } from 'node:fs/promises';
 import { Level } from 'level';
-import { FulcrumError, refusedForGood } from '../../core/errors.js';
-import { checkLogs } from './level-log.js';
-import { checkTables } from './level-tables.js';
+import { FulcrumError, permanentRefusal } from '../../core/errors.js';
+import { checkLogs } from './level-log-check.js';
+import { checkTables } from './level-table-check.js';
 import { openFailure } from './store-failures.js';
 import type { Micros } from '../../core/register/ballot.js';
 import type { Expiry } from '../../ports/store.js';
@@ -48,7 +48,7 @@ export type LevelDatabase = Level<string, Uint8Array> & {
 export async function openLevelDatabase(folder: string, tuning: LevelTuning): Promise<LevelDatabase> {
   let database: LevelDatabase | undefined;
   try {
-    await checkWhole(folder);
+    await checkIntegrity(folder);
     database = levelAt(folder, tuning);
     await database.open();
     await checkFormat(database, folder);
@@ -75,7 +75,7 @@ function levelAt(folder: string, tuning: LevelTuning): LevelDatabase {
 /**
  * Detects damage that LevelDB would silently turn into data loss: a missing CURRENT file, or a corrupt log or table.
  */
-async function checkWhole(folder: string): Promise<void> {
+async function checkIntegrity(folder: string): Promise<void> {
   await mkdir(folder, { recursive: true });
   const files = await readdir(folder);
   if (!files.includes('CURRENT') && files.some((file) => /^\d+\.(log|ldb|sst)$/.test(file)))
@@ -92,7 +92,7 @@ async function checkFormat(database: LevelDatabase, folder: string): Promise<voi
     await database.put(FORMAT_KEY, new TextEncoder().encode(FORMAT), { sync: true });
     return;
   }
-  throw refusedForGood(
+  throw permanentRefusal(
     'UNAVAILABLE',
     `The store in ${folder} has format ${format}; this version of Fulcrum reads format ${FORMAT}. ` +
       'Nothing was changed. Start the version that wrote it.',

@@ -2,13 +2,13 @@
 import { closedFailure } from '../../core/errors.js';
 import type { Micros } from '../../core/register/ballot.js';
 import { endOfPrefix, NO_KEYS, type KeyPage, type KeyRange, type DeletedKey } from '../../core/scan/key-range.js';
-import type { Record } from '../../core/register/register.js';
+import type { ReplicaRecord } from '../../core/register/register.js';
 import {
   type Done,
-  NOTE_SPACES,
+  METADATA_SPACES,
   type Expiry,
-  type Note,
-  type NoteSpace,
+  type MetadataEntry,
+  type MetadataSpace,
   type RecordPage,
   type Store,
   type StoreBatch,
@@ -69,7 +69,7 @@ class LevelStore implements Store {
     this.#reader = new LevelReader(database);
   }
 
-  read(keys: readonly string[], done: Done<readonly (Record | undefined)[]>): void {
+  read(keys: readonly string[], done: Done<readonly (ReplicaRecord | undefined)[]>): void {
     this.#answer(this.#readAll(keys), done, []);
   }
 
@@ -85,7 +85,13 @@ class LevelStore implements Store {
     this.#answer(this.#scan(after, limit), done, NO_RECORDS);
   }
 
-  notes(space: NoteSpace, prefix: string, after: string, limit: number, done: Done<readonly Note[]>): void {
+  notes(
+    space: MetadataSpace,
+    prefix: string,
+    after: string,
+    limit: number,
+    done: Done<readonly MetadataEntry[]>,
+  ): void {
     this.#answer(this.#listNotes(space, prefix, after, limit), done, []);
   }
 
@@ -116,7 +122,7 @@ class LevelStore implements Store {
   }
 
   /**
-   * Writes and syncs one batch at a time, which level-log.ts relies on. All writes after a failure are rejected:
+   * Writes and syncs one batch at a time, which level-log-check.ts relies on. All writes after a failure are rejected:
    * LevelDB would append them after a torn log record and drop them on recovery.
    */
   async #write(changes: readonly Change[]): Promise<Error | null> {
@@ -143,7 +149,7 @@ class LevelStore implements Store {
     return keys.map(parseExpiryKey);
   }
 
-  async #readAll(keys: readonly string[]): Promise<(Record | undefined)[]> {
+  async #readAll(keys: readonly string[]): Promise<(ReplicaRecord | undefined)[]> {
     if (this.#closing !== undefined) throw closedFailure();
     const values = await this.#reader.read(keys.map((key) => RECORD_PREFIX + key));
     return values.map((bytes, index) =>
@@ -186,12 +192,12 @@ class LevelStore implements Store {
     return { entries, more: found.length > limit };
   }
 
-  async #listNotes(space: NoteSpace, prefix: string, after: string, limit: number): Promise<Note[]> {
+  async #listNotes(space: MetadataSpace, prefix: string, after: string, limit: number): Promise<MetadataEntry[]> {
     if (this.#closing !== undefined) throw closedFailure();
     const first = noteKey(space, '');
     const from = after === '' ? { gte: noteKey(space, prefix) } : { gt: noteKey(space, after) };
     const found = await this.#database.iterator({ ...from, lt: endOfPrefix(noteKey(space, prefix)), limit }).all();
-    return found.map(([name, bytes]): Note => ({ name: name.slice(first.length), bytes }));
+    return found.map(([name, bytes]): MetadataEntry => ({ name: name.slice(first.length), bytes }));
   }
 
   #answer<T>(found: Promise<T>, done: Done<T>, nothing: T): void {
@@ -221,8 +227,8 @@ function changesOf({ records, notes }: StoreBatch): Change[] {
   return changes;
 }
 
-function noteKey(space: NoteSpace, name: string): string {
-  return `${NOTE_PREFIX}${NOTE_SPACES.indexOf(space)}${name}`;
+function noteKey(space: MetadataSpace, name: string): string {
+  return `${NOTE_PREFIX}${METADATA_SPACES.indexOf(space)}${name}`;
 }
 
 function decodeAt<T>(key: string, bytes: Uint8Array, decode: (bytes: Uint8Array) => T): T {

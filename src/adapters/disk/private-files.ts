@@ -10,9 +10,9 @@ const OTHERS = 0o077;
 
 /** Recursively removes group and other permissions. Owner permissions are unchanged. */
 export async function makePrivate(folder: string): Promise<void> {
-  await closeToOthers(folder);
+  await restrictToOwner(folder);
   const inside = await readdir(folder, { recursive: true, withFileTypes: true });
-  for (const entry of inside.filter(isOwn)) await closeToOthers(join(entry.parentPath, entry.name));
+  for (const entry of inside.filter(isOwn)) await restrictToOwner(join(entry.parentPath, entry.name));
 }
 
 /** Excludes symbolic links, whose targets may be outside the folder. */
@@ -21,7 +21,7 @@ function isOwn(entry: Dirent): boolean {
 }
 
 /** Removes group and other permissions from a file or folder. */
-export async function closeToOthers(path: string): Promise<void> {
+export async function restrictToOwner(path: string): Promise<void> {
   try {
     const { mode } = await stat(path);
     if ((mode & OTHERS) !== 0) await chmod(path, mode & 0o7777 & ~OTHERS);
@@ -33,7 +33,7 @@ export async function closeToOthers(path: string): Promise<void> {
 }
 
 /** Returns undefined if the file does not exist. */
-export function readIfThere(file: string): Promise<Buffer | undefined> {
+export function readIfExists(file: string): Promise<Buffer | undefined> {
   return readFile(file).catch((error: unknown) => {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw error;

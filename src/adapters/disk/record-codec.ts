@@ -9,8 +9,8 @@
 import { crc32 } from 'node:zlib';
 import { BALLOT_SUB_MAX, isNone, NO_BALLOT, sameBallot, type Ballot } from '../../core/register/ballot.js';
 import { INCARNATION_BYTES, readUint32, writeUint32 } from '../../core/register/packed-numbers.js';
-import type { Record } from '../../core/register/register.js';
-import { SHARED_STATE_BYTES_MAX, slabAllocator } from '../../core/register/small-bytes.js';
+import type { ReplicaRecord } from '../../core/register/register.js';
+import { SHARED_STATE_BYTES_MAX, slabAllocator } from '../../core/register/slab-allocator.js';
 import type { State } from '../../core/register/state.js';
 import type { RecordCodec } from '../../ports/codecs.js';
 import { CodecError } from '../wire/codec-error.js';
@@ -49,7 +49,7 @@ const NAME_AT = NAME_LENGTH_AT + 1;
 const allocateBytes = slabAllocator(16 * 1024);
 
 /** Returns bytes in a shared slab; copy them to keep them. Throws {@link CodecError} for an inconsistent record. */
-export function encodeRecord(record: Record): Uint8Array {
+export function encodeRecord(record: ReplicaRecord): Uint8Array {
   // A large state stays in memory. Packing it releases the frame and slab that hold its value and window.
   if (record.state !== null && record.state.size > SHARED_STATE_BYTES_MAX) encodeState(record.state);
   const bytes = allocateBytes(FLAGS_AT + recordBytes(record));
@@ -60,7 +60,7 @@ export function encodeRecord(record: Record): Uint8Array {
 }
 
 /** Throws {@link CodecError} for malformed input. The result holds no reference to `bytes`. */
-export function decodeRecord(bytes: Uint8Array): Record {
+export function decodeRecord(bytes: Uint8Array): ReplicaRecord {
   verify(bytes);
   return readRecord(bytes, FLAGS_AT, bytes.length, decodeState);
 }
@@ -74,7 +74,7 @@ export const recordCodec: RecordCodec = {
   readAccepted,
 };
 
-function recordBytes(record: Record): number {
+function recordBytes(record: ReplicaRecord): number {
   const { promised, accepted, state } = record;
   if ((state === null) !== isNone(accepted))
     throw new CodecError('a record must have both a state and an accepted ballot, or neither');
@@ -82,7 +82,7 @@ function recordBytes(record: Record): number {
   return FIXED_BYTES + promise + (state === null ? 0 : ballotBytes(accepted) + stateBytes(state));
 }
 
-function writeRecord(record: Record, bytes: Uint8Array, start: number): void {
+function writeRecord(record: ReplicaRecord, bytes: Uint8Array, start: number): void {
   const flags = flagsOf(record);
   bytes[start] = flags;
   writeTime(bytes, start + 1, record.maxOpTime);
@@ -103,7 +103,12 @@ function afterBallot(bytes: Uint8Array, at: number): number {
   return at + NAME_AT + bytes[at + NAME_LENGTH_AT]!;
 }
 
-function readRecord(bytes: Uint8Array, start: number, end: number, stateIn: (bytes: Uint8Array) => State): Record {
+function readRecord(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  stateIn: (bytes: Uint8Array) => State,
+): ReplicaRecord {
   const flags = bytes[start]!;
   const maxOpTime = readTime(bytes, start + 1);
   const promise = (flags & PROMISED) === 0 ? NO_BALLOT : readBallot(bytes, start + FIXED_BYTES);
@@ -124,7 +129,7 @@ export function recordHasValue(bytes: Uint8Array): boolean {
   return (verify(bytes) & HAS_VALUE) !== 0;
 }
 
-function flagsOf({ promised, accepted, state }: Record): number {
+function flagsOf({ promised, accepted, state }: ReplicaRecord): number {
   const hasValue = state?.hasValue === true ? HAS_VALUE : 0;
   if (isNone(accepted)) return isNone(promised) ? 0 : PROMISED;
   if (sameBallot(promised, accepted)) return hasValue | ACCEPTED | PROMISED_IS_ACCEPTED;

@@ -1,5 +1,5 @@
 /** Converts LevelDB and file system failures to errors that state the effect on the data and the remedy. */
-import { FulcrumError, refusedForGood } from '../../core/errors.js';
+import { FulcrumError, permanentRefusal } from '../../core/errors.js';
 
 /** The remedy for an unreadable data folder. */
 export const DAMAGED_FOLDER_ADVICE =
@@ -21,7 +21,7 @@ export function openFailure(folder: string, cause: unknown): FulcrumError {
     const message = `${what}. ${DAMAGED_FOLDER_ADVICE}.`;
     return new DamagedStore({ code: 'UNAVAILABLE', message, definite: true, retryable: false }, { cause });
   }
-  return refusedForGood('UNAVAILABLE', openMessage(folder, cause), cause);
+  return permanentRefusal('UNAVAILABLE', openMessage(folder, cause), cause);
 }
 
 /** Creates the error for a failed write. The write may still appear after a restart; acknowledged writes are kept. */
@@ -41,7 +41,7 @@ export function writeFailure(folder: string, cause: unknown): FulcrumError {
 }
 
 export function readFailure(folder: string, cause: unknown): FulcrumError {
-  return refusedForGood(
+  return permanentRefusal(
     'UNAVAILABLE',
     `The store in ${folder} could not be read: ${innermostMessage(cause)}. Nothing was changed. Check the disk.`,
     cause,

@@ -8,7 +8,7 @@ import { Duplex } from 'node:stream';
 import { Metadata } from '@grpc/grpc-js';
 import type { FrameCall } from './frame-stream.js';
 import { MESSAGE_BYTES_MAX } from './grpc-options.js';
-import { MessageReader, withLength } from './messages.js';
+import { MessageReader, withLength } from './message-framing.js';
 
 interface CallMessageEvents {
   received(message: Buffer): void;
@@ -45,7 +45,7 @@ export class CallMessages {
     });
     this.#stream.on('end', () => {
       this.#held.push(() => events.ended());
-      this.#goOn();
+      this.#resume();
     });
     this.#stream.resume();
   }
@@ -63,7 +63,7 @@ export class CallMessages {
     if (isPaused === this.#isPaused || this.#isDiscarding) return;
     this.#isPaused = isPaused;
     if (isPaused) this.#stream.pause();
-    else process.nextTick(this.#goOn);
+    else process.nextTick(this.#resume);
   }
 
   /** Discards all further input so that it does not block other calls on the connection. */
@@ -73,7 +73,7 @@ export class CallMessages {
     this.#held.length = 0;
   }
 
-  readonly #goOn = (): void => {
+  readonly #resume = (): void => {
     while (!this.#isPaused && this.#held.length > 0) this.#held.shift()!();
     if (!this.#isPaused) this.#stream.resume();
   };

@@ -4,14 +4,14 @@ import {
   ERROR_CODES,
   FulcrumError,
   messageOf,
-  withoutStop,
+  withoutFinalPeriod,
   type ErrorCode,
   type ErrorDetails,
 } from '../../core/errors.js';
 import { formatVersion } from '../../core/register/version.js';
 import type { ErrorReply } from '../../core/request.js';
 import { CodecError } from '../wire/codec-error.js';
-import { OversizedMessage } from './messages.js';
+import { OversizedMessage } from './message-framing.js';
 import { tlsProblem } from './tls.js';
 
 const STATUS_OF: Record<ErrorCode, status> = {
@@ -98,7 +98,7 @@ export function fromGrpc(error: unknown, address: string, definite: boolean): Fu
   return new FulcrumError(
     {
       code: codeOf(code, error),
-      message: `The stream to ${address} is closed: ${withoutStop(saidBy(error))}. ${definite ? 'Nothing was sent on it.' : 'Requests in flight may or may not have been applied.'}`,
+      message: `The stream to ${address} is closed: ${withoutFinalPeriod(describeGrpcError(error))}. ${definite ? 'Nothing was sent on it.' : 'Requests in flight may or may not have been applied.'}`,
       definite,
       retryable: code !== status.INVALID_ARGUMENT,
     },
@@ -107,7 +107,7 @@ export function fromGrpc(error: unknown, address: string, definite: boolean): Fu
 }
 
 /** Returns the error's message, with an explanation added for TLS failures. */
-export function saidBy(error: unknown): string {
+export function describeGrpcError(error: unknown): string {
   const { details } = error as Partial<ServiceError>;
   const said = (details ?? messageOf(error)).replaceAll(/\s+/g, ' ').replace(/\.? Resolution note: ?\.?$/, '');
   const problem = tlsProblem(said);

@@ -2,26 +2,26 @@
 import { hostOf } from '../../core/cluster-file/address.js';
 import type { ProcessId } from '../../core/register/ballot.js';
 import { FRAME_BYTES_LIMIT } from '../../core/defaults.js';
-import type { MemberAddress } from '../../core/members/layout.js';
+import type { MemberAddress } from '../../core/members/rebalance-plan.js';
 import type { Membership } from '../../core/ring.js';
-import type { Edition, Editions } from '../../core/wire-version.js';
+import type { SoftwareVersion, ClusterVersions } from '../../core/wire-version.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { Epochs, Heartbeat, LinkReceiver, PeerTransport, RequestFrame } from '../../ports/peers.js';
 import type { Random } from '../../ports/random.js';
 import type { Tls } from '../../ports/tls.js';
-import { CallerLog } from './caller-log.js';
+import { RateLimitedLog } from './rate-limited-log.js';
 import type { FrameCall } from './frame-stream.js';
 import { InboundLinks } from './inbound-links.js';
 import { encodeRequestFrame } from '../wire/link-frames.js';
 import { OutboundLink, type LinkIdentity } from './outbound-link.js';
-import { certificateProblem } from './node-proof.js';
-import { diallingWith, type Dialling } from './tls.js';
+import { certificateProblem } from './peer-auth.js';
+import { createDialer, type Dialer } from './tls.js';
 
 interface GrpcLinksOptions {
   readonly cluster: string;
   readonly process: ProcessId;
-  readonly edition: Edition;
+  readonly edition: SoftwareVersion;
   readonly epochs: () => Epochs;
   /** Returns this node's current view of the membership. */
   readonly members: () => Membership;
@@ -39,20 +39,20 @@ interface GrpcLinksOptions {
 export class GrpcLinks implements PeerTransport {
   readonly #options: GrpcLinksOptions;
   readonly #addresses = new Map<string, string>();
-  readonly #dialling: Dialling;
+  readonly #dialling: Dialer;
   readonly #inbound: InboundLinks;
   #outbound = new Map<string, OutboundLink>();
   #receiver: LinkReceiver | undefined;
 
   constructor(options: GrpcLinksOptions) {
     this.#options = options;
-    this.#dialling = diallingWith({ tls: options.tls });
+    this.#dialling = createDialer({ tls: options.tls });
     this.#inbound = new InboundLinks({
       ...options,
       isPeer: (node) => this.#addresses.has(node),
       secret: options.tls === undefined ? options.secret : undefined,
       certificateProblem: (node, call) => this.#certificateProblem(node, call),
-      log: new CallerLog(options.log, options.clock),
+      log: new RateLimitedLog(options.log, options.clock),
     });
   }
 
@@ -116,7 +116,7 @@ export class GrpcLinks implements PeerTransport {
    * Reports the wire version that all nodes support, which gates features during a rolling upgrade. A peer that has not
    * responded counts as the minimum version.
    */
-  get editions(): Editions {
+  get editions(): ClusterVersions {
     const { edition } = this.#options;
     const peers = [...this.#outbound].map(([peer, link]) => [peer, link.edition] as const);
     const spoken = peers.map(([, { wireVersion }]) => wireVersion);

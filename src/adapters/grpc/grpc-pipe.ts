@@ -4,19 +4,19 @@ import { LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import type { Hello, Pipe, PipeEvents, PipeRequest, PipeTransport } from '../../ports/pipe.js';
 import type { Credentials } from '../../ports/tls.js';
 import { CodecError } from '../wire/codec-error.js';
-import { DialledStreams } from './dialled-streams.js';
-import { inParts, requestBytes, valueBytes } from '../wire/frame-parts.js';
+import { ClientStreams } from './client-streams.js';
+import { inParts, requestBytes, valueBytes } from '../wire/frame-splitting.js';
 import { PIPE_PATH } from './frame-stream.js';
 import { decodeNodeFrame, encodeClientHello, encodeEcho, encodeRequests, type Echo } from '../wire/pipe-frames.js';
-import { diallingWith, type Dialling } from './tls.js';
+import { createDialer, type Dialer } from './tls.js';
 
 export class GrpcPipeTransport implements PipeTransport {
-  readonly #dialling: Dialling;
+  readonly #dialling: Dialer;
   #pipes = 0;
 
   /** Without `credentials`, connections are plaintext. */
   constructor(credentials?: Credentials) {
-    this.#dialling = diallingWith(credentials);
+    this.#dialling = createDialer(credentials);
   }
 
   open(address: string, client: ProcessId, events: PipeEvents): Pipe {
@@ -27,7 +27,7 @@ export class GrpcPipeTransport implements PipeTransport {
 
 interface PipeOptions {
   readonly address: string;
-  readonly dialling: Dialling;
+  readonly dialling: Dialer;
   readonly client: ProcessId;
   readonly pipe: number;
   readonly events: PipeEvents;
@@ -35,12 +35,12 @@ interface PipeOptions {
 
 class GrpcPipe implements Pipe {
   readonly #events: PipeEvents;
-  readonly #streams: DialledStreams;
+  readonly #streams: ClientStreams;
   #isOpen = false;
 
   constructor({ address, dialling, client, pipe, events }: PipeOptions) {
     this.#events = events;
-    this.#streams = new DialledStreams({
+    this.#streams = new ClientStreams({
       address,
       dialling,
       path: PIPE_PATH,

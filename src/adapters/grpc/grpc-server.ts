@@ -8,24 +8,24 @@ import type { Clock } from '../../ports/clock.js';
 import type { Kv } from '../../ports/kv.js';
 import type { Log } from '../../ports/log.js';
 import type { Tls } from '../../ports/tls.js';
-import { adminHandlers, type AdminParts } from './admin/admin-server.js';
+import { adminHandlers, type AdminHandlerDeps } from './admin/admin-server.js';
 import { userHandlers } from './admin/user-server.js';
-import { CallerLog } from './caller-log.js';
+import { RateLimitedLog } from './rate-limited-log.js';
 import { chaosHandlers } from './admin/chaos-server.js';
 import { SERVER_OPTIONS } from './grpc-options.js';
 import { ADMIN_SERVICE, CHAOS_SERVICE, KV_SERVICE, KV_SERVICE_NAME, PEER_SERVICE } from './grpc-services.js';
 import type { FrameCall } from './frame-stream.js';
-import { Guard, OPEN } from './guard.js';
+import { AuthGuard, OPEN } from './auth-guard.js';
 import { PipeServer } from './pipe-server.js';
 import { Health } from './unary/health.js';
 import { addReflection } from './unary/reflection.js';
-import { serverCredentialsWith } from './served-certificates.js';
-import { Turns } from './turns.js';
+import { serverCredentialsWith } from './server-credentials.js';
+import { FairScheduler } from './fair-scheduler.js';
 import { UnreadReplies } from './reply-queue.js';
 import { UnaryServer, withStrictParsing } from './unary/unary-server.js';
 import { watchHandler } from './watch/watch-server.js';
 
-export interface GrpcServerOptions extends AdminParts {
+export interface GrpcServerOptions extends AdminHandlerDeps {
   /** host:port to listen on; port 0 takes a free one. */
   readonly address: string;
   /** Enables mutual TLS, which requires a client certificate signed by the CA. Undefined for plaintext. */
@@ -75,16 +75,16 @@ class RunningServer implements GrpcServer {
   readonly #server = new Server(SERVER_OPTIONS);
   readonly #health = new Health(['', KV_SERVICE_NAME]);
   readonly #pipes: PipeServer;
-  readonly #guard: Guard;
+  readonly #guard: AuthGuard;
   #address: string;
 
   constructor(options: GrpcServerOptions) {
     this.#options = options;
     this.#address = options.address;
-    const guard = new Guard(options.access ?? OPEN);
+    const guard = new AuthGuard(options.access ?? OPEN);
     this.#guard = guard;
-    const shared = { turns: new Turns(options.clock), unread: new UnreadReplies(), guard };
-    this.#pipes = new PipeServer({ ...options, ...shared, log: new CallerLog(options.log, options.clock) });
+    const shared = { turns: new FairScheduler(options.clock), unread: new UnreadReplies(), guard };
+    this.#pipes = new PipeServer({ ...options, ...shared, log: new RateLimitedLog(options.log, options.clock) });
     const { kv, hello, mint } = options;
     const unary = new UnaryServer({ kv, policy: () => hello().policy, mint, ...shared });
     this.#server.addService(withStrictParsing(KV_SERVICE), {

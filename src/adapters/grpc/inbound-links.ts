@@ -2,34 +2,34 @@
 import type { ProcessId } from '../../core/register/ballot.js';
 import { describeMembership, sameMembership } from '../../core/members/membership.js';
 import type { Membership } from '../../core/ring.js';
-import type { Edition } from '../../core/wire-version.js';
+import type { SoftwareVersion } from '../../core/wire-version.js';
 import type { Epochs, Heartbeat, LinkReceiver, ReplyFrame, RequestFrame } from '../../ports/peers.js';
-import type { CallerLog } from './caller-log.js';
+import type { RateLimitedLog } from './rate-limited-log.js';
 import { CodecError } from '../wire/codec-error.js';
 import { refusal } from './grpc-errors.js';
 import { agreedWireVersion, type FrameCall } from './frame-stream.js';
 import { decodeLinkRequest, encodeLinkHello, type LinkHello } from '../wire/link-frames.js';
 import { encodeReplyFrame, replyParts } from '../wire/link-replies.js';
-import { CalledProof, stranger } from './node-proof.js';
-import { ServedCall } from './served-call.js';
+import { ServerProof, wrongSecretMessage } from './peer-auth.js';
+import { ServerStream } from './server-stream.js';
 
 interface InboundLinksOptions {
   readonly cluster: string;
   readonly process: ProcessId;
   readonly epochs: () => Epochs;
   readonly members: () => Membership;
-  readonly edition: Edition;
+  readonly edition: SoftwareVersion;
   readonly isPeer: (node: string) => boolean;
   /** The cluster secret that callers must prove they know. Undefined if certificates authenticate them. */
   readonly secret: Uint8Array | undefined;
   /** Returns why the caller's certificate is invalid for `node`, or undefined if it is valid or TLS is off. */
   readonly certificateProblem: (node: string, call: FrameCall) => string | undefined;
-  readonly log: CallerLog;
+  readonly log: RateLimitedLog;
 }
 
 export class InboundLinks {
   readonly #links = new Map<string, InboundLink>();
-  readonly #calls = new Set<ServedCall>();
+  readonly #calls = new Set<ServerStream>();
   #receiver: LinkReceiver | undefined;
 
   constructor(private readonly options: InboundLinksOptions) {}
@@ -42,14 +42,14 @@ export class InboundLinks {
   accept(call: FrameCall): void {
     let link: InboundLink | undefined;
     const { secret, certificateProblem } = this.options;
-    let proof = secret === undefined ? undefined : new CalledProof(secret);
-    const served = new ServedCall(call, this.options.log, {
+    let proof = secret === undefined ? undefined : new ServerProof(secret);
+    const served = new ServerStream(call, this.options.log, {
       received: (bytes) => {
         if (proof !== undefined) {
           const said = proof.take(bytes);
           if ('answer' in said) return served.send(said.answer);
           if (!said.isProven)
-            return this.#refuse(served, { code: 'PERMISSION_DENIED', reason: stranger('the caller') });
+            return this.#refuse(served, { code: 'PERMISSION_DENIED', reason: wrongSecretMessage('the caller') });
           proof = undefined;
           return;
         }
@@ -61,7 +61,7 @@ export class InboundLinks {
         if (reason !== undefined) return this.#refuse(served, { code: 'PERMISSION_DENIED', reason });
         link = this.#greet(frame.hello, served, agreedWireVersion(call, this.options.edition.wireVersion));
       },
-      hasRoom: () => link?.goOn(),
+      hasRoom: () => link?.resume(),
       closed: (reason) => {
         this.#calls.delete(served);
         link?.close(reason);
@@ -75,7 +75,7 @@ export class InboundLinks {
     for (const call of [...this.#calls]) call.shutDown();
   }
 
-  #greet(hello: LinkHello, call: ServedCall, wireVersion: number): InboundLink | undefined {
+  #greet(hello: LinkHello, call: ServerStream, wireVersion: number): InboundLink | undefined {
     // The node does not know its peers until it has started.
     const problem = this.#receiver === undefined ? undefined : this.#problemWith(hello);
     const isTaken = problem === undefined && this.#receiver?.met(hello) === true;
@@ -92,17 +92,17 @@ export class InboundLinks {
     return link;
   }
 
-  #refuse(call: ServedCall, { code, reason }: Problem): void {
+  #refuse(call: ServerStream, { code, reason }: Problem): void {
     this.options.log.warn(call.remote, { reason }, 'Refused a link');
     call.refuse(refusal(code, `Link refused: ${reason}.`));
   }
 
   #problemWith(hello: LinkHello): Problem | undefined {
-    const reason = this.#misunderstanding(hello);
+    const reason = this.#handshakeMismatch(hello);
     return reason === undefined ? undefined : { code: 'INVALID_ARGUMENT', reason };
   }
 
-  #misunderstanding(hello: LinkHello): string | undefined {
+  #handshakeMismatch(hello: LinkHello): string | undefined {
     const { cluster, process, isPeer, epochs } = this.options;
     const members = this.options.members();
     const from = hello.process.node;
@@ -146,8 +146,8 @@ class InboundLink {
   readonly #peer: ProcessId;
   readonly #receiver: LinkReceiver;
   readonly #forget: () => void;
-  #small: ServedCall | undefined;
-  #bulk: ServedCall | undefined;
+  #small: ServerStream | undefined;
+  #bulk: ServerStream | undefined;
   #isClosed = false;
 
   constructor(peer: ProcessId, receiver: LinkReceiver, forget: () => void) {
@@ -156,7 +156,7 @@ class InboundLink {
     this.#forget = forget;
   }
 
-  attach(call: ServedCall, bulk: boolean): void {
+  attach(call: ServerStream, bulk: boolean): void {
     if ((bulk ? this.#bulk : this.#small) !== undefined)
       throw new CodecError('this stream of this link is open already');
     if (bulk) this.#bulk = call;
@@ -172,7 +172,7 @@ class InboundLink {
   }
 
   /** Resumes reading if the reply queues have drained. */
-  goOn(): void {
+  resume(): void {
     if (this.#isBackedUp) return;
     this.#small?.resumeReading();
     this.#bulk?.resumeReading();

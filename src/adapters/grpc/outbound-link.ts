@@ -7,14 +7,14 @@ import type { Log } from '../../ports/log.js';
 import type { LinkReceiver } from '../../ports/peers.js';
 import type { Random } from '../../ports/random.js';
 import type { FulcrumError } from '../../core/errors.js';
-import { FIRST_EDITION } from '../../core/wire-version.js';
+import { UNKNOWN_SOFTWARE_VERSION } from '../../core/wire-version.js';
 import { CodecError } from '../wire/codec-error.js';
-import { DialledStreams } from './dialled-streams.js';
+import { ClientStreams } from './client-streams.js';
 import { LINK_PATH } from './frame-stream.js';
-import { saidBy } from './grpc-errors.js';
+import { describeGrpcError } from './grpc-errors.js';
 import { encodeLinkHello, type LinkHello } from '../wire/link-frames.js';
 import { decodeLinkReply } from '../wire/link-replies.js';
-import { PLAIN, type Dialling, tlsProblem } from './tls.js';
+import { PLAIN, type Dialer, tlsProblem } from './tls.js';
 
 /** The identity that this node sends in every link handshake. */
 export type LinkIdentity = Pick<LinkHello, 'cluster' | 'process' | 'epochs' | 'members' | 'log'>;
@@ -22,7 +22,7 @@ export type LinkIdentity = Pick<LinkHello, 'cluster' | 'process' | 'epochs' | 'm
 interface OutboundLinkOptions {
   readonly peer: string;
   readonly address: string;
-  readonly dialling: Dialling;
+  readonly dialling: Dialer;
   /** The cluster secret for mutual authentication. Undefined if certificates are used. */
   readonly secret: Uint8Array | undefined;
   /** The highest wire version that this node supports. */
@@ -36,8 +36,8 @@ interface OutboundLinkOptions {
 
 type Phase =
   | { readonly name: 'waiting'; readonly timer: Timer }
-  | { readonly name: 'dialling'; readonly streams: DialledStreams; readonly timer: Timer; greeted: boolean }
-  | { readonly name: 'up'; readonly streams: DialledStreams; readonly process: ProcessId }
+  | { readonly name: 'dialling'; readonly streams: ClientStreams; readonly timer: Timer; greeted: boolean }
+  | { readonly name: 'up'; readonly streams: ClientStreams; readonly process: ProcessId }
   | { readonly name: 'stopped' };
 
 const STOPPED: Phase = { name: 'stopped' };
@@ -49,10 +49,10 @@ export class OutboundLink {
   #links = 0;
   #failures = 0;
   /** The last logged configuration problem, kept to suppress duplicate warnings. */
-  #toldProblem: string | undefined;
+  #lastWarning: string | undefined;
   #refusal: string | undefined;
   /** The peer's release and the negotiated wire version, from the last handshake. */
-  edition = FIRST_EDITION;
+  edition = UNKNOWN_SOFTWARE_VERSION;
 
   constructor(options: OutboundLinkOptions) {
     this.#options = options;
@@ -103,13 +103,13 @@ export class OutboundLink {
     const { clock, identity, peer, dialling, secret, wireVersion } = this.#options;
     this.#links += 1;
     const link = this.#links;
-    const streams: DialledStreams = new DialledStreams({
+    const streams: ClientStreams = new ClientStreams({
       address: this.#address,
       dialling,
       path: LINK_PATH,
       secret,
       wireVersion,
-      hello: (bulk) => encodeLinkHello({ ...identity(), to: peer, link, bulk, edition: FIRST_EDITION }),
+      hello: (bulk) => encodeLinkHello({ ...identity(), to: peer, link, bulk, edition: UNKNOWN_SOFTWARE_VERSION }),
       received: (frame) => {
         this.#received(frame, streams);
       },
@@ -124,7 +124,7 @@ export class OutboundLink {
     this.#phase = { name: 'dialling', streams, timer, greeted: false };
   }
 
-  #received(bytes: Buffer, streams: DialledStreams): void {
+  #received(bytes: Buffer, streams: ClientStreams): void {
     const frame = decodeLinkReply(bytes);
     if (frame.kind !== 'hello') {
       if (this.#phase.name !== 'up') throw new CodecError('the peer answered before its hello');
@@ -137,7 +137,7 @@ export class OutboundLink {
     this.#phase.timer.cancel();
     this.#phase = { name: 'up', streams, process: frame.hello.process };
     this.#failures = 0;
-    this.#toldProblem = undefined;
+    this.#lastWarning = undefined;
     this.#refusal = undefined;
     this.edition = frame.hello.edition;
     this.#options.receiver.up(frame.hello);
@@ -157,21 +157,21 @@ export class OutboundLink {
     const backoffMs = this.#nextBackoffMs();
     const { peer, log, clock } = this.#options;
     log.debug({ peer, address: this.#address, reason, backoffMs }, 'The peer link is down; reconnecting');
-    this.#tellProblem(reason);
+    this.#warnOnce(reason);
     this.#phase = { name: 'waiting', timer: clock.setTimer(backoffMs, () => this.#dial()) };
   }
 
   #noteRefusal({ code, cause }: FulcrumError): void {
     const isRefused = code === 'INVALID_ARGUMENT' || code === 'PERMISSION_DENIED' || code === 'UNAUTHENTICATED';
-    this.#refusal = isRefused ? saidBy(cause) : undefined;
+    this.#refusal = isRefused ? describeGrpcError(cause) : undefined;
   }
 
   /** Warns once about a certificate problem or rejection, because retries alone will not fix it. */
-  #tellProblem(reason: string): void {
+  #warnOnce(reason: string): void {
     const { peer, dialling, log } = this.#options;
     const problem = (dialling === PLAIN ? undefined : tlsProblem(reason)) ?? this.#refusal;
-    if (problem === undefined || problem === this.#toldProblem) return;
-    this.#toldProblem = problem;
+    if (problem === undefined || problem === this.#lastWarning) return;
+    this.#lastWarning = problem;
     log.warn({ peer, address: this.#address, reason }, `No link to ${peer}: ${problem}`);
   }
 

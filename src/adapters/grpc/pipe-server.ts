@@ -2,34 +2,34 @@
 import { LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import { invalidArgument, type ErrorDetails } from '../../core/errors.js';
 import { requestProblem, type Reply, type Request } from '../../core/request.js';
-import type { Edition } from '../../core/wire-version.js';
+import type { SoftwareVersion } from '../../core/wire-version.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Identity } from '../../ports/access.js';
 import type { Caller, Kv } from '../../ports/kv.js';
 import type { Hello, PipeRequest } from '../../ports/pipe.js';
-import type { CallerLog } from './caller-log.js';
+import type { RateLimitedLog } from './rate-limited-log.js';
 import { callerOf } from './client-identity.js';
 import { CodecError } from '../wire/codec-error.js';
 import { agreedWireVersion, type FrameCall } from './frame-stream.js';
 import { refusal } from './grpc-errors.js';
-import { NO_LONGER_USER, type Guard } from './guard.js';
+import { NO_LONGER_USER, type AuthGuard } from './auth-guard.js';
 import { decodeClientFrame, encodeEcho, encodeNodeHello, type ClientHello, type Echo } from '../wire/pipe-frames.js';
-import { ReplyQueue, type QueueParts } from './reply-queue.js';
-import { ServedCall, type ServedCallEvents } from './served-call.js';
+import { ReplyQueue, type ReplyQueueDeps } from './reply-queue.js';
+import { ServerStream, type ServerStreamEvents } from './server-stream.js';
 
-interface PipeServerOptions extends QueueParts {
+interface PipeServerOptions extends ReplyQueueDeps {
   readonly kv: Kv;
   readonly hello: () => Hello;
-  readonly editions: () => Edition;
-  readonly guard: Guard;
+  readonly editions: () => SoftwareVersion;
+  readonly guard: AuthGuard;
   readonly clock: Clock;
-  readonly log: CallerLog;
+  readonly log: RateLimitedLog;
 }
 
 export class PipeServer {
   readonly #sessions = new Map<string, ServedPipe>();
   /** All open streams, including those that have not sent a hello. */
-  readonly #calls = new Set<ServedCall>();
+  readonly #calls = new Set<ServerStream>();
 
   constructor(private readonly options: PipeServerOptions) {}
 
@@ -37,7 +37,7 @@ export class PipeServer {
     let session: ServedPipe | undefined;
     const { log, turns, guard } = this.options;
     const who = guard.identify(call);
-    const events: ServedCallEvents = {
+    const events: ServerStreamEvents = {
       received: (bytes, sinceMs) => {
         const frame = decodeClientFrame(bytes);
         if ((frame.kind === 'hello') !== (session === undefined))
@@ -46,13 +46,13 @@ export class PipeServer {
         else if (frame.kind === 'echo') session?.echo(frame.echoes, served);
         else session?.ask(frame.requests, sinceMs);
       },
-      hasRoom: () => session?.goOn(),
+      hasRoom: () => session?.resume(),
       closed: (reason) => {
         this.#calls.delete(served);
         session?.close(reason);
       },
     };
-    const served: ServedCall = new ServedCall(call, log, events, turns);
+    const served: ServerStream = new ServerStream(call, log, events, turns);
     turns.countCall(served.remote);
     this.#calls.add(served);
     if ('details' in who) return served.refuse(who);
@@ -75,7 +75,7 @@ export class PipeServer {
   }
 
   /** Attaches a stream to its session. The session key includes the user, so both streams have the same user. */
-  #join(hello: ClientHello, call: ServedCall, who: Identity, wireVersion: number): ServedPipe {
+  #join(hello: ClientHello, call: ServerStream, who: Identity, wireVersion: number): ServedPipe {
     const name = `${who.name} ${hello.client.node}/${hello.client.incarnation}/${hello.pipe}`;
     let session = this.#sessions.get(name);
     if (session === undefined) {
@@ -90,10 +90,10 @@ export class PipeServer {
 }
 
 /** Requests between time slice checks. Reading the clock costs a tenth of the cheapest request. */
-const REQUESTS_BETWEEN_LOOKS = 16;
+const REQUESTS_PER_CLOCK_CHECK = 16;
 
 /** One frame's requests, queued until the client drains its replies or gets its next time slice. */
-interface Held {
+interface QueuedRequests {
   readonly requests: readonly PipeRequest[];
   readonly arrivedMs: number;
   next: number;
@@ -107,7 +107,7 @@ class ServedPipe {
   readonly #forget: () => void;
   #small: ReplyQueue | undefined;
   #bulk: ReplyQueue | undefined;
-  #held: Held[] = [];
+  #held: QueuedRequests[] = [];
   #isPaused = false;
   /** Set while the queued requests wait for a scheduled time slice. */
   #isWaiting = false;
@@ -120,7 +120,7 @@ class ServedPipe {
     this.#forget = forget;
   }
 
-  attach(call: ServedCall, bulk: boolean): void {
+  attach(call: ServerStream, bulk: boolean): void {
     if ((bulk ? this.#bulk : this.#small) !== undefined)
       throw new CodecError('this stream of this pipe is open already');
     const queue = new ReplyQueue(call, this.#options, () => {
@@ -135,7 +135,7 @@ class ServedPipe {
     this.#work();
   }
 
-  echo(echoes: readonly Echo[], call: ServedCall): void {
+  echo(echoes: readonly Echo[], call: ServerStream): void {
     call.send(encodeEcho(echoes));
     if (call.isBackedUp) this.#pauseReading();
   }
@@ -146,7 +146,7 @@ class ServedPipe {
   }
 
   /** Resumes work after the client has read some replies. */
-  goOn(): void {
+  resume(): void {
     this.#small?.flush();
     this.#bulk?.flush();
     this.#waitForTurn();
@@ -174,12 +174,12 @@ class ServedPipe {
   }
 
   /** Dispatches one frame's requests. Returns false if backpressure or the end of the time slice interrupted it. */
-  #workOn(held: Held): boolean {
+  #workOn(held: QueuedRequests): boolean {
     const { clock, turns } = this.#options;
     const waitedMs = Math.floor(clock.monotonicMs() - held.arrivedMs);
     for (; held.next < held.requests.length; held.next += 1) {
       if (this.#isBackedUp) return false;
-      if (held.next % REQUESTS_BETWEEN_LOOKS === 0 && turns.isOver) {
+      if (held.next % REQUESTS_PER_CLOCK_CHECK === 0 && turns.isOver) {
         this.#waitForTurn();
         return false;
       }
@@ -203,7 +203,7 @@ class ServedPipe {
     if (problem !== undefined) return this.#reply(id, { kind: 'error', error: invalidArgument(problem).toJSON() });
     if (request.timeoutMs <= 0) return this.#reply(id, { kind: 'error', error: TOO_LATE });
     const { kv } = this.#options;
-    const seen = request.kind === 'get' ? kv.glance?.(request, this.#caller) : undefined;
+    const seen = request.kind === 'get' ? kv.tryLocalRead?.(request, this.#caller) : undefined;
     if (seen !== undefined) return this.#reply(id, seen, true);
     const done = (reply: Reply): void => this.#reply(id, reply);
     kv.execute(request, done, this.#caller);

@@ -5,30 +5,30 @@ import type { Micros } from '../../core/register/ballot.js';
 import { FRAME_BYTES_MAX, FRAME_OPERATIONS_MAX, UNREAD_BYTES_MAX } from '../../core/defaults.js';
 import type { Reply } from '../../core/request.js';
 import type { PipeReply } from '../../ports/pipe.js';
-import { partEnd, replyBytes } from '../wire/frame-parts.js';
+import { partEnd, replyBytes } from '../wire/frame-splitting.js';
 import { encodeReplies } from '../wire/pipe-frames.js';
-import type { ServedCall } from './served-call.js';
-import type { Turns } from './turns.js';
+import type { ServerStream } from './server-stream.js';
+import type { FairScheduler } from './fair-scheduler.js';
 import type { ErrorDetails } from '../../core/errors.js';
 import { mayTakeMore } from '../../core/limits/fair-share.js';
 
 /** Dependencies shared by all reply queues of a server. */
-export interface QueueParts {
-  readonly turns: Turns;
+export interface ReplyQueueDeps {
+  readonly turns: FairScheduler;
   /** The node's clock, sent to clients in every reply frame. */
   readonly now: () => Micros;
   readonly unread: UnreadReplies;
 }
 
 export class ReplyQueue {
-  readonly call: ServedCall;
-  readonly #parts: QueueParts;
+  readonly call: ServerStream;
+  readonly #parts: ReplyQueueDeps;
   readonly #onFlushed: () => void;
   #waiting: PipeReply[] = [];
   #waitingBytes = 0;
   #isScheduled = false;
 
-  constructor(call: ServedCall, parts: QueueParts, onFlushed: () => void) {
+  constructor(call: ServerStream, parts: ReplyQueueDeps, onFlushed: () => void) {
     this.call = call;
     this.#parts = parts;
     this.#onFlushed = onFlushed;
@@ -45,7 +45,7 @@ export class ReplyQueue {
   add(id: number, given: Reply): void {
     const isRead = given.kind === 'value' || given.kind === 'keys';
     const isLetGo = isRead && !this.#parts.unread.hasRoomFor(this.call.remote);
-    const reply: Reply = isLetGo ? { kind: 'error', error: LET_GO } : given;
+    const reply: Reply = isLetGo ? { kind: 'error', error: REPLY_DROPPED } : given;
     this.#waiting.push({ id, reply });
     this.#count(replyBytes(reply));
   }
@@ -97,7 +97,7 @@ function itemBytes({ reply }: PipeReply): number {
 }
 
 /** The error that replaces a read result if unread replies exceed the memory budget. */
-export const LET_GO: ErrorDetails = {
+export const REPLY_DROPPED: ErrorDetails = {
   code: 'OVERLOADED',
   message:
     'This client has too many unread replies, so this one was dropped. Nothing was changed. Read the pending replies, then retry.',

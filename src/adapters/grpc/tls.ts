@@ -13,9 +13,9 @@ import { hostOf } from '../../core/cluster-file/address.js';
 import type { Credentials, Tls } from '../../ports/tls.js';
 
 /** Returns the connection settings for a server address. */
-export type Dialling = (address: string) => Dialled;
+export type Dialer = (address: string) => DialSettings;
 
-export interface Dialled {
+export interface DialSettings {
   readonly credentials: ChannelCredentials;
   /** Additional grpc-js options for TLS and authentication. */
   readonly options: ClientOptions;
@@ -27,18 +27,18 @@ export interface Dialled {
   readonly authorization?: string | undefined;
 }
 
-const INSECURE: Dialled = { credentials: credentials.createInsecure(), options: {} };
+const INSECURE: DialSettings = { credentials: credentials.createInsecure(), options: {} };
 
 /** Placeholder SNI name for IP addresses, which RFC 6066 forbids in SNI. Fulcrum servers ignore the name. */
-const NAME_FOR_NUMBERS = 'fulcrum';
+const SNI_PLACEHOLDER = 'fulcrum';
 
 /** Plaintext connection settings. */
-export const PLAIN: Dialling = () => INSECURE;
+export const PLAIN: Dialer = () => INSECURE;
 
 /**
  * Returns connection settings for the credentials (plaintext without `tls`). Certificates are reparsed only on change.
  */
-export function diallingWith({ tls, token }: Credentials = {}): Dialling {
+export function createDialer({ tls, token }: Credentials = {}): Dialer {
   const dialling = tls === undefined ? PLAIN : securely(tls);
   if (token === undefined) return dialling;
   const authorization = `Bearer ${token}`;
@@ -61,14 +61,14 @@ function sending(authorization: string): Interceptor {
     });
 }
 
-function securely(tls: Tls): Dialling {
+function securely(tls: Tls): Dialer {
   let parsed: { readonly tls: Pem; readonly context: SecureContext } | undefined;
   return (address) => {
     const now = pemNow(tls);
     if (parsed === undefined || !samePem(parsed.tls, now)) parsed = { tls: now, context: createSecureContext(now) };
     const { context } = parsed;
     const name = tls.name ?? hostOf(address);
-    const servername = isIP(name) === 0 ? name : NAME_FOR_NUMBERS;
+    const servername = isIP(name) === 0 ? name : SNI_PLACEHOLDER;
     const verify = {
       checkServerIdentity: (_: string, certificate: PeerCertificate) => checkServerIdentity(name, certificate),
     };

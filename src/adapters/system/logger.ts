@@ -33,7 +33,7 @@ export function createLogger(options: LoggerOptions): Log {
   const at =
     (level: keyof Log): Log[keyof Log] =>
     (fields, message) => {
-      if (file !== undefined) keepShort(descriptor, file);
+      if (file !== undefined) rotateIfOversized(descriptor, file);
       logger[level](fields, message);
     };
   return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') };
@@ -43,7 +43,7 @@ export function createLogger(options: LoggerOptions): Log {
  * Rotates an oversized log by copying it to `<file>.1` and truncating it. Renaming would not work, because crash output
  * goes to the same descriptor. Does nothing if `descriptor` does not refer to `file`.
  */
-function keepShort(descriptor: number, file: string): void {
+function rotateIfOversized(descriptor: number, file: string): void {
   const log = fstatSync(descriptor);
   if (log.size <= LOG_BYTES_MAX) return;
   const named = statSync(file, { throwIfNoEntry: false });

@@ -2,11 +2,11 @@
 import type { ProcessId } from '../../core/register/ballot.js';
 import { FRAME_OPERATIONS_MAX } from '../../core/defaults.js';
 import { keyProblem } from '../../core/limits.js';
-import type { LogMark } from '../../core/members/log-mark.js';
+import type { WalPosition } from '../../core/members/wal-position.js';
 import type { Membership } from '../../core/ring.js';
 import type { PeerMessage, ReadMessage, WriteMessage } from '../../core/register/peer-message.js';
 import { requestProblem, type Request } from '../../core/request.js';
-import { isSaid, type Edition } from '../../core/wire-version.js';
+import { supportsFeature, type SoftwareVersion } from '../../core/wire-version.js';
 import type { PackedFollows } from '../../ports/codecs.js';
 import type { Epochs, Heartbeat, RequestFrame } from '../../ports/peers.js';
 import {
@@ -17,12 +17,12 @@ import {
   writeBallots,
   writeProcess,
 } from './columns/ballot-column.js';
-import { readTexts, writeTexts } from './columns/run-columns.js';
+import { readTexts, writeTexts } from './columns/variable-length-columns.js';
 import { CodecError } from './codec-error.js';
-import { followCodec, readMutations, requestOf } from './follow-codec.js';
+import { replicationCodec, readMutations, requestOf } from './replication-codec.js';
 import { readFrame, type FrameReader } from './frame-reader.js';
 import { FrameWriter } from './frame-writer.js';
-import { CLUSTER_NAME_BYTES_MAX, TOLD_NODES_MAX, readWireVersion } from './pipe-frames.js';
+import { CLUSTER_NAME_BYTES_MAX, HELLO_NODES_MAX, readWireVersion } from './pipe-frames.js';
 import { peerMessages, readMessages, repairRequests, writeMessages } from './message-codec.js';
 import { readRequests, writeRequests } from './columns/request-columns.js';
 
@@ -63,15 +63,15 @@ export interface LinkHello {
   /** This is the stream for large values. */
   readonly bulk: boolean;
   /** The ID and position of the sender's write-ahead log. */
-  readonly log: LogMark;
+  readonly log: WalPosition;
   /** The server's release and the negotiated wire version. The caller always sends the minimum version. */
-  readonly edition: Edition;
+  readonly edition: SoftwareVersion;
 }
 
-type LinkRequest = Said<RequestFrame | Heartbeat> | { readonly kind: 'hello'; readonly hello: LinkHello };
+type LinkRequest = PositionedFrame<RequestFrame | Heartbeat> | { readonly kind: 'hello'; readonly hello: LinkHello };
 
 /** A frame with its sender's durable WAL position at the time of sending. */
-export interface Said<F> {
+export interface PositionedFrame<F> {
   readonly kind: 'said';
   readonly position: number;
   readonly frame: F;
@@ -121,7 +121,7 @@ function writeLinkHello(to: FrameWriter, hello: LinkHello): void {
   to.bool(hello.bulk);
   to.text(hello.log.log);
   to.number(hello.log.position);
-  if (isSaid('release', wireVersion)) to.text(release);
+  if (supportsFeature('release', wireVersion)) to.text(release);
 }
 
 export function readLinkHello(reader: FrameReader): LinkHello {
@@ -135,7 +135,7 @@ export function readLinkHello(reader: FrameReader): LinkHello {
     link: reader.uint(FRAME_ID_MAX),
     bulk: reader.bool(),
     log: { log: readIncarnationText(reader), position: reader.uint(Number.MAX_SAFE_INTEGER) },
-    edition: { wireVersion, release: isSaid('release', wireVersion) ? reader.text(RELEASE_BYTES_MAX) : '' },
+    edition: { wireVersion, release: supportsFeature('release', wireVersion) ? reader.text(RELEASE_BYTES_MAX) : '' },
   };
 }
 
@@ -146,8 +146,8 @@ function writeMembership(to: FrameWriter, { nodes, replicas }: Membership): void
 }
 
 function readMembership(reader: FrameReader): Membership {
-  const replicas = reader.uint(TOLD_NODES_MAX);
-  const count = reader.array(TOLD_NODES_MAX);
+  const replicas = reader.uint(HELLO_NODES_MAX);
+  const count = reader.array(HELLO_NODES_MAX);
   return { replicas, nodes: Array.from({ length: count }, () => readNodeName(reader)) };
 }
 
@@ -250,7 +250,7 @@ function readWrites(reader: FrameReader, count: number): WriteMessage[] {
 function readPackedFollows(reader: FrameReader, count: number): PackedFollows {
   const { at, length } = reader.openColumn();
   const packed = reader.getBytes(at, length);
-  const { context, messages } = followCodec.unpack(packed);
+  const { context, messages } = replicationCodec.unpack(packed);
   if (messages.length !== count)
     throw new CodecError('a replication frame whose write count does not match its header');
   return { context, messages, packed };

@@ -4,10 +4,10 @@ import { NO_BALLOT } from '../../core/register/ballot.js';
 import type { PeerReply } from '../../core/register/peer-message.js';
 import type { ReplyFrame } from '../../ports/peers.js';
 import { CodecError } from './codec-error.js';
-import { inParts, peerReplyBytes, repairReplyBytes, replyBytes } from './frame-parts.js';
+import { inParts, peerReplyBytes, repairReplyBytes, replyBytes } from './frame-splitting.js';
 import { readFrame, type FrameReader } from './frame-reader.js';
 import { FrameWriter } from './frame-writer.js';
-import { FRAME_ID_MAX, readLinkHello, type LinkHello, type Said } from './link-frames.js';
+import { FRAME_ID_MAX, readLinkHello, type LinkHello, type PositionedFrame } from './link-frames.js';
 import { readNumbers, writeNumbers } from './columns/number-column.js';
 import { readReplies, writeReplies } from './columns/reply-columns.js';
 import { peerReplies, readMessages, repairReplies, writeMessages } from './message-codec.js';
@@ -31,7 +31,7 @@ const KIND_NUMBERS = {
 /** The highest index of a message within a frame. */
 const INDEX_MAX = FRAME_OPERATIONS_MAX - 1;
 
-type LinkReply = Said<ReplyFrame> | { readonly kind: 'hello'; readonly hello: LinkHello };
+type LinkReply = PositionedFrame<ReplyFrame> | { readonly kind: 'hello'; readonly hello: LinkHello };
 
 const writer = new FrameWriter();
 

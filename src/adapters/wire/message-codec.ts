@@ -1,14 +1,14 @@
 /** Schemas of the non-columnar peer messages: per-key consensus, repair and membership. */
 import { ACKNOWLEDGED_KEPT, type AcknowledgedWrite } from '../../core/live/acknowledged-writes.js';
 import { NO_BALLOT, NODE_NAME_LENGTH_MAX, type Ballot } from '../../core/register/ballot.js';
-import type { NodeDelay, TimedWrite } from '../../core/live/delay-book.js';
+import type { NodeDelay, TimedWrite } from '../../core/live/peer-latency-samples.js';
 import { DEPTH, LEAVES } from '../../core/repair/merkle-tree.js';
 import type { KeyBallot } from '../../core/repair/merkle-comparison.js';
 import { KEY_BYTES_MAX } from '../../core/defaults.js';
-import type { Layout, MemberAddress } from '../../core/members/layout.js';
+import type { Layout, MemberAddress } from '../../core/members/rebalance-plan.js';
 import type { Membership } from '../../core/ring.js';
-import type { Seat, Seats } from '../../core/members/seats.js';
-import { POLICIES, type PolicyStand } from '../../core/policy.js';
+import type { VoterId, MembershipConfig } from '../../core/members/membership-config.js';
+import { POLICIES, type PolicyState } from '../../core/policy.js';
 import type { RepairReply, RepairRequest } from '../../core/repair/repair-message.js';
 import type { Move } from '../../core/ring.js';
 import type { PeerMessage, PeerReply } from '../../core/register/peer-message.js';
@@ -34,7 +34,7 @@ import {
   word,
   type Field,
   type MessageCodec,
-} from './plain-fields.js';
+} from './field-codecs.js';
 import { stateField as state } from './state-codec.js';
 
 const REASON_CHARACTERS_MAX = 1_024;
@@ -121,7 +121,7 @@ const timedWrite = group<TimedWrite>({
   ),
 });
 
-const seat = group<Seat>({ node: text(NODE_NAME_LENGTH_MAX), log: incarnationField });
+const seat = group<VoterId>({ node: text(NODE_NAME_LENGTH_MAX), log: incarnationField });
 
 const nodeName = text(NODE_NAME_LENGTH_MAX);
 
@@ -145,14 +145,14 @@ const layout = group<Layout>({
   move: optional(group<Move>({ to: membership, isSettling: flag })),
 });
 
-const seats = group<Seats>({
+const seats = group<MembershipConfig>({
   epoch: uint(0xffff_ffff),
   learner: optional(seat),
   logs: perNode(incarnationField),
   layout: optional(layout),
 });
 
-const stand = group<PolicyStand>({ epoch: uint(0xffff_ffff), policy: word(POLICIES), settled: flag });
+const stand = group<PolicyState>({ epoch: uint(0xffff_ffff), policy: word(POLICIES), settled: flag });
 
 export const repairRequests = messageCodec<RepairRequest>({
   inspect: { key: keyField },

@@ -2,15 +2,15 @@
 import { BALLOT_TIME_MAX, type Micros, type ProcessId } from '../../core/register/ballot.js';
 import { POLICIES } from '../../core/policy.js';
 import type { Move } from '../../core/ring.js';
-import { isSaid, WIRE_VERSION_MAX, WIRE_VERSION_MIN } from '../../core/wire-version.js';
+import { supportsFeature, WIRE_VERSION_MAX, WIRE_VERSION_MIN } from '../../core/wire-version.js';
 import type { Hello, NodeAddress, PipeReply, PipeRequest } from '../../ports/pipe.js';
 import { readNodeName, readProcess, writeProcess } from './columns/ballot-column.js';
-import { readByteArrays, writeByteArrays, readTexts, writeTexts } from './columns/run-columns.js';
+import { readByteArrays, writeByteArrays, readTexts, writeTexts } from './columns/variable-length-columns.js';
 import { CodecError } from './codec-error.js';
 import { readFrame, type FrameReader } from './frame-reader.js';
 import { FrameWriter } from './frame-writer.js';
 import { readNumbers, writeNumbers } from './columns/number-column.js';
-import { readWord, writeWord } from './columns/reply-parts.js';
+import { readWord, writeWord } from './columns/reply-fields.js';
 import { readReplies, writeReplies } from './columns/reply-columns.js';
 import { readRequests, writeRequests } from './columns/request-columns.js';
 
@@ -18,7 +18,7 @@ const HELLO = 1;
 const BATCH = 2;
 const ECHO = 3;
 
-export const TOLD_NODES_MAX = 1_024;
+export const HELLO_NODES_MAX = 1_024;
 export const CLUSTER_NAME_BYTES_MAX = 256;
 const ADDRESS_BYTES_MAX = 512;
 
@@ -93,7 +93,7 @@ export function encodeNodeHello(hello: Hello, wireVersion: number): Buffer {
   writeMove(hello.move);
   writer.number(hello.membersEpoch);
   writer.number(hello.clock);
-  if (hello.lost?.length && isSaid('acceptedLoss', wireVersion)) writeNodeNames(hello.lost);
+  if (hello.lost?.length && supportsFeature('acceptedLoss', wireVersion)) writeNodeNames(hello.lost);
   return writer.finish();
 }
 
@@ -157,8 +157,8 @@ function readNodeHello(reader: FrameReader): Hello {
   const process = readProcess(reader);
   const policy = readWord(reader, POLICIES);
   const policyEpoch = reader.uint(Number.MAX_SAFE_INTEGER);
-  const replicas = reader.uint(TOLD_NODES_MAX);
-  const count = reader.array(TOLD_NODES_MAX * 2);
+  const replicas = reader.uint(HELLO_NODES_MAX);
+  const count = reader.array(HELLO_NODES_MAX * 2);
   const nodes: NodeAddress[] = [];
   for (let i = 0; i < count; i += 2) nodes.push({ id: readNodeName(reader), address: reader.text(ADDRESS_BYTES_MAX) });
   const members = { replicas, nodes, move: readMove(reader), membersEpoch: reader.uint(Number.MAX_SAFE_INTEGER) };
@@ -176,7 +176,7 @@ function writeMove(move: Move | null): void {
 function readMove(reader: FrameReader): Move | null {
   const nodes = readNodeNames(reader);
   if (nodes.length === 0) return null;
-  return { to: { nodes, replicas: reader.uint(TOLD_NODES_MAX) }, isSettling: reader.bool() };
+  return { to: { nodes, replicas: reader.uint(HELLO_NODES_MAX) }, isSettling: reader.bool() };
 }
 
 function writeNodeNames(nodes: readonly string[]): void {
@@ -185,7 +185,7 @@ function writeNodeNames(nodes: readonly string[]): void {
 }
 
 function readNodeNames(reader: FrameReader): string[] {
-  return Array.from({ length: reader.array(TOLD_NODES_MAX) }, () => readNodeName(reader));
+  return Array.from({ length: reader.array(HELLO_NODES_MAX) }, () => readNodeName(reader));
 }
 
 export function readWireVersion(reader: FrameReader): number {

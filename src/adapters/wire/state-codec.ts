@@ -14,10 +14,10 @@ import {
   writeUint16,
   writeUint32,
 } from '../../core/register/packed-numbers.js';
-import { SHARED_STATE_BYTES_MAX, slabAllocator } from '../../core/register/small-bytes.js';
+import { SHARED_STATE_BYTES_MAX, slabAllocator } from '../../core/register/slab-allocator.js';
 import { State } from '../../core/register/state.js';
 import type { Version } from '../../core/register/version.js';
-import type { Reading } from '../../ports/codecs.js';
+import type { RecordReadMode } from '../../ports/codecs.js';
 import { CodecError } from './codec-error.js';
 import {
   packName,
@@ -29,7 +29,7 @@ import {
   TIME_BYTES,
   writeTime,
 } from './packed-fields.js';
-import { bytesField, type Field } from './plain-fields.js';
+import { bytesField, type Field } from './field-codecs.js';
 
 const FORMAT = 2;
 
@@ -65,7 +65,7 @@ export function decodeState(bytes: Uint8Array): State {
 }
 
 /** Returns a decoder for states that this process wrote. It skips validating the deduplication window. */
-export function ownStateReader(reading: Reading): (bytes: Uint8Array) => State {
+export function ownStateReader(reading: RecordReadMode): (bytes: Uint8Array) => State {
   return reading === 'lent' ? unpack : reading === 'windowless' ? windowlessState : wholeState;
 }
 

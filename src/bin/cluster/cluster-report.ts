@@ -2,16 +2,16 @@
 import { readinessAt } from '../../../cluster/processes/readiness.js';
 import { folderOf, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { clientAddress } from '../../core/cluster-file/topology.js';
-import type { Policy, PolicyStand } from '../../core/policy.js';
+import type { Policy, PolicyState } from '../../core/policy.js';
 import type { NodeReadiness } from '../../edge/status/readiness.js';
 import type { NodeReport } from '../../ports/admin.js';
 import type { Output } from '../terminal/output.js';
 import { shortPath, textTable } from '../terminal/text-table.js';
 
-export type ClusterReport = Awaited<ReturnType<typeof reportNow>>;
+export type ClusterReport = Awaited<ReturnType<typeof buildClusterReport>>;
 
 /** Builds the cluster summary. The policy comes from the nodes, because the cluster file may be out of date. */
-export async function reportNow(
+export async function buildClusterReport(
   cluster: ClusterFile,
   pids: ReadonlyMap<string, number>,
   wanted: Policy | undefined,
@@ -19,7 +19,8 @@ export async function reportNow(
 ) {
   const { name, replicas, nodes } = cluster.topology;
   const said = await Promise.all(nodes.map(({ http }) => readinessAt<NodeReadiness>(http)));
-  const { policy } = standOf(said.map((one) => (one?.cluster === name ? one.stand : undefined))) ?? cluster.topology;
+  const { policy } =
+    latestPolicyStatus(said.map((one) => (one?.cluster === name ? one.stand : undefined))) ?? cluster.topology;
   if (wanted !== undefined && wanted !== policy)
     output.note(
       `The policy is ${policy}: it was changed while the cluster ran. Change it with: npx fulcrum policy ${wanted}`,
@@ -38,7 +39,7 @@ export async function reportNow(
  * Returns the reported policy with the highest epoch, marked as settled only if every responding node is settled.
  * Returns undefined if no node responded.
  */
-export function standOf(stands: readonly (PolicyStand | undefined)[]): PolicyStand | undefined {
+export function latestPolicyStatus(stands: readonly (PolicyState | undefined)[]): PolicyState | undefined {
   const known = stands.filter((stand) => stand !== undefined);
   if (known.length === 0) return undefined;
   const { policy, epoch } = known.reduce((a, b) => (b.epoch > a.epoch ? b : a));
@@ -46,7 +47,11 @@ export function standOf(stands: readonly (PolicyStand | undefined)[]): PolicySta
 }
 
 /** Extracts the policy status from a node's report. */
-export function standIn({ policy, policyEpoch: epoch, policySettled: settled }: NodeReport): PolicyStand {
+export function policyStatusFromReport({
+  policy,
+  policyEpoch: epoch,
+  policySettled: settled,
+}: NodeReport): PolicyState {
   return { policy, epoch, settled };
 }
 

@@ -4,8 +4,8 @@ import { writeClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import type { MemberChange, Members } from '../../index.js';
 import type { NodesOptions } from '../arguments.js';
 import { startProgress } from '../terminal/progress.js';
-import { withAdmin } from './connected.js';
-import { isByClusterFile, locateCluster } from './located-cluster.js';
+import { withAdmin } from './with-connection.js';
+import { usesClusterFile, locateCluster } from './locate-cluster.js';
 
 /** Resolves when rebalancing is complete. `title` labels the progress bar. */
 export async function changeMembers(title: string, change: MemberChange, options: NodesOptions): Promise<Members> {
@@ -20,7 +20,7 @@ export async function changeMembers(title: string, change: MemberChange, options
 
 /** Records a completed membership change in the cluster file, if the command used one. */
 export async function recordChange(change: MemberChange, { replicas }: Members, options: NodesOptions): Promise<void> {
-  if (!isByClusterFile(options)) return;
+  if (!usesClusterFile(options)) return;
   const { file, topology } = await locateCluster(options);
   await writeClusterFile(file, topologyAfter(topology, change, replicas));
 }

@@ -5,17 +5,17 @@ import {
   progressOf,
   readinessAt,
   START_TIMEOUT_MS,
-  withTail,
-  type Awaited,
+  withLogTail,
+  type StartupStage,
 } from '../../../cluster/processes/readiness.js';
 import { runningNode, requestRestart, runningSupervisor, type RunFile } from '../../../cluster/processes/run-file.js';
 import { waitFor } from '../../../cluster/processes/wait.js';
 import { folderOf, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { nodeNamed, type NodeTopology } from '../../core/cluster-file/topology.js';
-import { refusedForNow } from '../../core/errors.js';
+import { retryableRefusal } from '../../core/errors.js';
 import type { ClusterOptions } from '../arguments.js';
 import type { Output } from '../terminal/output.js';
-import { locateCluster } from './located-cluster.js';
+import { locateCluster } from './locate-cluster.js';
 
 interface Found {
   readonly cluster: ClusterFile;
@@ -37,12 +37,16 @@ export function notRunning(id: string, output: Output): void {
  * Starts a node and returns its pid once it reaches the `until` state. If a foreground `fulcrum up` is running, that
  * process spawns the node, so that Ctrl-C stops this node too.
  */
-export async function startAgain(cluster: ClusterFile, node: NodeTopology, until: Awaited = 'ready'): Promise<number> {
+export async function startLocalNode(
+  cluster: ClusterFile,
+  node: NodeTopology,
+  until: StartupStage = 'ready',
+): Promise<number> {
   const supervisor = runningSupervisor(cluster);
   if (supervisor === undefined) {
     const child = spawnNode(cluster, node, { withParent: false });
     const problem = await awaitReady(child, START_TIMEOUT_MS, until);
-    if (problem !== undefined) throw refusedForNow('UNAVAILABLE', problem.message);
+    if (problem !== undefined) throw retryableRefusal('UNAVAILABLE', problem.message);
     return child.pid;
   }
   await requestRestart(supervisor, folderOf(cluster, node));
@@ -53,7 +57,7 @@ export async function startAgain(cluster: ClusterFile, node: NodeTopology, until
 export async function awaitNode(
   cluster: ClusterFile,
   node: NodeTopology,
-  until: Awaited,
+  until: StartupStage,
   onLearnt?: (share: number) => void,
 ): Promise<number> {
   const folder = folderOf(cluster, node);
@@ -71,5 +75,8 @@ export async function awaitNode(
     () => progress,
   );
   if (pid !== undefined) return pid;
-  throw refusedForNow('UNAVAILABLE', withTail(`Node ${node.id} was not ready within ${START_TIMEOUT_MS} ms.`, folder));
+  throw retryableRefusal(
+    'UNAVAILABLE',
+    withLogTail(`Node ${node.id} was not ready within ${START_TIMEOUT_MS} ms.`, folder),
+  );
 }

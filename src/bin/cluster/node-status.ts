@@ -4,7 +4,7 @@ import { readinessAt } from '../../../cluster/processes/readiness.js';
 import { runningNode } from '../../../cluster/processes/run-file.js';
 import { folderOf, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { clientAddress, type NodeTopology } from '../../core/cluster-file/topology.js';
-import type { MemberPhase } from '../../core/members/standing.js';
+import type { MemberPhase } from '../../core/members/member-status.js';
 import type { NodeReadiness } from '../../edge/status/readiness.js';
 
 /** `paused`: the process is stopped by a signal. `silent`: it runs but does not answer over HTTP. */

@@ -1,7 +1,7 @@
 /** Supervises the nodes of a foreground `fulcrum up` and shuts them down on a stop signal. */
 import { spawnNode, type NodeChild } from '../../../cluster/processes/node-child.js';
 import { describeExit, NODE_EXIT, type Exit } from '../../../cluster/processes/node-exit.js';
-import { awaitReady, withTail } from '../../../cluster/processes/readiness.js';
+import { awaitReady, withLogTail } from '../../../cluster/processes/readiness.js';
 import {
   runningNode,
   removeSupervisorFile,
@@ -9,7 +9,7 @@ import {
   takeRestartRequest,
   writeSupervisorFile,
 } from '../../../cluster/processes/run-file.js';
-import { endNow, stopProcess } from '../../../cluster/processes/signals.js';
+import { killAndWait, stopProcess } from '../../../cluster/processes/signals.js';
 import { folderOf, readClusterFile, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import type { NodeTopology } from '../../core/cluster-file/topology.js';
 import { STOP_SIGNALS } from '../stop-signals.js';
@@ -28,7 +28,7 @@ export async function supervise(
     throw error;
   });
   if (cluster !== undefined) {
-    await supervisor.lookAfter(cluster);
+    await supervisor.monitor(cluster);
     await told;
   }
   await supervisor.stop();
@@ -74,7 +74,7 @@ class Supervisor {
   };
 
   /** Starts reporting node exits and accepting restart requests. Called once the nodes are ready. */
-  async lookAfter(cluster: ClusterFile): Promise<void> {
+  async monitor(cluster: ClusterFile): Promise<void> {
     this.#cluster = cluster;
     for (const child of this.#children.values()) this.#watch(child);
     process.on(RESTART_SIGNAL, () => void this.#startRequested());
@@ -106,7 +106,7 @@ class Supervisor {
   }
 
   async #killAll(): Promise<void> {
-    await Promise.all([...this.#children.values()].map(endNow));
+    await Promise.all([...this.#children.values()].map(killAndWait));
   }
 
   #watch(child: NodeChild): void {
@@ -122,7 +122,7 @@ class Supervisor {
     if (exit.code === NODE_EXIT.removed) return `${said}.`;
     const next = `Start it again with: npx fulcrum restart ${id}`;
     if (exit.code === NODE_EXIT.stopped) return `${said}. ${next}`;
-    return `${this.output.noteStyle.warning(withTail(`${said}; the other nodes keep running.`, child.folder))}\n${next}`;
+    return `${this.output.noteStyle.warning(withLogTail(`${said}; the other nodes keep running.`, child.folder))}\n${next}`;
   }
 
   async #startRequested(): Promise<void> {

@@ -7,13 +7,13 @@ import { invalidArgument } from '../../core/errors.js';
 import type { L4Backend, L4NodeStats } from '../../edge/balancer/l4-node.js';
 import { L4Balancer, type L4Event, type L4Stats } from '../../edge/balancer/l4-balancer.js';
 import { L4_STRATEGIES, type L4Strategy } from '../../edge/balancer/l4-strategy.js';
-import { bytesText } from '../../edge/bytes-text.js';
+import { bytesText } from '../../edge/format-bytes.js';
 import { addCluster, parseAddresses, parseDuration, wholeNumber, type ClusterOptions } from '../arguments.js';
-import { refuseExposed } from '../cluster/exposed-door.js';
-import { locateCluster } from '../cluster/located-cluster.js';
+import { checkSecureBind } from '../cluster/insecure-bind-check.js';
+import { locateCluster } from '../cluster/locate-cluster.js';
 import { listening } from '../cluster/start-failure.js';
 import { example, perform } from '../program.js';
-import { toldToStop } from '../stop-signals.js';
+import { waitForStopSignal } from '../stop-signals.js';
 import type { Output, Style } from '../terminal/output.js';
 import { textTable } from '../terminal/text-table.js';
 
@@ -67,7 +67,7 @@ async function balance(options: BalanceOptions, output: Output): Promise<void> {
   const { host, port, strategy, drain = L4_DRAIN_MS } = options;
   const backends = await backendsOf(options);
   const isSecured = options.nodes === undefined && (await locateCluster(options)).topology.tls !== undefined;
-  refuseExposed('The balancer', options, isSecured, false);
+  checkSecureBind('The balancer', options, isSecured, false);
   const starting = L4Balancer.start({
     ...{ host, port, strategy, backends, random: () => systemRandom.unit() },
     connectionsMax: options.maxConnections,
@@ -83,7 +83,7 @@ async function balance(options: BalanceOptions, output: Output): Promise<void> {
   output.event({ event: 'listening', ...started }, ...startedLines({ ...started, backends }, output.style));
   if (!isSecured) output.exposed('The balancer', host, 'read, change and administer everything');
   const following = options.nodes === undefined ? follow(balancer, options) : undefined;
-  const signal = await toldToStop(() => balancer.cut());
+  const signal = await waitForStopSignal(() => balancer.cut());
   clearInterval(following);
   const draining = `Draining for up to ${drain / 1_000} s; press Ctrl-C again to close all connections.`;
   output.event({ event: 'stopping', signal, drainMs: drain }, draining);

@@ -1,7 +1,7 @@
 /** `fulcrum cassandra`: creates and maintains the keyspace for the Apache Cassandra engine. */
 import { InvalidArgumentError, type Command } from 'commander';
 import { BUCKETS_DEFAULT, BUCKETS_MAX } from '../../adapters/cassandra/schema.js';
-import { initKeyspace, sweepKeyspace } from '../../adapters/cassandra/upkeep.js';
+import { initKeyspace, sweepKeyspace } from '../../adapters/cassandra/maintenance.js';
 import { addJson, wholeNumber } from '../arguments.js';
 import { example, perform } from '../program.js';
 import type { Output } from '../terminal/output.js';

@@ -9,7 +9,7 @@ import { ENGINES, policiesOn, type Engine } from '../../../chaos/run/engines.js'
 import { runScenario } from '../../../chaos/run/run-scenario.js';
 import { ACTION_USAGES } from '../../../chaos/scenario/actions.js';
 import { stretched, type Scenario } from '../../../chaos/scenario/scenario.js';
-import { findScenario, shippedScenarios } from '../../../chaos/scenario/shipped.js';
+import { findScenario, shippedScenarios } from '../../../chaos/scenario/load.js';
 import { CALL_TIMEOUT_MS, compareClients, type Side } from '../../../chaos/sdk/compare.js';
 import type { Policy } from '../../core/policy.js';
 import { addJson, parsePolicy, wholeNumber } from '../arguments.js';

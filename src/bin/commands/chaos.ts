@@ -4,13 +4,13 @@ import { ChaosControls } from '../../../chaos/chaos-controls.js';
 import { readChaosFile, type ChaosFile } from '../../../chaos/chaos-file.js';
 import { healthText, nodeHealth } from '../../../chaos/faults/node-faults.js';
 import { Network, toxicText, type PlacedToxic } from '../../../chaos/network.js';
-import { makeWhole } from '../../../chaos/whole.js';
+import { healAllFaults } from '../../../chaos/heal-cluster.js';
 import { pauseProcess, resumeProcess } from '../../../cluster/processes/signals.js';
 import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { clientCredentials } from '../../adapters/cluster-file/tls-files.js';
 import { setClock, setDisk } from '../../adapters/grpc/admin/chaos-client.js';
 import { nodeNamed } from '../../core/cluster-file/topology.js';
-import { invalidArgument, refusedForGood } from '../../core/errors.js';
+import { invalidArgument, permanentRefusal } from '../../core/errors.js';
 import type { ChaosState, DiskFault } from '../../ports/chaos.js';
 import type { Credentials } from '../../ports/tls.js';
 import {
@@ -21,7 +21,7 @@ import {
   wholeNumber,
   type ClusterOptions,
 } from '../arguments.js';
-import { locateCluster } from '../cluster/located-cluster.js';
+import { locateCluster } from '../cluster/locate-cluster.js';
 import { findNode } from '../cluster/node-control.js';
 import { processesOf } from '../console/node-faults.js';
 import { example, perform } from '../program.js';
@@ -69,7 +69,7 @@ export function setup(chaos: Command): void {
     .description('show the active faults and the Toxiproxy in use')
     .addHelpText('after', example('chaos status', 'chaos status --json'))
     .action(perform(status));
-  addFaultsInside(chaos);
+  addClockAndDiskFaults(chaos);
   addRuns(chaos);
 }
 
@@ -86,7 +86,7 @@ function addNetworkFaults(chaos: Command): void {
         changeNetwork(options, output, (controls) => controls.partition(expression)),
       ),
     );
-  addWay(chaos.command('latency'))
+  addDirection(chaos.command('latency'))
     .argument('<time>', 'delay, such as 100ms; 0ms removes it', parseDurationOrZero)
     .description('delay traffic in one direction')
     .option('--jitter <time>', 'maximum random variation of the delay, such as 20ms', parseDurationOrZero)
@@ -96,7 +96,7 @@ function addNetworkFaults(chaos: Command): void {
         changeNetwork(options, output, (controls) => controls.latency({ from, to, ms, jitterMs: options.jitter })),
       ),
     );
-  addWay(chaos.command('bandwidth'))
+  addDirection(chaos.command('bandwidth'))
     .argument('<rate>', 'limit in KB/s per connection', wholeNumber(1, KB_PER_SECOND_MAX))
     .description('limit bandwidth in one direction')
     .addHelpText('after', example('chaos bandwidth n1 n2 100', 'chaos bandwidth clients n1 50 --json'))
@@ -105,7 +105,7 @@ function addNetworkFaults(chaos: Command): void {
         changeNetwork(options, output, (controls) => controls.bandwidth({ from, to, kbPerSecond })),
       ),
     );
-  addWay(chaos.command('resets'))
+  addDirection(chaos.command('resets'))
     .description('reset every connection that carries data from the sender to the receiver')
     .addHelpText('after', example('chaos resets n1 n2', 'chaos resets clients n1 --json'))
     .action(
@@ -115,7 +115,7 @@ function addNetworkFaults(chaos: Command): void {
     );
 }
 
-function addWay(command: Command): Command {
+function addDirection(command: Command): Command {
   const sender = 'sender: a node ID, `clients` for all clients, or `*` for all nodes';
   return addCluster(command.argument('<from>', sender).argument('<to>', 'receiver, in the same format'));
 }
@@ -132,7 +132,7 @@ function addProcessFaults(chaos: Command): void {
   add('resume', 'resume a paused node', resumeNode);
 }
 
-function addFaultsInside(chaos: Command): void {
+function addClockAndDiskFaults(chaos: Command): void {
   addNode(chaos.command('skew'))
     .argument('<offset>', 'clock offset, such as +1h or -500ms; 0 resets it', parseOffset)
     .description("offset a node's wall clock; its monotonic clock is unaffected")
@@ -140,7 +140,7 @@ function addFaultsInside(chaos: Command): void {
     .addHelpText('after', example('chaos skew n2 +1h', 'chaos skew n2 0 --drift 5%', 'chaos skew n2 0 --json'))
     .action(
       perform((id: string, offsetMs: number, options: SkewOptions, output: Output) =>
-        changeInside(id, options, output, (address, credentials) =>
+        changeClockOrDisk(id, options, output, (address, credentials) =>
           setClock(address, { offsetMs, driftPpm: options.drift ?? 0 }, credentials),
         ),
       ),
@@ -151,7 +151,7 @@ function addFaultsInside(chaos: Command): void {
     .addHelpText('after', example('chaos disk n2 stalled', 'chaos disk n2 200ms', 'chaos disk n2 healthy --json'))
     .action(
       perform((id: string, fault: DiskFault, options: ClusterOptions, output: Output) =>
-        changeInside(id, options, output, (address, credentials) => setDisk(address, fault, credentials)),
+        changeClockOrDisk(id, options, output, (address, credentials) => setDisk(address, fault, credentials)),
       ),
     );
 }
@@ -184,7 +184,7 @@ async function changeNetwork(
   const network = await networkOf(cluster);
   if (network === undefined) {
     const message = `Cluster ${name} runs without proxies, so network faults cannot be injected. Restart it with proxies: npx fulcrum down && npx fulcrum up --chaos`;
-    throw refusedForGood('UNAVAILABLE', message);
+    throw permanentRefusal('UNAVAILABLE', message);
   }
   await change(
     new ChaosControls({
@@ -222,7 +222,7 @@ async function pidOf(id: string, options: ClusterOptions): Promise<number> {
   throw invalidArgument(`Node ${id} is not running. Start it with: npx fulcrum restart ${id}`);
 }
 
-async function changeInside(
+async function changeClockOrDisk(
   id: string,
   options: ClusterOptions,
   output: Output,
@@ -242,7 +242,7 @@ async function heal(options: ClusterOptions, output: Output): Promise<void> {
   const faults = (await network?.toxics()) ?? [];
   const resumed = nodes.map(({ id }) => id).filter((id) => processes.state(id) === 'paused');
   const started = nodes.map(({ id }) => id).filter((id) => processes.state(id) === 'down');
-  await makeWhole({ targets: nodes, processes, network, credentials: await clientCredentials(cluster) });
+  await healAllFaults({ targets: nodes, processes, network, credentials: await clientCredentials(cluster) });
   const did = [
     faults.length === 0 ? '' : `${faults.length} network fault${faults.length === 1 ? '' : 's'} removed`,
     resumed.length === 0 ? '' : `${resumed.join(', ')} resumed`,

@@ -19,7 +19,7 @@ const EVALUATED = {
 type Shell = keyof typeof EVALUATED;
 const SHELLS = Object.keys(EVALUATED) as readonly Shell[];
 
-const WHAT = `
+const HELP_DETAILS = `
 The script also lets you run "fulcrum" without npx. To load it in every shell,
 add the line to ~/.bashrc, ~/.zshrc or ~/.config/fish/config.fish, replacing
 "npx fulcrum" with the command's full path.`;
@@ -27,7 +27,7 @@ add the line to ~/.bashrc, ~/.zshrc or ~/.config/fish/config.fish, replacing
 export function setup(command: Command): void {
   addJson(command.addArgument(new Argument('<shell>', 'the shell to generate the script for').choices(SHELLS)))
     .addHelpText('after', `\nExample:\n${SHELLS.map((shell) => `  $ ${EVALUATED[shell]}`).join('\n')}`)
-    .addHelpText('after', WHAT)
+    .addHelpText('after', HELP_DETAILS)
     .action(
       perform(async (shell: Shell, _options: object, output: Output) => {
         const script = completionScript(shell);

@@ -2,10 +2,10 @@ import type { Command } from 'commander';
 import { toJson } from '../../core/json-value.js';
 import type { ConflictLedger, ReportedConflict, ReportedSide } from '../../index.js';
 import { addNodes, wholeNumber, type NodesOptions } from '../arguments.js';
-import { withAdmin } from '../cluster/connected.js';
+import { withAdmin } from '../cluster/with-connection.js';
 import { example, perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
-import { fitted } from '../terminal/terminal-text.js';
+import { truncateLine } from '../terminal/terminal-text.js';
 import { textTable } from '../terminal/text-table.js';
 
 interface ConflictsOptions extends NodesOptions {
@@ -14,7 +14,7 @@ interface ConflictsOptions extends NodesOptions {
 
 const SHOWN_CHARACTERS = 32;
 
-const WHAT = `
+const HELP_DETAILS = `
 Under a PA policy, both sides of a partition accept writes. After the partition,
 the write with the highest ballot wins. Discarded writes that were acknowledged
 are listed for 7 days, with values of up to 4 KiB.
@@ -24,7 +24,7 @@ are listed for 7 days, with values of up to 4 KiB.
 export function setup(command: Command): void {
   addNodes(command)
     .option('--limit <number>', 'maximum number of conflicts to list (default: 1000)', wholeNumber(1, 1_000_000))
-    .addHelpText('after', WHAT)
+    .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('conflicts', 'conflicts --json | jq .conflicts[].key'))
     .action(perform(listConflicts));
 }
@@ -40,7 +40,7 @@ async function listConflicts(options: ConflictsOptions, output: Output): Promise
 function linesOf({ conflicts, more }: ConflictLedger, { style }: Output): string[] {
   if (conflicts.length === 0) return ['No acknowledged write was discarded in the last 7 days.'];
   const rows = conflicts.map((conflict) => [
-    fitted(conflict.key, SHOWN_CHARACTERS),
+    truncateLine(conflict.key, SHOWN_CHARACTERS),
     describeSide(conflict.discarded),
     describeSide(conflict.winner),
     conflict.certain ? style.bad('certain') : 'possible',
@@ -64,5 +64,5 @@ function sideDocument({ value, writtenAtMs, ...rest }: ReportedSide): object {
 
 function describeSide({ value, deleted, valueBytes }: ReportedSide): string {
   if (deleted) return '(deleted)';
-  return value === undefined ? `(${valueBytes} bytes)` : fitted(JSON.stringify(toJson(value)), SHOWN_CHARACTERS);
+  return value === undefined ? `(${valueBytes} bytes)` : truncateLine(JSON.stringify(toJson(value)), SHOWN_CHARACTERS);
 }

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { addClient, type ClientFlags } from '../arguments.js';
-import { withClient } from '../cluster/connected.js';
+import { withClient } from '../cluster/with-connection.js';
 import { example, perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
 import { showWritten } from '../terminal/receipt-line.js';

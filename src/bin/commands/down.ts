@@ -4,7 +4,7 @@ import { runningNode, runningSupervisor } from '../../../cluster/processes/run-f
 import { stopProcess } from '../../../cluster/processes/signals.js';
 import { folderOf } from '../../adapters/cluster-file/cluster-file.js';
 import { addCluster, type ClusterOptions } from '../arguments.js';
-import { locateCluster } from '../cluster/located-cluster.js';
+import { locateCluster } from '../cluster/locate-cluster.js';
 import { example, perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
 

@@ -7,16 +7,16 @@ import { createMetrics } from '../../adapters/system/metrics.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
 import { GATEWAY_PORT_FIRST } from '../../core/defaults.js';
 import { formatAddress } from '../../core/cluster-file/address.js';
-import { isLoopback } from '../../core/exposure.js';
+import { isLoopback } from '../../core/insecure-bind.js';
 import { startGateway, type Gateway } from '../../edge/gateway/gateway.js';
-import { clientOfNobody, UserClients } from '../../edge/gateway/user-clients.js';
+import { connectAnonymously, UserClients } from '../../edge/gateway/user-clients.js';
 import { connect, type Client } from '../../index.js';
 import { addClient, parseDurationOrZero, wholeNumber, type ClientFlags } from '../arguments.js';
-import { locateNodes, servedTls } from '../cluster/located-cluster.js';
-import { refuseExposed } from '../cluster/exposed-door.js';
+import { locateNodes, servedTls } from '../cluster/locate-cluster.js';
+import { checkSecureBind } from '../cluster/insecure-bind-check.js';
 import { listening } from '../cluster/start-failure.js';
 import { example, perform } from '../program.js';
-import { toldToStop } from '../stop-signals.js';
+import { waitForStopSignal } from '../stop-signals.js';
 import type { Output } from '../terminal/output.js';
 
 interface GatewayOptions extends ClientFlags {
@@ -111,12 +111,12 @@ async function gateway(options: GatewayOptions, output: Output): Promise<void> {
     },
   };
   const connectAs = (token: string | undefined): Promise<Client> => connect({ ...located, ...settings, token });
-  const nobody = await clientOfNobody(connectAs);
+  const nobody = await connectAnonymously(connectAs);
   const tls = await servedTls(options);
   const client = nobody ?? (await connectAs(located.token));
   const users = new UserClients(connectAs);
   try {
-    refuseExposed('The gateway', options, tls !== undefined, nobody !== undefined);
+    checkSecureBind('The gateway', options, tls !== undefined, nobody !== undefined);
     const port = options.port ?? (await nextFreePort(GATEWAY_PORT_FIRST, new Set(), options.host));
     const address = formatAddress({ host: options.host, port });
     const running = await listening(
@@ -136,16 +136,22 @@ async function gateway(options: GatewayOptions, output: Output): Promise<void> {
         metrics: createMetrics,
       }),
     );
-    tell(running, client, options, tls !== undefined && !isLoopback(options.host), output);
+    printBanner(running, client, options, tls !== undefined && !isLoopback(options.host), output);
     if (options.insecure === true) output.exposed('The gateway', options.host, 'read and change every key');
-    await toldToStop();
+    await waitForStopSignal();
     await running.close();
   } finally {
     await Promise.all([client.close(), users.close()]);
   }
 }
 
-function tell({ port }: Gateway, client: Client, { host }: GatewayOptions, isSecured: boolean, output: Output): void {
+function printBanner(
+  { port }: Gateway,
+  client: Client,
+  { host }: GatewayOptions,
+  isSecured: boolean,
+  output: Output,
+): void {
   const url = `${isSecured ? 'https' : 'http'}://${formatAddress({ host, port })}`;
   const nodes = client.cluster.nodes.map(({ id }) => id);
   const { bold, dim } = output.style;

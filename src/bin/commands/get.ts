@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { toJson } from '../../core/json-value.js';
 import type { GetResult } from '../../index.js';
 import { addClient, type ClientFlags } from '../arguments.js';
-import { withClient } from '../cluster/connected.js';
+import { withClient } from '../cluster/with-connection.js';
 import { example, perform } from '../program.js';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.js';
 import type { Output } from '../terminal/output.js';

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { endNow } from '../../../cluster/processes/signals.js';
+import { killAndWait } from '../../../cluster/processes/signals.js';
 import { addNode, type ClusterOptions } from '../arguments.js';
 import { findNode, notRunning } from '../cluster/node-control.js';
 import { example, perform } from '../program.js';
@@ -12,6 +12,6 @@ export function setup(command: Command): void {
 export async function killNode(id: string, options: ClusterOptions, output: Output): Promise<void> {
   const { run } = await findNode(id, options);
   if (run === undefined) return notRunning(id, output);
-  await endNow(run);
+  await killAndWait(run);
   output.result({ node: id, pid: run.pid, state: 'down', changed: true }, `${id} killed (pid ${run.pid})`);
 }

@@ -3,7 +3,7 @@ import { readClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { parseAddress, type HostPort } from '../../core/cluster-file/address.js';
 import { memberAddress, nodeNamed } from '../../core/cluster-file/topology.js';
 import { addJson } from '../arguments.js';
-import { joinedCluster } from '../cluster/joined-cluster.js';
+import { clusterFileForJoin } from '../cluster/join-cluster-file.js';
 import { changeMembers } from '../cluster/member-change.js';
 import { runNode } from '../node-process/run-node.js';
 import { example, perform } from '../program.js';
@@ -44,7 +44,7 @@ export function setup(command: Command): void {
 
 async function node(options: NodeOptions, output: Output): Promise<void> {
   const { config: configFile, join: at, host, id, logLevel, insecure } = options;
-  if (at !== undefined) await joinedCluster({ at, host, id, file: configFile });
+  if (at !== undefined) await clusterFileForJoin({ at, host, id, file: configFile });
   const running = await runNode({ configFile, id, logLevel, insecure });
   output.event({ node: running.id, pid: process.pid, address: running.address, http: running.http });
   if (at !== undefined) await join(configFile, id, output);

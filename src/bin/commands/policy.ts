@@ -1,17 +1,17 @@
 import type { Command } from 'commander';
 import { writeClusterFile } from '../../adapters/cluster-file/cluster-file.js';
-import type { Policy, PolicyStand } from '../../core/policy.js';
+import type { Policy, PolicyState } from '../../core/policy.js';
 import type { Admin, NodeReport, NodeStatus, PolicyStep } from '../../index.js';
 import { addNodes, parsePolicy, type NodesOptions } from '../arguments.js';
-import { standIn, standOf } from '../cluster/cluster-report.js';
-import { withAdmin } from '../cluster/connected.js';
-import { isByClusterFile, locateCluster } from '../cluster/located-cluster.js';
+import { policyStatusFromReport, latestPolicyStatus } from '../cluster/cluster-report.js';
+import { withAdmin } from '../cluster/with-connection.js';
+import { usesClusterFile, locateCluster } from '../cluster/locate-cluster.js';
 import { example, perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
 import { startProgress } from '../terminal/progress.js';
 import { textTable } from '../terminal/text-table.js';
 
-const LATER = `
+const HELP_DETAILS = `
 A weaker policy takes effect immediately. A stronger policy requires every node,
 and receipts report its guarantee only after all divergent keys are reconciled
 ("settled"). The change continues if you press Ctrl-C; repeat the command to see
@@ -19,7 +19,7 @@ its progress.`;
 
 export function setup(command: Command): void {
   addNodes(command.argument('[policy]', 'PC/EC, PC/EL, PA/EC or PA/EL', parsePolicy))
-    .addHelpText('after', LATER)
+    .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('policy', 'policy PA/EC', 'policy PC/EC --json'))
     .action(perform(policy));
 }
@@ -28,7 +28,7 @@ async function policy(wanted: Policy | undefined, options: NodesOptions, output:
   return withAdmin(options, async (admin) => {
     const before = policyOf(await admin.status());
     const last = wanted === undefined ? undefined : await change(admin, wanted);
-    if (wanted !== undefined && isByClusterFile(options)) await remember(options, wanted);
+    if (wanted !== undefined && usesClusterFile(options)) await savePolicy(options, wanted);
     const nodes = await admin.status();
     const document = { ...policyOf(nodes), nodes: nodes.map(rowOf) };
     if (last === undefined) output.result(document, headline(document, output), table(nodes, output));
@@ -48,8 +48,8 @@ async function policy(wanted: Policy | undefined, options: NodesOptions, output:
 }
 
 /** Returns the cluster's policy status. At least one node must have responded. */
-function policyOf(nodes: readonly NodeStatus[]): PolicyStand {
-  return standOf(nodes.map(({ report }) => report && standIn(report)))!;
+function policyOf(nodes: readonly NodeStatus[]): PolicyState {
+  return latestPolicyStatus(nodes.map(({ report }) => report && policyStatusFromReport(report)))!;
 }
 
 async function change(admin: Admin, wanted: Policy): Promise<PolicyStep> {
@@ -62,19 +62,19 @@ async function change(admin: Admin, wanted: Policy): Promise<PolicyStep> {
 }
 
 /** Saves the policy in the cluster file for `up` and for new nodes. Existing nodes persist it themselves. */
-async function remember(options: NodesOptions, wanted: Policy): Promise<void> {
+async function savePolicy(options: NodesOptions, wanted: Policy): Promise<void> {
   const { file, topology } = await locateCluster(options);
   if (topology.policy !== wanted) await writeClusterFile(file, { ...topology, policy: wanted });
 }
 
-function headline({ policy: now, epoch, settled }: PolicyStand, { style }: Output): string {
+function headline({ policy: now, epoch, settled }: PolicyState, { style }: Output): string {
   const claim = settled ? '' : style.warning(', not settled yet: receipts still report the weaker guarantee');
   return `${style.bold(now)}  epoch ${epoch}${claim}`;
 }
 
 function rowOf({ id, report }: NodeStatus) {
   if (report === undefined) return { id, answers: false };
-  return { id, answers: true, ...standIn(report), settlingProgress: report.settlingProgress };
+  return { id, answers: true, ...policyStatusFromReport(report), settlingProgress: report.settlingProgress };
 }
 
 function table(nodes: readonly NodeStatus[], { style }: Output): string {

@@ -4,7 +4,7 @@ import { VALUE_BYTES_MAX } from '../../core/defaults.js';
 import { invalidArgument } from '../../core/errors.js';
 import { parseJson, fromJson } from '../../core/json-value.js';
 import { addClient, parseDuration, type ClientFlags } from '../arguments.js';
-import { withClient } from '../cluster/connected.js';
+import { withClient } from '../cluster/with-connection.js';
 import { example, perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
 import { showWritten } from '../terminal/receipt-line.js';

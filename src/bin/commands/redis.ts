@@ -3,15 +3,15 @@ import { Option, type Command } from 'commander';
 import { createLogger } from '../../adapters/system/logger.js';
 import { REDIS_PORT } from '../../core/defaults.js';
 import { formatAddress } from '../../core/cluster-file/address.js';
-import { isLoopback } from '../../core/exposure.js';
+import { isLoopback } from '../../core/insecure-bind.js';
 import { connect, type Client } from '../../index.js';
 import { addClient, parseDurationOrZero, wholeNumber, type ClientFlags } from '../arguments.js';
-import { locateNodes, servedTls } from '../cluster/located-cluster.js';
-import { refuseExposed } from '../cluster/exposed-door.js';
+import { locateNodes, servedTls } from '../cluster/locate-cluster.js';
+import { checkSecureBind } from '../cluster/insecure-bind-check.js';
 import { listening } from '../cluster/start-failure.js';
 import { example, perform } from '../program.js';
-import { openRedisDoor } from '../redis-door.js';
-import { toldToStop } from '../stop-signals.js';
+import { openRedisEndpoint } from '../redis-endpoint.js';
+import { waitForStopSignal } from '../stop-signals.js';
 import type { Output } from '../terminal/output.js';
 
 interface RedisOptions extends ClientFlags {
@@ -60,17 +60,22 @@ async function redis(options: RedisOptions, output: Output): Promise<void> {
   const log = createLogger({ fields: { redis: address } });
   const nearCache = maxAgeMs === 0 ? undefined : { maxAgeMs, maxBytes: CACHE_BYTES, maxEntries: CACHE_ENTRIES };
   const connectAs = (token: string): Promise<Client> => connect({ ...located, level, name: 'redis', nearCache, token });
-  const opening = openRedisDoor({ connectAs, host, port, tls, log }, (nobody) =>
-    refuseExposed('The Redis endpoint', options, tls !== undefined, nobody !== undefined),
+  const opening = openRedisEndpoint({ connectAs, host, port, tls, log }, (nobody) =>
+    checkSecureBind('The Redis endpoint', options, tls !== undefined, nobody !== undefined),
   );
-  const door = await listening('redis', address, opening);
-  tell({ ...options, port: door.port }, tls !== undefined && !isLoopback(host), door.nobody, output);
+  const endpoint = await listening('redis', address, opening);
+  printBanner({ ...options, port: endpoint.port }, tls !== undefined && !isLoopback(host), endpoint.nobody, output);
   if (options.insecure === true) output.exposed('The Redis endpoint', host, 'read and change every key');
-  await toldToStop();
-  await door.close();
+  await waitForStopSignal();
+  await endpoint.close();
 }
 
-function tell({ host, port }: RedisOptions, isSecured: boolean, nobody: Client | undefined, output: Output): void {
+function printBanner(
+  { host, port }: RedisOptions,
+  isSecured: boolean,
+  nobody: Client | undefined,
+  output: Output,
+): void {
   const url = `${isSecured ? 'rediss' : 'redis'}://${formatAddress({ host, port })}`;
   const policy = nobody?.cluster.policy;
   const { bold, dim } = output.style;

@@ -4,11 +4,11 @@ import { PAGE_ITEMS, PAGE_ITEMS_MAX, PAGE_OFFSET_MAX } from '../../core/defaults
 import { toJson } from '../../core/json-value.js';
 import type { Client, Page, PageOptions, ScanItem } from '../../index.js';
 import { addClient, wholeNumber, type ClientFlags } from '../arguments.js';
-import { withClient } from '../cluster/connected.js';
+import { withClient } from '../cluster/with-connection.js';
 import { formatLine } from '../ndjson.js';
 import { example, perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
-import { fitted } from '../terminal/terminal-text.js';
+import { truncateLine } from '../terminal/terminal-text.js';
 
 /** Upper bound for `--limit`, because all items are buffered in memory before printing. */
 const ITEMS_MAX = 100_000;
@@ -74,7 +74,7 @@ function documentOf(item: ScanItem): object {
 function linesOf(items: readonly ScanItem[], keysOnly: boolean): string[] {
   const lines = items.map((item) => (keysOnly ? `${item.key}\n` : formatLine(item)));
   const { isTTY, columns } = process.stdout;
-  return isTTY && !keysOnly ? lines.map((line) => `${fitted(line.trimEnd(), columns || COLUMNS)}\n`) : lines;
+  return isTTY && !keysOnly ? lines.map((line) => `${truncateLine(line.trimEnd(), columns || COLUMNS)}\n`) : lines;
 }
 
 /** Reads pages until the limit is reached or no cursor is returned. A short page does not end the scan. */

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import { expiries, expiryWarnings } from '../../adapters/cluster-file/certificate-files.js';
 import { addCluster, type ClusterOptions } from '../arguments.js';
-import { standOf } from '../cluster/cluster-report.js';
-import { locateCluster } from '../cluster/located-cluster.js';
+import { latestPolicyStatus } from '../cluster/cluster-report.js';
+import { locateCluster } from '../cluster/locate-cluster.js';
 import { nodeStatus, type ProcessStatus } from '../cluster/node-status.js';
 import { example, perform } from '../program.js';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.js';
@@ -26,7 +26,7 @@ async function status(options: ClusterOptions, output: Output): Promise<ExitCode
   const cluster = await locateCluster(options);
   const { name, replicas } = cluster.topology;
   const nodes = await Promise.all(cluster.topology.nodes.map((node) => nodeStatus(cluster, node)));
-  const stand = standOf(nodes.map(({ policy }) => policy));
+  const stand = latestPolicyStatus(nodes.map(({ policy }) => policy));
   const { policy, epoch, settled } = stand ?? { policy: cluster.topology.policy, epoch: null, settled: null };
   const claim = settled === false ? output.style.warning(' (change in progress: see fulcrum policy)') : '';
   output.result(

@@ -4,11 +4,11 @@ import { clientCredentials } from '../../adapters/cluster-file/tls-files.js';
 import { ClusterWatch, type ClusterWatchOptions } from '../../adapters/grpc/admin/cluster-watch.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
 import { LIVE_PERIOD_MS } from '../../core/defaults.js';
-import { refusedForNow } from '../../core/errors.js';
+import { retryableRefusal } from '../../core/errors.js';
 import { addNodes, type NodesOptions } from '../arguments.js';
-import { givenCredentials, locateCluster } from '../cluster/located-cluster.js';
+import { credentialsFromFlags, locateCluster } from '../cluster/locate-cluster.js';
 import { example, perform } from '../program.js';
-import { toldToStop } from '../stop-signals.js';
+import { waitForStopSignal } from '../stop-signals.js';
 import type { Output } from '../terminal/output.js';
 import { topView } from '../terminal/top-view.js';
 
@@ -40,14 +40,14 @@ async function top(options: TopOptions, output: Output): Promise<void> {
   try {
     await waitUntil(() => watch.isWhole, FIRST_SAMPLES_MS);
     if (options.once === true) return showOnce(watch, output);
-    await showUntilTold(watch, output);
+    await showUntilStopped(watch, output);
   } finally {
     watch.stop();
   }
 }
 
 async function nodesOf(options: TopOptions): Promise<Omit<ClusterWatchOptions, 'clock'>> {
-  const given = await givenCredentials(options);
+  const given = await credentialsFromFlags(options);
   if (options.nodes !== undefined) return { nodes: options.nodes.map((address) => ({ address })), credentials: given };
   const cluster = await locateCluster(options);
   // Dial the nodes directly: their client addresses may point at a faulty proxy or a load balancer.
@@ -59,12 +59,12 @@ function showOnce(watch: ClusterWatch, output: Output): void {
   const live = watch.now();
   if (live.policy === undefined) {
     const addresses = live.nodes.map(({ address }) => address).join(', ');
-    throw refusedForNow('UNAVAILABLE', `No node answers at ${addresses}. Start the cluster with: npx fulcrum up`);
+    throw retryableRefusal('UNAVAILABLE', `No node answers at ${addresses}. Start the cluster with: npx fulcrum up`);
   }
   output.result(live, ...topView(live, output.style));
 }
 
-async function showUntilTold(watch: ClusterWatch, output: Output): Promise<void> {
+async function showUntilStopped(watch: ClusterWatch, output: Output): Promise<void> {
   const screen = new LiveScreen();
   const show = (): void => {
     const live = watch.now();
@@ -74,7 +74,7 @@ async function showUntilTold(watch: ClusterWatch, output: Output): Promise<void>
   show();
   const timer = setInterval(show, LIVE_PERIOD_MS);
   try {
-    await Promise.race([toldToStop(), new Promise<void>((resolve) => screen.onQuit(resolve))]);
+    await Promise.race([waitForStopSignal(), new Promise<void>((resolve) => screen.onQuit(resolve))]);
   } finally {
     clearInterval(timer);
     screen.close();

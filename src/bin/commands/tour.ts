@@ -2,11 +2,11 @@
 import type { Command } from 'commander';
 import { startChaosCluster, type ChaosCluster } from '../../../chaos/chaos-cluster.js';
 import { readClusterFile } from '../../adapters/cluster-file/cluster-file.js';
-import type { TourFact, TourNotes, TourStage } from '../../console/tour/stage.js';
+import type { TourFact, TourState, TourCluster } from '../../console/tour/step-types.js';
 import { TOUR_STEPS } from '../../console/tour/steps.js';
 import { addJson } from '../arguments.js';
-import { operatorOf } from '../console/operator.js';
-import { pinnedCaller } from '../console/pinned-caller.js';
+import { operatorOf } from '../console/admin-operations.js';
+import { pinnedCaller } from '../console/single-node-client.js';
 import { example, perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
 
@@ -21,7 +21,7 @@ async function tour(_options: object, output: Output): Promise<void> {
   output.note('Starting a cluster of three nodes, with a proxy in every link …');
   await using cluster = await startChaosCluster({ nodes: 3 });
   const stage = await stageOn(cluster);
-  const notes: TourNotes = {};
+  const notes: TourState = {};
   const performed = [];
   try {
     for (const [index, step] of TOUR_STEPS.entries()) {
@@ -36,7 +36,7 @@ async function tour(_options: object, output: Output): Promise<void> {
   output.result({ steps: performed }, '', `  See it live, on your own cluster:  ${output.style.bold('npm start')}`);
 }
 
-async function stageOn(cluster: ChaosCluster): Promise<TourStage & { close(): Promise<void> }> {
+async function stageOn(cluster: ChaosCluster): Promise<TourCluster & { close(): Promise<void> }> {
   const operator = operatorOf((await readClusterFile(cluster.file))!);
   const callers = new Map(cluster.nodes.map(({ id, address }) => [id, pinnedCaller(id, address)]));
   const ids = [...callers.keys()];
@@ -45,8 +45,7 @@ async function stageOn(cluster: ChaosCluster): Promise<TourStage & { close(): Pr
     operator,
     clock: { monotonicMs: () => performance.now() },
     caller: (node) => callers.get(node)!,
-    drawApart: (apart) =>
-      cluster.partition(`${apart.join(' ')} | ${ids.filter((id) => !apart.includes(id)).join(' ')}`),
+    isolate: (apart) => cluster.partition(`${apart.join(' ')} | ${ids.filter((id) => !apart.includes(id)).join(' ')}`),
     heal: () => cluster.heal(),
     changePolicy: (policy) => operator.changePolicy(policy),
     close: async () => {

@@ -5,7 +5,7 @@ import type { Command } from 'commander';
 import { endProxies, readChaosFile, writeChaosFile } from '../../../chaos/chaos-file.js';
 import { ProxiedLinks } from '../../../chaos/proxied-links.js';
 import { plannedTopology } from '../../../cluster/planned-topology.js';
-import { Janitor } from '../../../cluster/processes/janitor.js';
+import { Janitor } from '../../../cluster/processes/orphan-cleanup.js';
 import type { NodeChild } from '../../../cluster/processes/node-child.js';
 import type { MovedPort } from '../../../cluster/processes/ports.js';
 import { runningNode } from '../../../cluster/processes/run-file.js';
@@ -20,7 +20,7 @@ import {
 import type { Topology } from '../../core/cluster-file/topology.js';
 import { NODES_MAX, REPLICAS_MAX } from '../../core/defaults.js';
 import { invalidArgument, messageOf } from '../../core/errors.js';
-import { exposureProblem, isLoopback } from '../../core/exposure.js';
+import { exposureProblem, isLoopback } from '../../core/insecure-bind.js';
 import type { ClientLimit } from '../../core/limits/token-bucket.js';
 import type { Policy } from '../../core/policy.js';
 import {
@@ -31,12 +31,12 @@ import {
   wholeNumber,
   type ClusterOptions,
 } from '../arguments.js';
-import { nodeTable, reportNow, type ClusterReport } from '../cluster/cluster-report.js';
+import { nodeTable, buildClusterReport, type ClusterReport } from '../cluster/cluster-report.js';
 import { clusterPath } from '../../adapters/cluster-file/cluster-path.js';
-import { FOLDER_DEFAULT, servedTls } from '../cluster/located-cluster.js';
-import { planCluster } from '../cluster/planned-cluster.js';
+import { FOLDER_DEFAULT, servedTls } from '../cluster/locate-cluster.js';
+import { planCluster } from '../cluster/plan-cluster.js';
 import { supervise } from '../cluster/supervisor.js';
-import { putBackPolicy } from '../console/policy-note.js';
+import { restorePolicyAfterTour } from '../console/tour-policy-restore.js';
 import { startConsole, type RunningConsole } from '../console/start-console.js';
 import { example, perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
@@ -109,8 +109,8 @@ async function up(asked: UpOptions, output: Output): Promise<void> {
 
 async function upDetached(file: string, options: UpOptions, output: Output): Promise<void> {
   const { cluster, children } = await start(file, options, output);
-  await putBackPolicy(cluster, output);
-  const report = await reportNow(cluster, pidsOf(children), options.policy, output);
+  await restorePolicyAfterTour(cluster, output);
+  const report = await buildClusterReport(cluster, pidsOf(children), options.policy, output);
   output.result(report, ...describe(report, output), `  Stop it with   npx fulcrum down${flagFor(cluster)}`);
 }
 
@@ -120,11 +120,11 @@ async function upInForeground(file: string, options: UpOptions, output: Output):
     await supervise(output, async (supervisor) => {
       const parent = { spawned: supervisor.spawned, janitor };
       const { cluster, children, links } = await start(file, options, output, parent);
-      await putBackPolicy(cluster, output);
+      await restorePolicyAfterTour(cluster, output);
       const console = await openConsole(cluster, links, options, output);
       if (console !== undefined) supervisor.beforeStopping(() => console.close());
       const report = {
-        ...(await reportNow(cluster, pidsOf(children), options.policy, output)),
+        ...(await buildClusterReport(cluster, pidsOf(children), options.policy, output)),
         ...(console === undefined ? {} : { console: console.url }),
       };
       output.result(
@@ -155,8 +155,8 @@ async function openConsole(
     const isExposed = consoleHost !== undefined && !isLoopback(consoleHost);
     const tls = isExposed ? await servedTls({ cluster: cluster.file }) : undefined;
     if (isExposed && tls === undefined && insecure !== true) {
-      const mend = `Create certificates first: npx fulcrum certs create${flagFor(cluster)}`;
-      throw invalidArgument(exposureProblem('The console', consoleHost, mend)!);
+      const remedy = `Create certificates first: npx fulcrum certs create${flagFor(cluster)}`;
+      throw invalidArgument(exposureProblem('The console', consoleHost, remedy)!);
     }
     const running = await startConsole({ cluster, network: links?.network, host: consoleHost, port: consolePort, tls });
     if (isExposed && tls === undefined) output.exposed('The console', consoleHost, 'watch the cluster');
@@ -184,7 +184,10 @@ async function joinRunning(cluster: ClusterFile, options: UpOptions, output: Out
     );
   }
   await startMissing(cluster);
-  const report = { ...(await reportNow(cluster, runningPids(cluster), options.policy, output)), alreadyRunning: true };
+  const report = {
+    ...(await buildClusterReport(cluster, runningPids(cluster), options.policy, output)),
+    alreadyRunning: true,
+  };
   output.result(
     report,
     `Cluster ${cluster.topology.name} is already running. Stop it with: npx fulcrum down${flag}`,

@@ -3,10 +3,10 @@ import type { Command } from 'commander';
 import { toJson } from '../../core/json-value.js';
 import type { WatchedChange } from '../../index.js';
 import { addClient, type ClientFlags } from '../arguments.js';
-import { withClient } from '../cluster/connected.js';
+import { withClient } from '../cluster/with-connection.js';
 import { formatLine } from '../ndjson.js';
 import { example, perform } from '../program.js';
-import { toldToStop } from '../stop-signals.js';
+import { waitForStopSignal } from '../stop-signals.js';
 import type { Output } from '../terminal/output.js';
 
 interface WatchCommandOptions extends ClientFlags {
@@ -29,7 +29,7 @@ export function setup(command: Command): void {
 
 async function watch(prefix: string | undefined, options: WatchCommandOptions, output: Output): Promise<void> {
   const end = new AbortController();
-  void toldToStop().then(() => end.abort());
+  void waitForStopSignal().then(() => end.abort());
   let last: string | undefined;
   await withClient(options, async (client) => {
     const { snapshot, cursor } = options;

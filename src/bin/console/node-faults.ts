@@ -3,14 +3,14 @@ import type { Processes } from '../../../chaos/faults/fault.js';
 import { healthText, nodeHealth } from '../../../chaos/faults/node-faults.js';
 import { awaitLinks } from '../../../cluster/processes/readiness.js';
 import { folderOf, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
-import { pauseProcess, resumeProcess, endNow, stopProcess } from '../../../cluster/processes/signals.js';
+import { pauseProcess, resumeProcess, killAndWait, stopProcess } from '../../../cluster/processes/signals.js';
 import { processState } from '../../../cluster/processes/process-state.js';
 import { runningNode, type RunFile } from '../../../cluster/processes/run-file.js';
 import { nodeNamed } from '../../core/cluster-file/topology.js';
 import type { NodeObservation, Observer, ProcessFaults } from '../../console/ports.js';
 import { invalidArgument } from '../../core/errors.js';
 import type { Credentials } from '../../ports/tls.js';
-import { startAgain } from '../cluster/node-control.js';
+import { startLocalNode } from '../cluster/node-control.js';
 import { nodeStatus, type ProcessStatus } from '../cluster/node-status.js';
 
 export function observerOf(cluster: ClusterFile, credentials?: Credentials): Observer {
@@ -51,7 +51,7 @@ export function processesOf(cluster: ClusterFile): Processes & ProcessFaults {
   const starting = new Map<string, Promise<unknown>>();
   /** Starts a node. Concurrent calls for the same node, such as a heal during a restart, share one start. */
   const start = async (id: string): Promise<void> => {
-    const begun = starting.get(id) ?? startAgain(cluster, nodeNamed(cluster.topology, id));
+    const begun = starting.get(id) ?? startLocalNode(cluster, nodeNamed(cluster.topology, id));
     starting.set(id, begun);
     await begun.finally(() => starting.delete(id));
   };
@@ -61,7 +61,7 @@ export function processesOf(cluster: ClusterFile): Processes & ProcessFaults {
       if (run === undefined) return 'down';
       return processState(run.pid) === 'stopped' ? 'paused' : 'running';
     },
-    kill: (id) => endNow(running(id)),
+    kill: (id) => killAndWait(running(id)),
     pause: (id) => pauseProcess(running(id).pid),
     resume: (id) => resumeProcess(running(id).pid),
     start,

@@ -1,23 +1,23 @@
 /** Connects the web console to a local cluster and starts its HTTP server. */
 import { checkLinearizability } from '../../../chaos/checkers/linearizability.js';
 import { pairOperations } from '../../../chaos/checkers/operation.js';
-import type { Judge } from '../../console/ports.js';
+import type { HistoryChecker } from '../../console/ports.js';
 import { randomBytes } from 'node:crypto';
 import { Network } from '../../../chaos/network.js';
-import { makeWhole } from '../../../chaos/whole.js';
+import { healAllFaults } from '../../../chaos/heal-cluster.js';
 import type { Tls } from '../../ports/tls.js';
-import { presentTopology, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
+import { reloadTopology, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { nextFreePort } from '../../../cluster/processes/ports.js';
 import { clientCredentials } from '../../adapters/cluster-file/tls-files.js';
 import { ClusterWatch } from '../../adapters/grpc/admin/cluster-watch.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
 import { Console } from '../../console/console.js';
-import { startConsoleServer, type ShownConsole } from '../../console/console-server.js';
-import { linkFaultsOf } from './faults.js';
+import { startConsoleServer, type ServedConsole } from '../../console/console-server.js';
+import { linkFaultsOf } from './network-faults.js';
 import { observerOf, processesOf } from './node-faults.js';
-import { operatorOf } from './operator.js';
-import { policyNoteOf } from './policy-note.js';
-import { pinnedCaller, type PinnedCaller } from './pinned-caller.js';
+import { operatorOf } from './admin-operations.js';
+import { policyNoteOf } from './tour-policy-restore.js';
+import { pinnedCaller, type PinnedCaller } from './single-node-client.js';
 
 const CONSOLE_PORT_FIRST = 7600;
 const TOKEN_BYTES = 24;
@@ -42,7 +42,7 @@ export interface RunningConsole {
 }
 
 /** Interval at which the cluster file is polled for membership changes. */
-const LOOK_MS = 1_000;
+const MEMBERSHIP_POLL_MS = 1_000;
 
 /** Starts the console. Rejects with the socket error if the server cannot listen. */
 export async function startConsole(options: StartConsoleOptions): Promise<RunningConsole> {
@@ -57,7 +57,7 @@ export async function startConsole(options: StartConsoleOptions): Promise<Runnin
   });
   let following: Promise<void> | undefined;
   const follow = async (): Promise<void> => {
-    const cluster = { file: options.cluster.file, topology: presentTopology(options.cluster) };
+    const cluster = { file: options.cluster.file, topology: reloadTopology(options.cluster) };
     if (cluster.topology.nodes.map(({ id }) => id).join() === shown.nodes.join()) return;
     const network = options.network && (await Network.attach(options.network.url, cluster.topology));
     const before = shown;
@@ -72,7 +72,7 @@ export async function startConsole(options: StartConsoleOptions): Promise<Runnin
     following ??= follow()
       .then(nothing, nothing)
       .finally(() => (following = undefined));
-  }, LOOK_MS).unref();
+  }, MEMBERSHIP_POLL_MS).unref();
   return {
     url: server.url,
     close: async () => {
@@ -91,13 +91,13 @@ function nothing(): void {}
 async function shownCluster({
   cluster,
   network,
-}: Pick<StartConsoleOptions, 'cluster' | 'network'>): Promise<ShownConsole & { close(): Promise<void> }> {
+}: Pick<StartConsoleOptions, 'cluster' | 'network'>): Promise<ServedConsole & { close(): Promise<void> }> {
   const { name, replicas, nodes } = cluster.topology;
   const callers: PinnedCaller[] = [];
   const credentials = await clientCredentials(cluster);
   const operator = operatorOf(cluster, credentials);
   const processes = processesOf(cluster);
-  const hurt = { targets: nodes, processes, credentials };
+  const faultTarget = { targets: nodes, processes, credentials };
   const watched = nodes.map((node) => ({ node: node.id, address: node.address }));
   const watch = new ClusterWatch({ nodes: watched, clock: systemClock, credentials });
   const console = new Console({
@@ -105,12 +105,12 @@ async function shownCluster({
       name,
       replicas,
       nodes,
-      links: network === undefined ? undefined : linkFaultsOf({ ...hurt, network }),
+      links: network === undefined ? undefined : linkFaultsOf({ ...faultTarget, network }),
       operator,
       live: () => watch.now(),
       observer: observerOf(cluster, credentials),
       processes,
-      heal: () => makeWhole({ ...hurt, network }),
+      heal: () => healAllFaults({ ...faultTarget, network }),
       caller: (id) => {
         const caller = pinnedCaller(id, nodes.find((node) => node.id === id)!.address, credentials);
         callers.push(caller);
@@ -130,7 +130,7 @@ async function shownCluster({
 }
 
 /** Runs the chaos harness's linearizability checker on the history of the console's canary workload. */
-export const judge: Judge = (events) => {
+export const judge: HistoryChecker = (events) => {
   const { verdict, checkedOperations, violations } = checkLinearizability(pairOperations(events), {
     budget: JUDGE_BUDGET,
   });

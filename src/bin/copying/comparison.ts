@@ -3,9 +3,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { compareKeys } from '../../core/scan/key-range.js';
 import type { Client, Entry, GetResult } from '../../index.js';
 
-const KEYS_TOGETHER = 256;
+const BATCH_KEYS = 256;
 /** Tolerance when comparing expiry times, to allow for clock skew and copy latency. */
-const EXPIRY_MS = 5_000;
+const EXPIRY_TOLERANCE_MS = 5_000;
 
 interface Comparison {
   compared: number;
@@ -18,13 +18,17 @@ interface Comparison {
 type Finding = 'same' | 'missing' | 'extra' | 'different';
 
 /** Compares all keys, then rechecks the mismatches, because a change may have been in flight. */
-export async function compareStores(from: Client, to: Client, tell: (compared: number) => void): Promise<Comparison> {
+export async function compareStores(
+  from: Client,
+  to: Client,
+  onProgress: (compared: number) => void,
+): Promise<Comparison> {
   const doubtful: string[] = [];
   let compared = 0;
   for await (const keys of inGroups(keysOfBoth(from, to))) {
     const findings = await findingsOf(from, to, keys);
     doubtful.push(...keys.filter((_, index) => findings[index] !== 'same'));
-    tell((compared += keys.length));
+    onProgress((compared += keys.length));
   }
   const found: Record<Finding, string[]> = { same: [], missing: [], extra: [], different: [] };
   for await (const keys of inGroups(doubtful)) {
@@ -43,7 +47,7 @@ async function findingsOf(from: Client, to: Client, keys: readonly string[]): Pr
 function findingOf(here: GetResult, there: GetResult): Finding {
   if (here.found !== there.found) return here.found ? 'missing' : 'extra';
   const [expiry, copied] = [here.expiresAtMs ?? Infinity, there.expiresAtMs ?? Infinity];
-  const isAsLong = expiry === copied || Math.abs(expiry - copied) <= EXPIRY_MS;
+  const isAsLong = expiry === copied || Math.abs(expiry - copied) <= EXPIRY_TOLERANCE_MS;
   return isAsLong && isDeepStrictEqual(here.value, there.value) ? 'same' : 'different';
 }
 
@@ -72,7 +76,7 @@ async function* inGroups(keys: AsyncIterable<string> | Iterable<string>): AsyncG
   let group: string[] = [];
   for await (const key of keys) {
     group.push(key);
-    if (group.length < KEYS_TOGETHER) continue;
+    if (group.length < BATCH_KEYS) continue;
     yield group;
     group = [];
   }

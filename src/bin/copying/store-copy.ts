@@ -1,10 +1,10 @@
 /** Copies a snapshot and then subsequent changes from one store to another, preserving the order per key. */
-import { refusedForGood } from '../../core/errors.js';
+import { permanentRefusal } from '../../core/errors.js';
 import type { Client, WatchedChange } from '../../index.js';
-import type { CopyPlace } from './copy-place.js';
+import type { CopyCheckpoint } from './copy-checkpoint.js';
 
 /** Maximum number of keys buffered while a batch is being written. A full buffer applies backpressure to the watch. */
-const KEYS_TOGETHER = 256;
+const BATCH_KEYS = 256;
 
 /** Counts of completed writes. A key that changes during the copy may be counted more than once. */
 interface Written {
@@ -12,10 +12,10 @@ interface Written {
   deleted: number;
 }
 
-interface StoreCopyParts {
+interface StoreCopyDeps {
   readonly from: Client;
   readonly to: Client;
-  readonly place: Pick<CopyPlace, 'read' | 'write'>;
+  readonly place: Pick<CopyCheckpoint, 'read' | 'write'>;
   readonly tell: (written: Written) => void;
 }
 
@@ -27,7 +27,7 @@ export class StoreCopy {
   #writing: Promise<void> | undefined;
   #failure: Error | undefined;
 
-  constructor(private readonly parts: StoreCopyParts) {}
+  constructor(private readonly parts: StoreCopyDeps) {}
 
   /** Copies until the destination has caught up or, if `until` is given, until that signal is aborted. */
   async run(until?: AbortSignal): Promise<void> {
@@ -45,12 +45,12 @@ export class StoreCopy {
     }
     if (this.#failure !== undefined) throw this.#failure;
     if (!this.#end.signal.aborted)
-      throw refusedForGood('UNAVAILABLE', 'the connection to the source was closed before the copy finished');
+      throw permanentRefusal('UNAVAILABLE', 'the connection to the source was closed before the copy finished');
   }
 
   async #consume(changes: AsyncIterable<WatchedChange>): Promise<void> {
     for await (const change of changes) {
-      if (this.#next.size >= KEYS_TOGETHER) await this.#writing;
+      if (this.#next.size >= BATCH_KEYS) await this.#writing;
       // Another batch would save a cursor that lies past the keys that failed.
       if (this.#failure !== undefined) return;
       // Move the key to the end of the map, so that the last entry has the batch's newest cursor.

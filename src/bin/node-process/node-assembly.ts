@@ -2,46 +2,46 @@
 import { removeRunFile, writeRunFile } from '../../../cluster/processes/run-file.js';
 import { nodeNamed, type Topology } from '../../core/cluster-file/topology.js';
 import { formatAddress, hostOf, parseAddress } from '../../core/cluster-file/address.js';
-import { certificateEnd } from '../../adapters/cluster-file/certificate-files.js';
-import { foundDamaged, markDamaged, openDataFolder, setAside } from '../../adapters/disk/data-folder.js';
+import { certificateExpiryMs } from '../../adapters/cluster-file/certificate-files.js';
+import { readDamageMarker, markDamaged, openDataFolder, setAside } from '../../adapters/disk/data-folder.js';
 import { FolderStamper } from '../../adapters/disk/folder-stamper.js';
 import { CodecError } from '../../adapters/wire/codec-error.js';
 import { damagedBefore, DamagedStore } from '../../adapters/disk/store-failures.js';
-import type { LogStore } from '../../node/log/log-store.js';
+import type { WalStore } from '../../node/log/wal-store.js';
 import { GrpcLinks } from '../../adapters/grpc/grpc-links.js';
 import { startGrpcServer, type GrpcServer } from '../../adapters/grpc/grpc-server.js';
-import { noteCodec } from '../../adapters/disk/note-codec.js';
+import { noteCodec } from '../../adapters/disk/metadata-codec.js';
 import { recordCodec } from '../../adapters/disk/record-codec.js';
-import { followCodec } from '../../adapters/wire/follow-codec.js';
+import { replicationCodec } from '../../adapters/wire/replication-codec.js';
 import { createMetrics } from '../../adapters/system/metrics.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
 import { cacheBytesHere } from '../../adapters/system/machine-memory.js';
 import { systemRandom } from '../../adapters/system/system-random.js';
 import type { Ballot, ProcessId } from '../../core/register/ballot.js';
-import { isLoopback } from '../../core/exposure.js';
+import { isLoopback } from '../../core/insecure-bind.js';
 import { COUNTERFACTUAL_SHARE } from '../../core/defaults.js';
 import { certificateExpiry, nodeMetrics, throttledRequests } from '../../edge/status/node-metrics.js';
 import { tokenIn } from '../../edge/http-authorization.js';
 import { readinessOf, type NodeIdentity } from '../../edge/status/readiness.js';
 import { startStatusServer, type StatusServer } from '../../edge/status/status-server.js';
 import { LimitedKv } from '../../node/requests/client-admission.js';
-import { GuardedKv } from '../../node/users/guarded-kv.js';
-import type { UserKeeper } from '../../node/users/user-keeper.js';
+import { AuthorizedKv } from '../../node/users/authorized-kv.js';
+import type { UserRegistry } from '../../node/users/user-registry.js';
 import { Node } from '../../node/node.js';
-import { OwnPipes } from '../../node/own-pipes.js';
+import { InProcessTransport } from '../../node/in-process-transport.js';
 import { ChangeLog } from '../../node/watch/change-log.js';
-import { keepUsers } from './node-users.js';
-import type { NodeMemory } from '../../node/replica/node-memory.js';
+import { loadUsers } from './node-users.js';
+import type { PersistentMetadata } from '../../node/replica/persistent-metadata.js';
 import type { Kv } from '../../ports/kv.js';
 import type { Log } from '../../ports/log.js';
 import type { Hello } from '../../ports/pipe.js';
 import type { LoggedStore, Store } from '../../ports/store.js';
 import type { Tls } from '../../ports/tls.js';
-import { groundOf, type NodeGround } from './node-chaos.js';
+import { createPlatform, type NodePlatform } from './node-chaos.js';
 import { replayOf } from '../../node/replica/owner-path.js';
-import { ownEdition } from './own-edition.js';
-import { openNodeStore, readMemory, type NodeStoreOptions } from './node-store.js';
-import { clusterOf, dialledBy, helloOf, type Cluster } from './known-cluster.js';
+import { localNodeVersion } from './node-version.js';
+import { openNodeStore, readNodeMetadata, type NodeStoreOptions } from './node-store.js';
+import { clusterOf, dialledBy, helloOf, type Cluster } from './initial-membership.js';
 import { listening, opened } from '../cluster/start-failure.js';
 
 interface AssemblyOptions {
@@ -69,42 +69,42 @@ const HEALTH_PERIOD_MS = 100;
 
 type Step = () => unknown;
 
-interface NodeMaking {
+interface CreateNodeDeps {
   readonly store: LoggedStore;
   readonly links: GrpcLinks;
-  readonly memory: NodeMemory;
+  readonly memory: PersistentMetadata;
   readonly cluster: Cluster;
   /** Notifies clients of a policy or membership change. */
   readonly announce: () => void;
 }
 
-interface Serving {
+interface GrpcServiceDeps {
   readonly kv: Kv;
   readonly hello: () => Hello;
-  readonly users: UserKeeper;
+  readonly users: UserRegistry;
   readonly links: GrpcLinks;
 }
 
 export class NodeAssembly {
   readonly #options: AssemblyOptions;
   readonly #identity: NodeIdentity;
-  readonly #ground: NodeGround;
+  readonly #platform: NodePlatform;
   /** Cleanup callbacks for the completed startup steps, in startup order. */
   readonly #undo: Step[] = [];
   /** Recent changes, served to watches. */
   readonly #changes: ChangeLog;
   #stopping = false;
   #stamper: FolderStamper | undefined;
-  #isWhole = false;
+  #isIntact = false;
   #doubt: string | undefined;
   /** Transport for in-process clients. Undefined until the node listens. */
-  pipes: OwnPipes | undefined;
+  pipes: InProcessTransport | undefined;
   #refusals = (): ReadonlyMap<string, string> => new Map();
 
   constructor(options: AssemblyOptions) {
     const { self, topology } = options;
     this.#options = options;
-    this.#ground = groundOf(self.node, topology.chaos === true);
+    this.#platform = createPlatform(self.node, topology.chaos === true);
     this.#changes = new ChangeLog(self, systemClock);
     this.#identity = { cluster: topology.name, node: self.node, pid: process.pid, incarnation: self.incarnation };
   }
@@ -128,20 +128,20 @@ export class NodeAssembly {
   async #start(): Promise<{ readonly address: string; readonly http: string }> {
     const { self, topology, folder } = this.#options;
     const store = await this.#openStore();
-    const memory = await opened(this.#remember(store));
+    const memory = await opened(this.#loadMetadata(store));
     const cluster = clusterOf(topology, memory, folder);
     const links: GrpcLinks = this.#links(() => node);
     this.#refusals = () => links.refusals;
     let announce = (): void => undefined;
     let usersChanged = (): void => undefined;
     const node: Node = this.#node({ store, links, memory, cluster, announce: () => announce() });
-    const { clock } = this.#ground;
+    const { clock } = this.#platform;
     const users = await opened(this.#users(node, () => usersChanged()));
-    const kv = new LimitedKv(new GuardedKv(node, users), clock, topology.clientLimit);
+    const kv = new LimitedKv(new AuthorizedKv(node, users), clock, topology.clientLimit);
     const http = await this.#startHttp(node, kv, users);
     const hello = (): Hello => helloOf(node, self, topology);
     const grpc = await this.#startGrpc(node, { kv, hello, users, links });
-    const pipes = (this.pipes = new OwnPipes({ kv, access: users, hello, now: node.now, clock }));
+    const pipes = (this.pipes = new InProcessTransport({ kv, access: users, hello, now: node.now, clock }));
     this.#undo.push(() => pipes.stop());
     const served = [grpc, pipes];
     announce = () => served.forEach((one) => one.announce());
@@ -151,7 +151,7 @@ export class NodeAssembly {
     this.#undo.push(() => Promise.resolve(users.stop()));
     // The node stops before the servers do, so that in-flight requests can still be answered.
     this.#undo.push(() => node.stop());
-    this.#keepHealth(node, grpc);
+    this.#publishHealth(node, grpc);
     const real = { address: grpc.address, http: `${hostOf(nodeNamed(topology, self.node).http)}:${http.port}` };
     await writeRunFile(folder, { node: self.node, incarnation: self.incarnation, ...real });
     this.#undo.push(() => removeRunFile(folder));
@@ -162,12 +162,12 @@ export class NodeAssembly {
     const { self, topology, folder, log } = this.#options;
     const dataFolder = await opened(openDataFolder({ folder, cluster: topology.name, node: self.node }));
     const system = { clock: systemClock, random: systemRandom };
-    const options = { ...system, folder, log, frames: replayOf(followCodec), took: this.#changes.took };
-    const damage = topology.nodes.length === 1 ? undefined : await foundDamaged(folder);
+    const options = { ...system, folder, log, frames: replayOf(replicationCodec), took: this.#changes.took };
+    const damage = topology.nodes.length === 1 ? undefined : await readDamageMarker(folder);
     const opening = damage === undefined ? openNodeStore(options) : Promise.reject(damagedBefore(damage));
-    const real = await opened(opening.catch((error: unknown) => this.#beginAnew(options, error)));
-    this.#isWhole = dataFolder.isOriginal && real.isWhole;
-    const store = this.#ground.store(real);
+    const real = await opened(opening.catch((error: unknown) => this.#replaceCorruptStore(options, error)));
+    this.#isIntact = dataFolder.isOriginal && real.isWhole;
+    const store = this.#platform.store(real);
     this.#undo.push(() => store.close());
     this.#stamper = new FolderStamper(dataFolder, systemClock, log);
     this.#undo.push(() => this.#stamper?.stop());
@@ -175,7 +175,7 @@ export class NodeAssembly {
   }
 
   /** Moves a corrupt store aside and opens an empty one. The node then recovers its data from its peers. */
-  async #beginAnew(options: NodeStoreOptions, error: unknown): Promise<LogStore> {
+  async #replaceCorruptStore(options: NodeStoreOptions, error: unknown): Promise<WalStore> {
     const { topology, log } = this.#options;
     if (!(error instanceof DamagedStore) || topology.nodes.length === 1) throw error;
     const aside = await setAside(options.folder);
@@ -188,8 +188,8 @@ export class NodeAssembly {
   }
 
   /** Loads the node's persistent metadata, flagging possible data loss if the store was corrupt. */
-  async #remember(store: Store): Promise<NodeMemory> {
-    const memory = await readMemory(store, this.#options.topology.policy);
+  async #loadMetadata(store: Store): Promise<PersistentMetadata> {
+    const memory = await readNodeMetadata(store, this.#options.topology.policy);
     return { ...memory, doubt: memory.doubt ?? this.#doubt };
   }
 
@@ -198,19 +198,19 @@ export class NodeAssembly {
     return new GrpcLinks({
       cluster: topology.name,
       process: self,
-      edition: ownEdition(),
+      edition: localNodeVersion(),
       epochs: () => node().epochs,
       members: () => node().layout,
       dial: () => dialledBy(self.node, this.#options.present()),
       tls,
       secret,
-      clock: this.#ground.clock,
+      clock: this.#platform.clock,
       random: systemRandom,
       log,
     });
   }
 
-  #node({ store, links, memory, cluster, announce }: NodeMaking): Node {
+  #node({ store, links, memory, cluster, announce }: CreateNodeDeps): Node {
     const { self, topology, log, onDoubt, onRemoved, folder } = this.#options;
     const onFatal = (error: Error): void => {
       if (error instanceof CodecError) markDamaged(folder, error.message);
@@ -219,19 +219,19 @@ export class NodeAssembly {
     return new Node({
       self,
       cluster,
-      clock: this.#ground.clock,
+      clock: this.#platform.clock,
       random: systemRandom,
       store,
       cacheBytesMax: cacheBytesHere(),
       transport: links,
       log,
-      isWhole: this.#isWhole,
+      isWhole: this.#isIntact,
       onVote: () => this.#stamper?.start(),
       onFatal,
       onDoubt,
       memory,
       noteCodec,
-      followCodec,
+      followCodec: replicationCodec,
       recordCodec,
       onStand: announce,
       onLayout: announce,
@@ -240,15 +240,15 @@ export class NodeAssembly {
     });
   }
 
-  #users(node: Node, changed: () => void): Promise<UserKeeper> {
+  #users(node: Node, changed: () => void): Promise<UserRegistry> {
     const { self, topology, folder, secret, log } = this.#options;
     const { listen, address } = nodeNamed(topology, self.node);
     const isExposed = topology.insecure !== true && !isLoopback(listen ?? hostOf(address));
     const mint = (key: string): Ballot => node.mint(key);
-    return keepUsers(folder, secret, { own: node.own, mint, isExposed, changed, clock: this.#ground.clock, log });
+    return loadUsers(folder, secret, { own: node.own, mint, isExposed, changed, clock: this.#platform.clock, log });
   }
 
-  async #startHttp(node: Node, kv: LimitedKv, users: UserKeeper): Promise<StatusServer> {
+  async #startHttp(node: Node, kv: LimitedKv, users: UserRegistry): Promise<StatusServer> {
     const { self, topology, tls, log } = this.#options;
     const { listen, http: address, address: grpc, advertise = grpc } = nodeNamed(topology, self.node);
     const { host, port } = parseAddress(address)!;
@@ -269,7 +269,7 @@ export class NodeAssembly {
         ...nodeMetrics(node.stats()),
         throttledRequests(kv.throttled),
         certificateExpiry(
-          tls === undefined ? {} : { node: certificateEnd(tls.cert), authority: certificateEnd(tls.ca) },
+          tls === undefined ? {} : { node: certificateExpiryMs(tls.cert), authority: certificateExpiryMs(tls.ca) },
         ),
       ]),
       log,
@@ -279,7 +279,7 @@ export class NodeAssembly {
     return http;
   }
 
-  async #startGrpc(node: Node, { kv, hello, users, links }: Serving): Promise<GrpcServer> {
+  async #startGrpc(node: Node, { kv, hello, users, links }: GrpcServiceDeps): Promise<GrpcServer> {
     const { self, topology, tls, log } = this.#options;
     const { listen, address } = nodeNamed(topology, self.node);
     const { host, port } = parseAddress(address)!;
@@ -295,10 +295,10 @@ export class NodeAssembly {
       admin: node,
       live: node.live,
       changes: this.#changes,
-      chaos: this.#ground.chaos,
+      chaos: this.#platform.chaos,
       mint: (key) => node.mint(key),
       link: (call) => links.accept(call),
-      clock: this.#ground.clock,
+      clock: this.#platform.clock,
       log,
     });
     const grpc = await listening('gRPC', address, server);
@@ -307,7 +307,7 @@ export class NodeAssembly {
     return grpc;
   }
 
-  #keepHealth(node: Node, grpc: GrpcServer): void {
+  #publishHealth(node: Node, grpc: GrpcServer): void {
     let serving = false;
     const look = (): void => {
       if (node.ready() === serving) return;

@@ -2,12 +2,12 @@
 import { FaultyStore } from '../../adapters/disk/faulty-store.js';
 import { SkewedClock } from '../../adapters/system/skewed-clock.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
-import { BusyClock } from '../../adapters/system/busy-clock.js';
+import { CachedClock } from '../../adapters/system/cached-clock.js';
 import type { NodeChaos } from '../../ports/chaos.js';
 import type { Clock } from '../../ports/clock.js';
 import type { LoggedStore } from '../../ports/store.js';
 
-export interface NodeGround {
+export interface NodePlatform {
   readonly clock: Clock;
   /** Wraps the store for disk fault injection in chaos mode. Call it only once. */
   store(real: LoggedStore): LoggedStore;
@@ -15,8 +15,8 @@ export interface NodeGround {
   readonly chaos: NodeChaos | undefined;
 }
 
-export function groundOf(node: string, forChaos: boolean): NodeGround {
-  const turnClock = new BusyClock(systemClock);
+export function createPlatform(node: string, forChaos: boolean): NodePlatform {
+  const turnClock = new CachedClock(systemClock);
   if (!forChaos) return { clock: turnClock, store: (real) => real, chaos: undefined };
   const clock = new SkewedClock(turnClock);
   let disk: FaultyStore | undefined;

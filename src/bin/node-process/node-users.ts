@@ -1,23 +1,23 @@
 /** Caches the users in users.json, so that a restarted node can authenticate clients without reaching its peers. */
 import { join } from 'node:path';
 import { rootToken } from '../../adapters/cluster-file/cluster-secret.js';
-import { readIfThere, writeFileAtomic } from '../../adapters/disk/private-files.js';
+import { readIfExists, writeFileAtomic } from '../../adapters/disk/private-files.js';
 import { userTokens } from '../../adapters/system/tokens.js';
-import { UserKeeper, type UserKeeperParts } from '../../node/users/user-keeper.js';
+import { UserRegistry, type UserRegistryDeps } from '../../node/users/user-registry.js';
 
 const FILE = 'users.json';
 
-type Given = Omit<UserKeeperParts, 'tokens' | 'root' | 'known' | 'keep'>;
+type Given = Omit<UserRegistryDeps, 'tokens' | 'root' | 'known' | 'keep'>;
 
-export async function keepUsers(folder: string, secret: Uint8Array, given: Given): Promise<UserKeeper> {
+export async function loadUsers(folder: string, secret: Uint8Array, given: Given): Promise<UserRegistry> {
   const file = join(folder, FILE);
   let kept: Promise<void> = Promise.resolve();
-  return new UserKeeper({
+  return new UserRegistry({
     ...given,
     tokens: userTokens,
     root: userTokens.hash(rootToken(secret)),
     // Let read errors propagate: treating an unreadable file as missing would disable authentication.
-    known: (await readIfThere(file))?.toString(),
+    known: (await readIfExists(file))?.toString(),
     keep: (users) => {
       const write = (): Promise<void> => writeFileAtomic(file, users);
       kept = kept

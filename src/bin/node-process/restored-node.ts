@@ -41,7 +41,7 @@ export class RestoredNode {
   }
 
   /** Saves the cluster's users, so that the node requires authentication from its first start. */
-  keepUsers(users: string): Promise<void> {
+  saveUsers(users: string): Promise<void> {
     return writeUsers(this.draft, users);
   }
 
@@ -50,7 +50,7 @@ export class RestoredNode {
   }
 
   /** Renames the temporary folder to the node's data folder. Call {@link close} first. */
-  async appear(): Promise<void> {
+  async commit(): Promise<void> {
     await rename(this.draft, this.folder);
     await syncFolder(dirname(this.folder));
   }

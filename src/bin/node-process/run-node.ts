@@ -3,7 +3,7 @@ import { NODE_EXIT } from '../../../cluster/processes/node-exit.js';
 import { logFileOf } from '../../../cluster/processes/node-log.js';
 import {
   folderOf,
-  presentTopology,
+  reloadTopology,
   readClusterFile,
   type ClusterFile,
 } from '../../adapters/cluster-file/cluster-file.js';
@@ -14,14 +14,14 @@ import { systemRandom } from '../../adapters/system/system-random.js';
 import { hostOf } from '../../core/cluster-file/address.js';
 import { nodeNamed, type NodeTopology } from '../../core/cluster-file/topology.js';
 import { invalidArgument } from '../../core/errors.js';
-import { exposureProblem, exposureWarning } from '../../core/exposure.js';
+import { exposureProblem, exposureWarning } from '../../core/insecure-bind.js';
 import type { Log } from '../../ports/log.js';
 import { configured } from '../cluster/start-failure.js';
-import { ownRelease } from '../own-release.js';
-import { toldToStop } from '../stop-signals.js';
+import { packageVersion } from '../package-version.js';
+import { waitForStopSignal } from '../stop-signals.js';
 import { letHeapGrow } from './heap-growth.js';
 import { NodeAssembly } from './node-assembly.js';
-import { openNodeDoor } from './node-door.js';
+import { openNodeRedisEndpoint } from './node-redis-endpoint.js';
 
 interface RunNodeOptions {
   readonly configFile: string;
@@ -49,7 +49,7 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
   const { cluster, node } = await configured(findNode(options));
   const tls = await configured(nodeTls(cluster, node.id));
   const isInsecure = options.insecure === true || cluster.topology.insecure === true;
-  if (tls === undefined && !isInsecure) await configured(refuseExposed(node, cluster.file));
+  if (tls === undefined && !isInsecure) await configured(checkSecureBind(node, cluster.file));
   const secret = await configured(clusterSecret(cluster.file));
   const folder = folderOf(cluster, node);
   const log = logOf(cluster, node, options.logLevel);
@@ -63,7 +63,7 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
     new NodeAssembly({
       self: { node: node.id, incarnation },
       topology: { ...cluster.topology, insecure: isInsecure },
-      present: () => presentTopology(cluster),
+      present: () => reloadTopology(cluster),
       folder,
       tls,
       secret,
@@ -87,19 +87,19 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
     });
   const incarnation = systemRandom.hex64();
   let assembly = assemble(incarnation);
-  const told = toldToStop((signal) => {
+  const told = waitForStopSignal((signal) => {
     log.warn({ signal }, 'Received a second signal; exiting immediately');
     process.exit(NODE_EXIT.crashed);
   });
   const orphaned = options.withParent === true ? endWithParent() : new Promise<never>(() => undefined);
   const { address, http } = await assembly.start();
-  log.info({ address, http, incarnation, release: ownRelease() }, 'The node listens');
+  log.info({ address, http, incarnation, release: packageVersion() }, 'The node listens');
   for (const warning of exposed(node, tls !== undefined)) log.warn({}, warning);
-  const closeDoor = openNodeDoor(cluster, node, () => assembly.pipes, tls, log);
+  const closeRedis = openNodeRedisEndpoint(cluster, node, () => assembly.pipes, tls, log);
   letHeapGrow();
   const ended = Promise.race([told, orphaned, removed]).then(async (reason) => {
     log.info({ reason }, 'The node is stopping');
-    await closeDoor();
+    await closeRedis();
     await assembly.stop();
     log.info({}, 'The node has stopped');
     return exitCode;
@@ -125,10 +125,10 @@ function endWithParent(): Promise<string> {
   });
 }
 
-async function refuseExposed({ id, address, http, redis = http, listen }: NodeTopology, file: string): Promise<void> {
-  const mend = `Create certificates first: npx fulcrum certs create --cluster ${file}`;
+async function checkSecureBind({ id, address, http, redis = http, listen }: NodeTopology, file: string): Promise<void> {
+  const remedy = `Create certificates first: npx fulcrum certs create --cluster ${file}`;
   for (const reached of [address, http, redis]) {
-    const problem = exposureProblem(`Node ${id}`, listen ?? hostOf(reached), mend);
+    const problem = exposureProblem(`Node ${id}`, listen ?? hostOf(reached), remedy);
     if (problem !== undefined) throw invalidArgument(`${problem}. Nothing was started.`);
   }
 }

@@ -1,6 +1,6 @@
 import { styleText } from 'node:util';
 import { FulcrumError, messageOf, type ErrorDetails } from '../../core/errors.js';
-import { exposureWarning } from '../../core/exposure.js';
+import { exposureWarning } from '../../core/insecure-bind.js';
 
 export type Paint = (text: string) => string;
 

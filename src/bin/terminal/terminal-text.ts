@@ -4,7 +4,7 @@
 const CHARACTERS_MAX = 20_000;
 
 /** Truncates a line to `columns`, ending it with an ellipsis if it was too long. */
-export function fitted(line: string, columns: number): string {
+export function truncateLine(line: string, columns: number): string {
   return line.length <= columns ? line : `${wellFormed(line.slice(0, columns - 1))}…`;
 }
 

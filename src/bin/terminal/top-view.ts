@@ -1,7 +1,7 @@
 /** Renders the `fulcrum top` screen as lines of text. */
-import type { ClusterLive } from '../../core/live/cluster-live.js';
+import type { ClusterLive } from '../../core/live/cluster-stats.js';
 import type { CounterfactualReads, Latency, LevelSample, Traffic } from '../../core/live/live-sample.js';
-import { bytesText } from '../../edge/bytes-text.js';
+import { bytesText } from '../../edge/format-bytes.js';
 import { textTable } from './text-table.js';
 import type { Paint, Style } from './output.js';
 

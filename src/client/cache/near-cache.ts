@@ -14,7 +14,7 @@ import type { ClusterClock } from '../cluster-clock.js';
 import { CachedValues, type CachedValue } from './cached-values.js';
 import type { Waiter } from '../calls/calls.js';
 import { CacheCounters, type CacheStats } from './cache-counters.js';
-import { fetchedBy, type Fetched } from './fetched.js';
+import { toFetchResult, type FetchResult } from './fetch-result.js';
 import { hitReceipt, type GetResult, type MutateResult } from '../results.js';
 import { unlessAborted } from '../calls/aborts.js';
 import type { Dispatch } from '../calls/dispatch.js';
@@ -51,7 +51,7 @@ export interface CachedGetOptions extends CallOptions {
 
 const CACHED_GET: OptionNames<CachedGetOptions> = { ...CALL, maxAgeMs: true };
 
-interface NearCacheParts {
+interface NearCacheDeps {
   readonly clock: Clock;
   readonly codec: ValueCodec;
   readonly nodes: { readonly policy: Policy; readonly clusterClock: ClusterClock };
@@ -59,23 +59,23 @@ interface NearCacheParts {
 }
 
 /** A read in flight, shared by concurrent lookups of the same key and level. */
-interface Flight {
+interface PendingRead {
   readonly level: Level;
   readonly sentMs: number;
-  readonly answer: Promise<Fetched>;
+  readonly answer: Promise<FetchResult>;
   /** True if the key was written or invalidated after the read started, so the reply must not be cached. */
   isOutdated: boolean;
 }
 
 /** This client's in-flight writes of one key. */
-interface Writing {
+interface PendingWrites {
   count: number;
   /** True if writes overlapped, so the client does not know which was applied last. */
   isMixed: boolean;
 }
 
 /** Errors that mean the cluster is unavailable. Only these allow a fallback to a stale value. */
-const SILENT: readonly ErrorCode[] = ['UNAVAILABLE', 'TIMEOUT', 'CIRCUIT_OPEN', 'OVERLOADED', 'THROTTLED'];
+const UNAVAILABLE_CODES: readonly ErrorCode[] = ['UNAVAILABLE', 'TIMEOUT', 'CIRCUIT_OPEN', 'OVERLOADED', 'THROTTLED'];
 
 /**
  * An in-process read-through cache. Fresh values are returned without a request. Older values are revalidated by
@@ -91,17 +91,17 @@ const SILENT: readonly ErrorCode[] = ['UNAVAILABLE', 'TIMEOUT', 'CIRCUIT_OPEN', 
  */
 export class NearCache {
   readonly #settings: CacheSettings;
-  readonly #parts: NearCacheParts;
+  readonly #deps: NearCacheDeps;
   readonly #values: CachedValues;
   /** The in-flight reads of each key, oldest first. */
-  readonly #flights = new Map<string, Set<Flight>>();
-  readonly #writing = new Map<string, Writing>();
+  readonly #pendingReads = new Map<string, Set<PendingRead>>();
+  readonly #writing = new Map<string, PendingWrites>();
   readonly #counters = new CacheCounters();
 
   /** Internal: use the `nearCache` option of `connect`. */
-  constructor(settings: CacheSettings, parts: NearCacheParts) {
+  constructor(settings: CacheSettings, parts: NearCacheDeps) {
     this.#settings = settings;
-    this.#parts = parts;
+    this.#deps = parts;
     this.#values = new CachedValues(settings);
   }
 
@@ -111,17 +111,17 @@ export class NearCache {
     checkKey(key);
     const signal = signalOf(options);
     const maxAgeMs = options.maxAgeMs === undefined ? this.#settings.maxAgeMs : checkAge(options.maxAgeMs);
-    const level = this.#parts.dispatch.level(options);
-    const nowMs = this.#parts.clock.monotonicMs();
+    const level = this.#deps.dispatch.level(options);
+    const nowMs = this.#deps.clock.monotonicMs();
     const known = this.#unexpired(key, nowMs);
-    if (known !== undefined && isYoung(nowMs - known.atMs, maxAgeMs)) {
+    if (known !== undefined && isFresh(nowMs - known.atMs, maxAgeMs)) {
       this.#counters.count('hits');
       return this.#result(key, known, 'cache', this.#hitReceipt(level, known), nowMs);
     }
     if (known !== undefined && this.#mayRefresh(nowMs - known.atMs, options)) {
       this.#counters.count('refreshing');
-      if (this.#flightOf(key, level) === undefined) {
-        this.#takeOff(key, level, known, this.#parts.dispatch.deadline({})).answer.catch(() => undefined);
+      if (this.#pendingReadOf(key, level) === undefined) {
+        this.#startRead(key, level, known, this.#deps.dispatch.deadline({})).answer.catch(() => undefined);
       }
       return this.#result(key, known, 'refreshing', this.#hitReceipt(level, known), nowMs);
     }
@@ -136,16 +136,16 @@ export class NearCache {
 
   /** Returns a fresh cached value synchronously, or undefined if there is none. */
   fresh<T = unknown>(key: string): CachedResult<T> | undefined {
-    const nowMs = this.#parts.clock.monotonicMs();
+    const nowMs = this.#deps.clock.monotonicMs();
     const known = this.#unexpired(key, nowMs);
-    if (known === undefined || !isYoung(nowMs - known.atMs, this.#settings.maxAgeMs)) return undefined;
+    if (known === undefined || !isFresh(nowMs - known.atMs, this.#settings.maxAgeMs)) return undefined;
     this.#counters.count('hits');
-    return this.#result(key, known, 'cache', this.#hitReceipt(this.#parts.dispatch.level({}), known), nowMs);
+    return this.#result(key, known, 'cache', this.#hitReceipt(this.#deps.dispatch.level({}), known), nowMs);
   }
 
   /** Returns the version and age of a cached entry, however old. Sends no request and does not affect `stats`. */
   held(key: string): HeldValue | undefined {
-    const nowMs = this.#parts.clock.monotonicMs();
+    const nowMs = this.#deps.clock.monotonicMs();
     const known = this.#unexpired(key, nowMs);
     return known === undefined ? undefined : { version: known.version, ageMs: Math.max(0, nowMs - known.atMs) };
   }
@@ -153,7 +153,7 @@ export class NearCache {
   /** Returns how many milliseconds a result's value certainly has left before it expires; Infinity if it has no TTL. */
   remainingTtlMs({ expiresAtMs }: Pick<GetResult, 'expiresAtMs'>): number {
     if (expiresAtMs === undefined) return Infinity;
-    const { clock, nodes } = this.#parts;
+    const { clock, nodes } = this.#deps;
     return Math.max(0, expiresAtMs - nodes.clusterClock.latestMs(clock.monotonicMs()));
   }
 
@@ -161,8 +161,8 @@ export class NearCache {
   invalidate(key?: string): void {
     if (key === undefined) this.#values.clear();
     else this.#values.delete(key);
-    const flights = key === undefined ? [...this.#flights.keys()] : [key];
-    for (const name of flights) this.#outdate(name);
+    const flights = key === undefined ? [...this.#pendingReads.keys()] : [key];
+    for (const name of flights) this.#invalidateReads(name);
   }
 
   /** The counters since the client was created, and the current size of the cache. */
@@ -177,13 +177,13 @@ export class NearCache {
 
   /** Internal: called when this client starts a write. The write's outcome must be passed to the returned waiter. */
   watch(key: string, mutation: Mutation, waiter: Waiter<MutateResult>, hasOpId = false): Waiter<MutateResult> {
-    const startedMs = this.#parts.clock.monotonicMs();
+    const startedMs = this.#deps.clock.monotonicMs();
     const ttlMs = mutation.kind === 'put' ? mutation.ttlMs : 0;
     // With an opId, the TTL counts from the first attempt, which another process may have made long ago.
     const isExpiryKnown = ttlMs === 0 || (ttlMs !== KEEP_EXPIRY && !hasOpId);
-    const expiresAtMs = ttlMs > 0 ? this.#parts.nodes.clusterClock.estimateMs(startedMs) + ttlMs : undefined;
+    const expiresAtMs = ttlMs > 0 ? this.#deps.nodes.clusterClock.estimateMs(startedMs) + ttlMs : undefined;
     this.#values.delete(key);
-    this.#outdate(key);
+    this.#invalidateReads(key);
     const writing = this.#writing.get(key) ?? { count: 0, isMixed: false };
     writing.count += 1;
     writing.isMixed ||= writing.count > 1;
@@ -210,9 +210,9 @@ export class NearCache {
   }
 
   /** Records the end of a write. Returns true if no other write of the key by this client overlapped it. */
-  #wrote(key: string, writing: Writing): boolean {
+  #wrote(key: string, writing: PendingWrites): boolean {
     // A read that overlapped the write may return the overwritten value.
-    this.#outdate(key);
+    this.#invalidateReads(key);
     writing.count -= 1;
     if (writing.count > 0) return false;
     this.#writing.delete(key);
@@ -220,7 +220,7 @@ export class NearCache {
   }
 
   #unexpired(key: string, nowMs: number): CachedValue | undefined {
-    return this.#values.get(key, this.#parts.nodes.clusterClock.latestMs(nowMs));
+    return this.#values.get(key, this.#deps.nodes.clusterClock.latestMs(nowMs));
   }
 
   async #fetched<T>(
@@ -229,15 +229,15 @@ export class NearCache {
     known: CachedValue | undefined,
     options: CachedGetOptions & { readonly maxAgeMs: number },
   ): Promise<CachedResult<T>> {
-    const { clock, dispatch } = this.#parts;
+    const { clock, dispatch } = this.#deps;
     const deadlineMs = dispatch.deadline(options);
-    let shared = this.#flightOf(key, level);
-    if (shared !== undefined && !isYoung(clock.monotonicMs() - shared.sentMs, options.maxAgeMs)) shared = undefined;
-    let fetched = await (shared ?? this.#takeOff(key, level, known, deadlineMs)).answer;
+    let shared = this.#pendingReadOf(key, level);
+    if (shared !== undefined && !isFresh(clock.monotonicMs() - shared.sentMs, options.maxAgeMs)) shared = undefined;
+    let fetched = await (shared ?? this.#startRead(key, level, known, deadlineMs)).answer;
     if (this.remainingTtlMs(fetched.value) === 0) {
       // The value expired while the reply was in flight. Only a read that was sent after that moment can confirm it.
       shared = options.maxAgeMs > 0 ? this.#flightAfterExpiry(key, level, fetched.value) : undefined;
-      fetched = await (shared ?? this.#takeOff(key, level, undefined, deadlineMs)).answer;
+      fetched = await (shared ?? this.#startRead(key, level, undefined, deadlineMs)).answer;
     }
     const { value, receipt, lookup } = fetched;
     const nowMs = clock.monotonicMs();
@@ -246,30 +246,30 @@ export class NearCache {
     return this.#result(key, value, lookup === 'revalidated' ? 'revalidated' : 'cluster', receipt, nowMs);
   }
 
-  #flightAfterExpiry(key: string, level: Level, { expiresAtMs = Infinity }: CachedValue): Flight | undefined {
-    const flight = this.#flightOf(key, level);
-    const { clusterClock } = this.#parts.nodes;
+  #flightAfterExpiry(key: string, level: Level, { expiresAtMs = Infinity }: CachedValue): PendingRead | undefined {
+    const flight = this.#pendingReadOf(key, level);
+    const { clusterClock } = this.#deps.nodes;
     return flight !== undefined && clusterClock.latestMs(flight.sentMs) >= expiresAtMs ? flight : undefined;
   }
 
-  #takeOff(key: string, level: Level, known: CachedValue | undefined, deadlineMs: number): Flight {
-    const { clock, dispatch } = this.#parts;
+  #startRead(key: string, level: Level, known: CachedValue | undefined, deadlineMs: number): PendingRead {
+    const { clock, dispatch } = this.#deps;
     const sentMs = clock.monotonicMs();
     const asked = { level, knownVersion: known?.version };
-    let settle!: { readonly resolve: (fetched: Fetched) => void; readonly reject: (error: Error) => void };
-    const answer = new Promise<Fetched>((resolve, reject) => (settle = { resolve, reject }));
-    const flight: Flight = { level, sentMs, answer, isOutdated: false };
-    this.#flights.set(key, (this.#flights.get(key) ?? new Set()).add(flight));
+    let settle!: { readonly resolve: (fetched: FetchResult) => void; readonly reject: (error: Error) => void };
+    const answer = new Promise<FetchResult>((resolve, reject) => (settle = { resolve, reject }));
+    const flight: PendingRead = { level, sentMs, answer, isOutdated: false };
+    this.#pendingReads.set(key, (this.#pendingReads.get(key) ?? new Set()).add(flight));
     // Register the read before sending it, because `dispatch.get` can reject synchronously.
     dispatch.get(key, asked, deadlineMs, {
       resolve: (result, reply) => {
-        this.#land(key, flight);
-        const fetched = fetchedBy(result, reply as ValueReply, known, sentMs);
+        this.#finishRead(key, flight);
+        const fetched = toFetchResult(result, reply as ValueReply, known, sentMs);
         if (!flight.isOutdated && !this.#writing.has(key)) this.#values.renew(key, fetched.value);
         settle.resolve(fetched);
       },
       reject: (error) => {
-        this.#land(key, flight);
+        this.#finishRead(key, flight);
         settle.reject(error);
       },
     });
@@ -277,26 +277,26 @@ export class NearCache {
   }
 
   /** Returns the newest in-flight read of the key at this level. */
-  #flightOf(key: string, level: Level): Flight | undefined {
-    return [...(this.#flights.get(key) ?? [])].findLast((flight) => flight.level === level);
+  #pendingReadOf(key: string, level: Level): PendingRead | undefined {
+    return [...(this.#pendingReads.get(key) ?? [])].findLast((flight) => flight.level === level);
   }
 
-  #land(key: string, flight: Flight): void {
-    const ofKey = this.#flights.get(key);
-    if (ofKey?.delete(flight) === true && ofKey.size === 0) this.#flights.delete(key);
+  #finishRead(key: string, flight: PendingRead): void {
+    const ofKey = this.#pendingReads.get(key);
+    if (ofKey?.delete(flight) === true && ofKey.size === 0) this.#pendingReads.delete(key);
   }
 
   /** Prevents the key's in-flight reads from being cached or shared with later lookups. */
-  #outdate(key: string): void {
-    const ofKey = this.#flights.get(key);
+  #invalidateReads(key: string): void {
+    const ofKey = this.#pendingReads.get(key);
     if (ofKey === undefined) return;
     for (const flight of ofKey) flight.isOutdated = true;
-    this.#flights.delete(key);
+    this.#pendingReads.delete(key);
   }
 
   #fallBack<T>(key: string, level: Level, known: CachedValue | undefined, error: unknown): CachedResult<T> {
-    const nowMs = this.#parts.clock.monotonicMs();
-    const isSilence = error instanceof FulcrumError && SILENT.includes(error.code);
+    const nowMs = this.#deps.clock.monotonicMs();
+    const isSilence = error instanceof FulcrumError && UNAVAILABLE_CODES.includes(error.code);
     // This client may have overwritten the value meanwhile.
     const left = known === undefined || !isSilence ? undefined : this.#unexpired(key, nowMs);
     if (left === undefined || nowMs - left.atMs > this.#settings.fallbackMs) {
@@ -313,7 +313,7 @@ export class NearCache {
       key,
       found: value !== null,
       // Decode on every lookup, so that each caller gets its own copy.
-      value: value === null ? undefined : (this.#parts.codec.decode(value, encoding) as T),
+      value: value === null ? undefined : (this.#deps.codec.decode(value, encoding) as T),
       version,
       unchanged: source === 'revalidated',
       expiresAtMs,
@@ -324,7 +324,7 @@ export class NearCache {
   }
 
   #hitReceipt(level: Level, { version }: CachedValue): Receipt {
-    return hitReceipt(level, this.#parts.nodes.policy, version);
+    return hitReceipt(level, this.#deps.nodes.policy, version);
   }
 }
 
@@ -334,6 +334,6 @@ function contentOf(mutation: Mutation): Pick<CachedValue, 'value' | 'encoding'> 
 }
 
 /** With a `maxAgeMs` of 0 no value is fresh, not even one of age 0. */
-function isYoung(ageMs: number, maxAgeMs: number): boolean {
+function isFresh(ageMs: number, maxAgeMs: number): boolean {
   return maxAgeMs > 0 && ageMs <= maxAgeMs;
 }

@@ -1,7 +1,7 @@
 /** Implements `getMany` and `putMany`. Each entry succeeds or fails independently. */
 import type { EncodedValue } from '../../ports/value-codec.js';
 import { BacklogEstimator } from './backlog-estimator.js';
-import { captureOptions } from './capture.js';
+import { captureOptions } from './copy-arguments.js';
 import { checkOptions } from '../../core/option-names.js';
 import { GET, PUT_MANY, type CallOptions, type GetOptions, type PutManyOptions } from './options.js';
 import { refuse } from './settings.js';

@@ -10,7 +10,7 @@ import { servesWithoutMajority, type Policy } from '../../core/policy.js';
 import type { MutateReply, Reply, Request, ValueReply } from '../../core/request.js';
 import type { Version } from '../../core/register/version.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
-import { Call, type Carrier, type CallClass } from '../call.js';
+import { Call, type AttemptChannel, type CallClass } from '../call.js';
 import type { ClusterClock } from '../cluster-clock.js';
 import { toGetResult, toMutateResult, type GetResult, type MutateResult } from '../results.js';
 import { titleOf, type Write } from './writes.js';
@@ -39,7 +39,7 @@ interface Read {
   /** For a session read, the newest state of the key that the session has seen. */
   readonly after: SeenState | undefined;
   /** The node that must serve the read, or null if any node may. */
-  readonly target: Carrier | null;
+  readonly target: AttemptChannel | null;
 }
 
 export class GetCall extends Call {
@@ -163,7 +163,7 @@ export class ListCall extends Call {
 
   constructor(
     deadlineMs: number,
-    target: Carrier,
+    target: AttemptChannel,
     private readonly range: KeyRange,
     private readonly limit: number,
     /** The membership epoch and consistency level of the scan that this page belongs to. */

@@ -8,21 +8,21 @@ import { defaultLevel } from '../../core/policy.js';
 import type { EncodedValue, ValueCodec } from '../../ports/value-codec.js';
 import { checkKey, signalOf, checkLevel, checkTimeout, refuse, type Settings } from './settings.js';
 import type { CallOptions, GetOptions, MutateOptions, PutOptions } from './options.js';
-import type { Call, Carrier } from '../call.js';
+import type { Call, AttemptChannel } from '../call.js';
 import { GetCall, MutateCall, type Waiter } from './calls.js';
 import type { Engine } from './engine.js';
-import { ResolveCall, type ResolveParts, type Sought } from './resolve.js';
+import { ResolveCall, type ResolveDeps, type WriteRef } from './resolve.js';
 import type { GetResult, MutateResult } from '../results.js';
-import { checkVersion, ttlOf, writeOf, type Terms, type Write } from './writes.js';
+import { checkVersion, ttlOf, writeOf, type WriteConditions, type Write } from './writes.js';
 
 /** Extra read parameters that only sessions set. */
-interface Aim {
+interface ReadConstraints {
   readonly after?: SeenState | undefined;
   /** The node that must serve the read, or null if any node may. */
-  readonly target?: Carrier | null;
+  readonly target?: AttemptChannel | null;
 }
 
-const ANY: Aim = Object.freeze({});
+const ANY: ReadConstraints = Object.freeze({});
 
 /** Observes the start and the outcome of every write. */
 interface WriteWatcher {
@@ -52,7 +52,7 @@ export class Dispatch {
     options: GetOptions,
     deadlineMs: number,
     waiter: Waiter<GetResult>,
-    { after, target = null }: Aim = ANY,
+    { after, target = null }: ReadConstraints = ANY,
   ): void {
     checkKey(key);
     const { allowStale = false, knownVersion } = options;
@@ -68,7 +68,7 @@ export class Dispatch {
   put(
     key: string,
     value: unknown,
-    terms: Terms,
+    terms: WriteConditions,
     options: PutOptions,
     deadlineMs: number,
     waiter: Waiter<MutateResult>,
@@ -97,11 +97,11 @@ export class Dispatch {
   /** Sends one request that looks up the outcome of an earlier write. */
   look(
     key: string,
-    sought: Sought,
+    sought: WriteRef,
     level: Level,
     options: CallOptions,
     deadlineMs: number,
-  ): ReturnType<ResolveParts['look']> {
+  ): ReturnType<ResolveDeps['look']> {
     return new Promise((resolve, reject) => {
       this.engine.start(new ResolveCall(key, deadlineMs, sought, level, { resolve, reject }), signalOf(options));
     });

@@ -4,66 +4,74 @@ import { RETRY_ATTEMPTS } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { ErrorReply, Reply } from '../../core/request.js';
 import { Aborts } from './aborts.js';
-import { Attempt, hasOut, isOut, oldestOut, type AttemptSink, type Call, type Carrier } from '../call.js';
+import {
+  Attempt,
+  hasPendingAttempt,
+  isPending,
+  oldestSentMs,
+  type AttemptSink,
+  type Call,
+  type AttemptChannel,
+} from '../call.js';
 import { ClusterClock } from '../cluster-clock.js';
-import { Deadlines } from '../deadlines.js';
+import { TimerWheel } from '../timer-wheel.js';
 import { Events } from '../events.js';
 import * as failures from '../failures.js';
-import { Gate, type GateKeeper, type GateOptions } from './gate.js';
+import { AdmissionQueue, type AdmissionHandler, type AdmissionOptions } from './admission-queue.js';
 import { Hedging, type HedgeSettings } from './hedging.js';
 import { metricsOf, Observers, type ObserverOptions } from './observers.js';
 import type { ClientMetrics } from '../metrics.js';
-import { Linger } from '../nodes/linger.js';
-import type { NodePipeParts } from '../nodes/node-pipe.js';
-import { Nodes, type NodesSettings } from '../nodes/nodes.js';
+import { FrameBatcher } from '../nodes/frame-batcher.js';
+import type { NodeChannelDeps } from '../nodes/node-channel.js';
+import { NodePool, type NodesSettings } from '../nodes/node-pool.js';
 import type { RetryBudgetOptions } from '../resilience/retry-budget.js';
 import { toAnswerError } from '../results.js';
-import { allowForBurst, isLate, nextLook, patienceWith, timeForNode } from './patience.js';
-import { noteRefusal, Retries, type Missed } from './retries.js';
-import { Straggler, Stragglers, notePushback, report, verdictOf, type Verdict } from './verdicts.js';
-import { TurnClock } from './turn-clock.js';
+import { allowForBurst, isLate, nextCheckMs, timeoutForAttempt, timeForNode } from './attempt-timeout.js';
+import { noteRefusal, Retries, type FailureReason } from './retries.js';
+import { Straggler, Stragglers, notePushback, report, classifyReply, type AttemptOutcome } from './attempt-outcomes.js';
+import { CachedClock } from './cached-clock.js';
 
-export interface EngineOptions extends NodesSettings, GateOptions, ObserverOptions {
+export interface EngineOptions extends NodesSettings, AdmissionOptions, ObserverOptions {
   readonly attemptTimeoutMs: number;
   readonly lingerMs: number;
   readonly hedge: HedgeSettings;
   readonly retryBudget: RetryBudgetOptions;
 }
 
-export type EngineParts = Omit<NodePipeParts, 'sink' | 'events' | 'breaker' | 'linger'>;
+export type EngineDeps = Omit<NodeChannelDeps, 'sink' | 'events' | 'breaker' | 'linger'>;
 
-export class Engine implements AttemptSink, GateKeeper {
-  readonly nodes: Nodes;
+export class Engine implements AttemptSink, AdmissionHandler {
+  readonly nodes: NodePool;
   readonly events: Events;
   readonly #attemptTimeoutMs: number;
   readonly #time: ClusterClock;
-  readonly #deadlines: Deadlines<Call | Straggler>;
-  readonly #gate: Gate;
-  readonly #clock: TurnClock;
+  readonly #deadlines: TimerWheel<Call | Straggler>;
+  readonly #admission: AdmissionQueue;
+  readonly #clock: CachedClock;
   readonly #observers: Observers;
   readonly #aborts = new Aborts((call, reason) => this.#aborted(call, reason));
   readonly #retries: Retries;
   readonly #hedging: Hedging;
-  readonly #linger: Linger;
+  readonly #linger: FrameBatcher;
   readonly #stragglers = new Stragglers();
   #closed: Promise<void> | undefined;
   #drained: (() => void) | undefined;
   /** The last event loop iteration in which replica liveness was updated from a receipt. */
   #noticedTurn = -1;
 
-  constructor(options: EngineOptions, parts: EngineParts) {
+  constructor(options: EngineOptions, parts: EngineDeps) {
     this.#attemptTimeoutMs = options.attemptTimeoutMs;
     this.events = new Events(parts.clock);
-    this.#clock = new TurnClock(parts.clock);
+    this.#clock = new CachedClock(parts.clock);
     this.#observers = new Observers(options, parts.clock);
     this.#time = new ClusterClock(parts.client, () => parts.random.hex64());
-    this.#deadlines = new Deadlines<Call | Straggler>(parts.clock, (entry) => this.#expired(entry));
-    this.#gate = new Gate(options, parts.clock, this.events, this);
+    this.#deadlines = new TimerWheel<Call | Straggler>(parts.clock, (entry) => this.#expired(entry));
+    this.#admission = new AdmissionQueue(options, parts.clock, this.events, this);
     this.#retries = new Retries(options.retryBudget, parts.random);
     this.#hedging = new Hedging(options.hedge);
-    this.#linger = new Linger(options.lingerMs, parts.clock);
+    this.#linger = new FrameBatcher(options.lingerMs, parts.clock);
     const shared = { sink: this, events: this.events, breaker: options.breaker, linger: this.#linger };
-    this.nodes = new Nodes(options, { ...parts, ...shared }, this.#time);
+    this.nodes = new NodePool(options, { ...parts, ...shared }, this.#time);
   }
 
   /** Returns the monotonic time, which may be cached from earlier in this event loop iteration. */
@@ -85,22 +93,22 @@ export class Engine implements AttemptSink, GateKeeper {
     const now = this.now();
     this.#observers.started(call, now);
     if (signal !== undefined) {
-      if (signal.aborted) return this.turnAway(call, failures.aborted(call, signal.reason));
+      if (signal.aborted) return this.rejectUnsent(call, failures.aborted(call, signal.reason));
       this.#aborts.watch(call, signal);
     }
-    if (now >= call.deadlineMs) this.turnAway(call, failures.outOfTime(call));
-    else this.#gate.enter(call);
+    if (now >= call.deadlineMs) this.rejectUnsent(call, failures.outOfTime(call));
+    else this.#admission.enter(call);
   }
 
   metrics(): ClientMetrics {
-    return metricsOf(this.#observers.meters, this.#gate, this.nodes.metrics(this.now()));
+    return metricsOf(this.#observers.meters, this.#admission, this.nodes.metrics(this.now()));
   }
 
   /** Refuses new calls, waits for pending calls, then closes the connections. */
   close(): Promise<void> {
     this.#closed ??= new Promise<void>((resolve) => {
       this.#drained = resolve;
-      this.#gate.close();
+      this.#admission.close();
       this.#checkDrained();
     });
     return this.#closed;
@@ -111,49 +119,49 @@ export class Engine implements AttemptSink, GateKeeper {
   }
 
   wait(call: Call): void {
-    this.#deadlines.hang(call, call.deadlineMs);
+    this.#deadlines.schedule(call, call.deadlineMs);
   }
 
   waited(call: Call): void {
-    this.#deadlines.takeOff(call);
+    this.#deadlines.cancel(call);
   }
 
-  turnAway(call: Call, error: FulcrumError): void {
+  rejectUnsent(call: Call, error: FulcrumError): void {
     const wasQueued = call.phase === 'inLine';
     call.phase = 'ended';
     if (call.signal !== null) this.#aborts.unwatch(call);
-    this.#deadlines.takeOff(call);
+    this.#deadlines.cancel(call);
     call.fail(error);
     this.#observers.ended(call, error, this.now());
-    if (wasQueued) this.#gate.admit();
+    if (wasQueued) this.#admission.admit();
     this.#checkDrained();
   }
 
   sent(attempt: Attempt, calls: number): void {
     allowForBurst(attempt, this.#attemptTimeoutMs, calls);
     attempt.call.unresolved += 1;
-    this.#hang(attempt.call);
+    this.#scheduleTimer(attempt.call);
   }
 
   replied(attempt: Attempt, reply: Reply): void {
     const { call } = attempt;
-    const wasOut = this.#report(attempt, verdictOf(reply));
+    const wasOut = this.#report(attempt, classifyReply(reply));
     if (call.phase === 'ended') return;
     if (reply.kind === 'error') return this.#refused(attempt, reply, wasOut);
     this.#time.follow(call.timeIn(reply), this.now());
-    if (this.#noticedTurn !== this.#clock.turn) this.#notice(reply);
+    if (this.#noticedTurn !== this.#clock.turn) this.#recordLiveReplicas(reply);
     if (call.answer(reply)) {
       if (attempt.isHedge) this.#observers.meters.hedgesWon += 1;
       this.#retries.succeeded();
       this.#finish(call);
-    } else if (wasOut) this.#missed(call, failures.wrongAnswer(call, attempt.carrier.name, reply.kind));
+    } else if (wasOut) this.#attemptFailed(call, failures.wrongAnswer(call, attempt.carrier.name, reply.kind));
   }
 
   lost(attempt: Attempt, sent: boolean, reason: Error): void {
     const { call, carrier } = attempt;
     if (!this.#report(attempt, sent ? 'lost' : 'nothing') || call.phase === 'ended') return;
     if (!sent) call.tries -= 1;
-    this.#missed(call, failures.connectionLost(call, carrier.name, sent, reason), sent ? 'elsewhere' : 'unsent');
+    this.#attemptFailed(call, failures.connectionLost(call, carrier.name, sent, reason), sent ? 'elsewhere' : 'unsent');
   }
 
   expired({ call }: Attempt): void {
@@ -170,19 +178,19 @@ export class Engine implements AttemptSink, GateKeeper {
     if (refusal.code === 'CIRCUIT_OPEN' && call.last === null && !call.isSequel) {
       // A burst can open the breakers of healthy nodes. Its queued calls wait for them, unless the nodes are gone.
       if (!call.wasQueued || !this.#areConnected(refusal.missing)) return this.#reject(call, refusal);
-      this.#gate.block(call);
+      this.#admission.block(call);
     }
     if (this.nodes.mayReturn(call, now)) call.tries -= 1;
-    this.#failed(call, refusal, 'nobody');
+    this.#retryOrFail(call, refusal, 'nobody');
   }
 
   #areConnected(ids: readonly string[] = []): boolean {
     return this.nodes.members.every(({ id, pipe }) => !ids.includes(id) || pipe?.open === true);
   }
 
-  #send(call: Call, carrier: Carrier, now: number): Attempt {
+  #send(call: Call, carrier: AttemptChannel, now: number): Attempt {
     const leftMs = call.deadlineMs - now;
-    const patienceMs = patienceWith(call, this.#attemptTimeoutMs, leftMs, this.#gate.largeBytes);
+    const patienceMs = timeoutForAttempt(call, this.#attemptTimeoutMs, leftMs, this.#admission.largeBytes);
     const timeoutMs = timeForNode(Math.min(patienceMs, leftMs));
     const attempt = new Attempt(call, carrier, call.request(timeoutMs, now, this.#time), patienceMs, call.last);
     const leave = carrier.breaker.tryAcquire(now);
@@ -206,9 +214,9 @@ export class Engine implements AttemptSink, GateKeeper {
     if (failures.isAnswer(error.code)) {
       this.#retries.succeeded();
       this.#reject(call, toAnswerError(reply));
-    } else if (!wasOut || hasOut(call)) return;
+    } else if (!wasOut || hasPendingAttempt(call)) return;
     else if (error.code === 'TOO_OLD') this.#startOver(call, new FulcrumError(error));
-    else this.#failed(call, new FulcrumError(error), noteRefusal(call, error, isCutOff));
+    else this.#retryOrFail(call, new FulcrumError(error), noteRefusal(call, error, isCutOff));
   }
 
   /**
@@ -223,17 +231,17 @@ export class Engine implements AttemptSink, GateKeeper {
   }
 
   /** Handles a failed attempt. The call keeps waiting if another of its attempts is pending. */
-  #missed(call: Call, failure: FulcrumError, why: Missed = 'refused'): void {
-    if (!hasOut(call)) this.#failed(call, failure, why);
+  #attemptFailed(call: Call, failure: FulcrumError, why: FailureReason = 'refused'): void {
+    if (!hasPendingAttempt(call)) this.#retryOrFail(call, failure, why);
   }
 
-  #failed(call: Call, failure: FulcrumError, why: Missed = 'refused'): void {
-    const pauseMs = this.#retries.next(call, failure, why, this.now(), this.#gate.inFlight);
+  #retryOrFail(call: Call, failure: FulcrumError, why: FailureReason = 'refused'): void {
+    const pauseMs = this.#retries.next(call, failure, why, this.now(), this.#admission.inFlight);
     if (pauseMs === undefined) return this.#reject(call, failures.outcomeOf(call, failure));
     if (!call.isOwing && why !== 'nobody') this.#noteRetry(call, failure, pauseMs);
     if (pauseMs === 0) return this.#attempt(call);
     call.phase = 'pausing';
-    this.#deadlines.hang(call, this.now() + pauseMs);
+    this.#deadlines.schedule(call, this.now() + pauseMs);
   }
 
   #expired(entry: Call | Straggler): void {
@@ -241,11 +249,11 @@ export class Engine implements AttemptSink, GateKeeper {
       this.#stragglers.drop(entry);
       this.#report(entry.attempt, 'failed');
       entry.attempt.carrier.forget(entry.attempt);
-    } else if (entry.phase === 'inLine') this.turnAway(entry, failures.outOfTime(entry));
+    } else if (entry.phase === 'inLine') this.rejectUnsent(entry, failures.outOfTime(entry));
     else if (entry.phase === 'asked') this.#overdue(entry);
     else if (entry.phase !== 'pausing') return;
     else if (this.#retries.isDue(entry, this.now())) this.#attempt(entry);
-    else this.#failed(entry, entry.failure!, 'owed');
+    else this.#retryOrFail(entry, entry.failure!, 'owed');
   }
 
   /** Handles a call's timer, which fires for an attempt timeout, the call's deadline, or a hedge. */
@@ -254,42 +262,42 @@ export class Engine implements AttemptSink, GateKeeper {
     let late = call.last!;
     for (let attempt = call.last; attempt !== null; attempt = attempt.previous) {
       // An attempt that is still queued cannot time out.
-      if (!isOut(attempt) || attempt.sentMs === 0) continue;
+      if (!isPending(attempt) || attempt.sentMs === 0) continue;
       late = attempt;
       if (isLate(attempt, this.#attemptTimeoutMs, now)) this.#report(attempt, 'failed');
     }
     const failure = (): FulcrumError => failures.unanswered(call, late.carrier.name, now - late.sentMs);
     if (now >= call.deadlineMs) return this.#reject(call, failures.outcomeOf(call, failure()));
-    if (!hasOut(call)) return this.#failed(call, failure(), 'late');
+    if (!hasPendingAttempt(call)) return this.#retryOrFail(call, failure(), 'late');
     this.#hedge(call, now);
-    this.#hang(call);
+    this.#scheduleTimer(call);
   }
 
   /** Sends the call to another replica if the hedge delay has passed and the retry budget allows it. */
   #hedge(call: Call, now: number): void {
     const delayMs = this.#hedging.delayMs(call, now);
-    const waitedMs = now - oldestOut(call);
+    const waitedMs = now - oldestSentMs(call);
     if (delayMs === undefined || waitedMs < delayMs) return;
     const carrier = this.nodes.routeHedge(call, now);
     call.hedges += 1;
-    if (carrier === undefined || !this.#retries.tryHedge(call, this.#gate.inFlight)) return;
+    if (carrier === undefined || !this.#retries.tryHedge(call, this.#admission.inFlight)) return;
     const { name: node } = carrier;
-    if (this.events.isHeard) this.events.tell({ kind: 'hedge', operation: call.title, node, afterMs: waitedMs });
+    if (this.events.isHeard) this.events.emit({ kind: 'hedge', operation: call.title, node, afterMs: waitedMs });
     this.#observers.meters.hedges += 1;
     this.#send(call, carrier, now).isHedge = true;
   }
 
   /** Sets the call's timer to the earliest of its attempt timeout, hedge time and deadline. */
-  #hang(call: Call): void {
+  #scheduleTimer(call: Call): void {
     const now = this.now();
-    const hedgeMs = oldestOut(call) + (this.#hedging.delayMs(call, now) ?? Infinity);
-    this.#deadlines.hang(call, Math.min(nextLook(call, this.#attemptTimeoutMs, now), hedgeMs, call.deadlineMs));
+    const hedgeMs = oldestSentMs(call) + (this.#hedging.delayMs(call, now) ?? Infinity);
+    this.#deadlines.schedule(call, Math.min(nextCheckMs(call, this.#attemptTimeoutMs, now), hedgeMs, call.deadlineMs));
   }
 
   #aborted(call: Call, reason: unknown): void {
     if (call.phase === 'ended' || call.phase === 'refused') return;
     const error = failures.aborted(call, reason);
-    if (call.phase === 'new' || call.phase === 'inLine' || call.phase === 'throttled') this.turnAway(call, error);
+    if (call.phase === 'new' || call.phase === 'inLine' || call.phase === 'throttled') this.rejectUnsent(call, error);
     else {
       for (let attempt = call.last; attempt !== null; attempt = attempt.previous) this.#report(attempt, 'nothing');
       this.#reject(call, error);
@@ -304,31 +312,31 @@ export class Engine implements AttemptSink, GateKeeper {
   #finish(call: Call, error?: FulcrumError): void {
     call.phase = 'ended';
     this.#observers.ended(call, error, this.now());
-    this.#deadlines.takeOff(call);
+    this.#deadlines.cancel(call);
     if (call.signal !== null) this.#aborts.unwatch(call);
     this.#retries.ended(call);
-    for (let attempt = call.last; attempt !== null; attempt = attempt.previous) this.#leave(attempt);
-    this.#gate.left(call);
+    for (let attempt = call.last; attempt !== null; attempt = attempt.previous) this.#releaseAttempt(attempt);
+    this.#admission.left(call);
     this.#checkDrained();
   }
 
   /** Releases an attempt of a finished call. An unanswered attempt stays tracked for the node's circuit breaker. */
-  #leave(attempt: Attempt): void {
-    const straggler = isOut(attempt) && attempt.sentMs > 0 ? this.#stragglers.take(attempt) : undefined;
-    if (straggler !== undefined) return this.#deadlines.hang(straggler, attempt.sentMs + attempt.patienceMs);
+  #releaseAttempt(attempt: Attempt): void {
+    const straggler = isPending(attempt) && attempt.sentMs > 0 ? this.#stragglers.take(attempt) : undefined;
+    if (straggler !== undefined) return this.#deadlines.schedule(straggler, attempt.sentMs + attempt.patienceMs);
     this.#report(attempt, 'nothing');
     attempt.carrier.forget(attempt);
   }
 
-  #report(attempt: Attempt, verdict: Verdict): boolean {
-    if (!isOut(attempt)) return false;
+  #report(attempt: Attempt, verdict: AttemptOutcome): boolean {
+    if (!isPending(attempt)) return false;
     const now = this.now();
     this.#linger.ended(attempt, now);
     return report(attempt, verdict, now, this.#hedging);
   }
 
   /** Marks the replicas named in the reply's receipt as alive. Runs once per event loop iteration. */
-  #notice(reply: Reply): void {
+  #recordLiveReplicas(reply: Reply): void {
     this.#noticedTurn = this.#clock.turn;
     if (reply.kind === 'value' || reply.kind === 'mutated') this.nodes.answeredBy(reply.receipt.replicas, this.now());
   }
@@ -337,11 +345,11 @@ export class Engine implements AttemptSink, GateKeeper {
     this.#observers.meters.retries += 1;
     if (!this.events.isHeard) return;
     const node = call.last?.carrier.name;
-    this.events.tell({ kind: 'retry', operation: call.title, node, attempt: call.tries, pauseMs, reason });
+    this.events.emit({ kind: 'retry', operation: call.title, node, attempt: call.tries, pauseMs, reason });
   }
 
   #checkDrained(): void {
-    if (this.#drained === undefined || !this.#gate.isEmpty) return;
+    if (this.#drained === undefined || !this.#admission.isEmpty) return;
     this.#deadlines.stop();
     this.nodes.stop(new Error('the client was closed'));
     this.#drained();

@@ -1,5 +1,5 @@
 /** Determines the outcome of a write whose reply was lost (docs/protocol.md rules 20 and 21). */
-import { operationNameProblem } from '../../core/claim.js';
+import { idempotencyKeyProblem } from '../../core/idempotency-record.js';
 import { FulcrumError, type ErrorCode } from '../../core/errors.js';
 import { withoutNestedClaim } from '../../core/nested-failure.js';
 import { requiredReplicas, type Level } from '../../core/level.js';
@@ -33,10 +33,10 @@ export interface Resolution {
 }
 
 /** Identifies the write to look up, by its SDK-generated operation ID or by its idempotency key. */
-export type Sought = { readonly operation: OperationIdentity } | { readonly name: string };
+export type WriteRef = { readonly operation: OperationIdentity } | { readonly name: string };
 
 /** Parses an `opId` or an `error.operation` handle. Throws INVALID_ARGUMENT. */
-export function soughtBy(key: string, operation: unknown): Sought {
+export function parseWriteRef(key: string, operation: unknown): WriteRef {
   if (typeof operation !== 'string') refuse('resolve takes the opId of a write, or the `operation` of its error');
   if (isHandle(operation)) {
     const identity = parseHandle(key, operation);
@@ -45,7 +45,7 @@ export function soughtBy(key: string, operation: unknown): Sought {
       `the operation does not belong to a write of ${JSON.stringify(key)}: pass the key of the write and the unmodified error.operation`,
     );
   }
-  const problem = operationNameProblem(operation);
+  const problem = idempotencyKeyProblem(operation);
   return problem === undefined ? { name: operation } : refuse(problem);
 }
 
@@ -58,7 +58,7 @@ export class ResolveCall extends Call {
   constructor(
     key: string,
     deadlineMs: number,
-    private readonly sought: Sought,
+    private readonly sought: WriteRef,
     readonly level: Level,
     private readonly waiter: { resolve(found: MutateResult | FulcrumError): void; reject(error: FulcrumError): void },
   ) {
@@ -89,7 +89,7 @@ export class ResolveCall extends Call {
   /** If the lookup itself was lost, reports the underlying error instead of an unknown outcome of the write. */
   fail(error: FulcrumError): void {
     const told = error.code === 'OUTCOME_UNKNOWN' && error.cause instanceof FulcrumError ? error.cause : error;
-    if (isFate(told)) this.waiter.resolve(told);
+    if (isOutcome(told)) this.waiter.resolve(told);
     else this.waiter.reject(told);
   }
 
@@ -102,20 +102,20 @@ export class ResolveCall extends Call {
   }
 }
 
-const FATES: readonly ErrorCode[] = ['CONDITION_FAILED', 'TOO_OLD', 'OUTCOME_UNKNOWN'];
+const OUTCOME_CODES: readonly ErrorCode[] = ['CONDITION_FAILED', 'TOO_OLD', 'OUTCOME_UNKNOWN'];
 
-function isFate({ code }: FulcrumError): boolean {
-  return FATES.includes(code);
+function isOutcome({ code }: FulcrumError): boolean {
+  return OUTCOME_CODES.includes(code);
 }
 
-export interface ResolveParts {
+export interface ResolveDeps {
   /** Looks the write up once. Rejects if the lookup itself fails. */
-  look(sought: Sought, level: Level): Promise<MutateResult | FulcrumError>;
+  look(sought: WriteRef, level: Level): Promise<MutateResult | FulcrumError>;
   /** The number of replicas of the key. */
   readonly replicas: number;
 }
 
-export async function resolve(key: string, sought: Sought, parts: ResolveParts): Promise<Resolution> {
+export async function resolve(key: string, sought: WriteRef, parts: ResolveDeps): Promise<Resolution> {
   const first = await parts.look(sought, 'QUORUM');
   if (!(first instanceof FulcrumError)) {
     return { key, outcome: 'applied', version: first.version, receipt: first.receipt, reason: undefined };
@@ -123,14 +123,14 @@ export async function resolve(key: string, sought: Sought, parts: ResolveParts):
   if (first.code !== 'CONDITION_FAILED') return unknown(key, withoutNestedClaim(first.message));
   const isLatency = 'operation' in sought && sought.operation.form !== 'consensus';
   if (!isLatency) return { key, outcome: 'notApplied', version: undefined, receipt: first.receipt, reason: undefined };
-  return everywhere(key, sought, parts);
+  return resolveOnAllReplicas(key, sought, parts);
 }
 
 /**
  * Resolves a last-writer-wins write that the majority does not have. Any single replica can apply such a write, so it
  * is `notApplied` only after every replica has stored a newer state.
  */
-async function everywhere(key: string, sought: Sought, parts: ResolveParts): Promise<Resolution> {
+async function resolveOnAllReplicas(key: string, sought: WriteRef, parts: ResolveDeps): Promise<Resolution> {
   const reason =
     'a majority does not have the write, but a replica that did not answer may have applied it or may still apply it. ' +
     'That copy is overwritten when the replica returns. Call resolve again then';

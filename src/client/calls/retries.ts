@@ -16,14 +16,14 @@ import { RetryBudget, type RetryBudgetOptions, type RetryCause } from '../resili
  * - `nobody`: no node was available.
  * - `owed`: the call has been waiting for the retry budget.
  */
-export type Missed = 'refused' | 'cutOff' | 'elsewhere' | 'late' | 'unsent' | 'nobody' | 'owed';
+export type FailureReason = 'refused' | 'cutOff' | 'elsewhere' | 'late' | 'unsent' | 'nobody' | 'owed';
 
 /**
  * The minimum time that a retry needs. With less, it would probably turn a definite failure into an unknown outcome.
  */
-const RETRY_ROOM_MS = 30;
+const RETRY_MIN_TIME_MS = 30;
 /** The polling interval of a call that is waiting for any node to become available. */
-const LOOK_AGAIN_MS = 50;
+const NODE_POLL_MS = 50;
 
 export class Retries {
   readonly #budget: RetryBudget;
@@ -40,24 +40,24 @@ export class Retries {
    * exhausted, a refused call waits for it once. A call that timed out or may have been applied waits until its
    * deadline.
    */
-  next(call: Call, failure: FulcrumError, why: Missed, nowMs: number, underWay: number): number | undefined {
+  next(call: Call, failure: FulcrumError, why: FailureReason, nowMs: number, underWay: number): number | undefined {
     const leftMs = call.deadlineMs - nowMs;
-    if (!failure.retryable || call.tries >= RETRY_ATTEMPTS || leftMs < RETRY_ROOM_MS / 2) return undefined;
+    if (!failure.retryable || call.tries >= RETRY_ATTEMPTS || leftMs < RETRY_MIN_TIME_MS / 2) return undefined;
     const waits = call.unresolved > 0 || failure.code === 'TIMEOUT';
     const isPaid = isFree(call, why) || this.#pay(call, causeOf(why, waits), underWay);
     if (!isPaid && !call.isPatient && !waits) return undefined;
     call.isOwing = !isPaid;
     call.isPatient &&= isPaid;
-    if (isPaid && isAtOnce(why)) return 0;
-    const pauseMs = why === 'nobody' ? LOOK_AGAIN_MS : this.#pauseMs(call, failure);
-    if (pauseMs + RETRY_ROOM_MS > leftMs) return undefined;
+    if (isPaid && isImmediate(why)) return 0;
+    const pauseMs = why === 'nobody' ? NODE_POLL_MS : this.#pauseMs(call, failure);
+    if (pauseMs + RETRY_MIN_TIME_MS > leftMs) return undefined;
     call.failure = failure;
     return pauseMs;
   }
 
   /** Returns whether a call whose backoff has ended has the budget and the time for another attempt. */
   isDue({ isOwing, deadlineMs }: Call, nowMs: number): boolean {
-    return !isOwing && deadlineMs - nowMs >= RETRY_ROOM_MS / 2;
+    return !isOwing && deadlineMs - nowMs >= RETRY_MIN_TIME_MS / 2;
   }
 
   tryHedge(call: Call, underWay: number): boolean {
@@ -94,19 +94,19 @@ export class Retries {
  * Classifies a refused attempt. A refusal from a node that is shutting down does not use up an attempt: the node is
  * about to close the connection, and behind a load balancer the next connection reaches another node.
  */
-export function noteRefusal(call: Call, { reason }: ErrorDetails, isCutOff: boolean): Missed {
+export function noteRefusal(call: Call, { reason }: ErrorDetails, isCutOff: boolean): FailureReason {
   if (isCutOff) return 'cutOff';
   if (reason !== 'stopping' || call.target !== null) return 'refused';
   call.tries -= 1;
   return 'nobody';
 }
 
-function causeOf(why: Missed, waits: boolean): RetryCause {
+function causeOf(why: FailureReason, waits: boolean): RetryCause {
   if (why === 'late') return 'timeout';
   return why === 'owed' && waits ? 'waiting' : 'failure';
 }
 
-function isAtOnce(why: Missed): boolean {
+function isImmediate(why: FailureReason): boolean {
   return why !== 'refused' && why !== 'nobody';
 }
 
@@ -115,6 +115,6 @@ function isAtOnce(why: Missed): boolean {
  * the node had no quorum. The first retry after a lost connection is also exempt, because all calls on the connection
  * fail together and the budget would cover only a few.
  */
-function isFree({ tries }: Call, why: Missed): boolean {
+function isFree({ tries }: Call, why: FailureReason): boolean {
   return why === 'unsent' || why === 'nobody' || why === 'cutOff' || (why === 'elsewhere' && tries === 1);
 }

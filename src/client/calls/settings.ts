@@ -12,9 +12,9 @@ import { isLevel, LEVELS, type Level } from '../../core/level.js';
 import { keyProblem } from '../../core/limits.js';
 import { checkOptions } from '../../core/option-names.js';
 import { BALANCES, type BalancerOptions } from '../nodes/balancer.js';
-import type { GivenNode } from '../nodes/nodes.js';
+import type { SeedNode } from '../nodes/node-pool.js';
 import type { EngineOptions } from './engine.js';
-import type { ThrottleSettings } from './gate.js';
+import type { ThrottleSettings } from './admission-queue.js';
 import type { HedgeSettings } from './hedging.js';
 import {
   HEDGE,
@@ -58,7 +58,7 @@ export interface Settings extends EngineOptions {
 }
 
 /** Validates the client options and fills in the defaults. Throws INVALID_ARGUMENT. */
-export function settingsOf(options: ClientOptions, given: readonly GivenNode[]): Settings {
+export function settingsOf(options: ClientOptions, given: readonly SeedNode[]): Settings {
   const { name = CLIENT_NAME_DEFAULT, discover = true } = options;
   if (given.length === 0) refuse('a client needs the address of at least one node');
   for (const { address } of given) checkAddress(address);
@@ -75,7 +75,7 @@ export function settingsOf(options: ClientOptions, given: readonly GivenNode[]):
     level: options.level === undefined ? undefined : checkLevel(options.level),
     timeoutMs: checkTimeout('timeoutMs', options.timeoutMs ?? TOTAL_TIMEOUT_MS),
     ...resilienceOf(options),
-    ...watchedBy(options),
+    ...observerOptionsOf(options),
     ...boundsOf(options),
   };
 }
@@ -91,7 +91,7 @@ function boundsOf(
   };
 }
 
-function watchedBy({ metrics = true, onCall }: ClientOptions): ObserverOptions {
+function observerOptionsOf({ metrics = true, onCall }: ClientOptions): ObserverOptions {
   if (typeof metrics !== 'boolean') refuse('metrics must be true or false');
   if (onCall !== undefined && typeof onCall !== 'function') refuse('onCall must be a function');
   return { metrics, onCall };

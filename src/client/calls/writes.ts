@@ -1,6 +1,6 @@
 /** Validates the options of a write and chooses between the consensus and last-writer-wins paths. */
 import type { Ballot } from '../../core/register/ballot.js';
-import { operationNameProblem } from '../../core/claim.js';
+import { idempotencyKeyProblem } from '../../core/idempotency-record.js';
 import type { Level } from '../../core/level.js';
 import { isTtl } from '../../core/limits.js';
 import { KEEP_EXPIRY, type Expectation, type Form, type Mutation } from '../../core/register/operation.js';
@@ -21,13 +21,13 @@ export interface Write {
 }
 
 /** The precondition, expiry handling and ordering constraint of a write. */
-export interface Terms {
+export interface WriteConditions {
   readonly expect: Expectation | null;
   readonly keepExpiry?: boolean | undefined;
   readonly above?: Ballot | undefined;
 }
 
-export const ANYTHING: Terms = Object.freeze({ expect: null });
+export const UNCONDITIONAL: WriteConditions = Object.freeze({ expect: null });
 
 /** The cluster's policy, and the level to use if the call sets none. */
 interface Defaults {
@@ -79,7 +79,7 @@ function versionIn(text: unknown): Version | undefined {
 }
 
 /** Returns the TTL to send: milliseconds, 0 for none, or KEEP_EXPIRY if an existing value's expiry is kept. */
-export function ttlOf({ ttlMs }: PutOptions, { expect, keepExpiry = false }: Terms): number {
+export function ttlOf({ ttlMs }: PutOptions, { expect, keepExpiry = false }: WriteConditions): number {
   if (!keepExpiry) return checkTtl(ttlMs);
   if (ttlMs !== undefined) return refuse('ttlMs and keepExpiry contradict each other: give one of them');
   return expect === null || expect === 'absent' ? 0 : KEEP_EXPIRY;
@@ -100,6 +100,6 @@ export function titleOf({ kind, expect }: Mutation): string {
 
 export function checkName(opId: unknown): string {
   if (typeof opId !== 'string') return refuse(`opId must be a string, not ${typeof opId}`);
-  const problem = operationNameProblem(opId);
+  const problem = idempotencyKeyProblem(opId);
   return problem === undefined ? opId : refuse(problem);
 }

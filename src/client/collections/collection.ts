@@ -1,7 +1,7 @@
 import { boundProblem } from '../../core/scan/key-range.js';
 import { FulcrumError } from '../../core/errors.js';
 import { isList, type Entry, type PutEntry } from '../calls/batch.js';
-import { snapshot } from '../calls/capture.js';
+import { snapshot } from '../calls/copy-arguments.js';
 import type {
   CompareAndSetOptions,
   CreateOptions,

@@ -1,6 +1,6 @@
 /** Validates a collection's values against its schema on reads and writes. */
 import { FulcrumError, messageOf, type ValueIssue } from '../../core/errors.js';
-import { snapshot } from '../calls/capture.js';
+import { snapshot } from '../calls/copy-arguments.js';
 import { refuse } from '../calls/settings.js';
 import { isSameValue } from './same-value.js';
 import { andThen, type MaybePromise } from './maybe-promise.js';
@@ -14,7 +14,7 @@ export interface CheckedValue<Output> {
 }
 
 /** The maximum number of issues quoted in an error message. `error.issues` has all of them. */
-const ISSUES_TOLD = 3;
+const ISSUES_IN_MESSAGE = 3;
 
 export class SchemaCheck<Output> {
   readonly #schema: StandardSchema<unknown, Output> | undefined;
@@ -82,14 +82,14 @@ function checked<Output>(schema: StandardSchema<unknown, Output>, value: unknown
 
 function unfitForWriting(key: string, found: readonly SchemaIssue[]): never {
   const issues = found.map(issueOf);
-  const message = `the value for ${JSON.stringify(key)} does not fit the schema: ${inWords(issues)}. Nothing was sent`;
+  const message = `the value for ${JSON.stringify(key)} does not fit the schema: ${formatIssues(issues)}. Nothing was sent`;
   throw new FulcrumError({ code: 'INVALID_ARGUMENT', message, definite: true, retryable: false, issues });
 }
 
 function unfitForReading(key: string, found: readonly SchemaIssue[], version: string | undefined): never {
   const issues = found.map(issueOf);
   const message =
-    `the value stored under ${JSON.stringify(key)} does not fit the schema: ${inWords(issues)}. It is unchanged; to fix it, ` +
+    `the value stored under ${JSON.stringify(key)} does not fit the schema: ${formatIssues(issues)}. It is unchanged; to fix it, ` +
     `compareAndSet a valid value with expect: ${JSON.stringify(version)} (currentVersion of this error)`;
   const details = { code: 'INVALID_ARGUMENT', message, definite: true, retryable: false } as const;
   throw new FulcrumError({ ...details, issues, currentVersion: version });
@@ -99,8 +99,8 @@ function issueOf({ message, path = [] }: SchemaIssue): ValueIssue {
   return { message, path: path.map((part) => (typeof part === 'object' ? part.key : part)) };
 }
 
-function inWords(issues: readonly ValueIssue[]): string {
-  const told = issues.slice(0, ISSUES_TOLD).map(({ message, path }) => {
+function formatIssues(issues: readonly ValueIssue[]): string {
+  const told = issues.slice(0, ISSUES_IN_MESSAGE).map(({ message, path }) => {
     const place = path.map(String).join('.');
     return place === '' ? message : `${place}: ${message}`;
   });

@@ -1,8 +1,8 @@
 /** Chooses the node for a call: one of the key's replicas, or any other node if no replica is usable. */
 import type { ClientEvent, Events } from '../events.js';
-import { isWell, isUsable } from './node-problems.js';
-import type { Linger } from './linger.js';
-import type { NodePipe } from './node-pipe.js';
+import { isHealthy, isUsable } from './node-health.js';
+import type { FrameBatcher } from './frame-batcher.js';
+import type { NodeChannel } from './node-channel.js';
 import { RecentWrites } from './recent-writes.js';
 import { SlowStart } from './slow-start.js';
 import type { Random } from '../../ports/random.js';
@@ -47,7 +47,7 @@ export class Balancer {
   constructor(
     { balance, preferNodes, own }: BalancerOptions,
     random: Random,
-    private readonly linger: Linger,
+    private readonly linger: FrameBatcher,
   ) {
     this.#own = own;
     this.#preferred = new Set(preferNodes);
@@ -60,23 +60,26 @@ export class Balancer {
   /**
    * Returns a usable node, preferring one that the call has not tried. `homes` are the key's replicas in ring order.
    */
-  pick(call: Call, homes: readonly NodePipe[], all: readonly NodePipe[], nowMs: number): NodePipe | undefined {
+  pick(call: Call, homes: readonly NodeChannel[], all: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
     if (call.mutates) this.#written.add(call.key, nowMs);
     const home = this.pickHome(call, homes, nowMs);
     if (home !== undefined) return home;
-    let asked: NodePipe | undefined;
+    let asked: NodeChannel | undefined;
     for (const pipe of all) {
-      if (!isWell(pipe, nowMs)) continue;
+      if (!isHealthy(pipe, nowMs)) continue;
       if (!wasAsked(call, pipe)) return pipe;
       asked ??= pipe;
     }
     return (
-      firstThat(isWell, homes, nowMs) ?? asked ?? firstThat(isUsable, homes, nowMs) ?? firstThat(isUsable, all, nowMs)
+      firstThat(isHealthy, homes, nowMs) ??
+      asked ??
+      firstThat(isUsable, homes, nowMs) ??
+      firstThat(isUsable, all, nowMs)
     );
   }
 
   /** Returns a healthy replica that the call has not tried, if any. */
-  pickHome(call: Call, homes: readonly NodePipe[], nowMs: number): NodePipe | undefined {
+  pickHome(call: Call, homes: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
     if (!call.mutates && this.#preferred.size > 0) {
       const near = homes.filter((pipe) => this.#preferred.has(pipe.name));
       const picked = this.#pickOf(call, near, nowMs);
@@ -92,14 +95,14 @@ export class Balancer {
   /**
    * Avoids replicas in slow start. Calls at ONE are exempt: they are cheap, and need the primary to see recent writes.
    */
-  #pickWarm(call: Call, homes: readonly NodePipe[], nowMs: number): NodePipe | undefined {
+  #pickWarm(call: Call, homes: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
     const { slowStart, linger } = this;
-    if (!slowStart.isUnderWay(nowMs) || call.level === 'ONE' || linger.frameCalls === 0) return undefined;
-    const warm = homes.filter(({ name }) => !slowStart.spares(name, call.key, nowMs));
+    if (!slowStart.isActive(nowMs) || call.level === 'ONE' || linger.frameCalls === 0) return undefined;
+    const warm = homes.filter(({ name }) => !slowStart.shouldAvoid(name, call.key, nowMs));
     return this.#pickOf(call, warm, nowMs);
   }
 
-  #pickOf(call: Call, homes: readonly NodePipe[], nowMs: number): NodePipe | undefined {
+  #pickOf(call: Call, homes: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
     if (call.mutates) return firstOf(call, homes, nowMs);
     const isAtOne = call.callClass === 'get ONE';
     const joined = isAtOne && !this.#mayJoinAtOne(call, nowMs) ? undefined : this.#filling(call, homes, nowMs);
@@ -108,7 +111,7 @@ export class Balancer {
     const [primary] = homes;
     if (spread === undefined && primary !== undefined && isFree(call, primary, nowMs)) return primary;
     const free = homes.filter((pipe) => isFree(call, pipe, nowMs));
-    return (spread ?? this.#better).pick<NodePipe & Scored>(free, nowMs) ?? firstOf(call, homes, nowMs);
+    return (spread ?? this.#better).pick<NodeChannel & Scored>(free, nowMs) ?? firstOf(call, homes, nowMs);
   }
 
   #mayJoinAtOne({ key }: Call, nowMs: number): boolean {
@@ -117,9 +120,9 @@ export class Balancer {
   }
 
   /** Returns the replica with the largest pending frame that is not yet full. */
-  #filling(call: Call, homes: readonly NodePipe[], nowMs: number): NodePipe | undefined {
+  #filling(call: Call, homes: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
     const { frameCalls } = this.linger;
-    let fullest: NodePipe | undefined;
+    let fullest: NodeChannel | undefined;
     let most = 0;
     for (const pipe of homes) {
       const { queued } = pipe;
@@ -132,20 +135,20 @@ export class Balancer {
 }
 
 /** Returns whether the node is healthy, has no pending `retryAfterMs`, and has not been tried by this call. */
-function isFree(call: Call, pipe: NodePipe, nowMs: number): boolean {
-  return nowMs >= pipe.heldUntilMs && isWell(pipe, nowMs) && !wasAsked(call, pipe);
+function isFree(call: Call, pipe: NodeChannel, nowMs: number): boolean {
+  return nowMs >= pipe.heldUntilMs && isHealthy(pipe, nowMs) && !wasAsked(call, pipe);
 }
 
-function firstThat(is: typeof isWell, pipes: readonly NodePipe[], nowMs: number): NodePipe | undefined {
+function firstThat(is: typeof isHealthy, pipes: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
   return pipes.find((pipe) => is(pipe, nowMs));
 }
 
-function firstOf(call: Call, homes: readonly NodePipe[], nowMs: number): NodePipe | undefined {
-  for (const pipe of homes) if (isWell(pipe, nowMs) && !wasAsked(call, pipe)) return pipe;
+function firstOf(call: Call, homes: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
+  for (const pipe of homes) if (isHealthy(pipe, nowMs) && !wasAsked(call, pipe)) return pipe;
   return undefined;
 }
 
-function wasAsked(call: Call, pipe: NodePipe): boolean {
+function wasAsked(call: Call, pipe: NodeChannel): boolean {
   for (let attempt: Attempt | null = call.last; attempt !== null; attempt = attempt.previous) {
     if (attempt.carrier === pipe) return true;
   }
@@ -155,20 +158,25 @@ function wasAsked(call: Call, pipe: NodePipe): boolean {
 /**
  * Emits `failover` when calls start to bypass a primary and `failback` when they return. `picked` is the chosen node.
  */
-export function noteFailover(events: Events, primary: NodePipe | undefined, picked: NodePipe, nowMs: number): void {
+export function noteFailover(
+  events: Events,
+  primary: NodeChannel | undefined,
+  picked: NodeChannel,
+  nowMs: number,
+): void {
   if (primary === undefined || primary.isPassedOver === (picked !== primary)) return;
   // Skipping a healthy primary for load balancing is not a failover.
-  if (picked !== primary && isWell(primary, nowMs)) return;
+  if (picked !== primary && isHealthy(primary, nowMs)) return;
   // Probing a primary that had lost its quorum is not yet a failback.
   if (picked === primary && primary.cutOffUntilMs > -Infinity) return;
   primary.isPassedOver = picked !== primary;
   if (!events.isHeard) return;
   const { name: node } = primary;
-  if (picked === primary) events.tell({ kind: 'failback', node });
-  else events.tell({ kind: 'failover', node, to: picked.name, why: whyPassedOver(primary, nowMs) });
+  if (picked === primary) events.emit({ kind: 'failback', node });
+  else events.emit({ kind: 'failover', node, to: picked.name, why: whyPassedOver(primary, nowMs) });
 }
 
-function whyPassedOver(pipe: NodePipe, nowMs: number): Extract<ClientEvent, { kind: 'failover' }>['why'] {
+function whyPassedOver(pipe: NodeChannel, nowMs: number): Extract<ClientEvent, { kind: 'failover' }>['why'] {
   if (!pipe.ready || pipe.isSilent) return 'unreachable';
   return pipe.breaker.isAvailable(nowMs) ? 'minority' : 'breaker';
 }

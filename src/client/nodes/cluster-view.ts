@@ -1,7 +1,7 @@
 /** The cluster as a client sees it. */
 import type { Policy } from '../../core/policy.js';
 import type { Hello } from '../../ports/pipe.js';
-import type { NodePipe } from './node-pipe.js';
+import type { NodeChannel } from './node-channel.js';
 
 export interface ClusterView {
   readonly name: string;
@@ -14,7 +14,7 @@ export interface ClusterView {
 /** Builds the view from a node's hello message. `pipeTo` returns the connection to a node, if there is one. */
 export function viewOf(
   { cluster, policy, replicas, nodes }: Hello,
-  pipeTo: (id: string) => NodePipe | undefined,
+  pipeTo: (id: string) => NodeChannel | undefined,
 ): ClusterView {
   const seen = nodes.map(({ id, address }) => {
     const pipe = pipeTo(id);

@@ -3,22 +3,22 @@
  * frozen or lost its network.
  */
 import { PIPE_LOST_AFTER_MS, SUSPECT_AFTER_MS, PIPE_BEAT_MS } from '../../core/defaults.js';
-import { AwakeClock } from '../../core/peers/awake-clock.js';
+import { PauseAwareClock } from '../../core/peers/pause-aware-clock.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 
-interface Beaten {
+interface HeartbeatTarget {
   /** Called on each heartbeat. `awakeMs` is a clock that excludes pauses of this process. */
   beat(awakeMs: number): void;
 }
 
 export class PipeHeartbeat {
   /** Excludes pauses of this process, so that they are not mistaken for unresponsive nodes. */
-  readonly #awake = new AwakeClock(2 * PIPE_BEAT_MS);
+  readonly #awake = new PauseAwareClock(2 * PIPE_BEAT_MS);
   #timer: Timer | undefined;
 
   constructor(
     private readonly clock: Clock,
-    private readonly pipes: () => readonly Beaten[],
+    private readonly pipes: () => readonly HeartbeatTarget[],
   ) {}
 
   start(): void {
@@ -50,10 +50,10 @@ export class PipeHeartbeat {
  * - `silent`: quiet for SUSPECT_AFTER_MS, so other nodes are preferred.
  * - `lost`: quiet for PIPE_LOST_AFTER_MS, so the connection is replaced.
  */
-type Hearing = 'heard' | 'quiet' | 'silent' | 'lost';
+type Liveness = 'heard' | 'quiet' | 'silent' | 'lost';
 
 /** Tracks how long a connection has had no traffic from its node. */
-export class Silence {
+export class LivenessTracker {
   #sinceMs: number | undefined;
   #isHeard = true;
   #queuedBytes = 0;
@@ -75,7 +75,7 @@ export class Silence {
   /**
    * Returns the current liveness. A shrinking send queue counts as traffic, because the ping may be queued behind data.
    */
-  beat(awakeMs: number, queuedBytes: number): Hearing {
+  beat(awakeMs: number, queuedBytes: number): Liveness {
     const isHeard = this.#isHeard || queuedBytes < this.#queuedBytes;
     this.#isHeard = false;
     this.#queuedBytes = queuedBytes;

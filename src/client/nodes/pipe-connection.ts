@@ -6,18 +6,18 @@ import type { Clock, Timer } from '../../ports/clock.js';
 import type { Hello, Pipe, PipeEvents, PipeReply, PipeTransport } from '../../ports/pipe.js';
 import type { Attempt, AttemptSink } from '../call.js';
 import type { ClockExchange } from '../cluster-clock.js';
-import { Silence } from './heartbeat.js';
-import type { Linger } from './linger.js';
+import { LivenessTracker } from './heartbeat.js';
+import type { FrameBatcher } from './frame-batcher.js';
 
 /** The heartbeat ping: the smallest possible echo request. */
-const QUESTION = [{ id: 0, key: '', value: new Uint8Array(0) }];
+const PING = [{ id: 0, key: '', value: new Uint8Array(0) }];
 
-export interface ConnectionParts {
+export interface ConnectionDeps {
   readonly transport: PipeTransport;
   readonly clock: Clock;
   readonly client: ProcessId;
   readonly sink: AttemptSink;
-  readonly linger: Linger;
+  readonly linger: FrameBatcher;
 }
 
 export interface ConnectionOwner {
@@ -43,12 +43,12 @@ export class PipeConnection implements PipeEvents {
   #queue: Attempt[] = [];
   #congested = false;
   #nextId = 1;
-  readonly #silence = new Silence();
+  readonly #silence = new LivenessTracker();
   /** True while a heartbeat ping is unanswered. */
-  #isAsking = false;
+  #isPingPending = false;
 
   constructor(
-    private readonly parts: ConnectionParts,
+    private readonly parts: ConnectionDeps,
     private readonly owner: ConnectionOwner,
   ) {}
 
@@ -86,9 +86,9 @@ export class PipeConnection implements PipeEvents {
     if (hearing === 'heard') return;
     if (hearing === 'lost') return this.close(new Error(`the node has not responded for ${PIPE_LOST_AFTER_MS} ms`));
     if (hearing === 'silent' && !wasSilent) this.owner.silent();
-    if (this.#isAsking) return;
-    this.#isAsking = true;
-    this.#pipe.echo(QUESTION);
+    if (this.#isPingPending) return;
+    this.#isPingPending = true;
+    this.#pipe.echo(PING);
   }
 
   /** The number of attempts queued for the next frame. */
@@ -131,7 +131,7 @@ export class PipeConnection implements PipeEvents {
     if (this.#phase !== 'open') return;
     this.#noteHeard();
     this.owner.heard(batch);
-    this.#tellTime(batch, clock);
+    this.#sampleClock(batch, clock);
     for (const { id, reply } of batch) {
       const attempt = this.#unanswered.get(id);
       if (attempt === undefined) continue;
@@ -141,7 +141,7 @@ export class PipeConnection implements PipeEvents {
   }
 
   echoed(): void {
-    this.#isAsking = false;
+    this.#isPingPending = false;
     this.#noteHeard();
   }
 
@@ -185,7 +185,7 @@ export class PipeConnection implements PipeEvents {
   }
 
   /** Learns the node's clock from the last reply, which waited least for the rest of its batch. */
-  #tellTime(batch: readonly PipeReply[], clock: Micros): void {
+  #sampleClock(batch: readonly PipeReply[], clock: Micros): void {
     const attempt = this.#unanswered.get(batch[batch.length - 1]?.id ?? 0);
     if (attempt === undefined) return;
     this.owner.timed({ sentMs: attempt.sentMs, receivedMs: this.parts.clock.monotonicMs(), clock });

@@ -8,7 +8,7 @@ import type { ProcessId } from '../../core/register/ballot.js';
 
 /** The initial fraction of keys. It is above 0 so that the client notices when the node starts to serve requests. */
 const SHARE_LEAST = 0.01;
-const PLACES = 1_000;
+const BUCKETS = 1_000;
 
 export class SlowStart {
   readonly #incarnations = new Map<string, string>();
@@ -17,12 +17,12 @@ export class SlowStart {
   #lastEndsMs = -Infinity;
 
   /** Returns whether any node is in slow start. */
-  isUnderWay(nowMs: number): boolean {
+  isActive(nowMs: number): boolean {
     return nowMs < this.#lastEndsMs;
   }
 
   /** Records a node's hello message. A new incarnation means a restart, which begins a slow start. */
-  met({ node, incarnation }: ProcessId, nowMs: number): void {
+  recordHello({ node, incarnation }: ProcessId, nowMs: number): void {
     if ((this.#incarnations.get(node) ?? incarnation) !== incarnation) this.#begin(node, nowMs);
     this.#incarnations.set(node, incarnation);
   }
@@ -33,12 +33,12 @@ export class SlowStart {
   }
 
   /** Returns whether calls for this key should avoid the node. The node's set of keys only grows during the ramp. */
-  spares(node: string, key: string, nowMs: number): boolean {
+  shouldAvoid(node: string, key: string, nowMs: number): boolean {
     const leftMs = this.#leftMs(node, nowMs);
     if (leftMs <= 0) return false;
     // The ramp is quadratic, because calls are most expensive just after a restart.
     const share = (1 - leftMs / SLOW_START_MS) ** 2 + SHARE_LEAST;
-    return (hashText(key) % PLACES) / PLACES >= share;
+    return (hashText(key) % BUCKETS) / BUCKETS >= share;
   }
 
   #begin(node: string, nowMs: number): void {

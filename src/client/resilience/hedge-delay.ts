@@ -6,7 +6,7 @@ import {
   HEDGE_SAMPLES_MIN,
   HEDGES_MAX,
 } from '../../core/defaults.js';
-import { checked } from '../../core/limits/checked.js';
+import { checked } from '../../core/limits/numeric-options.js';
 import { checkOptions, type OptionNames } from '../../core/option-names.js';
 import { LATENCY_DIGEST, LatencyDigest, type LatencyDigestOptions } from './latency-digest.js';
 

@@ -1,6 +1,6 @@
 /** Estimates a node's load from this client's latencies and requests in flight. */
 import { LOAD_DECAY_MS } from '../../core/defaults.js';
-import { checked } from '../../core/limits/checked.js';
+import { checked } from '../../core/limits/numeric-options.js';
 import { checkOptions, type OptionNames } from '../../core/option-names.js';
 import type { Scored } from './picker.js';
 

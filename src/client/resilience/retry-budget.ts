@@ -7,7 +7,7 @@ import {
   RETRY_TIMEOUT_COST_TOKENS,
   SUCCESS_REFUND_TOKENS,
 } from '../../core/defaults.js';
-import { checkedNumbers } from '../../core/limits/checked.js';
+import { checkedNumbers } from '../../core/limits/numeric-options.js';
 
 export interface RetryBudgetOptions {
   /** The initial and maximum number of tokens. Default: 500. This default and the costs follow the AWS SDKs. */

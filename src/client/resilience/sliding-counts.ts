@@ -1,15 +1,15 @@
 /** An array of counters over a sliding time window. */
-import { SlidingSlices } from '../../core/sliding-slices.js';
+import { SlidingWindow } from '../../core/sliding-window.js';
 
 export class SlidingCounts {
-  readonly #slices: SlidingSlices;
+  readonly #slices: SlidingWindow;
   readonly #bySlice: readonly Uint32Array[];
   readonly #totals: Uint32Array;
 
   constructor(windowMs: number, slices: number, things: number) {
     this.#totals = new Uint32Array(things);
     this.#bySlice = Array.from({ length: slices }, () => new Uint32Array(things));
-    this.#slices = new SlidingSlices(windowMs, slices, (index) => this.#empty(this.#bySlice[index]!));
+    this.#slices = new SlidingWindow(windowMs, slices, (index) => this.#empty(this.#bySlice[index]!));
   }
 
   add(thing: number, nowMs: number): void {

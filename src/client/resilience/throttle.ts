@@ -2,9 +2,9 @@
 import { THROTTLE_WAITING_MAX, TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
-import { checked } from '../../core/limits/checked.js';
+import { checked } from '../../core/limits/numeric-options.js';
 import { checkOptions, type OptionNames } from '../../core/option-names.js';
-import { emptyRing, link, unlink, Waiting } from '../deadlines.js';
+import { emptyRing, link, unlink, ListEntry } from '../timer-wheel.js';
 import { TOKEN_BUCKET, TokenBucket, type TokenBucketOptions } from '../../core/limits/token-bucket.js';
 
 export interface ThrottleOptions extends TokenBucketOptions {
@@ -30,7 +30,7 @@ export type ThrottleClock = Pick<Clock, 'monotonicMs' | 'setTimer'>;
 /** The longest timer delay. Node and browsers fire longer timers immediately. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
-class Waiter extends Waiting {
+class Waiter extends ListEntry {
   constructor(
     readonly cost: number,
     readonly deadlineMs: number,

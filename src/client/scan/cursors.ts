@@ -3,7 +3,7 @@ import { decodeCursor, encodeCursor, openCursor, rangeFingerprint, type Cursor }
 import type { KeyRange } from '../../core/scan/key-range.js';
 import type { Level } from '../../core/level.js';
 import { joinMac, macKey, sameMac } from '../../core/scan/mac.js';
-import type { CursorSeal } from '../../ports/cursor-seal.js';
+import type { CursorSigner } from '../../ports/cursor-signer.js';
 import { refuse } from '../calls/settings.js';
 
 export class Cursors {
@@ -15,7 +15,7 @@ export class Cursors {
    * and foreign cursors but not forged ones.
    */
   constructor(
-    private readonly seal: CursorSeal,
+    private readonly seal: CursorSigner,
     cluster: string,
     secret: string | undefined,
   ) {

@@ -1,13 +1,13 @@
 /** Lists the cluster's keys in order by merging the key lists of enough nodes to cover every replica set. */
-import { LIST_GRACE_MS, LISTED_AT_ONCE_MAX } from '../../core/defaults.js';
-import { FulcrumError, refusedForNow } from '../../core/errors.js';
+import { LIST_GRACE_MS, LIST_BATCH_MAX } from '../../core/defaults.js';
+import { FulcrumError, retryableRefusal } from '../../core/errors.js';
 import { compareIn, restAfter, type KeyPage, type KeyRange } from '../../core/scan/key-range.js';
 import { requiredReplicas, type Level } from '../../core/level.js';
 import { ScanMerge, uncovered, type Candidate, type ScanMergeOptions } from '../../core/scan/scan-merge.js';
 import type { Clock } from '../../ports/clock.js';
 import { ListCall } from '../calls/calls.js';
 import type { Engine } from '../calls/engine.js';
-import type { NodePipe } from '../nodes/node-pipe.js';
+import type { NodeChannel } from '../nodes/node-channel.js';
 import { checkTimeout, refuse } from '../calls/settings.js';
 import { rangeOf, type RangeOptions } from './scan-options.js';
 
@@ -26,17 +26,17 @@ export interface ListKeysOptions extends RangeOptions, StragglerOptions {
   readonly pageSize?: number | undefined;
 }
 
-export interface ListingParts {
+export interface ListingDeps {
   readonly engine: Engine;
   readonly clock: Clock;
 }
 
 /** Yields keys in byte order. Throws UNAVAILABLE once so many nodes are unreachable that a key could be missing. */
 export async function* listKeys(
-  parts: ListingParts,
+  parts: ListingDeps,
   options: ListKeysOptions & { readonly timeoutMs: number },
 ): AsyncGenerator<readonly string[], void, undefined> {
-  const { pageSize = LISTED_AT_ONCE_MAX } = options;
+  const { pageSize = LIST_BATCH_MAX } = options;
   if (!Number.isSafeInteger(pageSize) || pageSize < 1) refuse('pageSize must be a whole number of at least 1');
   const timeoutMs = checkTimeout('timeoutMs', options.timeoutMs);
   let range: KeyRange = rangeOf(options);
@@ -63,12 +63,12 @@ interface Bounds {
 }
 
 /** How long to wait for a membership change to propagate before retrying. */
-const MEMBERS_HEARD_MS = 20;
+const MEMBERSHIP_RETRY_MS = 20;
 
 /** An incremental listing of a key range: `feed` fetches pages from the nodes, and `take` returns the merged keys. */
 export class KeyListing {
   #range: KeyRange;
-  #pipes!: ReadonlyMap<string, NodePipe | undefined>;
+  #pipes!: ReadonlyMap<string, NodeChannel | undefined>;
   #homeSets!: readonly (readonly string[])[];
   #merge!: ScanMerge;
   /** The nodes excluded from the listing, each with its error. */
@@ -83,7 +83,7 @@ export class KeyListing {
   #aborted: FulcrumError | undefined;
 
   constructor(
-    private readonly parts: ListingParts,
+    private readonly parts: ListingDeps,
     range: KeyRange,
     private readonly level: Level,
     private readonly options: ScanMergeOptions & StragglerOptions = {},
@@ -116,21 +116,21 @@ export class KeyListing {
   /** Fetches a page from each node whose buffer is empty. Throws UNAVAILABLE if a key could be missed. */
   async feed(limit: number, deadlineMs: number, signal?: AbortSignal): Promise<void> {
     const wereAllThere = this.#problems.size === 0;
-    await this.#askHungry(limit, { deadlineMs, signal });
+    await this.#refillBuffers(limit, { deadlineMs, signal });
     const isShort = !this.#isOutdated && this.#uncovered([]) !== undefined;
     // Retry the nodes that were excluded earlier, so that only simultaneous failures fail the listing.
     if (isShort && !wereAllThere && this.parts.engine.now() < deadlineMs) {
       this.#begin(this.#merge.through);
-      await this.#askHungry(limit, { deadlineMs, signal });
+      await this.#refillBuffers(limit, { deadlineMs, signal });
     }
-    if (this.#isOutdated) return this.#goOnWithOthers(deadlineMs);
+    if (this.#isOutdated) return this.#restartWithNewMembers(deadlineMs);
     const homes = this.#uncovered([]);
     if (homes !== undefined) throw incomplete(this.level, homes, this.#problems);
     for (const node of this.#problems.keys()) if (this.#pipes.has(node)) this.options.onMissing?.(node);
   }
 
-  async #askHungry(limit: number, bounds: Bounds): Promise<void> {
-    const asked = this.#merge.hungry;
+  async #refillBuffers(limit: number, bounds: Bounds): Promise<void> {
+    const asked = this.#merge.awaitingPage;
     await this.#answered(
       asked,
       asked.map((node) => this.#ask(node, limit, bounds)),
@@ -156,9 +156,9 @@ export class KeyListing {
   }
 
   /** Restarts after a membership change. Keys that were fetched but not consumed are fetched again. */
-  async #goOnWithOthers(deadlineMs: number): Promise<void> {
+  async #restartWithNewMembers(deadlineMs: number): Promise<void> {
     if (this.parts.engine.now() >= deadlineMs) throw stillChanging();
-    await new Promise<void>((resolve) => this.parts.clock.setTimer(MEMBERS_HEARD_MS, resolve));
+    await new Promise<void>((resolve) => this.parts.clock.setTimer(MEMBERSHIP_RETRY_MS, resolve));
     this.#begin(this.#merge.through);
     this.#leaveOutUnreachable();
   }
@@ -211,7 +211,7 @@ export class KeyListing {
     const before = merge.throughOf(node);
     const range = before === undefined ? this.#range : restAfter(this.#range, before);
     try {
-      const page = await this.#page(node, range, Math.min(limit, LISTED_AT_ONCE_MAX), bounds);
+      const page = await this.#page(node, range, Math.min(limit, LIST_BATCH_MAX), bounds);
       if (merge !== this.#merge || this.#problems.has(node)) return;
       this.#checkProgress(before, page);
       merge.add(node, page);
@@ -248,7 +248,7 @@ export class KeyListing {
 
 function stillChanging(): FulcrumError {
   const message = 'keys cannot be listed now: the members of the cluster are changing. Nothing was changed; try again';
-  return refusedForNow('UNAVAILABLE', message);
+  return retryableRefusal('UNAVAILABLE', message);
 }
 
 function incomplete(level: Level, homes: readonly string[], problems: ReadonlyMap<string, Error>): FulcrumError {

@@ -1,5 +1,5 @@
 /** Reads one page of a scan: lists keys and reads their values until an item, size or time limit is reached. */
-import { LISTED_AT_ONCE_MAX, PAGE_BYTES_MAX, PAGE_EXAMINED_MAX } from '../../core/defaults.js';
+import { LIST_BATCH_MAX, PAGE_BYTES_MAX, PAGE_EXAMINED_MAX } from '../../core/defaults.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
 import type { Level } from '../../core/level.js';
 import { utf8Length } from '../../core/limits.js';
@@ -8,11 +8,11 @@ import type { ValueEncoding } from '../../core/register/state.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { runBatch } from '../calls/batch.js';
 import { GetCall } from '../calls/calls.js';
-import { KeyListing, type ListingParts } from './key-listing.js';
+import { KeyListing, type ListingDeps } from './key-listing.js';
 import type { GetResult } from '../results.js';
 import type { ScanItem } from './scan-options.js';
 
-export interface PageParts extends ListingParts {
+export interface PageDeps extends ListingDeps {
   readonly codec: ValueCodec;
 }
 
@@ -37,14 +37,14 @@ export interface ReadPage {
 }
 
 /** The number of values read concurrently: enough to keep the connections busy without starving other calls. */
-const READ_TOGETHER = 256;
+const READ_CONCURRENCY = 256;
 
-export function readPage(parts: PageParts, plan: PagePlan): Promise<ReadPage> {
+export function readPage(parts: PageDeps, plan: PagePlan): Promise<ReadPage> {
   return new PageReader(parts, plan).read();
 }
 
 /** A read result and the size of its key and value. */
-interface Weighed {
+interface SizedResult {
   readonly result: GetResult;
   readonly bytes: number;
 }
@@ -59,18 +59,18 @@ class PageReader {
   #position: string | undefined;
 
   constructor(
-    private readonly parts: PageParts,
+    private readonly parts: PageDeps,
     private readonly plan: PagePlan,
   ) {
     this.#listing = new KeyListing(parts, plan.range, plan.level);
     // Request one extra record to find out whether there is a next page.
-    this.#ask = Math.min(plan.items + plan.skip + 1, LISTED_AT_ONCE_MAX);
+    this.#ask = Math.min(plan.items + plan.skip + 1, LIST_BATCH_MAX);
   }
 
   async read(): Promise<ReadPage> {
     await this.#skip();
     for (;;) {
-      const candidates = this.#listing.take(Math.min(this.plan.items - this.#items.length, READ_TOGETHER));
+      const candidates = this.#listing.take(Math.min(this.plan.items - this.#items.length, READ_CONCURRENCY));
       if (candidates.length > 0) {
         if (!this.#add(candidates, await this.#values(candidates)) || this.#isFull) return this.#ended();
       } else {
@@ -84,7 +84,7 @@ class PageReader {
   /** Skips `plan.skip` items. Reads a key only if the listing leaves it unclear whether the key has a value. */
   async #skip(): Promise<void> {
     for (let left = this.plan.skip; left > 0;) {
-      const candidates = this.#listing.take(Math.min(left, LISTED_AT_ONCE_MAX));
+      const candidates = this.#listing.take(Math.min(left, LIST_BATCH_MAX));
       const doubtful = candidates.filter(({ sure }) => !sure);
       const found = (await this.#values(doubtful)).filter(({ result }) => result.found).length;
       left -= candidates.length - doubtful.length + found;
@@ -100,11 +100,11 @@ class PageReader {
     await this.#listing.feed(this.#ask, deadlineMs, signal);
     this.#examined += this.#ask;
     // If another fetch is needed, the range is probably full of deleted keys, so request more records.
-    this.#ask = Math.min(this.#ask * 2, LISTED_AT_ONCE_MAX);
+    this.#ask = Math.min(this.#ask * 2, LIST_BATCH_MAX);
   }
 
   /** Appends the found values to the page. Returns false if one would exceed the page's byte limit. */
-  #add(candidates: readonly Candidate[], values: readonly Weighed[]): boolean {
+  #add(candidates: readonly Candidate[], values: readonly SizedResult[]): boolean {
     for (let i = 0; i < candidates.length; i += 1) {
       const { result, bytes } = values[i]!;
       if (result.found) {
@@ -133,11 +133,11 @@ class PageReader {
   }
 
   /** Reads the keys' values in order. Throws if any read fails, so that a page never silently omits a key. */
-  async #values(candidates: readonly Candidate[]): Promise<Weighed[]> {
+  async #values(candidates: readonly Candidate[]): Promise<SizedResult[]> {
     const { engine, codec } = this.parts;
     const { level, deadlineMs, signal } = this.plan;
     const keys = candidates.map(({ key }) => key);
-    const scales = keys.map(() => new Scale(codec));
+    const scales = keys.map(() => new MeasuringCodec(codec));
     const read = { level, allowStale: false, known: undefined, after: undefined, target: null };
     const entries = await runBatch<GetResult>(keys, (index, waiter) => {
       engine.start(new GetCall(keys[index]!, deadlineMs, read, scales[index]!, waiter), signal);
@@ -150,7 +150,7 @@ class PageReader {
 }
 
 /** A codec wrapper that records the encoded size of the value it decodes. */
-class Scale implements ValueCodec {
+class MeasuringCodec implements ValueCodec {
   bytes = 0;
 
   constructor(private readonly codec: ValueCodec) {}

@@ -3,7 +3,7 @@ import { PAGE_BYTES_MAX, PAGE_ITEMS_MAX } from '../../core/defaults.js';
 import { restAfter, type KeyRange } from '../../core/scan/key-range.js';
 import type { Level } from '../../core/level.js';
 import { defaultLevel } from '../../core/policy.js';
-import type { CursorSeal } from '../../ports/cursor-seal.js';
+import type { CursorSigner } from '../../ports/cursor-signer.js';
 import { signalOf, checkLevel, checkTimeout, type Settings } from '../calls/settings.js';
 import type { CallOptions } from '../calls/options.js';
 import { Cursors } from './cursors.js';
@@ -17,16 +17,16 @@ import {
   type ScanItem,
   type ScanOptions,
 } from './scan-options.js';
-import { readPage, type PageParts, type PagePlan, type ReadPage } from './scan-page.js';
+import { readPage, type PageDeps, type PagePlan, type ReadPage } from './scan-page.js';
 
-interface ScannerParts extends PageParts {
-  readonly seal: CursorSeal;
+interface ScannerDeps extends PageDeps {
+  readonly seal: CursorSigner;
 }
 
 /** The page size of `scan`: the number of 4 KiB values that fit a page's byte limit. */
 const SCAN_ITEMS = Math.min(PAGE_BYTES_MAX / 4_096, PAGE_ITEMS_MAX);
 /** After this fraction of its timeout, a page is returned partially filled rather than risk timing out. */
-const HURRY_SHARE = 0.5;
+const SOFT_DEADLINE_SHARE = 0.5;
 
 /** The timeout and abort signal of each page. */
 interface Bounds {
@@ -37,7 +37,7 @@ interface Bounds {
 export class Scanner {
   constructor(
     private readonly settings: Settings,
-    private readonly parts: ScannerParts,
+    private readonly parts: ScannerDeps,
   ) {}
 
   async page(options: PageOptions): Promise<Page> {
@@ -87,7 +87,7 @@ export class Scanner {
   #read(range: KeyRange, level: Level, size: Pick<PagePlan, 'items' | 'skip'>, bounds: Bounds): Promise<ReadPage> {
     const { timeoutMs, signal } = bounds;
     const nowMs = this.parts.engine.exactNow();
-    const times = { deadlineMs: nowMs + timeoutMs, hurryMs: nowMs + timeoutMs * HURRY_SHARE };
+    const times = { deadlineMs: nowMs + timeoutMs, hurryMs: nowMs + timeoutMs * SOFT_DEADLINE_SHARE };
     return readPage(this.parts, { range, level, ...size, ...times, signal });
   }
 

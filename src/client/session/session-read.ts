@@ -6,24 +6,24 @@ import { exponentialBackoffMs } from '../../core/backoff.js';
 import { isNone } from '../../core/register/ballot.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { Reply, ValueReply } from '../../core/request.js';
-import type { KeyStanding } from '../../core/session/session-token.js';
+import type { SeenKeyState } from '../../core/session/session-token.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
 import { signalOf } from '../calls/settings.js';
-import { captureOptions } from '../calls/capture.js';
+import { captureOptions } from '../calls/copy-arguments.js';
 import { GET, type GetOptions } from '../calls/options.js';
-import type { Carrier } from '../call.js';
+import type { AttemptChannel } from '../call.js';
 import type { Waiter } from '../calls/calls.js';
 import type { Dispatch } from '../calls/dispatch.js';
 import type { Engine } from '../calls/engine.js';
 import type { GetResult } from '../results.js';
-import { showsNoLess } from './standings.js';
+import { isAtLeastAsNew } from './seen-versions.js';
 
 /** The bounds of the exponential backoff, with full jitter, between polls of one replica. */
 const PAUSE_MIN_MS = 4;
 const PAUSE_MAX_MS = 128;
 
-export interface SessionReadParts {
+export interface SessionReadDeps {
   readonly dispatch: Dispatch;
   readonly clock: Clock;
   readonly random: Random;
@@ -43,11 +43,11 @@ export class SessionRead {
 
   /** @param waiter - receives the first reply that is at least as new as the session's state */
   constructor(
-    private readonly parts: SessionReadParts,
+    private readonly parts: SessionReadDeps,
     private readonly key: string,
     options: GetOptions,
     private readonly deadlineMs: number,
-    private readonly standing: KeyStanding | undefined,
+    private readonly standing: SeenKeyState | undefined,
     private readonly waiter: Waiter<GetResult>,
   ) {
     this.#options = captureOptions(options, GET);
@@ -65,7 +65,7 @@ export class SessionRead {
   }
 
   #shows(reply: ValueReply): boolean {
-    return showsNoLess(this.standing, reply);
+    return isAtLeastAsNew(this.standing, reply);
   }
 
   #askAll(): void {
@@ -85,7 +85,7 @@ export class SessionRead {
     else signal.addEventListener('abort', pass, { once: true, signal: end.signal });
   }
 
-  #ask(target: Carrier, times: number): void {
+  #ask(target: AttemptChannel, times: number): void {
     if (this.#isOver) return;
     const waiter: Waiter<GetResult> = {
       resolve: (result, reply) => this.#answered(target, times, result, reply),
@@ -98,7 +98,7 @@ export class SessionRead {
     this.parts.dispatch.get(this.key, options, this.deadlineMs, waiter, { after: this.standing, target });
   }
 
-  #answered(target: Carrier, times: number, result: GetResult, reply: Reply): void {
+  #answered(target: AttemptChannel, times: number, result: GetResult, reply: Reply): void {
     const value = reply as ValueReply;
     if (this.#shows(value)) this.#finish(() => this.waiter.resolve(result, reply));
     else if (isNone(value.accepted) && this.#areAllEmpty(target))
@@ -109,12 +109,12 @@ export class SessionRead {
   /**
    * Returns whether no replica has a record: the key was deleted and its tombstone purged (docs/protocol.md rule 17).
    */
-  #areAllEmpty(last: Carrier): boolean {
+  #areAllEmpty(last: AttemptChannel): boolean {
     const empty = [...this.#findings].filter(([name, finding]) => finding === 'empty' && name !== last.name);
     return empty.length + 1 >= this.parts.engine.nodes.ring.homeReplicas(this.key).length;
   }
 
-  #again(target: Carrier, times: number, finding: Finding): void {
+  #again(target: AttemptChannel, times: number, finding: Finding): void {
     if (this.#isOver) return;
     this.#findings.set(target.name, finding);
     const { clock, random } = this.parts;

@@ -1,13 +1,13 @@
 /** Creates and verifies session tokens, which are opaque signed strings. */
 import { joinMac, macKey, sameMac, splitMac } from '../../core/scan/mac.js';
 import {
-  decodeStandings,
-  encodeStandings,
+  decodeSeenStates,
+  encodeSeenStates,
   SESSION_TOKEN_VERSION,
   type KeyHash,
-  type KeyStanding,
+  type SeenKeyState,
 } from '../../core/session/session-token.js';
-import type { CursorSeal } from '../../ports/cursor-seal.js';
+import type { CursorSigner } from '../../ports/cursor-signer.js';
 import { refuse } from '../calls/settings.js';
 
 /** The maximum token length in characters, well above what 10,000 keys need. */
@@ -18,20 +18,20 @@ export class SessionTokens {
 
   /** @param secret - the `cursorSecret` option */
   constructor(
-    private readonly seal: CursorSeal,
+    private readonly seal: CursorSigner,
     cluster: string,
     secret: string | undefined,
   ) {
     this.#secret = macKey('session', cluster, secret);
   }
 
-  make(standings: ReadonlyMap<KeyHash, KeyStanding>): string {
-    const encoded = encodeStandings(standings);
+  make(standings: ReadonlyMap<KeyHash, SeenKeyState>): string {
+    const encoded = encodeSeenStates(standings);
     return this.seal.toText(joinMac(encoded, this.seal.mac(this.#secret, encoded)));
   }
 
   /** Decodes a token. Throws INVALID_ARGUMENT if it is malformed, was modified, or belongs to another cluster. */
-  read(text: unknown): Map<KeyHash, KeyStanding> {
+  read(text: unknown): Map<KeyHash, SeenKeyState> {
     if (typeof text !== 'string') refuse(`a session token must be a string, not ${typeof text}`);
     const bytes = text.length > LENGTH_MAX ? undefined : this.seal.fromText(text);
     if (bytes === undefined || bytes.length === 0) refuse(NOT_OURS);
@@ -43,7 +43,7 @@ export class SessionTokens {
     }
     const parts = splitMac(bytes);
     if (parts === undefined || !sameMac(parts.mac, this.seal.mac(this.#secret, parts.encoded))) refuse(NOT_OURS);
-    return decodeStandings(parts.encoded) ?? refuse(NOT_OURS);
+    return decodeSeenStates(parts.encoded) ?? refuse(NOT_OURS);
   }
 }
 

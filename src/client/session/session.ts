@@ -1,5 +1,5 @@
 /** Sessions: read-your-writes and monotonic reads at any level and through any node. */
-import type { CursorSeal } from '../../ports/cursor-seal.js';
+import type { CursorSigner } from '../../ports/cursor-signer.js';
 import { COMPARE_AND_SET, DELETE, GET, PUT } from '../calls/options.js';
 import type {
   SessionOptions,
@@ -11,19 +11,19 @@ import type {
 } from '../calls/options.js';
 import { refuse, checkKey } from '../calls/settings.js';
 import { SessionTokens } from './session-tokens.js';
-import { Standings } from './standings.js';
+import { SeenVersions } from './seen-versions.js';
 import type { Ballot } from '../../core/register/ballot.js';
-import { refusedForGood, type FulcrumError } from '../../core/errors.js';
+import { permanentRefusal, type FulcrumError } from '../../core/errors.js';
 import { checkOptions } from '../../core/option-names.js';
 import { supersededReceipt } from '../../core/receipt.js';
 import type { MutateReply, Reply, ValueReply } from '../../core/request.js';
 import type { Waiter } from '../calls/calls.js';
 import type { GetResult, MutateResult } from '../results.js';
-import { SessionRead, type SessionReadParts } from './session-read.js';
-import { ANYTHING, expectationOf, type Terms } from '../calls/writes.js';
+import { SessionRead, type SessionReadDeps } from './session-read.js';
+import { UNCONDITIONAL, expectationOf, type WriteConditions } from '../calls/writes.js';
 
-interface SessionParts extends SessionReadParts {
-  readonly seal: CursorSeal;
+interface SessionDeps extends SessionReadDeps {
+  readonly seal: CursorSigner;
   readonly cursorSecret: string | undefined;
 }
 
@@ -43,20 +43,20 @@ const SESSION_KEYS_MAX = 10_000;
  * docs/sessions.md.
  */
 export class Session {
-  readonly #parts: SessionParts;
+  readonly #deps: SessionDeps;
   readonly #tokens: SessionTokens;
-  readonly #standings: Standings;
+  readonly #seenVersions: SeenVersions;
   readonly #keysMax: number;
 
   /** Internal: use `client.session()`. Throws INVALID_ARGUMENT. */
-  constructor(options: SessionOptions, parts: SessionParts) {
+  constructor(options: SessionOptions, parts: SessionDeps) {
     const { engine, seal, cursorSecret } = parts;
-    this.#parts = parts;
+    this.#deps = parts;
     this.#keysMax = checkKeysMax(options);
     this.#tokens = new SessionTokens(seal, engine.nodes.view.name, cursorSecret);
-    this.#standings = new Standings(options.token === undefined ? new Map() : this.#tokens.read(options.token));
+    this.#seenVersions = new SeenVersions(options.token === undefined ? new Map() : this.#tokens.read(options.token));
     // Order this client's writes after everything in the token, including other clients' writes.
-    engine.follow(this.#standings.newest);
+    engine.follow(this.#seenVersions.newest);
   }
 
   /**
@@ -65,35 +65,35 @@ export class Session {
    * without that option, anyone who knows the cluster's name can forge it.
    */
   get token(): string {
-    return this.#tokens.make(this.#standings.all);
+    return this.#tokens.make(this.#seenVersions.all);
   }
 
   /** The number of keys that this session tracks. */
   get keys(): number {
-    return this.#standings.size;
+    return this.#seenVersions.size;
   }
 
   /** Like `client.get`, but never returns an older state than this session has seen. */
   get<T = unknown>(key: string, options: GetOptions = {}): Promise<GetResult<T>> {
     return new Promise((resolve, reject) => {
       checkOptions('get', options, GET);
-      this.#checkRoom(key);
+      this.#checkCapacity(key);
       const waiter: Waiter<GetResult> = {
         resolve: (result, reply) => {
-          this.#standings.sawValue(key, reply as ValueReply);
+          this.#seenVersions.sawValue(key, reply as ValueReply);
           resolve(result as GetResult<T>);
         },
         reject,
       };
-      const deadlineMs = this.#parts.dispatch.deadline(options);
-      new SessionRead(this.#parts, key, options, deadlineMs, this.#standings.of(key), waiter).start();
+      const deadlineMs = this.#deps.dispatch.deadline(options);
+      new SessionRead(this.#deps, key, options, deadlineMs, this.#seenVersions.of(key), waiter).start();
     });
   }
 
   /** Like `client.put`. Later reads in this session return this value or a newer one. */
   async put(key: string, value: unknown, options: PutOptions = {}): Promise<MutateResult> {
     checkOptions('put', options, PUT);
-    return this.#put(key, value, ANYTHING, options);
+    return this.#put(key, value, UNCONDITIONAL, options);
   }
 
   /** Like `client.compareAndSet`, with the session's guarantees. */
@@ -113,9 +113,9 @@ export class Session {
   delete(key: string, options: DeleteOptions = {}): Promise<MutateResult> {
     return new Promise((resolve, reject) => {
       checkOptions('delete', options, DELETE);
-      this.#checkRoom(key);
+      this.#checkCapacity(key);
       const expect = options.expect === undefined ? null : expectationOf(options.expect);
-      const { dispatch } = this.#parts;
+      const { dispatch } = this.#deps;
       const waiter = this.#writing(key, true, resolve, reject);
       const deadlineMs = dispatch.deadline(options);
       dispatch.mutate(key, { kind: 'delete', expect }, options, deadlineMs, waiter, this.#seen(key));
@@ -125,13 +125,13 @@ export class Session {
   /** Stops tracking the key, so its next read may return an older state. */
   forget(key: string): void {
     checkKey(key);
-    this.#standings.forget(key);
+    this.#seenVersions.forget(key);
   }
 
-  #put(key: string, value: unknown, wanted: Terms, options: PutOptions): Promise<MutateResult> {
+  #put(key: string, value: unknown, wanted: WriteConditions, options: PutOptions): Promise<MutateResult> {
     return new Promise((resolve, reject) => {
-      this.#checkRoom(key);
-      const { dispatch } = this.#parts;
+      this.#checkCapacity(key);
+      const { dispatch } = this.#deps;
       const waiter = this.#writing(key, false, resolve, reject);
       const terms = { ...wanted, above: this.#seen(key) };
       dispatch.put(key, value, terms, options, dispatch.deadline(options), waiter);
@@ -142,7 +142,7 @@ export class Session {
    * Returns the highest ballot seen for the key. A consensus write must exceed it, even on a node that has not seen it.
    */
   #seen(key: string): Ballot | undefined {
-    return this.#standings.of(key)?.accepted;
+    return this.#seenVersions.of(key)?.accepted;
   }
 
   #writing(
@@ -153,8 +153,8 @@ export class Session {
   ): Waiter<MutateResult> {
     return {
       resolve: (result, reply: Reply) => {
-        const homeReplicas = this.#parts.engine.nodes.ring.homeReplicas(key).length;
-        const stands = this.#standings.wrote(key, isDelete, reply as MutateReply, homeReplicas);
+        const homeReplicas = this.#deps.engine.nodes.ring.homeReplicas(key).length;
+        const stands = this.#seenVersions.wrote(key, isDelete, reply as MutateReply, homeReplicas);
         resolve(stands ? result : { ...result, receipt: supersededReceipt(result.receipt) });
       },
       reject,
@@ -162,12 +162,12 @@ export class Session {
   }
 
   /** Throws OVERLOADED for a new key if the session is full. Evicting a key would silently break the guarantees. */
-  #checkRoom(key: string): void {
+  #checkCapacity(key: string): void {
     checkKey(key);
-    if (this.#standings.size < this.#keysMax || this.#standings.of(key) !== undefined) return;
-    throw refusedForGood(
+    if (this.#seenVersions.size < this.#keysMax || this.#seenVersions.of(key) !== undefined) return;
+    throw permanentRefusal(
       'OVERLOADED',
-      `this session already tracks ${this.#standings.size} keys and cannot track another. ` +
+      `this session already tracks ${this.#seenVersions.size} keys and cannot track another. ` +
         'Nothing was sent. Start another session, call session.forget(key) for unneeded keys, or raise `keysMax`',
     );
   }

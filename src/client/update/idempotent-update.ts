@@ -14,7 +14,7 @@
 import { FulcrumError } from '../../core/errors.js';
 import { keyProblem } from '../../core/limits.js';
 import type { Mutation } from '../../core/register/operation.js';
-import type { CursorSeal } from '../../ports/cursor-seal.js';
+import type { CursorSigner } from '../../ports/cursor-signer.js';
 import type { Resolution } from '../calls/resolve.js';
 import { refuse } from '../calls/settings.js';
 import type { MutateResult } from '../results.js';
@@ -27,7 +27,7 @@ function markerKey(key: string): string {
 }
 
 /** Hashed, because an opId may already have the maximum length of a name. */
-function slotName(seal: CursorSeal, opId: string, slot: number): string {
+function slotName(seal: CursorSigner, opId: string, slot: number): string {
   return `update/${seal.toText(seal.mac('fulcrum-update', new TextEncoder().encode(opId)))}/${slot}`;
 }
 
@@ -104,7 +104,7 @@ export class IdempotentUpdate {
 
 /** Resolves the opId of any write, including an update. `resolveName` resolves a single named write. */
 export async function resolveOpId(
-  seal: CursorSeal,
+  seal: CursorSigner,
   key: string,
   opId: string,
   resolveName: (key: string, name: string) => Promise<Resolution>,

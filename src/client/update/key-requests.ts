@@ -4,18 +4,18 @@ import type { Mutation } from '../../core/register/operation.js';
 import type { Version } from '../../core/register/version.js';
 import type { ValueReply } from '../../core/request.js';
 import type { Clock } from '../../ports/clock.js';
-import type { CursorSeal } from '../../ports/cursor-seal.js';
+import type { CursorSigner } from '../../ports/cursor-signer.js';
 import type { Random } from '../../ports/random.js';
 import type { EncodedValue, ValueCodec } from '../../ports/value-codec.js';
 import type { Dispatch } from '../calls/dispatch.js';
-import type { Sought } from '../calls/resolve.js';
+import type { WriteRef } from '../calls/resolve.js';
 import type { GetResult, MutateResult } from '../results.js';
 
 export interface UpdateContext {
   readonly clock: Clock;
   readonly random: Random;
   readonly codec: ValueCodec;
-  readonly seal: CursorSeal;
+  readonly seal: CursorSigner;
   readonly dispatch: Dispatch;
 }
 
@@ -83,7 +83,7 @@ export class KeyRequests {
   }
 
   /** Returns the outcome of a write. A write that has not been applied is fenced, and reported as CONDITION_FAILED. */
-  lookUp(sought: Sought, key = this.#key): ReturnType<Dispatch['look']> {
+  lookUp(sought: WriteRef, key = this.#key): ReturnType<Dispatch['look']> {
     return this.dispatch.look(key, sought, this.#level, { signal: this.#controller?.signal }, this.#deadlineMs);
   }
 }

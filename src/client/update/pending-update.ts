@@ -3,7 +3,7 @@ import type { FulcrumError } from '../../core/errors.js';
 import type { Level } from '../../core/level.js';
 import type { Timer } from '../../ports/clock.js';
 import type { EncodedValue } from '../../ports/value-codec.js';
-import { TICK_MS } from '../deadlines.js';
+import { TICK_MS } from '../timer-wheel.js';
 import type { IdempotentUpdate } from './idempotent-update.js';
 import type { Snapshot, UpdateContext } from './key-requests.js';
 import type { Change, UpdateResult } from './types.js';

@@ -2,7 +2,7 @@
 import { FulcrumError } from '../../core/errors.js';
 import { KEEP_EXPIRY, type Mutation } from '../../core/register/operation.js';
 import { formatVersion, type Version } from '../../core/register/version.js';
-import { soughtBy } from '../calls/resolve.js';
+import { parseWriteRef } from '../calls/resolve.js';
 import { expectationOf } from '../calls/writes.js';
 import type { MutateResult } from '../results.js';
 import type { IdempotentUpdate } from './idempotent-update.js';
@@ -107,7 +107,7 @@ export class UpdateBatch {
         if (waiting.findLast(({ isSettled }) => !isSettled) === undefined) requests.cancel();
       };
     }
-    const found = await requests.lookUp(soughtBy(key, operation)).catch((error: unknown) => error as FulcrumError);
+    const found = await requests.lookUp(parseWriteRef(key, operation)).catch((error: unknown) => error as FulcrumError);
     if (!(found instanceof Error)) return { ...found, receipt: { ...found.receipt, operation: 'put' } };
     throw hasCode(found, 'CONDITION_FAILED', 'LEVEL_NOT_MET') ? found : sharedOutcomeUnknown(key, operation, found);
   }

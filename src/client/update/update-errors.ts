@@ -1,5 +1,5 @@
 /** The errors that `update` raises itself. */
-import { FulcrumError, refusedForGood, refusedForNow, type ErrorCode } from '../../core/errors.js';
+import { FulcrumError, permanentRefusal, retryableRefusal, type ErrorCode } from '../../core/errors.js';
 
 function title(key: string): string {
   return `the update of ${JSON.stringify(key)}`;
@@ -11,20 +11,24 @@ export function hasCode(error: unknown, ...codes: readonly ErrorCode[]): boolean
 
 export function timedOut(key: string): FulcrumError {
   const remedy = 'try again, or raise timeoutMs';
-  return refusedForNow('TIMEOUT', `${title(key)} ran out of time. Nothing was written by this call; ${remedy}`);
+  return retryableRefusal('TIMEOUT', `${title(key)} ran out of time. Nothing was written by this call; ${remedy}`);
 }
 
 export function aborted(key: string, reason: unknown): FulcrumError {
-  return refusedForGood('ABORTED', `${title(key)} was aborted by its caller. Nothing was written by this call`, reason);
+  return permanentRefusal(
+    'ABORTED',
+    `${title(key)} was aborted by its caller. Nothing was written by this call`,
+    reason,
+  );
 }
 
 export function clientClosed(key: string): FulcrumError {
-  return refusedForGood('UNAVAILABLE', `${title(key)} was not sent: this client is closed`);
+  return permanentRefusal('UNAVAILABLE', `${title(key)} was not sent: this client is closed`);
 }
 
 export function queueFull(key: string, limit: number): FulcrumError {
   const message = `${title(key)} was not sent: ${limit} updates are pending. Wait for some of them, or raise maxWaiting`;
-  return refusedForNow('OVERLOADED', message);
+  return retryableRefusal('OVERLOADED', message);
 }
 
 export function tooManyAttempts(key: string, attempts: number, cause?: FulcrumError): FulcrumError {
@@ -58,7 +62,7 @@ export function opIdUnavailable(key: string, opId: string): FulcrumError {
   const message =
     `${title(key)} was refused: opId ${JSON.stringify(opId)} was used for another key or another kind of write, or was ` +
     'resolved as not applied. Nothing was written; use a new opId';
-  return refusedForGood('OP_MISMATCH', message);
+  return permanentRefusal('OP_MISMATCH', message);
 }
 
 export function earlierOutcomeUnknown(key: string, opId: string, cause: FulcrumError): FulcrumError {

@@ -13,7 +13,7 @@ interface SharedRead {
 }
 
 export class SharedReads {
-  readonly #underWay = new Map<string, Promise<ValueReply>>();
+  readonly #inFlight = new Map<string, Promise<ValueReply>>();
 
   constructor(
     private readonly dispatch: Dispatch,
@@ -26,10 +26,10 @@ export class SharedReads {
    * @param isFresh - do not join a read in flight, which may predate the caller's watch
    */
   async read(key: string, isFresh = false): Promise<SharedRead> {
-    let answer = isFresh ? this.#ask(key) : this.#underWay.get(key);
+    let answer = isFresh ? this.#ask(key) : this.#inFlight.get(key);
     if (answer === undefined) {
-      answer = this.#ask(key).finally(() => this.#underWay.delete(key));
-      this.#underWay.set(key, answer);
+      answer = this.#ask(key).finally(() => this.#inFlight.delete(key));
+      this.#inFlight.set(key, answer);
     }
     const reply = await answer;
     const result = toGetResult(key, reply, this.codec);

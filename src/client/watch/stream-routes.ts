@@ -1,8 +1,8 @@
 /** Chooses the address of each node's change stream: the node's own, or a seed address that may be a load balancer. */
-import { isUnknownCaller } from '../failures.js';
-import type { Nodes } from '../nodes/nodes.js';
+import { isAuthFailure } from '../failures.js';
+import type { NodePool } from '../nodes/node-pool.js';
 
-type Members = Nodes['members'];
+type Members = NodePool['members'];
 
 /** Consecutive failures after which attempts through the seed address back off. */
 const EAGER_ATTEMPTS = 10;
@@ -22,7 +22,7 @@ export class StreamRoutes {
    */
   addressOf({ id, pipe }: Members[number], members: Members, isNeeded: boolean, nowMs: number): string | undefined {
     // If the node rejects the token, the stream fails with that error and reports it to the application.
-    if (pipe !== undefined && (pipe.open || isUnknownCaller(pipe.problem))) return pipe.address;
+    if (pipe !== undefined && (pipe.open || isAuthFailure(pipe.problem))) return pipe.address;
     if (!isNeeded && !this.#hasBalancer) return undefined;
     const { count = 0, atMs = 0 } = this.#failures.get(id) ?? {};
     if (count >= EAGER_ATTEMPTS && nowMs - atMs < BACKOFF_MS) return undefined;

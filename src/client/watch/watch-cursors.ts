@@ -2,8 +2,8 @@
 import { rangeFingerprint } from '../../core/scan/cursor.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
 import { joinMac, macKey, sameMac, splitMac } from '../../core/scan/mac.js';
-import type { Places } from '../../core/watch/coverage.js';
-import type { CursorSeal } from '../../ports/cursor-seal.js';
+import type { ChangeLogPositions } from '../../core/watch/gap-detection.js';
+import type { CursorSigner } from '../../ports/cursor-signer.js';
 import { refuse } from '../calls/settings.js';
 
 /**
@@ -13,7 +13,7 @@ import { refuse } from '../calls/settings.js';
 export const CURSOR_LIFETIME_MS = 3 * 3_600_000;
 
 interface WatchCursor {
-  readonly places: Places;
+  readonly places: ChangeLogPositions;
   /** The last key delivered by a snapshot: '' at its start, or undefined if no snapshot is in progress. */
   readonly through: string | undefined;
 }
@@ -36,7 +36,7 @@ export class WatchCursors {
 
   /** @param secret - the `cursorSecret` option */
   constructor(
-    private readonly seal: CursorSeal,
+    private readonly seal: CursorSigner,
     private readonly range: KeyRange,
     cluster: string,
     secret: string | undefined,

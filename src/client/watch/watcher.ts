@@ -1,42 +1,42 @@
 /** One watch: receives changed keys from the nodes, reads their values, and delivers them in order. */
 import { exponentialBackoffMs } from '../../core/backoff.js';
-import { LISTED_AT_ONCE_MAX } from '../../core/defaults.js';
-import { FulcrumError, refusedForGood } from '../../core/errors.js';
+import { LIST_BATCH_MAX } from '../../core/defaults.js';
+import { FulcrumError, permanentRefusal } from '../../core/errors.js';
 import { compareBallots, NO_BALLOT, type Ballot } from '../../core/register/ballot.js';
 import { restAfter, type KeyRange } from '../../core/scan/key-range.js';
 import type { KeyChange } from '../../core/watch/change-history.js';
-import type { Places } from '../../core/watch/coverage.js';
+import type { ChangeLogPositions } from '../../core/watch/gap-detection.js';
 import type { ChangeTransport } from '../../ports/changes.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import { pause } from '../calls/aborts.js';
 import type { Engine } from '../calls/engine.js';
 import { KeyListing } from '../scan/key-listing.js';
 import type { GetResult } from '../results.js';
-import { FollowedNodes } from './followed-nodes.js';
+import { ChangeStreams } from './change-streams.js';
 import type { SharedReads } from './shared-reads.js';
-import { ToldValues, type Look } from './told-values.js';
+import { ChangeDeduplicator, type ReadOutcome } from './change-deduplicator.js';
 import { CURSOR_LIFETIME_MS, type DatedCursor, type WatchCursors } from './watch-cursors.js';
 import type { WatchedChange } from './watch-options.js';
 
 /** Backpressure: the streams are paused while more than this many changed keys await delivery. */
 const WAITING_MAX = 10_000;
 /** The number of values read concurrently. */
-const READ_AT_ONCE = 100;
+const READ_CONCURRENCY = 100;
 /** The initial delay before re-reading a change that a majority does not have yet. It doubles with each retry. */
-const LOOK_AGAIN_MS = 10;
-const LOOK_AGAIN_MAX_MS = 1_000;
+const REREAD_MIN_MS = 10;
+const REREAD_MAX_MS = 1_000;
 /**
  * After this many successful QUORUM reads without the change, only a minority has accepted it, and the majority's
  * state is delivered. If the change spreads later, the nodes that receive it report it again.
  * Failed reads do not count: they are retried without limit.
  */
-const LOOKS_MAX = 12;
+const REREADS_MAX = 12;
 const LISTING_TIMEOUT_MS = 10_000;
 const DISCONNECTED_TOO_LONG =
   'the watch was disconnected or not read for more than three hours, and deletions since then may have been purged. ' +
   'Discard the state built from it, and start a new watch with `snapshot: true`';
 
-export interface WatcherParts {
+export interface WatcherDeps {
   readonly transport: ChangeTransport;
   readonly clock: Clock;
   readonly engine: Engine;
@@ -80,10 +80,10 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
    * whose change log is needed. Rejects if the watch ends first.
    */
   readonly caughtUp: Promise<void>;
-  readonly #parts: WatcherParts;
+  readonly #deps: WatcherDeps;
   readonly #range: KeyRange;
-  readonly #nodes: FollowedNodes;
-  readonly #told: ToldValues;
+  readonly #nodes: ChangeStreams;
+  readonly #deduplicator: ChangeDeduplicator;
   readonly #changes: AsyncGenerator<WatchedChange<T>, undefined, undefined>;
   readonly #end = new AbortController();
   readonly #onEnd: () => void;
@@ -93,7 +93,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   readonly #early = new Map<string, { readonly change: Waiting; readonly timer: Timer }>();
   #snapshot: Snapshot | undefined;
   /** The change log positions up to which all changes have been delivered. */
-  #places: Places | undefined;
+  #positions: ChangeLogPositions | undefined;
   #failure: Error | undefined;
   #isPaused = false;
   #wake: () => void = () => undefined;
@@ -101,21 +101,21 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   #settleCaughtUp!: PromiseEnds;
 
   /** Internal: use `client.watch`. */
-  constructor(parts: WatcherParts, range: KeyRange, from: DatedCursor | 'now' | 'snapshot', onEnd: () => void) {
-    this.#parts = parts;
+  constructor(parts: WatcherDeps, range: KeyRange, from: DatedCursor | 'now' | 'snapshot', onEnd: () => void) {
+    this.#deps = parts;
     this.#range = range;
     this.#onEnd = onEnd;
-    this.#told = new ToldValues(parts.reads);
+    this.#deduplicator = new ChangeDeduplicator(parts.reads);
     this.begun = new Promise((resolve, reject) => (this.#settle = { resolve, reject }));
     this.caughtUp = new Promise((resolve, reject) => (this.#settleCaughtUp = { resolve, reject }));
     for (const promise of [this.begun, this.caughtUp]) promise.catch(() => undefined);
     const known = typeof from === 'string' ? undefined : from;
-    this.#places = known?.places;
+    this.#positions = known?.places;
     this.#startedAtMs = known?.atMs ?? parts.clock.physicalMicros() / 1_000;
     if (from === 'snapshot') this.#snapshot = { tellsDeleted: false, listing: undefined, through: '' };
     if (known?.through !== undefined)
       this.#snapshot = { tellsDeleted: true, listing: undefined, through: known.through };
-    this.#nodes = new FollowedNodes({ ...parts, nodes: parts.engine.nodes }, range, known?.places, {
+    this.#nodes = new ChangeStreams({ ...parts, nodes: parts.engine.nodes }, range, known?.places, {
       changed: (changes) => this.#changed(changes),
       begun: () => this.#begun(),
       broken: () => this.#broken(),
@@ -130,8 +130,8 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
    * cursor resumes with a snapshot.
    */
   get cursor(): string {
-    const known = { places: this.#places ?? new Map(), through: this.#snapshot?.through };
-    return this.#parts.cursors.make(known, this.#connectedAtMs);
+    const known = { places: this.#positions ?? new Map(), through: this.#snapshot?.through };
+    return this.#deps.cursors.make(known, this.#connectedAtMs);
   }
 
   get #connectedAtMs(): number {
@@ -158,7 +158,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
 
   #changed(changes: readonly KeyChange[]): void {
     for (const change of changes) {
-      if (this.#told.shows(change)) continue;
+      if (this.#deduplicator.shows(change)) continue;
       const { key, accepted } = change;
       this.#enqueue(key, { accepted, looks: 0, failures: 0 });
     }
@@ -176,18 +176,18 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   }
 
   #begun(): void {
-    this.#places ??= this.#nodes.places;
+    this.#positions ??= this.#nodes.places;
     this.#settle.resolve();
     this.#wake();
   }
 
   /** Recovers from a gap in the change logs by scanning the whole range, including deleted keys. */
   #broken(): void {
-    if (this.#parts.clock.physicalMicros() / 1_000 - this.#connectedAtMs > CURSOR_LIFETIME_MS)
-      return this.#fail(refusedForGood('UNAVAILABLE', DISCONNECTED_TOO_LONG));
-    this.#places = undefined;
+    if (this.#deps.clock.physicalMicros() / 1_000 - this.#connectedAtMs > CURSOR_LIFETIME_MS)
+      return this.#fail(permanentRefusal('UNAVAILABLE', DISCONNECTED_TOO_LONG));
+    this.#positions = undefined;
     this.#snapshot = { tellsDeleted: true, listing: undefined, through: '' };
-    this.#nodes.beginAnew();
+    this.#nodes.restart();
   }
 
   #fail(reason: Error): void {
@@ -212,8 +212,8 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
         await this.#work();
         if (this.#failure !== undefined) throw this.#failure;
         if (this.#end.signal.aborted) return undefined;
-        if (this.#snapshot !== undefined && this.#places !== undefined) yield* this.#listed(this.#snapshot);
-        yield* this.#news();
+        if (this.#snapshot !== undefined && this.#positions !== undefined) yield* this.#listed(this.#snapshot);
+        yield* this.#deliverChanges();
       }
     } catch (error) {
       // Ignore errors from requests that were in flight when the watch ended.
@@ -226,56 +226,56 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
 
   #noteCaughtUp(): void {
     const isBehind = this.#snapshot !== undefined || this.#waiting.size > 0 || this.#early.size > 0;
-    if (!isBehind && this.#places !== undefined && this.#nodes.hasToldAll) this.#settleCaughtUp.resolve();
+    if (!isBehind && this.#positions !== undefined && this.#nodes.hasToldAll) this.#settleCaughtUp.resolve();
   }
 
   /** Waits until there are changes or snapshot keys to deliver, or the watch ends. */
   async #work(): Promise<void> {
     const hasWork = (): boolean =>
       this.#waiting.size > 0 ||
-      (this.#snapshot !== undefined && this.#places !== undefined) ||
+      (this.#snapshot !== undefined && this.#positions !== undefined) ||
       this.#end.signal.aborted;
     while (!hasWork()) {
-      this.#toldUntil(this.#nodes.places);
+      this.#advanceCursor(this.#nodes.places);
       this.#noteCaughtUp();
       await new Promise<void>((resolve) => (this.#wake = resolve));
     }
   }
 
-  async *#news(): AsyncGenerator<WatchedChange<T>, void, undefined> {
-    const places = this.#places === undefined ? undefined : this.#nodes.places;
+  async *#deliverChanges(): AsyncGenerator<WatchedChange<T>, void, undefined> {
+    const places = this.#positions === undefined ? undefined : this.#nodes.places;
     const waiting = [...this.#waiting];
     this.#waiting = new Map();
-    if (this.#isPaused) this.#goOn();
-    for (let at = 0; at < waiting.length; at += READ_AT_ONCE) {
+    if (this.#isPaused) this.#resume();
+    for (let at = 0; at < waiting.length; at += READ_CONCURRENCY) {
       this.#end.signal.throwIfAborted();
-      const part = waiting.slice(at, at + READ_AT_ONCE);
+      const part = waiting.slice(at, at + READ_CONCURRENCY);
       const looks = await Promise.all(
-        part.map(([key, one]) => this.#told.look(key, one.accepted, one.looks >= LOOKS_MAX)),
+        part.map(([key, one]) => this.#deduplicator.look(key, one.accepted, one.looks >= REREADS_MAX)),
       );
-      part.forEach(([key, one], index) => this.#lookedAt(key, one, looks[index]!));
+      part.forEach(([key, one], index) => this.#scheduleReread(key, one, looks[index]!));
       const news = looks.flatMap((look) => (look.kind === 'news' ? [look.result] : []));
-      const isLast = at + READ_AT_ONCE >= waiting.length;
+      const isLast = at + READ_CONCURRENCY >= waiting.length;
       for (const [index, result] of news.entries()) {
-        if (isLast && index === news.length - 1) this.#toldUntil(places);
+        if (isLast && index === news.length - 1) this.#advanceCursor(places);
         yield this.#changeOf(result, false);
       }
     }
-    this.#toldUntil(places);
+    this.#advanceCursor(places);
   }
 
-  #goOn(): void {
+  #resume(): void {
     this.#isPaused = false;
     if (!this.#end.signal.aborted) this.#nodes.start();
   }
 
   /** Advances the cursor, unless a change is still waiting to be re-read. */
-  #toldUntil(places: Places | undefined): void {
-    if (places !== undefined && this.#places !== undefined && this.#early.size === 0) this.#places = places;
+  #advanceCursor(places: ChangeLogPositions | undefined): void {
+    if (places !== undefined && this.#positions !== undefined && this.#early.size === 0) this.#positions = places;
   }
 
   /** Schedules another read unless this one settled the change. */
-  #lookedAt(key: string, change: Waiting, { kind }: Look): void {
+  #scheduleReread(key: string, change: Waiting, { kind }: ReadOutcome): void {
     const pending = this.#early.get(key);
     // A lagging node reported an older change. The retry of the newer one covers both.
     if (pending !== undefined && compareBallots(pending.change.accepted, change.accepted) > 0) return;
@@ -283,8 +283,8 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     this.#early.delete(key);
     const { looks, failures } = change;
     if (kind !== 'failed' && kind !== 'early') return;
-    const timer = this.#parts.clock.setTimer(
-      exponentialBackoffMs(looks + failures, LOOK_AGAIN_MS, LOOK_AGAIN_MAX_MS),
+    const timer = this.#deps.clock.setTimer(
+      exponentialBackoffMs(looks + failures, REREAD_MIN_MS, REREAD_MAX_MS),
       () => {
         this.#enqueue(key, kind === 'failed' ? { ...change, failures: failures + 1 } : { ...change, looks: looks + 1 });
         this.#wake();
@@ -296,9 +296,9 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   /** Delivers the next page of the snapshot. */
   async *#listed(snapshot: Snapshot): AsyncGenerator<WatchedChange<T>, void, undefined> {
     const keys = await this.#keysOf(snapshot);
-    for (let at = 0; at < keys.length; at += READ_AT_ONCE) {
-      const part = keys.slice(at, at + READ_AT_ONCE);
-      const looks = await Promise.all(part.map((key) => this.#told.look(key, NO_BALLOT)));
+    for (let at = 0; at < keys.length; at += READ_CONCURRENCY) {
+      const part = keys.slice(at, at + READ_CONCURRENCY);
+      const looks = await Promise.all(part.map((key) => this.#deduplicator.look(key, NO_BALLOT)));
       const unanswered = looks.findIndex(({ kind }) => kind === 'failed');
       // Deliver every successful read even if another failed, because the deduplicator would drop it on a retry.
       for (const [index, look] of looks.entries()) {
@@ -313,11 +313,11 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   }
 
   async #keysOf(snapshot: Snapshot): Promise<readonly string[]> {
-    const { engine } = this.#parts;
+    const { engine } = this.#deps;
     const rest = snapshot.through === '' ? this.#range : restAfter(this.#range, snapshot.through);
-    snapshot.listing ??= new KeyListing(this.#parts, rest, 'QUORUM', { deleted: snapshot.tellsDeleted });
+    snapshot.listing ??= new KeyListing(this.#deps, rest, 'QUORUM', { deleted: snapshot.tellsDeleted });
     try {
-      await snapshot.listing.feed(LISTED_AT_ONCE_MAX, engine.exactNow() + LISTING_TIMEOUT_MS, this.#end.signal);
+      await snapshot.listing.feed(LIST_BATCH_MAX, engine.exactNow() + LISTING_TIMEOUT_MS, this.#end.signal);
       return snapshot.listing.take(Infinity).map(({ key }) => key);
     } catch (error) {
       if (!(error instanceof FulcrumError) || !error.retryable || this.#end.signal.aborted) throw error;
@@ -329,7 +329,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   /** Discards the listing and pauses. The next listing resumes after the last delivered key. */
   #listAgain(snapshot: Snapshot): Promise<void> {
     snapshot.listing = undefined;
-    return pause(this.#parts.clock, LOOK_AGAIN_MAX_MS, this.#end.signal);
+    return pause(this.#deps.clock, REREAD_MAX_MS, this.#end.signal);
   }
 
   #changeOf({ key, value, version, found, expiresAtMs, receipt }: GetResult, isSnapshot: boolean): WatchedChange<T> {

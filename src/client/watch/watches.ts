@@ -1,24 +1,24 @@
 /** Manages one client's watches: validates their options and ends them when the client closes. */
-import { FulcrumError, refusedForGood } from '../../core/errors.js';
+import { FulcrumError, permanentRefusal } from '../../core/errors.js';
 import { checkOptions } from '../../core/option-names.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
-import type { CursorSeal } from '../../ports/cursor-seal.js';
+import type { CursorSigner } from '../../ports/cursor-signer.js';
 import type { Dispatch } from '../calls/dispatch.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { onAbort } from '../calls/aborts.js';
 import { refuse, signalOf } from '../calls/settings.js';
 import { rangeOf } from '../scan/scan-options.js';
 import { SharedReads } from './shared-reads.js';
-import { FollowedNodes } from './followed-nodes.js';
+import { ChangeStreams } from './change-streams.js';
 import type { KeyListener } from './key-listener.js';
-import { Watcher, type WatcherParts } from './watcher.js';
+import { Watcher, type WatcherDeps } from './watcher.js';
 import { WatchCursors } from './watch-cursors.js';
 import { WATCH, type WatchOptions } from './watch-options.js';
 
-interface WatchesParts extends Omit<WatcherParts, 'cursors' | 'reads'> {
+interface WatchesDeps extends Omit<WatcherDeps, 'cursors' | 'reads'> {
   readonly dispatch: Dispatch;
   readonly codec: ValueCodec;
-  readonly seal: CursorSeal;
+  readonly seal: CursorSigner;
   readonly cursorSecret: string | undefined;
 }
 
@@ -31,21 +31,21 @@ const TOO_MANY =
 const CLOSED = 'the client is closed, so changes cannot be watched. Connect again';
 
 export class Watches {
-  readonly #parts: WatchesParts;
+  readonly #deps: WatchesDeps;
   readonly #reads: SharedReads;
   readonly #open = new Set<Watcher>();
-  readonly #followed = new Map<FollowedNodes, KeyListener>();
+  readonly #followed = new Map<ChangeStreams, KeyListener>();
   #isClosed = false;
 
-  constructor(parts: WatchesParts) {
-    this.#parts = parts;
+  constructor(parts: WatchesDeps) {
+    this.#deps = parts;
     this.#reads = new SharedReads(parts.dispatch, parts.codec);
   }
 
   /** Throws INVALID_ARGUMENT, OVERLOADED at the limit, or UNAVAILABLE after `close()`. */
   begin(options: WatchOptions): Watcher {
     checkOptions('watch', options, WATCH);
-    if (this.#isClosed) throw refusedForGood('UNAVAILABLE', CLOSED);
+    if (this.#isClosed) throw permanentRefusal('UNAVAILABLE', CLOSED);
     if (this.#open.size >= WATCHES_MAX)
       throw new FulcrumError({ code: 'OVERLOADED', message: TOO_MANY, definite: true, retryable: true });
     const { cursor, snapshot = false } = options;
@@ -53,29 +53,29 @@ export class Watches {
     const signal = signalOf(options);
     if (cursor !== undefined && snapshot) refuse('a watch cannot have both a cursor and a snapshot: give one of them');
     const cursors = this.#cursors(range);
-    const nowMs = this.#parts.clock.physicalMicros() / 1_000;
+    const nowMs = this.#deps.clock.physicalMicros() / 1_000;
     const from = cursor === undefined ? (snapshot ? 'snapshot' : 'now') : cursors.read(cursor, nowMs);
-    let unhear = (): void => undefined;
-    const watcher: Watcher = new Watcher({ ...this.#parts, reads: this.#reads, cursors }, range, from, () => {
+    let stopListening = (): void => undefined;
+    const watcher: Watcher = new Watcher({ ...this.#deps, reads: this.#reads, cursors }, range, from, () => {
       this.#open.delete(watcher);
-      unhear();
+      stopListening();
     });
     this.#open.add(watcher);
     if (signal?.aborted === true) void watcher.return();
-    else unhear = onAbort(signal, () => void watcher.return());
+    else stopListening = onAbort(signal, () => void watcher.return());
     return watcher;
   }
 
   /** Reports changed keys without their values. Returns a function that unsubscribes. */
   follow(listener: KeyListener): () => void {
-    if (this.#isClosed) throw refusedForGood('UNAVAILABLE', CLOSED);
-    const parts = { ...this.#parts, nodes: this.#parts.engine.nodes, reads: this.#reads };
-    const nodes = new FollowedNodes(parts, EVERY_KEY, undefined, {
+    if (this.#isClosed) throw permanentRefusal('UNAVAILABLE', CLOSED);
+    const parts = { ...this.#deps, nodes: this.#deps.engine.nodes, reads: this.#reads };
+    const nodes = new ChangeStreams(parts, EVERY_KEY, undefined, {
       changed: (changes) => {
         if (changes.length > 0) listener.changed(changes);
       },
       begun: () => listener.missed(),
-      broken: () => nodes.beginAnew(),
+      broken: () => nodes.restart(),
       refused: (reason) => listener.failed?.(reason),
     });
     this.#followed.set(nodes, listener);
@@ -90,14 +90,14 @@ export class Watches {
     this.#isClosed = true;
     for (const [nodes, listener] of this.#followed) {
       nodes.stop();
-      listener.failed?.(refusedForGood('UNAVAILABLE', CLOSED));
+      listener.failed?.(permanentRefusal('UNAVAILABLE', CLOSED));
     }
     this.#followed.clear();
     for (const watcher of [...this.#open]) void watcher.return();
   }
 
   #cursors(range: KeyRange): WatchCursors {
-    const { seal, engine, cursorSecret } = this.#parts;
+    const { seal, engine, cursorSecret } = this.#deps;
     return new WatchCursors(seal, range, engine.nodes.view.name, cursorSecret);
   }
 }

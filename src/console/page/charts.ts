@@ -1,10 +1,10 @@
 /** Charts of the last two minutes per consistency level, with faults shaded and labelled. */
 import type uPlotType from 'uplot';
 import type { Level } from '../../core/level.js';
-import type { ConsoleView, FaultView, LevelFigures, SecondView } from '../api.js';
+import type { ConsoleView, FaultView, LevelMetrics, SecondView } from '../api.js';
 import { byId, el } from './dom.js';
 import { milliseconds, share } from './format.js';
-import { columnsOf, loneAt } from './seconds.js';
+import { columnsOf, isolatedPoints } from './chart-series.js';
 
 /** Global defined by the /uplot.js script. */
 declare const uPlot: typeof uPlotType;
@@ -21,7 +21,7 @@ const RIGHT = 16;
 // oxlint-disable-next-line typescript/no-unsafe-enum-assignment
 const LOGARITHMIC = 3 as uPlotType.Scale.Distr;
 
-type Read = (figures: LevelFigures) => number | undefined;
+type Read = (figures: LevelMetrics) => number | undefined;
 
 interface Kind {
   readonly target: string;
@@ -140,7 +140,7 @@ export class Charts {
               show: index === 0,
               size: 4,
               fill: colour(`--${level.toLowerCase()}`),
-              filter: (plot: uPlotType, at: number) => loneAt(plot.data[at]!),
+              filter: (plot: uPlotType, at: number) => isolatedPoints(plot.data[at]!),
             },
           })),
         ),

@@ -19,7 +19,7 @@ export function el<K extends keyof HTMLElementTagNameMap>(
   attributes: Attributes = {},
   ...children: readonly Child[]
 ): HTMLElementTagNameMap[K] {
-  return furnish(document.createElement(name), attributes, children);
+  return populate(document.createElement(name), attributes, children);
 }
 
 export function svg<K extends keyof SVGElementTagNameMap>(
@@ -27,7 +27,7 @@ export function svg<K extends keyof SVGElementTagNameMap>(
   attributes: Attributes = {},
   ...children: readonly Child[]
 ): SVGElementTagNameMap[K] {
-  return furnish(document.createElementNS(SVG, name), attributes, children);
+  return populate(document.createElementNS(SVG, name), attributes, children);
 }
 
 export function set(element: Element, attributes: Attributes): void {
@@ -38,7 +38,7 @@ export function set(element: Element, attributes: Attributes): void {
 }
 
 /** Sets the text only if it changed, to avoid disturbing selections and screen readers. */
-export function say(element: Element, text: string): void {
+export function setText(element: Element, text: string): void {
   if (element.textContent !== text) element.textContent = text;
 }
 
@@ -58,7 +58,7 @@ export function pressable(element: SVGElement, act: () => void): void {
   });
 }
 
-function furnish<E extends Element>(element: E, attributes: Attributes, children: readonly Child[]): E {
+function populate<E extends Element>(element: E, attributes: Attributes, children: readonly Child[]): E {
   set(element, attributes);
   element.append(...children.filter((child) => child !== undefined));
   return element;

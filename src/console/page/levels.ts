@@ -1,7 +1,7 @@
 /** Table that compares the consistency levels by latency, staleness and success rate, on shared axes. */
 import type { Level } from '../../core/level.js';
-import type { ConsoleView, LevelFigures, LevelPromise, PerLevel, WouldHave } from '../api.js';
-import { byId, el, say, set } from './dom.js';
+import type { ConsoleView, LevelMetrics, ExpectedGuarantee, PerLevel, CounterfactualView } from '../api.js';
+import { byId, el, setText, set } from './dom.js';
 import { milliseconds, percent, plural, share } from './format.js';
 
 const LEVELS: readonly Level[] = ['ONE', 'QUORUM', 'ALL'];
@@ -36,10 +36,10 @@ export class Levels {
     const quiet = load.running ? '' : 'no traffic: turn on the load';
     const sampled = wouldHave.QUORUM.asked;
     const hollow = sampled > 0 ? `; outlines: estimates from ${plural(sampled, 'sampled read')}` : '';
-    say(this.#note, isQuiet ? quiet : `last ten seconds, measured at the clients${hollow}`);
+    setText(this.#note, isQuiet ? quiet : `last ten seconds, measured at the clients${hollow}`);
   }
 
-  #explain(promises: PerLevel<LevelPromise>): void {
+  #explain(promises: PerLevel<ExpectedGuarantee>): void {
     const reasons = [...reasonsIn(promises)];
     const shown = JSON.stringify(reasons);
     if (shown === this.#explained) return;
@@ -51,7 +51,7 @@ export class Levels {
 }
 
 /** Maps each distinct reason to the levels that it applies to. */
-function reasonsIn(promises: PerLevel<LevelPromise>): Map<string, Level[]> {
+function reasonsIn(promises: PerLevel<ExpectedGuarantee>): Map<string, Level[]> {
   const levelsOf = new Map<string, Level[]>();
   for (const level of LEVELS) {
     for (const reason of promises[level].reasons) levelsOf.set(reason, [...(levelsOf.get(reason) ?? []), level]);
@@ -84,7 +84,7 @@ class Row {
     const { guarantee, reasons } = promises[this.level];
     const { answered, failed, stale, reads, p50, p99, staleVersions, staleMs, guarantees } = figures;
     const needed = { ONE: 1, QUORUM: Math.floor(replicas / 2) + 1, ALL: replicas }[this.level];
-    say(this.#waits, `${needed} of ${replicas} copies`);
+    setText(this.#waits, `${needed} of ${replicas} copies`);
     this.#latency.range(place(p50), place(p99), milliseconds(p50), p99 === undefined ? '' : `p99 ${milliseconds(p99)}`);
     const behind =
       staleVersions === undefined ? '' : `${plural(Math.round(staleVersions), 'version')}, ${milliseconds(staleMs)}`;
@@ -99,7 +99,7 @@ class Row {
     this.#vouched.fill(share(guarantees.linearizable ?? 0, answered), said);
   }
 
-  #showWould(would: WouldHave): void {
+  #showWould(would: CounterfactualView): void {
     this.#latency.ghost(place(would.p50), place(would.p99), `est. ${milliseconds(would.p50)}`);
     this.#stale.ghost(0, would.staleShare, `est. ${percent(would.staleShare)}${predicted(would)}`);
     this.#answered.ghost(0, would.answeredShare, `est. ${percent(would.answeredShare)}`);
@@ -107,7 +107,7 @@ class Row {
 }
 
 /** Formats the probabilistically bounded staleness prediction with its calibration error. */
-function predicted({ predictedStaleShare, calibrationError }: WouldHave): string {
+function predicted({ predictedStaleShare, calibrationError }: CounterfactualView): string {
   if (predictedStaleShare === undefined) return '';
   const off = calibrationError === undefined ? '' : `\u00a0±\u00a0${percent(calibrationError).replace(' %', '')}`;
   return `, predicted ${percent(predictedStaleShare).replace(' %', '')}${off}\u00a0%`;
@@ -150,15 +150,15 @@ class Meter {
     this.#bar.style.width = isKnown ? `${Math.max(0.012, to - from) * 100}%` : '0';
     this.#mark.style.left = `${(from ?? 0) * 100}%`;
     set(this.#mark, { hidden: !isKnown });
-    say(this.#number, text);
-    say(this.#remark, remark);
+    setText(this.#number, text);
+    setText(this.#remark, remark);
   }
 
   /** Draws the counterfactual estimate as an outline over the bar. */
   ghost(from: number | undefined, to: number | undefined, text: string): void {
     const isKnown = from !== undefined && to !== undefined;
     set(this.#ghost, { hidden: !isKnown || to === 0 });
-    say(this.#would, isKnown ? text : '');
+    setText(this.#would, isKnown ? text : '');
     set(this.#would, { title: isKnown ? text : undefined });
     if (!isKnown) return;
     this.#ghost.style.left = `${from * 100}%`;
@@ -167,8 +167,8 @@ class Meter {
 
   fill(part: number | undefined, remark: string): void {
     this.#bar.style.width = `${(part ?? 0) * 100}%`;
-    say(this.#number, percent(part));
-    say(this.#remark, remark);
+    setText(this.#number, percent(part));
+    setText(this.#remark, remark);
   }
 }
 
@@ -178,13 +178,13 @@ function place(ms: number | undefined): number | undefined {
   return Math.min(1, Math.max(0, at));
 }
 
-function mainError({ errors, failed }: LevelFigures): string {
+function mainError({ errors, failed }: LevelMetrics): string {
   const [first] = Object.entries(errors).sort(([, a], [, b]) => b - a);
   return first === undefined ? '' : `${failed} ${first[0].toLowerCase().replaceAll('_', ' ')}`;
 }
 
 /** Describes the receipts that were not linearizable. */
-function restOf({ answered, degraded, afterLatencyWrites, guarantees }: LevelFigures): string {
+function restOf({ answered, degraded, afterLatencyWrites, guarantees }: LevelMetrics): string {
   if (degraded > 0) return `${Math.round((100 * degraded) / answered)} % degraded`;
   if (afterLatencyWrites > 0) return 'others: quorum (last written at ONE)';
   const others = (['quorum', 'eventual'] as const).filter((name) => (guarantees[name] ?? 0) > 0);

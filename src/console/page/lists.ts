@@ -1,10 +1,10 @@
 /** Panels for the event feed and the conflict ledger. */
-import type { ConflictView, ConsoleView, HappeningView } from '../api.js';
-import { byId, el, say } from './dom.js';
+import type { ConflictView, ConsoleView, EventView } from '../api.js';
+import { byId, el, setText } from './dom.js';
 import { ago, plural } from './format.js';
 
 const RECENT_SHOWN = 10;
-const MARKS: Readonly<Record<HappeningView['kind'], string>> = {
+const MARKS: Readonly<Record<EventView['kind'], string>> = {
   answer: '✓',
   weak: '◐',
   stale: '↺',
@@ -23,14 +23,14 @@ export class Lists {
       const lines = recent.slice(0, RECENT_SHOWN).map((one) => happening(one, nowMs));
       this.#recent.replaceChildren(...(lines.length > 0 ? lines : [el('li', { class: 'hint' }, 'No requests yet.')]));
     }
-    say(this.#count, conflictCount === 0 ? '' : plural(conflictCount, 'entry').replace('entrys', 'entries'));
+    setText(this.#count, conflictCount === 0 ? '' : plural(conflictCount, 'entry').replace('entrys', 'entries'));
     const entries = conflicts.map((one) => conflict(one, nowMs));
     const empty = el('li', { class: 'hint' }, 'No acknowledged write has been lost in a conflict.');
     this.#ledger.replaceChildren(...(entries.length > 0 ? entries : [empty]));
   }
 }
 
-function happening({ kind, level, text, times, atMs }: HappeningView, nowMs: number): HTMLElement {
+function happening({ kind, level, text, times, atMs }: EventView, nowMs: number): HTMLElement {
   const [what = '', ...rest] = text.split(': ');
   const said = rest.join(': ');
   return el(

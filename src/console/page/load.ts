@@ -1,6 +1,6 @@
 /** Form for the load generator's rate, read share and consistency level. */
 import type { ConsoleView, LoadSettings } from '../api.js';
-import { byId, el, say } from './dom.js';
+import { byId, el, setText } from './dom.js';
 
 const LEVELS: readonly (readonly [value: LoadSettings['level'], label: string])[] = [
   ['EACH', 'all three levels'],
@@ -65,8 +65,8 @@ export class LoadForm {
   }
 
   #label({ ratePerSecond, readShare }: LoadSettings): void {
-    say(this.#rateText, `${ratePerSecond} ops/s`);
-    say(this.#readsText, `${Math.round(readShare * 100)} %`);
+    setText(this.#rateText, `${ratePerSecond} ops/s`);
+    setText(this.#readsText, `${Math.round(readShare * 100)} %`);
   }
 }
 

@@ -1,30 +1,30 @@
 /** Browser entry point: renders server updates in the panels and sends user actions to the server. */
-import { byId, say, set } from './dom.js';
+import { byId, setText, set } from './dom.js';
 import type { ConsoleView, Control, LinkView } from '../api.js';
 import { CanaryPanel } from './canary.js';
 import { Charts } from './charts.js';
-import { Headline } from './headline.js';
+import { HealthSummary } from './health-summary.js';
 import { Levels } from './levels.js';
 import { Lists } from './lists.js';
 import { LoadForm } from './load.js';
-import { Picked } from './picked.js';
-import { Quadrant } from './quadrant.js';
-import { RingPicture } from './ring.js';
-import { control, hasToken, hearConsole, takeToken } from './server.js';
+import { NodePanel } from './node-panel.js';
+import { PolicySelector } from './policy-selector.js';
+import { RingDiagram } from './ring.js';
+import { control, hasToken, subscribeToConsole, takeToken } from './api-client.js';
 import { TourPanel } from './tour.js';
 
 const TOAST_MS = 8_000;
 const THEME_KEPT_AS = 'fulcrum-theme';
 
 class Page {
-  readonly #headline = new Headline();
-  readonly #ring = new RingPicture({
+  readonly #headline = new HealthSummary();
+  readonly #ring = new RingDiagram({
     pick: (node) => this.#pick(node),
     toggleLink: (link) => this.#toggle(link),
-    drawApart: (apart) => this.#ask({ do: 'partition', apart }),
+    isolate: (apart) => this.#ask({ do: 'partition', apart }),
   });
-  readonly #picked = new Picked((what) => this.#do(what));
-  readonly #quadrant = new Quadrant((policy) => this.#do({ do: 'policy', policy }));
+  readonly #picked = new NodePanel((what) => this.#do(what));
+  readonly #quadrant = new PolicySelector((policy) => this.#do({ do: 'policy', policy }));
   readonly #load = new LoadForm((settings) => this.#ask({ do: 'load', settings }));
   readonly #levels = new Levels();
   readonly #charts = new Charts();
@@ -44,7 +44,7 @@ class Page {
     takeToken();
     startTheme(() => this.#charts.restyle());
     byId('heal').addEventListener('click', () => this.#do({ do: 'heal' }));
-    hearConsole({
+    subscribeToConsole({
       view: (view) => this.#show(view),
       seconds: (seconds) => this.#charts.add(seconds),
       connected: (isConnected) => this.#headline.connected(isConnected),
@@ -90,7 +90,7 @@ class Page {
 
   #toast(text: string): void {
     const toast = byId('toast');
-    say(toast, text);
+    setText(toast, text);
     set(toast, { hidden: false });
     clearTimeout(this.#toastTimer);
     this.#toastTimer = setTimeout(() => set(toast, { hidden: true }), TOAST_MS);

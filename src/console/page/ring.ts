@@ -1,23 +1,23 @@
 /** Interactive cluster diagram. Click a link to cut it, click a node to select it, or drag a node out to isolate it. */
 import type { ConsoleView, LinkView, NodeView } from '../api.js';
-import { byId, pressable, say, set, svg } from './dom.js';
+import { byId, pressable, setText, set, svg } from './dom.js';
 import { milliseconds } from './format.js';
 import {
   CENTRE,
   isApartAt,
   linkEnds,
   NODE_RADIUS,
-  restOf,
+  restingPosition,
   RING_RADIUS,
-  wallBetween,
+  partitionLine,
   type Point,
-} from './ring-shape.js';
+} from './ring-geometry.js';
 
 interface RingActions {
   pick(node: string): void;
   toggleLink(link: LinkView): void;
   /** Isolates the nodes. Resolves when the server responds. */
-  drawApart(nodes: readonly string[]): Promise<void>;
+  isolate(nodes: readonly string[]): Promise<void>;
 }
 
 /** Minimum pointer movement that counts as a drag. */
@@ -34,7 +34,7 @@ const STATES: Readonly<Record<NodeView['state'], string>> = {
   starting: 'starting',
 };
 
-export class RingPicture {
+export class RingDiagram {
   readonly #root = byId('ring', SVGSVGElement);
   readonly #nodes = new Map<string, NodeMark>();
   readonly #links = new Map<string, LinkMark>();
@@ -67,7 +67,7 @@ export class RingPicture {
       mark = new NodeMark(id);
       this.#nodes.set(id, mark);
       this.#root.append(mark.root);
-      mark.root.addEventListener('pointerdown', (event) => this.#grasp(id, event));
+      mark.root.addEventListener('pointerdown', (event) => this.#startDrag(id, event));
       pressable(mark.root, () => this.actions.pick(id));
     }
     return mark;
@@ -97,14 +97,14 @@ export class RingPicture {
     for (const [id, point] of at) this.#nodes.get(id)!.moveTo(point);
     for (const { a, b } of view.links) this.#links.get(nameOf({ a, b }))!.moveTo(at.get(a)!, at.get(b)!);
     const pick = (isApart: boolean): Point[] => [...at].filter(([id]) => apart.has(id) === isApart).map(([, p]) => p);
-    const wall = wallBetween(pick(true), pick(false));
+    const wall = partitionLine(pick(true), pick(false));
     set(this.#wall, { x1: wall?.from.x, y1: wall?.from.y, x2: wall?.to.x, y2: wall?.to.y });
     this.#wall.classList.toggle('shown', wall !== undefined);
   }
 
   #positionOf(id: string, index: number, view: ConsoleView, apart: ReadonlySet<string>): Point {
     if (this.#dragged?.node === id && this.#dragged.hasMoved) return this.#dragged.at;
-    return restOf(index, view.nodes.length, apart.has(id));
+    return restingPosition(index, view.nodes.length, apart.has(id));
   }
 
   /** Returns the nodes that would be isolated if the drag ended now. */
@@ -116,7 +116,7 @@ export class RingPicture {
     return apart;
   }
 
-  #grasp(node: string, event: PointerEvent): void {
+  #startDrag(node: string, event: PointerEvent): void {
     if (this.#view?.cluster.canCut !== true || event.button !== 0) return;
     const at = this.#pointOf(event);
     this.#dragged = { node, at, from: at, hasMoved: false };
@@ -143,7 +143,7 @@ export class RingPicture {
     const isOther = apart.size !== view.apart.length || view.apart.some((id) => !apart.has(id));
     if (hasMoved && isOther) {
       const wanted = (this.#wanted = [...apart]);
-      void this.actions.drawApart(wanted).finally(() => {
+      void this.actions.isolate(wanted).finally(() => {
         if (this.#wanted === wanted) this.#wanted = undefined;
         this.#place();
       });
@@ -182,7 +182,7 @@ class NodeMark {
       'aria-label': `Node ${id}: ${STATES[state]}${isApart ? ', isolated' : ''}`,
     });
     set(this.#name, { y: said === '' ? 5 : -1 });
-    say(this.#state, said);
+    setText(this.#state, said);
   }
 
   moveTo({ x, y }: Point): void {
@@ -205,7 +205,7 @@ class LinkMark {
       'aria-label': `Link ${a} to ${b}: ${said}. ${fault === '' ? 'Cut link' : 'Restore link'}`,
       'aria-disabled': canCut ? undefined : 'true',
     });
-    say(this.#label, said);
+    setText(this.#label, said);
   }
 
   moveTo(a: Point, b: Point): void {

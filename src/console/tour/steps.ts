@@ -4,19 +4,30 @@ import { FulcrumError } from '../../core/errors.js';
 import { LEVELS } from '../../core/level.js';
 import type { Receipt } from '../../core/receipt.js';
 import { KEY_TTL_MS } from '../load-generator.js';
-import { attempt, costsOf, fact, keyHeldBy, timeText, quoted, timed, until, untilWhole, warning } from './measuring.js';
-import type { TourFact, TourNotes, TourStage, TourStep } from './stage.js';
+import {
+  attempt,
+  costsOf,
+  fact,
+  keyHeldBy,
+  timeText,
+  quoted,
+  timed,
+  until,
+  untilConverged,
+  warning,
+} from './measurements.js';
+import type { TourFact, TourState, TourCluster, TourStep } from './step-types.js';
 
 /** Delay between the conflicting writes on the two sides of the partition. */
 const BETWEEN_SIDES_MS = 600;
 
 /** Picks the node to isolate and a node on the majority side. */
-function sidesOf({ nodes }: TourStage): { readonly alone: string; readonly other: string; readonly others: string } {
+function sidesOf({ nodes }: TourCluster): { readonly alone: string; readonly other: string; readonly others: string } {
   const [alone, other, ...rest] = nodes as [string, string, ...string[]];
   return { alone, other, others: [other, ...rest].join(', ') };
 }
 
-function write(stage: TourStage, node: string, key: string, value: string) {
+function write(stage: TourCluster, node: string, key: string, value: string) {
   return timed(stage, () => attempt(stage.caller(node).put(key, value, { level: 'QUORUM', ttlMs: KEY_TTL_MS })));
 }
 
@@ -27,7 +38,7 @@ const healthy: TourStep = {
     await stage.heal();
     if ((await stage.operator.policy()).policy !== 'PC/EC') await stage.changePolicy('PC/EC');
     const key = await keyHeldBy(stage, sidesOf(stage).alone, notes);
-    await untilWhole(stage, key);
+    await untilConverged(stage, key);
     const { putMs, getMs, guarantees } = await costsOf(stage, 'QUORUM');
     const { value: read } = await timed(stage, () => stage.caller(stage.nodes.at(-1)!).get(key, { level: 'QUORUM' }));
     return [
@@ -61,7 +72,7 @@ const cutUnderPc: TourStep = {
   async perform(stage, notes) {
     const { alone, other, others } = sidesOf(stage);
     const key = await keyHeldBy(stage, alone, notes);
-    await stage.drawApart([alone]);
+    await stage.isolate([alone]);
     await until(stage, `${alone} detects the partition`, async () => {
       const read = await attempt(stage.caller(alone).get(key, { level: 'QUORUM' }));
       return read instanceof FulcrumError && read.code === 'UNAVAILABLE';
@@ -92,9 +103,9 @@ const cutUnderPa: TourStep = {
     const { alone, other, others } = sidesOf(stage);
     const key = await keyHeldBy(stage, alone, notes);
     await stage.heal();
-    await untilWhole(stage, key);
+    await untilConverged(stage, key);
     await stage.changePolicy('PA/EC');
-    await stage.drawApart([alone]);
+    await stage.isolate([alone]);
     await until(stage, `${alone} serves degraded reads`, async () => {
       const read = await attempt(stage.caller(alone).get(key, { level: 'QUORUM' }));
       return !(read instanceof FulcrumError) && read.receipt.degraded;
@@ -127,7 +138,7 @@ const heal: TourStep = {
     const key = await keyHeldBy(stage, sidesOf(stage).alone, notes);
     const { ms, value: reads } = await timed(stage, async () => {
       await stage.heal();
-      return untilWhole(stage, key);
+      return untilConverged(stage, key);
     });
     const value = quoted(reads[0]?.value);
     return [fact(`After ${timeText(ms)} every node returns ${value}.`, { ms, value })];
@@ -158,7 +169,7 @@ export const TOUR_STEPS: readonly TourStep[] = [healthy, less, cutUnderPc, cutUn
 
 const LEDGER_LIMIT = 1_000;
 
-async function listedConflicts(stage: TourStage, { key, sides }: TourNotes): Promise<TourFact[]> {
+async function listedConflicts(stage: TourCluster, { key, sides }: TourState): Promise<TourFact[]> {
   if (sides === undefined) return [fact('There are no conflicting writes to list yet. Run the steps in order.')];
   const find = async () => (await stage.operator.conflicts(LEDGER_LIMIT)).conflicts.find((one) => one.key === key);
   let found = await find();

@@ -3,20 +3,20 @@
  * the last page leaves or stops sending heartbeats.
  */
 import type { TourView } from '../api.js';
-import { failureOf } from '../plain-words.js';
-import type { PolicyNote } from '../ports.js';
-import { TourChanges } from './changes.js';
-import type { TourNotes, TourStage } from './stage.js';
+import { failureOf } from '../event-format.js';
+import type { SavedPolicy } from '../ports.js';
+import { TourUndo } from './undo.js';
+import type { TourState, TourCluster } from './step-types.js';
 import { TOUR_STEPS } from './steps.js';
 
 /** A page that sends no heartbeat for this long is considered closed. */
-export const SILENCE_MAX_MS = 15_000;
-const LOOK_EVERY_MS = 1_000;
-const PUT_BACK = 'The network was healed and the original policy restored.';
+export const HEARTBEAT_TIMEOUT_MS = 15_000;
+const CHECK_INTERVAL_MS = 1_000;
+const RESTORED_MESSAGE = 'The network was healed and the original policy restored.';
 
-interface TourParts {
-  readonly stage: TourStage;
-  readonly note: PolicyNote;
+interface TourDeps {
+  readonly stage: TourCluster;
+  readonly note: SavedPolicy;
   /** Called when a step begins. */
   readonly changed: () => void;
   /** Queues work behind earlier operator actions. */
@@ -26,28 +26,28 @@ interface TourParts {
 export class Tour {
   /** Time of each page's last heartbeat, in monotonic milliseconds. */
   readonly #pages = new Map<string, number>();
-  #changes: TourChanges | undefined;
-  #notes: TourNotes = {};
+  #changes: TourUndo | undefined;
+  #notes: TourState = {};
   #now: Omit<TourView, 'steps'> = { isBusy: false, facts: [] };
   #timer: NodeJS.Timeout | undefined;
   #ending: Promise<void> | undefined;
 
-  constructor(private readonly parts: TourParts) {}
+  constructor(private readonly parts: TourDeps) {}
 
   view(): TourView {
     return { steps: TOUR_STEPS.map(({ title, lead }) => ({ title, lead })), ...this.#now };
   }
 
   /** Records a heartbeat from a page. */
-  stay(page: string): void {
+  heartbeat(page: string): void {
     this.#pages.set(page, this.parts.stage.clock.monotonicMs());
   }
 
   /** Runs a step. A failure is reported in the view instead of being thrown. */
   async perform(step: number): Promise<void> {
     const { stage, note, changed } = this.parts;
-    const changes = (this.#changes ??= new TourChanges(stage, note));
-    this.#timer ??= setInterval(() => this.#look(), LOOK_EVERY_MS).unref();
+    const changes = (this.#changes ??= new TourUndo(stage, note));
+    this.#timer ??= setInterval(() => this.#expirePages(), CHECK_INTERVAL_MS).unref();
     this.#now = { step, isBusy: true, facts: [] };
     changed();
     try {
@@ -55,8 +55,8 @@ export class Tour {
       this.#now = { step, isBusy: false, facts };
     } catch (error) {
       const { message } = failureOf(error);
-      const after = await changes.putBack().then(
-        () => PUT_BACK,
+      const after = await changes.undo().then(
+        () => RESTORED_MESSAGE,
         (problem: unknown) => `${failureOf(problem).message} Heal the cluster before continuing.`,
       );
       this.#now = { step, isBusy: false, facts: [], problem: `${message} ${after}` };
@@ -72,21 +72,21 @@ export class Tour {
   async end(): Promise<void> {
     this.#pages.clear();
     if (this.#changes === undefined) return this.#ending;
-    this.#changes.breakOff();
-    this.#ending ??= this.parts.inTurn(() => this.#putBack()).finally(() => (this.#ending = undefined));
+    this.#changes.abort();
+    this.#ending ??= this.parts.inTurn(() => this.#undo()).finally(() => (this.#ending = undefined));
     await this.#ending;
   }
 
-  async #putBack(): Promise<void> {
-    await this.#changes?.putBack();
+  async #undo(): Promise<void> {
+    await this.#changes?.undo();
     clearInterval(this.#timer);
     this.#timer = this.#changes = undefined;
     this.#notes = {};
     this.#now = { isBusy: false, facts: [] };
   }
 
-  #look(): void {
-    const silentSince = this.parts.stage.clock.monotonicMs() - SILENCE_MAX_MS;
+  #expirePages(): void {
+    const silentSince = this.parts.stage.clock.monotonicMs() - HEARTBEAT_TIMEOUT_MS;
     for (const [page, heardMs] of this.#pages) if (heardMs < silentSince) this.#pages.delete(page);
     if (this.#pages.size === 0) this.end().catch(() => undefined);
   }

@@ -1,5 +1,5 @@
 /** A JSON parser for hand-written files. It tracks the line of each value and explains syntax errors. */
-import type { Path } from './schema-problems.js';
+import type { Path } from './schema-validator.js';
 
 export interface JsonDocument {
   readonly value: unknown;

@@ -12,7 +12,7 @@ import {
 } from '../defaults.js';
 import { POLICIES, POLICY_DEFAULT } from '../policy.js';
 import { ADDRESS_PATTERN } from './address.js';
-import type { Schema } from './schema-problems.js';
+import type { Schema } from './schema-validator.js';
 
 /** Valid node and cluster names. */
 export const NAME_PATTERN = '^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$';

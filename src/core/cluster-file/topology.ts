@@ -2,12 +2,12 @@
 import type { ClientLimit } from '../limits/token-bucket.js';
 import { REPLICAS_DEFAULT } from '../defaults.js';
 import { FulcrumError, invalidArgument } from '../errors.js';
-import type { MemberAddress } from '../members/layout.js';
+import type { MemberAddress } from '../members/rebalance-plan.js';
 import { POLICY_DEFAULT, type Policy } from '../policy.js';
 import { parseAddress } from './address.js';
 import { JsonProblem, readJson, type JsonDocument } from './json-document.js';
 import { CLUSTER_SCHEMA } from './schema.js';
-import { nameOf, problemsIn, type Problem } from './schema-problems.js';
+import { nameOf, problemsIn, type Problem } from './schema-validator.js';
 import { withoutUnknownFields, withUnknownFields } from './unknown-fields.js';
 
 export interface NodeTopology {
@@ -81,7 +81,7 @@ export function nodeNamed(topology: Topology, id: string): NodeTopology {
 }
 
 /** The contents of a cluster file before defaults are applied. */
-type Written = Omit<Topology, 'policy' | 'replicas' | 'nodes'> &
+type RawTopology = Omit<Topology, 'policy' | 'replicas' | 'nodes'> &
   Partial<Pick<Topology, 'policy' | 'replicas'>> & {
     readonly nodes: readonly (Omit<NodeTopology, 'folder'> & Partial<Pick<NodeTopology, 'folder'>>)[];
   };
@@ -90,13 +90,13 @@ type Written = Omit<Topology, 'policy' | 'replicas' | 'nodes'> &
  * Parses the text of the cluster file named `source`. Unknown fields are reported to `warn` and left out. Throws
  * INVALID_ARGUMENT listing every line to fix.
  */
-export function topologyIn(text: string, source: string, warn?: (warning: string) => void): Topology {
+export function parseClusterFile(text: string, source: string, warn?: (warning: string) => void): Topology {
   const document = documentIn(text, source);
   const problems = topologyProblems(document.value);
   const lines = problems.map(({ path, text: problem }) => `line ${document.lineOf(path)}: ${problem}`);
   if (problems.some(isFatal)) throw refusal(source, lines);
   for (const line of lines) warn?.(`${source}, ${line}. The field is ignored.`);
-  return completed(withoutUnknownFields(document.value, CLUSTER_SCHEMA) as Written);
+  return applyDefaults(withoutUnknownFields(document.value, CLUSTER_SCHEMA) as RawTopology);
 }
 
 /** Returns the text of a cluster file, keeping the unknown fields of the text that it replaces. */
@@ -114,7 +114,7 @@ export function formatTopology(topology: Topology, previousText = '{}'): string 
 /** Validates a topology object and applies defaults. Throws INVALID_ARGUMENT listing the problems. */
 export function parseTopology(document: unknown): Topology {
   const problems = topologyProblems(document);
-  if (problems.length === 0) return completed(document as Written);
+  if (problems.length === 0) return applyDefaults(document as RawTopology);
   throw new FulcrumError(
     invalidArgument(`This is not a usable cluster: ${problems.map(({ text }) => text).join('; ')}.`),
   );
@@ -141,7 +141,7 @@ function refusal(source: string, lines: readonly string[], cause?: unknown): Ful
 
 function topologyProblems(document: unknown): readonly Problem[] {
   const problems = [...problemsIn(document, CLUSTER_SCHEMA)];
-  return problems.some(isFatal) ? problems : [...problems, ...contradictionsIn(document as Written)];
+  return problems.some(isFatal) ? problems : [...problems, ...contradictionsIn(document as RawTopology)];
 }
 
 function isFatal(problem: Problem): boolean {
@@ -149,7 +149,7 @@ function isFatal(problem: Problem): boolean {
 }
 
 /** Checks the cross-field constraints that JSON Schema cannot express. */
-function* contradictionsIn({ replicas = 1, nodes }: Written): Generator<Problem> {
+function* contradictionsIn({ replicas = 1, nodes }: RawTopology): Generator<Problem> {
   if (replicas > nodes.length) {
     const text = `"replicas": ${replicas} replicas need at least ${replicas} nodes, and there are ${nodes.length}`;
     yield { path: ['replicas'], text };
@@ -157,7 +157,7 @@ function* contradictionsIn({ replicas = 1, nodes }: Written): Generator<Problem>
   const ids = new Set(nodes.map(({ id }) => id));
   const seen = new Map<string, string>();
   for (const [index, node] of nodes.entries()) {
-    for (const [field, claim] of claimsOf(node)) {
+    for (const [field, claim] of uniqueFieldsOf(node)) {
       const path = ['nodes', index, field];
       const holder = seen.get(claim);
       if (holder === undefined) seen.set(claim, nameOf(path));
@@ -171,7 +171,13 @@ function* contradictionsIn({ replicas = 1, nodes }: Written): Generator<Problem>
 }
 
 /** Returns the node's values that must be unique in the cluster. Folders need only be unique per host. */
-function claimsOf({ id, address, http, redis, folder = id }: Written['nodes'][number]): [keyof NodeTopology, string][] {
+function uniqueFieldsOf({
+  id,
+  address,
+  http,
+  redis,
+  folder = id,
+}: RawTopology['nodes'][number]): [keyof NodeTopology, string][] {
   return [
     ['id', `node ${id}`],
     ['address', address],
@@ -181,7 +187,7 @@ function claimsOf({ id, address, http, redis, folder = id }: Written['nodes'][nu
   ];
 }
 
-function completed({ $schema, name, policy = POLICY_DEFAULT, replicas, nodes, ...rest }: Written): Topology {
+function applyDefaults({ $schema, name, policy = POLICY_DEFAULT, replicas, nodes, ...rest }: RawTopology): Topology {
   return defined({
     $schema,
     name,

@@ -1,5 +1,5 @@
 /** Fields of a cluster file that the schema does not define, such as comments: ignored on read and kept on write. */
-import type { Schema } from './schema-problems.js';
+import type { Schema } from './schema-validator.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 

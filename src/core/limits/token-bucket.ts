@@ -1,5 +1,5 @@
 /** Token bucket rate limiting. */
-import { checked } from './checked.js';
+import { checked } from './numeric-options.js';
 import { checkOptions, type OptionNames } from '../option-names.js';
 
 /** The result of admitting a call. A rejected call gets a {@link Refusal}. */

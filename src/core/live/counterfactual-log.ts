@@ -2,24 +2,24 @@
 import type { ReadObservation } from './counterfactual-read.js';
 import { CounterfactualTally, type Predict, type WriteObservation } from './counterfactual-tally.js';
 import { COUNTERFACTUAL_WINDOW_MS } from '../defaults.js';
-import { DelayBook, type NodeDelay, type TimedWrite } from './delay-book.js';
+import { PeerLatencySamples, type NodeDelay, type TimedWrite } from './peer-latency-samples.js';
 import { LEVELS } from '../level.js';
 import type { Counterfactual, StalenessEstimate } from './live-sample.js';
-import { SlidingSlices } from '../sliding-slices.js';
+import { SlidingWindow } from '../sliding-window.js';
 
 const SLICES = 6;
 
 export class CounterfactualLog {
   readonly totals = new CounterfactualTally();
   readonly #slices = Array.from({ length: SLICES }, () => new CounterfactualTally());
-  readonly #window = new SlidingSlices(COUNTERFACTUAL_WINDOW_MS, SLICES, (index) => {
+  readonly #window = new SlidingWindow(COUNTERFACTUAL_WINDOW_MS, SLICES, (index) => {
     this.#slices[index]!.clear();
   });
-  readonly #delays: DelayBook;
+  readonly #delays: PeerLatencySamples;
 
   /** @param unit - returns random numbers in [0, 1) */
   constructor(unit: () => number) {
-    this.#delays = new DelayBook(unit);
+    this.#delays = new PeerLatencySamples(unit);
   }
 
   /** @param delays - the delay of each replica, local one first; undefined if the local replica did not reply */

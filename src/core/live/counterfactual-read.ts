@@ -5,7 +5,7 @@
 import type { AcknowledgedWrite } from './acknowledged-writes.js';
 import { isMintedBelow, type Micros } from '../register/ballot.js';
 import { LEVELS, requiredReplicas, type Level } from '../level.js';
-import { newestOf, stalenessOf, type HeldVersion, type Known, type Staleness } from './staleness.js';
+import { newestOf, stalenessOf, type HeldVersion, type StalenessEvidence, type Staleness } from './staleness.js';
 
 interface CounterfactualReadOptions {
   /** The id of the coordinator, which is one of the key's replicas. */
@@ -118,7 +118,7 @@ export class CounterfactualRead {
     return stalenessOf(actual.held, this.#known(actual.begunAt)) !== undefined;
   }
 
-  #known(begunAt: Micros): Known {
+  #known(begunAt: Micros): StalenessEvidence {
     return {
       replicas: this.options.homes.length,
       begunAt,

@@ -7,7 +7,7 @@
  */
 import type { Level } from '../level.js';
 import type { Liveness } from '../peers/peer-liveness.js';
-import type { PolicyStand } from '../policy.js';
+import type { PolicyState } from '../policy.js';
 
 export interface LiveSample {
   readonly cluster: string;
@@ -39,7 +39,7 @@ export interface LiveSample {
   readonly conflicts: LiveConflicts;
 }
 
-export interface LivePolicy extends PolicyStand {
+export interface LivePolicy extends PolicyState {
   /** This node's progress in switching to a stronger policy, from 0 to 1. It is 1 if no switch is pending. */
   readonly settlingProgress: number;
   /** The level of requests that do not specify one. */

@@ -2,8 +2,8 @@
 import type { ErrorCode } from '../errors.js';
 import type { Level } from '../level.js';
 import type { Liveness } from '../peers/peer-liveness.js';
-import type { Layout } from '../members/layout.js';
-import type { Standing } from '../members/standing.js';
+import type { Layout } from '../members/rebalance-plan.js';
+import type { MemberStatus } from '../members/member-status.js';
 import type { OperationKind } from '../receipt.js';
 import type { CounterfactualTally } from './counterfactual-tally.js';
 import type { LiveLink, LivePolicy, LiveRepair, StalenessEstimate } from './live-sample.js';
@@ -12,7 +12,7 @@ import type { LiveLink, LivePolicy, LiveRepair, StalenessEstimate } from './live
 export interface NodeState {
   /** Whether the node serves requests: it is a voter, reaches a majority of the nodes and is not stopping. */
   readonly ready: boolean;
-  readonly standing: Standing;
+  readonly standing: MemberStatus;
   readonly members: MemberStats;
   readonly inFlightRequests: number;
   readonly stand: Omit<LivePolicy, 'defaultLevel'>;

@@ -3,7 +3,7 @@
  * created them.
  */
 import type { AcknowledgedWrite } from './acknowledged-writes.js';
-import { isMintedBelow, type BallotPlace, type Micros } from '../register/ballot.js';
+import { isMintedBelow, type BallotOrderFields, type Micros } from '../register/ballot.js';
 import { ATTEMPT_TIMEOUT_MS } from '../defaults.js';
 import { majority } from '../level.js';
 import { sameVersion, type Version } from '../register/version.js';
@@ -11,7 +11,7 @@ import { sameVersion, type Version } from '../register/version.js';
 /** The version that a read returned. */
 export interface HeldVersion {
   /** The accepted ballot or, if that is unknown, the ballot that created the version. */
-  readonly accepted: BallotPlace;
+  readonly accepted: BallotOrderFields;
   readonly version: Version;
   /** True if the value comes from a last-writer-wins write, whose ballot is its timestamp. */
   readonly weak: boolean;
@@ -20,7 +20,7 @@ export interface HeldVersion {
 }
 
 /** The evidence against which a read is checked for staleness. */
-export interface Known {
+export interface StalenessEvidence {
   /** The number of replicas of the key. */
   readonly replicas: number;
   /** When the read began. */
@@ -42,7 +42,7 @@ export interface Staleness {
 const IN_FLIGHT_MICROS = ATTEMPT_TIMEOUT_MS * 1_000;
 
 /** Returns how far behind the read is, or undefined if it is not stale. */
-export function stalenessOf(answer: HeldVersion, known: Known): Staleness | undefined {
+export function stalenessOf(answer: HeldVersion, known: StalenessEvidence): Staleness | undefined {
   const { begunAt, acknowledged, held } = known;
   const newest = newestOf([answer, ...held]);
   // The read is current if the newest replica has the same version, or if neither has a value.

@@ -14,7 +14,7 @@ export interface LiveWatcher {
 }
 
 const DROPPED_NOTICE = `This watcher missed ${WATCH_MISSES_MAX} samples in a row and was dropped. Read faster, or watch again.`;
-export const CROWDED_NOTICE =
+export const WATCHER_LIMIT_MESSAGE =
   'This node has reached its limit of live watchers; close one of them, or watch another node.';
 
 export class Watchers {
@@ -36,7 +36,7 @@ export class Watchers {
     };
   }
 
-  tell(sample: LiveSample): void {
+  broadcast(sample: LiveSample): void {
     for (const [watcher, missed] of this.#missed) {
       const isDrained = watcher.isDrained();
       this.#missed.set(watcher, isDrained ? 0 : missed + 1);

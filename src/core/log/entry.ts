@@ -97,7 +97,7 @@ function nextHead(segment: Uint8Array, from: number, id: string): number {
  * acknowledged. Throws if an earlier one is missing: the disk has lost synced data, so the node must not vote
  * (docs/protocol.md rules 2 and 3).
  */
-export function unbroken(entries: readonly LogEntry[], known: number): LogEntry[] {
+export function contiguousEntriesAfter(entries: readonly LogEntry[], known: number): LogEntry[] {
   const newer = entries.filter(({ position }) => position > known).sort((a, b) => a.position - b.position);
   newer.forEach(({ position }, index) => {
     const expected = known + 1 + index;

@@ -11,7 +11,7 @@ import {
   DEAD_AFTER_MS,
   HEARTBEAT_MS,
   HEARTBEAT_QUIET_MS,
-  LOSS_FORGIVEN_MS,
+  LINK_FAILURE_DECAY_MS,
   PHI_THRESHOLD,
   PROBATION_MAX_MS,
   PROBATION_MIN_MS,
@@ -44,7 +44,7 @@ export class PeerLiveness {
   #link: Link;
   #losses = 0;
 
-  /** All times must come from one monotonic clock, preferably an AwakeClock. */
+  /** All times must come from one monotonic clock, preferably an PauseAwareClock. */
   constructor(nowMs: number) {
     this.#link = { kind: 'down', sinceMs: nowMs };
   }
@@ -136,7 +136,7 @@ export class PeerLiveness {
   }
 }
 
-interface Company {
+interface HeartbeatConditions {
   readonly peers: number;
   /** Every peer is reachable. */
   readonly isAllWell: boolean;
@@ -148,14 +148,14 @@ interface Company {
  * Returns the delay until the next heartbeat. Links grow quadratically with cluster size, so larger clusters use a
  * longer period: with nine nodes, heartbeats would otherwise outnumber a busy client's frames.
  */
-export function heartbeatPeriodMs({ peers, isAllWell, isQuiet }: Company): number {
+export function heartbeatPeriodMs({ peers, isAllWell, isQuiet }: HeartbeatConditions): number {
   if (!isAllWell) return HEARTBEAT_MS;
   return isQuiet ? HEARTBEAT_QUIET_MS : Math.min(HEARTBEAT_QUIET_MS, HEARTBEAT_MS * Math.max(1, peers / 2));
 }
 
 /** Returns the failure count after a new failure, discounted for the preceding `goodMs` of healthy operation. */
 export function lossesAfter(losses: number, goodMs: number): number {
-  return Math.max(0, losses - Math.floor(goodMs / LOSS_FORGIVEN_MS)) + 1;
+  return Math.max(0, losses - Math.floor(goodMs / LINK_FAILURE_DECAY_MS)) + 1;
 }
 
 /** Returns how long a link with this many recent failures must stay healthy before it is trusted. */

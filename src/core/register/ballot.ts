@@ -38,10 +38,10 @@ export function compareBallots(a: Ballot, b: Ballot): number {
 }
 
 /** The fields that ballots and versions have in common. */
-export type BallotPlace = Pick<Ballot, 'time' | 'incarnation' | 'sub'>;
+export type BallotOrderFields = Pick<Ballot, 'time' | 'incarnation' | 'sub'>;
 
 /** Whether `a` is strictly earlier than `b`. Ballots of two processes from the same microsecond are unordered. */
-export function isMintedBelow(a: BallotPlace, b: BallotPlace): boolean {
+export function isMintedBelow(a: BallotOrderFields, b: BallotOrderFields): boolean {
   if (a.time !== b.time) return a.time < b.time;
   return a.incarnation === b.incarnation && a.sub < b.sub;
 }

@@ -36,7 +36,7 @@ interface Ahead {
 const AHEAD_PRUNE_SIZE = 1024;
 
 /** Generates globally unique ballots, even if the wall clock jumps. */
-export class BallotMint {
+export class BallotGenerator {
   readonly #clock: HybridClock;
   readonly #bound: Micros;
   readonly #node: string;
@@ -63,7 +63,7 @@ export class BallotMint {
     let time = this.#notMinted(key, lowest);
     if (time > lowest + STEP_ABOVE) {
       // Replicas would reject a jump this large. Under a new incarnation, every time is unused.
-      this.#beginAnew();
+      this.#renewIncarnation();
       time = lowest;
     }
     if (time > clock) this.#remember(key, time, clock);
@@ -78,7 +78,7 @@ export class BallotMint {
     return time;
   }
 
-  #beginAnew(): void {
+  #renewIncarnation(): void {
     this.#incarnation = this.newIncarnation();
     this.#ahead.clear();
   }
@@ -87,7 +87,7 @@ export class BallotMint {
     const time = this.#clock.tick(physical);
     if (time !== undefined) return time;
     // The wall clock jumped back by more than the bound. Times may repeat, so a new incarnation keeps ballots unique.
-    this.#beginAnew();
+    this.#renewIncarnation();
     return this.#clock.restart(physical);
   }
 

@@ -67,7 +67,7 @@ export function applyOperations(base: State, operations: readonly Operation[], c
 /**
  * Builds the state of an LWW write. It depends only on the operation, so every retry sends the same state (rule 11).
  */
-export function latencyState(op: Operation): State {
+export function lwwState(op: Operation): State {
   const version = versionOf(op.id, 0);
   const { window } = OpWindow.EMPTY.append(
     {

@@ -27,7 +27,7 @@ import {
   writeUint32,
   writeUint64,
 } from './packed-numbers.js';
-import { slabAllocator } from './small-bytes.js';
+import { slabAllocator } from './slab-allocator.js';
 import { sameVersion, type Version } from './version.js';
 
 /** The recorded outcome of an operation, which every retry returns. */

@@ -13,7 +13,7 @@ import {
 } from './ballot.js';
 import { applyOperations, type Decided } from './mutation.js';
 import type { Operation } from './operation.js';
-import { highest, type Record } from './register.js';
+import { highest, type ReplicaRecord } from './register.js';
 import type { State } from './state.js';
 
 /** The inputs that replicas need to compute the same state as the owner. Sent once per frame. */
@@ -38,7 +38,7 @@ export interface FollowMessage {
 }
 
 export interface Followed {
-  readonly record: Record & { readonly state: State };
+  readonly record: ReplicaRecord & { readonly state: State };
   readonly outcome: Decided;
 }
 
@@ -52,7 +52,7 @@ export interface OwnerTerms {
 }
 
 /** Returns the ballot under which this process may skip the prepare round, or undefined if it may not (rule 6a). */
-export function ownerBallot(record: Record, { self, operation, above }: OwnerTerms): Ballot | undefined {
+export function ownerBallot(record: ReplicaRecord, { self, operation, above }: OwnerTerms): Ballot | undefined {
   const { state, accepted } = record;
   if (state === null || state.blind || state.owner === null || !sameProcess(state.owner, self)) return undefined;
   if (above !== undefined && compareBallots(accepted, above) < 0) return undefined;
@@ -66,7 +66,7 @@ export function ownerBallot(record: Record, { self, operation, above }: OwnerTer
  * Applies an owner's operation to the record (rules 5 and 6b). Returns undefined if the next ballot cannot be accepted,
  * or if the operation is a duplicate or too old; the caller must then handle it separately.
  */
-export function follow(record: Record, operation: Operation, context: FollowContext): Followed | undefined {
+export function follow(record: ReplicaRecord, operation: Operation, context: FollowContext): Followed | undefined {
   const { state: base } = record;
   const ballot = nextBallot(record);
   if (base === null || base.blind || ballot === undefined) return undefined;
@@ -80,7 +80,7 @@ export function follow(record: Record, operation: Operation, context: FollowCont
 }
 
 /** Returns the successor of the accepted ballot, or undefined if a higher ballot was promised. */
-function nextBallot(record: Record): Ballot | undefined {
+function nextBallot(record: ReplicaRecord): Ballot | undefined {
   const { accepted } = record;
   if (accepted.sub >= BALLOT_SUB_MAX) return undefined;
   const ballot = successor(accepted);

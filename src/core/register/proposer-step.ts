@@ -1,5 +1,5 @@
 /** The proposer's inputs, and the actions that it returns for node/requests/slow-path to perform. */
-import type { Seed } from './adoption.js';
+import type { Seed } from './adopt-state.js';
 import type { Ballot, Micros, ProcessId } from './ballot.js';
 import type { Operation } from './operation.js';
 import type { State } from './state.js';

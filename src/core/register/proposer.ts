@@ -14,11 +14,11 @@ import {
   type Micros,
   type ProcessId,
 } from './ballot.js';
-import { adopt } from './adoption.js';
+import { adopt } from './adopt-state.js';
 import { countBits, majority } from '../level.js';
 import { applyOperations, type Outcome } from './mutation.js';
 import type { Promised, ReplyOrSilence } from './peer-message.js';
-import { highest, type Nack, type Record } from './register.js';
+import { highest, type Nack, type ReplicaRecord } from './register.js';
 import type { ProposerFailure, ProposerOptions, Step } from './proposer-step.js';
 import { SeenBallots, type Skew } from './seen-ballots.js';
 import { State } from './state.js';
@@ -125,7 +125,7 @@ export class Proposer {
   }
 
   /** Notes the local record's highest ballot, so that the next prepare exceeds it. */
-  observe(record: Record, now: Micros): void {
+  observe(record: ReplicaRecord, now: Micros): void {
     this.#seen.see(highest(record), now);
   }
 

@@ -5,7 +5,7 @@
 import { compareBallots, NO_BALLOT, sameBallot, type Ballot } from './ballot.js';
 import { countBits, majority } from '../level.js';
 import type { ReplyOrSilence } from './peer-message.js';
-import type { Record } from './register.js';
+import type { ReplicaRecord } from './register.js';
 import type { State } from './state.js';
 
 interface QuorumReadOptions {
@@ -75,7 +75,7 @@ export class QuorumRead {
   }
 
   /** Starts the read with the local record as the first reply. The record must be durable. */
-  begin(self: string, record: Record): void {
+  begin(self: string, record: ReplicaRecord): void {
     const bit = this.#bit(self);
     this.#known = record.accepted;
     this.#best = record.accepted;

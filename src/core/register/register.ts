@@ -14,7 +14,7 @@ import {
 } from './ballot.js';
 import { sameState, type State } from './state.js';
 
-export interface Record {
+export interface ReplicaRecord {
   readonly promised: Ballot;
   readonly accepted: Ballot;
   /** Null if and only if nothing was accepted. */
@@ -68,7 +68,7 @@ export interface Alarm {
 
 interface Changed {
   readonly kind: 'changed';
-  readonly record: Record;
+  readonly record: ReplicaRecord;
 }
 
 /** A duplicate accept. Nothing is written, but the reply must wait until the original is durable. */
@@ -77,12 +77,12 @@ interface Unchanged {
 }
 
 /** Returns the initial record of a key that is not stored. */
-export function emptyRecord(floor: Ballot): Record {
+export function emptyRecord(floor: Ballot): ReplicaRecord {
   return { promised: floor, accepted: NO_BALLOT, state: null, maxOpTime: floor.time };
 }
 
 /** Raises a record with no accepted state to the ballot floor, so that it rejects older ballots. */
-export function atFloor(record: Record, floor: Ballot): Record {
+export function atFloor(record: ReplicaRecord, floor: Ballot): ReplicaRecord {
   if (!isNone(record.accepted) || isNone(floor)) return record;
   return {
     ...record,
@@ -93,7 +93,7 @@ export function atFloor(record: Record, floor: Ballot): Record {
 
 /** Promises `ballot` if it is higher than every ballot in the record (rule 4). */
 export function prepare(
-  before: Record,
+  before: ReplicaRecord,
   ballot: Ballot,
   context: ReplicaContext,
   precedent?: Precedent,
@@ -107,7 +107,7 @@ export function prepare(
 
 /** Accepts `state` unless a higher ballot was promised or accepted (rule 5). */
 export function accept(
-  before: Record,
+  before: ReplicaRecord,
   ballot: Ballot,
   state: State,
   context: ReplicaContext,
@@ -133,7 +133,7 @@ export function accept(
 }
 
 /** The largest ballot this record has promised or accepted. */
-export function highest(record: Record): Ballot {
+export function highest(record: ReplicaRecord): Ballot {
   return maxBallot(record.promised, record.accepted);
 }
 
@@ -147,7 +147,7 @@ export function precedentOf(above: Ballot, clock: Micros): Precedent | undefined
  * one is allowed; otherwise a key written with a fast clock would be unwritable until real time caught up.
  */
 function refuseBallot(
-  record: Record,
+  record: ReplicaRecord,
   ballot: Ballot,
   context: ReplicaContext,
   precedent: Precedent | undefined,
@@ -164,10 +164,10 @@ function isPreceded(ballot: Ballot, precedent: Precedent | undefined, latest: Mi
   return precedent !== undefined && precedent.clock <= latest && ballot.time <= precedent.above.time + STEP_ABOVE;
 }
 
-function isBelowFloor(record: Record, ballot: Ballot, floor: Ballot): boolean {
+function isBelowFloor(record: ReplicaRecord, ballot: Ballot, floor: Ballot): boolean {
   return isNone(record.accepted) && compareBallots(ballot, floor) <= 0;
 }
 
-function nack({ promised, accepted }: Record): Nack {
+function nack({ promised, accepted }: ReplicaRecord): Nack {
   return { kind: 'nack', promised, accepted };
 }

@@ -43,13 +43,13 @@ export interface Evidence {
 }
 
 /** `superseded` is an ordinary overwrite. The other two values are recorded as conflicts. */
-export type LoserFate = 'superseded' | 'certain' | 'possible';
+export type ConflictVerdict = 'superseded' | 'certain' | 'possible';
 
 /**
  * Classifies a write that lost to a higher ballot. Also used for an LWW write that arrives after a newer one, with
  * `settledUntil` 0 and `base` null.
  */
-export function fateOfLoser(loser: Held, winner: Held, evidence: Evidence): LoserFate {
+export function classifyOverwrite(loser: Held, winner: Held, evidence: Evidence): ConflictVerdict {
   if (sameVersion(loser.state.version, NO_VERSION)) return 'superseded';
   // Check ballots first: they decide nearly every case, and decoding windows is expensive.
   if (isSuccessor(loser.ballot, winner.ballot) || loser.ballot.time <= evidence.settledUntil) return 'superseded';
@@ -57,19 +57,19 @@ export function fateOfLoser(loser: Held, winner: Held, evidence: Evidence): Lose
   const written = entryOf(loser.state);
   if (knows(winner.state, loser.state)) return 'superseded';
   // The winner includes another attempt of the same operation, but might lack an LWW write that this attempt built on.
-  if (written !== undefined && remembers(winner.state, written) && !standsOnLost(loser.state, winner.state))
+  if (written !== undefined && remembers(winner.state, written) && !buildsOnLostWrite(loser.state, winner.state))
     return 'superseded';
   return winner.state.blind
-    ? fateUnderBlind(loser, winner, written, evidence)
-    : fateUnderLineage(loser, winner.state, written);
+    ? classifyLwwOverwrite(loser, winner, written, evidence)
+    : classifyConsensusOverwrite(loser, winner.state, written);
 }
 
-function fateUnderBlind(
+function classifyLwwOverwrite(
   loser: Held,
   winner: Held,
   written: WindowEntry | undefined,
   { base, isLive }: Evidence,
-): LoserFate {
+): ConflictVerdict {
   // Use the write's creation time, because an identity round raises its ballot without making it newer.
   const minted = Math.max(loser.state.version.time, written?.opTime ?? 0);
   if (isLive && Math.abs(winner.ballot.time - minted) <= CONCURRENT_WITHIN_MS * 1_000) return 'superseded';
@@ -78,16 +78,16 @@ function fateUnderBlind(
   return base !== null && isMintedBelow(base, loser.state.version) ? 'certain' : 'possible';
 }
 
-function fateUnderLineage(loser: Held, winner: State, written: WindowEntry | undefined): LoserFate {
+function classifyConsensusOverwrite(loser: Held, winner: State, written: WindowEntry | undefined): ConflictVerdict {
   if (!isAcknowledgedAlone(loser.state, written))
-    return winner.windowFloor < loser.state.version.time && !standsOnLost(loser.state, winner)
+    return winner.windowFloor < loser.state.version.time && !buildsOnLostWrite(loser.state, winner)
       ? 'superseded'
       : 'possible';
   return written !== undefined && written.opTime > winner.windowFloor ? 'certain' : 'possible';
 }
 
 /** Whether the state's window contains an LWW write that is missing from the winner's window. */
-function standsOnLost({ window }: State, winner: State): boolean {
+function buildsOnLostWrite({ window }: State, winner: State): boolean {
   return window.entries().some((entry) => entry.applied && isOwnVersion(entry) && !remembers(winner, entry));
 }
 

@@ -20,7 +20,7 @@ export interface Hint {
 }
 
 /** A hint as it is kept on disk. */
-export interface KeptHint {
+export interface StoredHint {
   readonly target: string;
   readonly key: string;
   readonly ballot: Ballot;
@@ -54,7 +54,7 @@ interface Target {
   bytes: number;
 }
 
-export class HintBook {
+export class HintIndex {
   readonly #targets = new Map<string, Target>();
 
   /** Adds a new hint, or one loaded from disk at startup. */

@@ -36,7 +36,7 @@ export class MerkleForest {
   }
 
   /** Creates a tree for each arc that this node stores, reusing existing trees. */
-  plant(arcs: readonly Arc[]): void {
+  setArcs(arcs: readonly Arc[]): void {
     const before = this.#trees;
     this.#trees = new Map();
     this.#byArc.clear();

@@ -33,7 +33,7 @@ export class MerkleTree {
 
   /** Records a change of a key's accepted ballot. NO_BALLOT means no record. */
   update(key: string, before: Ballot, after: Ballot): void {
-    const place = placeOf(key);
+    const place = leafHashOf(key);
     const second = hashText(key, SECOND_SEED);
     let first = 0;
     let other = 0;
@@ -95,7 +95,7 @@ export function areNodes(level: number, nodes: readonly number[]): boolean {
 }
 
 /** Returns a 32-bit hash of the key, whose upper 16 bits select its leaf. */
-export function placeOf(key: string): number {
+export function leafHashOf(key: string): number {
   return hashText(key, PLACE_SEED);
 }
 
@@ -104,11 +104,11 @@ export function leafAt(place: number): number {
 }
 
 /** Returns the key's name in the on-disk leaf index, which lists a leaf's keys without a full scan. */
-export function placeName(key: string): string {
-  return hex(placeOf(key), 8) + key;
+export function leafIndexName(key: string): string {
+  return hex(leafHashOf(key), 8) + key;
 }
 
-export function keyOfPlaceName(name: string): string {
+export function keyOfLeafIndexName(name: string): string {
   return name.slice(8);
 }
 

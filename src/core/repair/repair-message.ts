@@ -4,12 +4,12 @@
  */
 import type { AcknowledgedWrite } from '../live/acknowledged-writes.js';
 import type { Ballot, Micros } from '../register/ballot.js';
-import type { TimedWrite } from '../live/delay-book.js';
+import type { TimedWrite } from '../live/peer-latency-samples.js';
 import type { KeyBallot } from './merkle-comparison.js';
-import type { PolicyStand } from '../policy.js';
-import type { Learnt } from '../register/learning.js';
+import type { PolicyState } from '../policy.js';
+import type { TransferredRecord } from '../register/replica-catch-up.js';
 import type { State } from '../register/state.js';
-import type { Seat, Seats } from '../members/seats.js';
+import type { VoterId, MembershipConfig } from '../members/membership-config.js';
 
 /** A record's metadata, without its value (rule 17). */
 export interface Inspection {
@@ -41,13 +41,13 @@ export type RepairRequest =
   /** Reconcile all divergent keys for this policy epoch. The sender polls until the work is done (rule 19). */
   | { readonly kind: 'barrier'; readonly epoch: number }
   /** Send the sender's policy status and request the receiver's. */
-  | { readonly kind: 'policy'; readonly stand: PolicyStand }
+  | { readonly kind: 'policy'; readonly stand: PolicyState }
   /** Request the recent writes to this key that the receiver acknowledged as coordinator. */
   | { readonly kind: 'acknowledged'; readonly key: string }
   /** Exchange membership configurations, and ask whether the sender's WAL shows signs of data loss (rule 2). */
-  | { readonly kind: 'seats'; readonly seats: Seats; readonly votes: boolean }
+  | { readonly kind: 'seats'; readonly seats: MembershipConfig; readonly votes: boolean }
   /** Make this node a learner or, if `hasLearnt`, promote it to voter (rule 18). */
-  | { readonly kind: 'exchange'; readonly seat: Seat; readonly hasLearnt: boolean }
+  | { readonly kind: 'exchange'; readonly seat: VoterId; readonly hasLearnt: boolean }
   /** Request the receiver's rebalance progress in this membership epoch (rules 18c to 18e). */
   | { readonly kind: 'moved'; readonly epoch: number }
   /** List the keys after `after` whose promise or `maxOpTime` exceeds their accepted state (rule 18h). */
@@ -67,7 +67,7 @@ export type RepairReply =
   | { readonly kind: 'collected'; readonly removed: boolean }
   | { readonly kind: 'hinted'; readonly kept: boolean }
   | { readonly kind: 'settled'; readonly settled: boolean }
-  | { readonly kind: 'policy'; readonly stand: PolicyStand }
+  | { readonly kind: 'policy'; readonly stand: PolicyState }
   | { readonly kind: 'barrier'; readonly done: boolean; readonly permille: number; readonly keys: number }
   | { readonly kind: 'digests'; readonly digests: Uint32Array }
   | { readonly kind: 'keys'; readonly keys: readonly KeyBallot[] }
@@ -78,12 +78,12 @@ export type RepairReply =
       readonly timed: TimedWrite | null;
     }
   /** `doubt` describes evidence that the requester lost data; it is empty if there is none. */
-  | { readonly kind: 'seats'; readonly seats: Seats; readonly votes: boolean; readonly doubt: string }
+  | { readonly kind: 'seats'; readonly seats: MembershipConfig; readonly votes: boolean; readonly doubt: string }
   /** Rebalance progress, from 0 to 1000. */
   | { readonly kind: 'moved'; readonly permille: number }
   /** A sorted page of keys, and the responder's ballot floor. */
   | { readonly kind: 'ahead'; readonly keys: readonly string[]; readonly more: boolean; readonly floor: Ballot }
-  | ({ readonly kind: 'record' } & Learnt)
+  | ({ readonly kind: 'record' } & TransferredRecord)
   /** The node cannot serve the request at the moment. */
   | { readonly kind: 'declined'; readonly reason: string };
 

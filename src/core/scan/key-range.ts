@@ -1,6 +1,6 @@
 /** Key ranges in UTF-8 byte order, and the pages in which a node lists them. */
 import type { Ballot } from '../register/ballot.js';
-import { RESERVED_PREFIX } from '../claim.js';
+import { RESERVED_PREFIX } from '../idempotency-record.js';
 import { KEY_BYTES_MAX } from '../defaults.js';
 import { utf8Length } from '../limits.js';
 

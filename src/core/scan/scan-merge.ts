@@ -74,16 +74,16 @@ export class ScanMerge {
 
   /** Whether the merge has reached the end of the range. */
   get isDone(): boolean {
-    return this.hungry.length === 0 && this.#least() === undefined;
+    return this.awaitingPage.length === 0 && this.#least() === undefined;
   }
 
   /** The replicas whose next page is needed before the merge can continue. */
-  get hungry(): readonly string[] {
-    const hungry: string[] = [];
+  get awaitingPage(): readonly string[] {
+    const awaitingPage: string[] = [];
     for (const [node, list] of this.#lists) {
-      if (!list.isAtEnd && list.first === undefined) hungry.push(node);
+      if (!list.isAtEnd && list.first === undefined) awaitingPage.push(node);
     }
-    return hungry;
+    return awaitingPage;
   }
 
   /** Supplies a replica's next page, which must start after `throughOf(node)`. */

@@ -8,7 +8,7 @@
  * in its window. Otherwise it counts as behind, which may cause a needless wait but never a stale read.
  */
 import { compareBallots, isNone, type Ballot } from '../register/ballot.js';
-import type { Record } from '../register/register.js';
+import type { ReplicaRecord } from '../register/register.js';
 import { NO_VERSION, sameVersion, type Version } from '../register/version.js';
 
 export interface SeenState {
@@ -19,7 +19,10 @@ export interface SeenState {
 }
 
 /** Whether the record is at least as recent as the state that the session saw. */
-export function showsWhatWasSeen({ accepted, state }: Pick<Record, 'accepted' | 'state'>, seen: SeenState): boolean {
+export function satisfiesSession(
+  { accepted, state }: Pick<ReplicaRecord, 'accepted' | 'state'>,
+  seen: SeenState,
+): boolean {
   if (state === null || isNone(accepted)) return false;
   const order = compareBallots(accepted, seen.accepted);
   if (order <= 0) return order === 0;

@@ -14,7 +14,7 @@ import { NO_VERSION, sameVersion, versionOf, type Version } from '../register/ve
 export const SESSION_TOKEN_VERSION = 1;
 
 /** The state of a key as a session last saw it. */
-export interface KeyStanding extends SeenState {
+export interface SeenKeyState extends SeenState {
   /** True if the key had no value. */
   readonly absent: boolean;
 }
@@ -35,7 +35,7 @@ export function hashOfKey(key: string): KeyHash {
 }
 
 /** Encodes a session token without its MAC. */
-export function encodeStandings(standings: ReadonlyMap<KeyHash, KeyStanding>): Uint8Array {
+export function encodeSeenStates(standings: ReadonlyMap<KeyHash, SeenKeyState>): Uint8Array {
   const processes: ProcessId[] = [];
   const places = [...standings.values()].map(({ accepted }) => placeOf(accepted, processes));
   const names = processes.map(({ node }) => new TextEncoder().encode(node));
@@ -53,14 +53,14 @@ export function encodeStandings(standings: ReadonlyMap<KeyHash, KeyStanding>): U
   out.uint32(standings.size);
   let at = 0;
   for (const [hash, standing] of standings) {
-    writeStanding(out, hash, standing, places[at]!);
+    writeSeenState(out, hash, standing, places[at]!);
     at += 1;
   }
   return bytes;
 }
 
 /** Decodes a token whose MAC has been verified. Returns undefined if it is malformed. */
-export function decodeStandings(encoded: Uint8Array): Map<KeyHash, KeyStanding> | undefined {
+export function decodeSeenStates(encoded: Uint8Array): Map<KeyHash, SeenKeyState> | undefined {
   try {
     const from = new Fields(encoded);
     from.takeUint8();
@@ -69,9 +69,9 @@ export function decodeStandings(encoded: Uint8Array): Map<KeyHash, KeyStanding> 
       const node = new TextDecoder('utf-8', { fatal: true }).decode(from.take(from.takeUint8()));
       processes.push({ node, incarnation: from.takeIncarnation() });
     }
-    const standings = new Map<KeyHash, KeyStanding>();
+    const standings = new Map<KeyHash, SeenKeyState>();
     for (let left = from.takeUint32(); left > 0; left -= 1) {
-      const [hash, standing] = readStanding(from, processes);
+      const [hash, standing] = readSeenState(from, processes);
       if (!isWellFormed(standing.accepted)) return undefined;
       standings.set(hash, standing);
     }
@@ -87,13 +87,13 @@ function placeOf(accepted: Ballot, processes: ProcessId[]): number {
   return processes.push({ node: accepted.node, incarnation: accepted.incarnation }) - 1;
 }
 
-function flagsOf({ accepted, version, absent }: KeyStanding): number {
+function flagsOf({ accepted, version, absent }: SeenKeyState): number {
   const flags = absent ? ABSENT : 0;
   if (sameVersion(version, NO_VERSION)) return flags | NAMELESS;
   return sameVersion(version, versionOf(accepted, 0)) ? flags : flags | APART;
 }
 
-function writeStanding(out: Fields, hash: KeyHash, standing: KeyStanding, process: number): void {
+function writeSeenState(out: Fields, hash: KeyHash, standing: SeenKeyState, process: number): void {
   const { accepted, version } = standing;
   out.float64(hash);
   out.float64(accepted.time);
@@ -108,7 +108,7 @@ function writeStanding(out: Fields, hash: KeyHash, standing: KeyStanding, proces
   out.uint16(version.index);
 }
 
-function readStanding(from: Fields, processes: readonly ProcessId[]): [KeyHash, KeyStanding] {
+function readSeenState(from: Fields, processes: readonly ProcessId[]): [KeyHash, SeenKeyState] {
   const hash = from.takeFloat64();
   const time = from.takeFloat64();
   const { node, incarnation } = processes[from.takeUint16()] ?? { node: '', incarnation: '' };

@@ -5,7 +5,7 @@ import { formatAddress } from '../../core/cluster-file/address.js';
 import { L4_CHECK_PERIOD_MS, L4_CONNECT_TIMEOUT_MS, L4_CONNECTIONS_MAX } from '../../core/defaults.js';
 import { L4Node, type L4Backend, type L4NodeStats, type L4Bytes } from './l4-node.js';
 import { checkNode } from './l4-checks.js';
-import { healthAfter, type L4Finding } from './l4-health.js';
+import { healthAfter, type L4CheckResult } from './l4-health.js';
 import { listen } from '../http-server.js';
 import { pickNode, type L4Strategy } from './l4-strategy.js';
 
@@ -79,7 +79,7 @@ export class L4Balancer {
     await Promise.all(balancer.#nodes.map((node) => balancer.#check(node)));
     try {
       await listen(balancer.#server, options.port, options.host);
-      balancer.#server.on('error', ({ message }) => balancer.#tell({ event: 'notAccepted', reason: message }));
+      balancer.#server.on('error', ({ message }) => balancer.#emit({ event: 'notAccepted', reason: message }));
     } catch (error) {
       balancer.#checks.abort();
       throw error;
@@ -96,13 +96,13 @@ export class L4Balancer {
     for (const node of this.#nodes.filter(({ isMember }) => isMember)) {
       if (backends.some((backend) => isSame(backend, node.backend))) continue;
       node.isMember = false;
-      this.#tell({ event: 'nodeRemoved', node: node.name });
+      this.#emit({ event: 'nodeRemoved', node: node.name });
     }
     for (const backend of backends) {
       if (this.#nodes.some((node) => node.isMember && isSame(backend, node.backend))) continue;
       const node = new L4Node(backend, this.#nodes.length);
       this.#nodes.push(node);
-      this.#tell({ event: 'nodeAdded', node: node.name });
+      this.#emit({ event: 'nodeAdded', node: node.name });
       void this.#check(node);
     }
   }
@@ -140,7 +140,7 @@ export class L4Balancer {
   async #stop(drainMs: number): Promise<void> {
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
     const empty = new Promise<void>((resolve) => (this.#whenEmpty = resolve));
-    this.#lookWhetherEmpty();
+    this.#notifyIfDrained();
     const drain = setTimeout(() => this.cut(), drainMs);
     await empty;
     clearTimeout(drain);
@@ -153,7 +153,7 @@ export class L4Balancer {
     const { checkPeriodMs = L4_CHECK_PERIOD_MS, timeoutMs = L4_CONNECT_TIMEOUT_MS } = this.options;
     const finding = await checkNode(node.backend, () => node.health.kind === 'down', timeoutMs);
     if (this.#checks.signal.aborted || !node.isMember) return;
-    if (finding !== undefined) this.#found(node, finding);
+    if (finding !== undefined) this.#updateHealth(node, finding);
     sleep(checkPeriodMs, undefined, { signal: this.#checks.signal }).then(
       () => void this.#check(node),
       () => undefined,
@@ -168,9 +168,9 @@ export class L4Balancer {
     if (found === undefined) {
       if (!client.destroyed) client.resetAndDestroy();
     } else {
-      found.node.carry(client, found.socket, () => this.#lookWhetherEmpty());
+      found.node.carry(client, found.socket, () => this.#notifyIfDrained());
     }
-    this.#lookWhetherEmpty();
+    this.#notifyIfDrained();
   }
 
   /** Tries each healthy node once. Retries are invisible to the client, because no data has been forwarded yet. */
@@ -181,7 +181,7 @@ export class L4Balancer {
       tried.add(node);
       const dialled = await node.dial(this.options.timeoutMs ?? L4_CONNECT_TIMEOUT_MS);
       if (dialled.kind === 'failed') {
-        if (dialled.finding !== undefined) this.#found(node, dialled.finding);
+        if (dialled.finding !== undefined) this.#updateHealth(node, dialled.finding);
       } else if (node.isUp && !client.destroyed) {
         return { node, socket: dialled.socket };
       } else {
@@ -202,23 +202,23 @@ export class L4Balancer {
     return node;
   }
 
-  #found(node: L4Node, finding: L4Finding): void {
+  #updateHealth(node: L4Node, finding: L4CheckResult): void {
     const before = node.health;
     node.health = healthAfter(before, finding);
     const { health } = node;
     if (before.kind === 'up' && health.kind === 'down') {
-      this.#tell({ event: 'nodeDown', node: node.name, reason: health.reason, cut: node.abandon() });
+      this.#emit({ event: 'nodeDown', node: node.name, reason: health.reason, cut: node.abandon() });
     } else if (before.kind === 'down' && health.kind === 'up') {
-      this.#tell({ event: 'nodeUp', node: node.name });
+      this.#emit({ event: 'nodeUp', node: node.name });
     }
   }
 
-  #tell(event: L4Event): void {
+  #emit(event: L4Event): void {
     this.options.onEvent?.(event);
   }
 
   /** Completes a pending `stop` if no connections remain. */
-  #lookWhetherEmpty(): void {
+  #notifyIfDrained(): void {
     if (this.#waiting.size === 0 && this.#nodes.every(({ connections }) => connections === 0)) this.#whenEmpty();
   }
 }

@@ -3,9 +3,9 @@ import { get } from 'node:http';
 import { formatAddress, type HostPort } from '../../core/cluster-file/address.js';
 import type { L4Backend } from './l4-node.js';
 import { afterDeadline, dialNode } from './l4-dial.js';
-import type { L4Finding } from './l4-health.js';
+import type { L4CheckResult } from './l4-health.js';
 
-const OK: L4Finding = { kind: 'ok' };
+const OK: L4CheckResult = { kind: 'ok' };
 
 /**
  * Checks a node once and never rejects. Returns undefined if a local failure prevented the check. A node that is down
@@ -15,7 +15,7 @@ export async function checkNode(
   backend: L4Backend,
   isDown: () => boolean,
   timeoutMs: number,
-): Promise<L4Finding | undefined> {
+): Promise<L4CheckResult | undefined> {
   if (backend.http === undefined) return checkConnection(backend, timeoutMs);
   const finding = await askReadiness(backend.http, timeoutMs);
   // Otherwise a node with a working /readyz and a closed data port would flap. `isDown` is called after the HTTP
@@ -23,7 +23,7 @@ export async function checkNode(
   return finding.kind === 'ok' && isDown() ? checkConnection(backend, timeoutMs) : finding;
 }
 
-async function checkConnection({ address }: L4Backend, timeoutMs: number): Promise<L4Finding | undefined> {
+async function checkConnection({ address }: L4Backend, timeoutMs: number): Promise<L4CheckResult | undefined> {
   const dialled = await dialNode(address, timeoutMs);
   if (dialled.kind === 'failed') return dialled.finding;
   dialled.socket.destroy();
@@ -31,7 +31,7 @@ async function checkConnection({ address }: L4Backend, timeoutMs: number): Promi
 }
 
 /** Requests /readyz. A refused connection counts as an ordinary failure, because this is not the data port. */
-function askReadiness(http: HostPort, timeoutMs: number): Promise<L4Finding> {
+function askReadiness(http: HostPort, timeoutMs: number): Promise<L4CheckResult> {
   return new Promise((resolve) => {
     const finish = (problem?: string): void => {
       cancel();

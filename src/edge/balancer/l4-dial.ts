@@ -1,21 +1,21 @@
 /** Opens TCP connections to nodes and classifies connection failures. */
 import { connect, type Socket } from 'node:net';
 import type { HostPort } from '../../core/cluster-file/address.js';
-import type { L4Finding } from './l4-health.js';
+import type { L4CheckResult } from './l4-health.js';
 
 /** Result of a connection attempt. `finding` is undefined for a local failure, which does not affect node health. */
-export type L4Dialled =
+export type L4DialResult =
   | { readonly kind: 'connected'; readonly socket: Socket }
-  | { readonly kind: 'failed'; readonly finding: Exclude<L4Finding, { kind: 'ok' }> | undefined };
+  | { readonly kind: 'failed'; readonly finding: Exclude<L4CheckResult, { kind: 'ok' }> | undefined };
 
 /** Errors caused by a local shortage of file descriptors, ports or memory. */
-const OWN_FAILURES: readonly string[] = ['EMFILE', 'ENFILE', 'EADDRNOTAVAIL', 'ENOBUFS', 'ENOMEM'];
+const LOCAL_FAILURES: readonly string[] = ['EMFILE', 'ENFILE', 'EADDRNOTAVAIL', 'ENOBUFS', 'ENOMEM'];
 
 /** Connects to a node and never rejects. The caller must handle later errors on the socket. */
-export function dialNode(address: HostPort, timeoutMs: number): Promise<L4Dialled> {
+export function dialNode(address: HostPort, timeoutMs: number): Promise<L4DialResult> {
   return new Promise((resolve) => {
     const socket = connect({ ...address, allowHalfOpen: true, noDelay: true });
-    const finish = (dialled: L4Dialled): void => {
+    const finish = (dialled: L4DialResult): void => {
       cancel();
       socket.off('connect', connected);
       if (dialled.kind === 'failed') socket.destroy();
@@ -34,8 +34,8 @@ export function dialNode(address: HostPort, timeoutMs: number): Promise<L4Dialle
 function findingOf({
   code = 'an error',
   message,
-}: NodeJS.ErrnoException): Exclude<L4Finding, { kind: 'ok' }> | undefined {
-  if (OWN_FAILURES.includes(code)) return undefined;
+}: NodeJS.ErrnoException): Exclude<L4CheckResult, { kind: 'ok' }> | undefined {
+  if (LOCAL_FAILURES.includes(code)) return undefined;
   if (code === 'ECONNREFUSED') return { kind: 'refused', reason: 'connection refused' };
   return { kind: 'failed', reason: `no connection: ${message === '' ? code : message}` };
 }

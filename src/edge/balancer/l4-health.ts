@@ -10,7 +10,7 @@ export type L4Health =
   | { readonly kind: 'down'; readonly successes: number; readonly reason: string };
 
 /** Result of a check. `refused` means that the port is closed, which marks the node down immediately. */
-export type L4Finding =
+export type L4CheckResult =
   | { readonly kind: 'ok' }
   | { readonly kind: 'failed'; readonly reason: string }
   | { readonly kind: 'refused'; readonly reason: string };
@@ -18,7 +18,7 @@ export type L4Finding =
 export const UNCHECKED: L4Health = { kind: 'unchecked' };
 
 /** Returns the next health state. For an unchecked node, the first result decides. */
-export function healthAfter(health: L4Health, finding: L4Finding): L4Health {
+export function healthAfter(health: L4Health, finding: L4CheckResult): L4Health {
   if (finding.kind === 'ok') {
     if (health.kind !== 'down') return { kind: 'up', failures: 0 };
     const successes = health.successes + 1;

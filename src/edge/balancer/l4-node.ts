@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import { L4_KEEPALIVE_MS } from '../../core/defaults.js';
 import { formatAddress, type HostPort } from '../../core/cluster-file/address.js';
-import { dialNode, type L4Dialled } from './l4-dial.js';
+import { dialNode, type L4DialResult } from './l4-dial.js';
 import { UNCHECKED, type L4Health } from './l4-health.js';
 import type { L4Candidate } from './l4-strategy.js';
 
@@ -68,7 +68,7 @@ export class L4Node implements L4Candidate {
   }
 
   /** Opens a connection to the node. Never rejects. */
-  async dial(timeoutMs: number): Promise<L4Dialled> {
+  async dial(timeoutMs: number): Promise<L4DialResult> {
     this.#dialling += 1;
     const dialled = await dialNode(this.backend.address, timeoutMs);
     this.#dialling -= 1;

@@ -22,7 +22,7 @@ export interface L4Candidate {
   readonly connections: number;
 }
 
-export interface L4Draw {
+export interface L4PickContext {
   /** Index of the node that received the previous connection, or -1. */
   readonly lastPlace: number;
   /** The client's host, without its port. */
@@ -35,7 +35,7 @@ export interface L4Draw {
 export function pickNode<T extends L4Candidate>(
   strategy: L4Strategy,
   candidates: readonly T[],
-  draw: L4Draw,
+  draw: L4PickContext,
 ): T | undefined {
   switch (strategy) {
     case 'least-connections':

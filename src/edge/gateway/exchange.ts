@@ -1,7 +1,7 @@
 /** HTTP requests and responses as plain data, so that handlers do not depend on sockets. */
 import type { IncomingHttpHeaders } from 'node:http';
 
-export interface Exchange {
+export interface GatewayRequest {
   /** HEAD is reported as GET. The server omits the response body. */
   readonly method: string;
   /** The path as it was sent, percent-encoded, without the query. */
@@ -14,7 +14,7 @@ export interface Exchange {
   readonly signal: AbortSignal;
 }
 
-export interface Answer {
+export interface GatewayResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: string | Uint8Array;

@@ -18,19 +18,19 @@ import type { Log } from '../../ports/log.js';
 import type { MetricFamily, MetricsPage } from '../../ports/metrics.js';
 import { CacheAnalytics } from './cache/cache-analytics.js';
 import { cachePage, PAGE_HEADERS } from './cache/cache-page.js';
-import { TooLarge, type Answer, type Exchange } from './exchange.js';
+import { TooLarge, type GatewayResponse, type GatewayRequest } from './exchange.js';
 import { freshnessOf, type Freshness, type FreshnessOptions } from './cache-directives.js';
 import { accessRefusal } from './gateway-access.js';
 import { gatewayMetrics } from './gateway-metrics.js';
 import { tokenIn } from '../http-authorization.js';
 import { hostNames, type HostNames } from '../host-names.js';
-import { openHttpPort, wayOf } from '../http-port.js';
-import { JSON_TYPE, send, sendPieces } from '../http-server.js';
+import { openHttpPort, connectionSecurityOf } from '../http-port.js';
+import { JSON_TYPE, send, sendStream } from '../http-server.js';
 import { listUnder } from './kv-listing.js';
 import { readKey } from './kv-read.js';
 import { watchUnder } from './kv-watch.js';
 import { deleteKey, postUnder, putKey } from './kv-write.js';
-import { ASK_WHO, problem, problemOf } from './problem.js';
+import { AUTH_CHALLENGE, problem, problemOf } from './problem-details.js';
 import type { UserClients } from './user-clients.js';
 import { RequestBodies } from './request-bodies.js';
 
@@ -71,7 +71,7 @@ const KEYS_AT = '/kv/';
 export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const { nearCache } = options.client;
   if (nearCache === undefined) throw invalidArgument('A gateway needs a client with a near cache.');
-  const site = new Site(options, nearCache);
+  const site = new GatewayHandler(options, nearCache);
   const server = await openHttpPort(options, { requestTimeout: REQUEST_TIMEOUT_MS }, (request, response) => {
     void site.serve(request, response);
   });
@@ -84,13 +84,13 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   };
 }
 
-class Site {
+class GatewayHandler {
   /** True during shutdown. */
   isEnding = false;
   /** Whether the cluster requires authentication. If so, anonymous requests may not see keys or their names. */
-  #isClosed: boolean;
+  #requiresAuth: boolean;
   /** Whether the nodes have rejected the gateway's own client as unauthenticated. */
-  #isShutOut = false;
+  #isAnonymousRejected = false;
   readonly #options: GatewayOptions;
   readonly #cache: NearCache;
   readonly #freshness: Freshness;
@@ -105,9 +105,9 @@ class Site {
     this.#options = options;
     this.#cache = cache;
     this.#freshness = freshnessOf(options);
-    this.#isClosed = options.isClosed === true;
+    this.#requiresAuth = options.isClosed === true;
     options.client.onEvent(({ kind }) => {
-      if (kind === 'unauthenticated') this.#isClosed = this.#isShutOut = true;
+      if (kind === 'unauthenticated') this.#requiresAuth = this.#isAnonymousRejected = true;
     });
     this.#hosts = hostNames(options.host, options.allowedHosts ?? []);
     this.#metrics = options.metrics(() => gatewayMetrics(this.#analyse(), cache.stats, this.#answers));
@@ -131,7 +131,7 @@ class Site {
     try {
       const all = { 'x-content-type-options': 'nosniff', ...headers };
       if (pieces === undefined || request.method === 'HEAD') send(response, status, all, body);
-      else await sendPieces(response, status, all, body, pieces);
+      else await sendStream(response, status, all, body, pieces);
     } catch (error) {
       this.#options.log.error({ error, path: request.url }, 'Failed to send a response');
       response.destroy();
@@ -141,7 +141,7 @@ class Site {
   }
 
   #isPrivate(request: IncomingMessage): boolean {
-    const { isLocal, isEncrypted } = wayOf(request);
+    const { isLocal, isEncrypted } = connectionSecurityOf(request);
     return isLocal || isEncrypted || this.#options.tls === undefined;
   }
 
@@ -151,11 +151,11 @@ class Site {
     return { freshMs, refreshMs, fallbackMs, ...this.#analyse(), held: { entries, bytes, evicted } };
   }
 
-  async #answer(exchange: Exchange): Promise<Answer> {
+  async #answer(exchange: GatewayRequest): Promise<GatewayResponse> {
     try {
       const refusal = accessRefusal(this.#hosts, exchange.method, exchange.headers);
       if (refusal !== undefined) return problem(refusal.status, refusal.reason, { definite: true });
-      return exchange.path.startsWith(KEYS_AT) ? await this.#asUser(exchange) : await this.#about(exchange);
+      return exchange.path.startsWith(KEYS_AT) ? await this.#asUser(exchange) : await this.#statusRoutes(exchange);
     } catch (error) {
       const isExpected = error instanceof FulcrumError || error instanceof TooLarge || exchange.signal.aborted;
       if (!isExpected) {
@@ -165,12 +165,12 @@ class Site {
     }
   }
 
-  async #asUser(exchange: Exchange): Promise<Answer> {
+  async #asUser(exchange: GatewayRequest): Promise<GatewayResponse> {
     const { client, users } = this.#options;
     const token = users && tokenIn(exchange.headers);
-    if (token === undefined && this.#isClosed) {
+    if (token === undefined && this.#requiresAuth) {
       const why = 'Authentication required: send Authorization: Bearer NAME:SECRET, or use Basic authentication.';
-      return problem(401, `${why} Nothing was done.`, { code: 'UNAUTHENTICATED', definite: true }, ASK_WHO);
+      return problem(401, `${why} Nothing was done.`, { code: 'UNAUTHENTICATED', definite: true }, AUTH_CHALLENGE);
     }
     if (token === undefined) return this.#keys(exchange, client, this.#cache);
     const answer = await users!.use(token, (own) => this.#keys(exchange, own, own.nearCache!));
@@ -178,7 +178,7 @@ class Site {
     return { ...answer, headers: { ...answer.headers, vary: 'authorization' } };
   }
 
-  async #keys(exchange: Exchange, client: Client, cache: NearCache): Promise<Answer> {
+  async #keys(exchange: GatewayRequest, client: Client, cache: NearCache): Promise<GatewayResponse> {
     const { clock } = this.#options;
     const { method, path } = exchange;
     const key = keyOf(path.slice(KEYS_AT.length));
@@ -194,7 +194,7 @@ class Site {
     return readKey(parts, key, exchange);
   }
 
-  async #about({ method, path }: Exchange): Promise<Answer> {
+  async #statusRoutes({ method, path }: GatewayRequest): Promise<GatewayResponse> {
     if (method !== 'GET') return wrongMethod('GET, HEAD');
     switch (path) {
       case '/':
@@ -210,7 +210,7 @@ class Site {
       case '/readyz': {
         const connected = this.#options.client.cluster.nodes.filter((node) => node.connected).map(({ id }) => id);
         // Nodes that reject the anonymous client are reachable and can still serve authenticated users.
-        const ready = connected.length > 0 || this.#isShutOut;
+        const ready = connected.length > 0 || this.#isAnonymousRejected;
         return json(ready ? 200 : 503, { ready, connected });
       }
       default:
@@ -220,7 +220,7 @@ class Site {
 
   #analyse(): ReturnType<CacheAnalytics['report']> {
     const report = this.#analytics.report(this.#options.clock.monotonicMs());
-    return this.#isClosed ? { ...report, prefixes: [], keys: [] } : report;
+    return this.#requiresAuth ? { ...report, prefixes: [], keys: [] } : report;
   }
 }
 
@@ -233,7 +233,7 @@ function keyOf(encoded: string): string {
   }
 }
 
-function exchangeOf(request: IncomingMessage, bodies: RequestBodies, signal: AbortSignal): Exchange {
+function exchangeOf(request: IncomingMessage, bodies: RequestBodies, signal: AbortSignal): GatewayRequest {
   const { url = '/', method = 'GET', headers } = request;
   const queryAt = url.indexOf('?');
   return {
@@ -246,11 +246,11 @@ function exchangeOf(request: IncomingMessage, bodies: RequestBodies, signal: Abo
   };
 }
 
-function wrongMethod(allow: string): Answer {
+function wrongMethod(allow: string): GatewayResponse {
   return problem(405, `Use ${allow}.`, { definite: true }, { allow });
 }
 
-function json(status: number, document: object): Answer {
+function json(status: number, document: object): GatewayResponse {
   const headers = { 'content-type': JSON_TYPE, 'cache-control': 'no-store' };
   return { status, headers, body: `${JSON.stringify(document)}\n` };
 }

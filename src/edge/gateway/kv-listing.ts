@@ -1,15 +1,19 @@
 /** GET /kv/PREFIX/: lists keys with cursor or offset pagination. */
 import type { Client } from '../../client/client.js';
 import type { Page, PageOptions } from '../../client/scan/scan-options.js';
-import type { Answer, Exchange } from './exchange.js';
+import type { GatewayResponse, GatewayRequest } from './exchange.js';
 import { JSON_TYPE } from '../http-server.js';
-import { JsonRoom, toJson } from '../../core/json-value.js';
+import { JsonSizeBudget, toJson } from '../../core/json-value.js';
 import { checkNames, flagOf, levelOf, numberOf } from './kv-query.js';
 
 const NAMES = ['from', 'to', 'limit', 'cursor', 'offset', 'reverse', 'level'] as const;
 
 /** Returns one page. Every page except the last has a `Link: <…>; rel="next"` header (RFC 8288). */
-export async function listUnder(client: Pick<Client, 'page'>, prefix: string, exchange: Exchange): Promise<Answer> {
+export async function listUnder(
+  client: Pick<Client, 'page'>,
+  prefix: string,
+  exchange: GatewayRequest,
+): Promise<GatewayResponse> {
   const { query, signal, path } = exchange;
   checkNames(query, NAMES);
   const options: PageOptions = {
@@ -27,7 +31,7 @@ export async function listUnder(client: Pick<Client, 'page'>, prefix: string, ex
   const headers: Record<string, string> = { 'content-type': JSON_TYPE, 'cache-control': 'no-store' };
   const next = nextOf(query, pagination);
   if (next !== undefined) headers['link'] = `<${path}?${next.toString()}>; rel="next"`;
-  const room = new JsonRoom();
+  const room = new JsonSizeBudget();
   const shown = items.map(({ key, value, version }) => ({ key, value: toJson(value, room), version }));
   return { status: 200, headers, body: `${JSON.stringify({ items: shown, pagination })}\n` };
 }

@@ -13,14 +13,14 @@ import {
   type CacheDirectives,
   type Freshness,
 } from './cache-directives.js';
-import { cacheStatus, lookupOutcome, type GivenOutcome, type LookupOutcome } from './cache/cache-lookup.js';
-import type { Answer, Exchange } from './exchange.js';
+import { cacheStatus, lookupOutcome, type ServedOutcome, type LookupOutcome } from './cache/cache-lookup.js';
+import type { GatewayResponse, GatewayRequest } from './exchange.js';
 import { checkNames, levelOf } from './kv-query.js';
-import { problem } from './problem.js';
+import { problem } from './problem-details.js';
 import { receiptHeaders, representationOf } from './representation.js';
 import { entityTag, isNotModified, lastModifiedMs } from './validators.js';
 
-interface ReadParts {
+interface ReadDeps {
   readonly client: Pick<Client, 'get'>;
   readonly cache: NearCache;
   readonly clock: Clock;
@@ -28,15 +28,15 @@ interface ReadParts {
   readonly analytics: CacheAnalytics;
 }
 
-interface Looked {
+interface LookupResult {
   readonly result: GetResult;
-  readonly outcome: GivenOutcome;
+  readonly outcome: ServedOutcome;
   readonly ageMs: number;
   /** Age of the cached entry before this read. */
   readonly heldAgeMs: number | undefined;
 }
 
-export async function readKey(parts: ReadParts, key: string, exchange: Exchange): Promise<Answer> {
+export async function readKey(parts: ReadDeps, key: string, exchange: GatewayRequest): Promise<GatewayResponse> {
   const { clock, cache, analytics, freshness } = parts;
   checkNames(exchange.query, ['level']);
   const level = levelOf(exchange.query);
@@ -59,7 +59,7 @@ export async function readKey(parts: ReadParts, key: string, exchange: Exchange)
     );
   }
   try {
-    const looked = await look(parts, key, { level, directives, allowedMs, heldAgeMs, exchange });
+    const looked = await lookUp(parts, key, { level, directives, allowedMs, heldAgeMs, exchange });
     const answer = answerOf(parts, exchange, level, looked);
     record(looked.outcome, Buffer.byteLength(answer.body));
     return answer;
@@ -69,15 +69,15 @@ export async function readKey(parts: ReadParts, key: string, exchange: Exchange)
   }
 }
 
-interface Look {
+interface LookupRequest {
   readonly level: Level | undefined;
   readonly directives: CacheDirectives;
   readonly allowedMs: number | undefined;
   readonly heldAgeMs: number | undefined;
-  readonly exchange: Exchange;
+  readonly exchange: GatewayRequest;
 }
 
-async function look({ client, cache }: ReadParts, key: string, asked: Look): Promise<Looked> {
+async function lookUp({ client, cache }: ReadDeps, key: string, asked: LookupRequest): Promise<LookupResult> {
   const { level, directives, allowedMs, heldAgeMs, exchange } = asked;
   if (directives.noStore && !directives.onlyIfCached) {
     const result = await client.get(key, { level, signal: exchange.signal });
@@ -87,7 +87,12 @@ async function look({ client, cache }: ReadParts, key: string, asked: Look): Pro
   return { result, outcome: lookupOutcome(result.source, heldAgeMs !== undefined), ageMs: result.ageMs, heldAgeMs };
 }
 
-function answerOf(parts: ReadParts, exchange: Exchange, level: Level | undefined, looked: Looked): Answer {
+function answerOf(
+  parts: ReadDeps,
+  exchange: GatewayRequest,
+  level: Level | undefined,
+  looked: LookupResult,
+): GatewayResponse {
   const { result, outcome, ageMs, heldAgeMs } = looked;
   const { found, version, receipt } = result;
   const nowMs = parts.clock.physicalMicros() / 1_000;

@@ -3,7 +3,7 @@ import type { Client } from '../../client/client.js';
 import type { WatchedChange } from '../../client/watch/watch-options.js';
 import type { Watcher } from '../../client/watch/watcher.js';
 import { FulcrumError } from '../../core/errors.js';
-import type { Answer, Exchange } from './exchange.js';
+import type { GatewayResponse, GatewayRequest } from './exchange.js';
 import { toJson } from '../../core/json-value.js';
 import { checkNames, flagOf } from './kv-query.js';
 
@@ -22,7 +22,11 @@ const HEADERS = {
 };
 
 /** Responds once the watch has begun, so that every write after the browser's `open` event is delivered. */
-export async function watchUnder(client: Pick<Client, 'watch'>, prefix: string, exchange: Exchange): Promise<Answer> {
+export async function watchUnder(
+  client: Pick<Client, 'watch'>,
+  prefix: string,
+  exchange: GatewayRequest,
+): Promise<GatewayResponse> {
   const { query, headers, signal } = exchange;
   checkNames(query, NAMES);
   const last = headers['last-event-id'];

@@ -5,16 +5,16 @@ import type { Client } from '../../client/client.js';
 import type { MutateOptions, PutOptions } from '../../client/calls/options.js';
 import type { MutateResult } from '../../client/results.js';
 import { FulcrumError, invalidArgument } from '../../core/errors.js';
-import type { Answer, Exchange } from './exchange.js';
+import type { GatewayResponse, GatewayRequest } from './exchange.js';
 import { JSON_TYPE } from '../http-server.js';
 import { checkNames, levelOf, numberOf } from './kv-query.js';
-import { problem } from './problem.js';
+import { problem } from './problem-details.js';
 import { receiptHeaders, valueOf } from './representation.js';
 import { entityTag, expectedVersion } from './validators.js';
 
 type Writing = Pick<Client, 'put' | 'create' | 'compareAndSet' | 'delete'>;
 
-export async function putKey(client: Writing, key: string, exchange: Exchange): Promise<Answer> {
+export async function putKey(client: Writing, key: string, exchange: GatewayRequest): Promise<GatewayResponse> {
   const expect = expectedVersion(exchange.headers);
   const options = putOptionsOf(exchange);
   const value = valueOf(await exchange.body(), exchange.headers['content-type']);
@@ -24,7 +24,7 @@ export async function putKey(client: Writing, key: string, exchange: Exchange): 
   return written(result.existed === false ? 201 : 200, result);
 }
 
-export async function deleteKey(client: Writing, key: string, exchange: Exchange): Promise<Answer> {
+export async function deleteKey(client: Writing, key: string, exchange: GatewayRequest): Promise<GatewayResponse> {
   const expect = expectedVersion(exchange.headers);
   if (expect === 'absent') throw invalidArgument('If-None-Match: * cannot be used with DELETE.');
   const { query, headers } = exchange;
@@ -37,7 +37,7 @@ export async function deleteKey(client: Writing, key: string, exchange: Exchange
  * `opId`, so a retry through any gateway within 24 hours returns the original result. Reusing the key with a different
  * body returns 422 (draft-ietf-httpapi-idempotency-key-header).
  */
-export async function postUnder(client: Writing, prefix: string, exchange: Exchange): Promise<Answer> {
+export async function postUnder(client: Writing, prefix: string, exchange: GatewayRequest): Promise<GatewayResponse> {
   const options = putOptionsOf(exchange);
   const key = prefix + (options.opId === undefined ? randomUUID() : nameFrom(prefix, options.opId));
   const value = valueOf(await exchange.body(), exchange.headers['content-type']);
@@ -55,7 +55,7 @@ function locationOf(key: string): string {
   return `/kv/${key.split('/').map(encodeURIComponent).join('/')}`;
 }
 
-function written(status: 200 | 201, { key, version, existed, receipt }: MutateResult): Answer {
+function written(status: 200 | 201, { key, version, existed, receipt }: MutateResult): GatewayResponse {
   const headers: Record<string, string> = {
     'content-type': JSON_TYPE,
     'cache-control': 'no-store',
@@ -68,7 +68,7 @@ function written(status: 200 | 201, { key, version, existed, receipt }: MutateRe
   return { status, headers, body: `${JSON.stringify({ key, version, existed, receipt })}\n` };
 }
 
-function putOptionsOf({ query, headers }: Exchange): PutOptions {
+function putOptionsOf({ query, headers }: GatewayRequest): PutOptions {
   checkNames(query, ['level', 'ttlMs']);
   return { ...mutateOptionsOf(query, headers), ttlMs: numberOf(query, 'ttlMs') };
 }

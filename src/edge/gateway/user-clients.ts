@@ -6,9 +6,9 @@ import { FulcrumError } from '../../core/errors.js';
 const USERS_MAX = 64;
 
 /** A token that no user has. */
-const NOBODY = ':';
+const ANONYMOUS_TOKEN = ':';
 
-interface Kept {
+interface PooledClient {
   readonly client: Promise<Client>;
   calls: number;
 }
@@ -17,9 +17,9 @@ interface Kept {
  * Connects the client for anonymous requests. It uses an invalid token, so that it cannot inherit the server's own
  * credentials. Returns undefined if the cluster requires authentication.
  */
-export async function clientOfNobody(connect: (token: string) => Promise<Client>): Promise<Client | undefined> {
+export async function connectAnonymously(connect: (token: string) => Promise<Client>): Promise<Client | undefined> {
   try {
-    return await connect(NOBODY);
+    return await connect(ANONYMOUS_TOKEN);
   } catch (error) {
     if (error instanceof FulcrumError && error.code === 'UNAUTHENTICATED') return undefined;
     throw error;
@@ -28,7 +28,7 @@ export async function clientOfNobody(connect: (token: string) => Promise<Client>
 
 export class UserClients {
   /** Clients by token, least recently used first. */
-  readonly #kept = new Map<string, Kept>();
+  readonly #pool = new Map<string, PooledClient>();
 
   constructor(private readonly connect: (token: string) => Promise<Client>) {}
 
@@ -44,33 +44,33 @@ export class UserClients {
 
   async close(): Promise<void> {
     // Clients that could not connect have nothing to close.
-    const closing = [...this.#kept.values()].map(async ({ client }) => (await client).close());
+    const closing = [...this.#pool.values()].map(async ({ client }) => (await client).close());
     await Promise.allSettled(closing);
   }
 
-  #of(token: string): Kept {
-    const kept = this.#kept.get(token) ?? this.#add(token);
-    this.#kept.delete(token);
-    this.#kept.set(token, kept);
+  #of(token: string): PooledClient {
+    const kept = this.#pool.get(token) ?? this.#add(token);
+    this.#pool.delete(token);
+    this.#pool.set(token, kept);
     return kept;
   }
 
-  #add(token: string): Kept {
-    if (this.#kept.size >= USERS_MAX) this.#makeRoom();
+  #add(token: string): PooledClient {
+    if (this.#pool.size >= USERS_MAX) this.#evictIdle();
     const client = this.connect(token);
     const kept = { client, calls: 0 };
     // Do not cache failed connections, such as those with a wrong token.
-    client.catch(() => this.#kept.delete(token));
+    client.catch(() => this.#pool.delete(token));
     return kept;
   }
 
-  #makeRoom(): void {
-    const idle = [...this.#kept].find(([, { calls }]) => calls === 0);
+  #evictIdle(): void {
+    const idle = [...this.#pool].find(([, { calls }]) => calls === 0);
     if (idle === undefined) {
       const message = `The limit of ${USERS_MAX} concurrent users has been reached. Nothing was done; try again in a moment.`;
       throw new FulcrumError({ code: 'OVERLOADED', message, definite: true, retryable: true, retryAfterMs: 1_000 });
     }
-    this.#kept.delete(idle[0]);
+    this.#pool.delete(idle[0]);
     void idle[1].client.then((client) => client.close());
   }
 }

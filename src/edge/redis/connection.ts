@@ -5,39 +5,39 @@
 import type { Socket } from 'node:net';
 import type { Receipt } from '../../core/receipt.js';
 import type { CommandCall, Command } from './commands/command.js';
-import { absentCommand } from './commands/absent.js';
+import { unsupportedCommand } from './commands/unsupported.js';
 import { commandNamed } from './commands/table.js';
-import type { Door } from './door.js';
-import { replyFailure, NO_AUTH } from './failures.js';
+import type { ServerContext } from './server-context.js';
+import { replyFailure, NO_AUTH } from './error-replies.js';
 import { CommandReader, ProtocolError, type ReaderLimits } from './resp/command-reader.js';
-import { Failure, type RespReply } from './resp/reply.js';
+import { ErrorReply, type RespReply } from './resp/reply.js';
 import type { ReplyWriter } from './resp/reply-writer.js';
-import { Words } from './resp/words.js';
-import type { Tracking } from './news/tracking.js';
+import { CommandArgs } from './resp/command-args.js';
+import type { Tracking } from './pubsub/tracking.js';
 import { keyIn } from './rules/key-names.js';
 import type { RedisSession } from './session.js';
-import type { KeptCommand } from './transaction.js';
+import type { QueuedCommand } from './transaction.js';
 
 const MEBIBYTE = 1024 * 1024;
 /** The argument limit is above the 1 MiB value limit, so a slightly oversized value gets a specific error. */
 const LIMITS: ReaderLimits = { words: 262_144, wordBytes: 4 * MEBIBYTE, commandBytes: 64 * MEBIBYTE };
 /** Limits for unauthenticated clients, as in Redis. */
-const STRANGER_LIMITS: ReaderLimits = { words: 10, wordBytes: 16_384, commandBytes: 65_536 };
+const UNAUTHENTICATED_LIMITS: ReaderLimits = { words: 10, wordBytes: 16_384, commandBytes: 65_536 };
 /** Limits on the commands in flight: their number, and their total reply size as estimated from recent replies. */
-const UNDER_WAY_MAX = 4_096;
-const UNDER_WAY_BYTES = 16 * MEBIBYTE;
+const IN_FLIGHT_MAX = 4_096;
+const IN_FLIGHT_BYTES = 16 * MEBIBYTE;
 const FIRST_ANSWER_BYTES = 256 * 1024;
 /** Buffered replies are written to the socket when they reach this size. */
 const WRITE_BYTES = 256 * 1024;
-const FORGETTING = 0.9;
+const REPLY_SIZE_DECAY = 0.9;
 /** A multi-key command with more arguments than this runs as a pipeline barrier. */
-const KEYS_BESIDE_OTHERS = 64;
+const BARRIER_ARGUMENTS = 64;
 /** Signs of an HTTP request. The connection is closed, because a web page could hide commands in the body. */
 const HTTP_WORDS = ['POST', 'HOST:'];
-const NO_WORDS = Words.of([]);
+const NO_WORDS = CommandArgs.of([]);
 
 /** Collects the connections to flush at the end of the event loop iteration. */
-export interface TurnAnswers {
+export interface FlushQueue {
   add(connection: Connection): void;
 }
 
@@ -50,9 +50,9 @@ class Pending implements CommandCall {
   isSilent = false;
 
   constructor(
-    readonly words: Words,
+    readonly words: CommandArgs,
     readonly session: RedisSession,
-    readonly door: Door,
+    readonly door: ServerContext,
     readonly command: Command | undefined,
   ) {}
 
@@ -68,29 +68,29 @@ class Pending implements CommandCall {
 export class Connection {
   readonly #socket: Socket;
   readonly #session: RedisSession;
-  readonly #door: Door;
-  readonly #outbox: TurnAnswers;
+  readonly #context: ServerContext;
+  readonly #outbox: FlushQueue;
   readonly #reader = new CommandReader(LIMITS);
   /** Linked list of pending commands, in request order. */
   #first: Pending | undefined;
   #last: Pending | undefined;
-  #underWay = 0;
+  #inFlight = 0;
   /** A barrier command that is waiting for earlier commands to finish. */
-  #held: Words | undefined;
+  #waitingBarrier: CommandArgs | undefined;
   /** The running barrier command, which blocks later commands. */
-  #alone: Pending | undefined;
+  #runningBarrier: Pending | undefined;
   #lastName: Uint8Array | undefined;
   #lastCommand: Command | undefined;
   #answerBytes = FIRST_ANSWER_BYTES;
   /** Whether a flush is already scheduled for this connection. */
   isDue = false;
 
-  constructor(socket: Socket, session: RedisSession, door: Door, outbox: TurnAnswers) {
+  constructor(socket: Socket, session: RedisSession, door: ServerContext, outbox: FlushQueue) {
     this.#socket = socket;
     this.#session = session;
-    this.#door = door;
+    this.#context = door;
     this.#outbox = outbox;
-    session.tell = (reply) => this.#tell(reply);
+    session.tell = (reply) => this.#push(reply);
     socket.on('data', (chunk: Buffer) => {
       this.#reader.feed(chunk);
       this.#proceed();
@@ -113,12 +113,12 @@ export class Connection {
     for (let one = this.#first; one?.reply !== undefined && !this.#socket.writableNeedDrain; one = this.#first) {
       const before = writer.length;
       if (!one.isSilent) writer.write(one.reply, this.#session.protocol);
-      this.#answerBytes = Math.max(writer.length - before, this.#answerBytes * FORGETTING);
+      this.#answerBytes = Math.max(writer.length - before, this.#answerBytes * REPLY_SIZE_DECAY);
       if (one.result !== undefined) last = one;
       if (one.command?.isWrite === true) this.#session.lastWrite = one.receipt ?? this.#session.lastWrite;
       this.#first = one.next;
-      this.#underWay -= 1;
-      if (this.#alone === one) this.#alone = undefined;
+      this.#inFlight -= 1;
+      if (this.#runningBarrier === one) this.#runningBarrier = undefined;
       if (writer.length >= WRITE_BYTES) this.#socket.write(writer.take());
     }
     if (writer.length > 0) this.#socket.write(writer.take());
@@ -132,9 +132,9 @@ export class Connection {
     if (this.#socket.destroyed) return;
     try {
       while (!this.#isFull) {
-        this.#reader.limits = this.#session.isIn ? LIMITS : STRANGER_LIMITS;
-        const words = this.#held ?? this.#reader.next();
-        this.#held = undefined;
+        this.#reader.limits = this.#session.isIn ? LIMITS : UNAUTHENTICATED_LIMITS;
+        const words = this.#waitingBarrier ?? this.#reader.next();
+        this.#waitingBarrier = undefined;
         if (words === undefined) {
           if (this.#socket.isPaused()) this.#socket.resume();
           return;
@@ -150,26 +150,26 @@ export class Connection {
 
   get #isFull(): boolean {
     return (
-      this.#alone !== undefined ||
-      (this.#held !== undefined && this.#first !== undefined) ||
+      this.#runningBarrier !== undefined ||
+      (this.#waitingBarrier !== undefined && this.#first !== undefined) ||
       this.#session.isEnding ||
-      this.#underWay >= UNDER_WAY_MAX ||
-      this.#underWay * this.#answerBytes > UNDER_WAY_BYTES ||
+      this.#inFlight >= IN_FLIGHT_MAX ||
+      this.#inFlight * this.#answerBytes > IN_FLIGHT_BYTES ||
       this.#socket.writableNeedDrain
     );
   }
 
-  #begin(words: Words): void {
+  #begin(words: CommandArgs): void {
     const command = this.#commandOf(words);
-    const isAlone = command !== undefined && isAlonePart(command, words);
+    const isAlone = command !== undefined && isBarrier(command, words);
     if (isAlone && this.#first !== undefined) {
-      this.#held = words;
+      this.#waitingBarrier = words;
       return;
     }
-    const pending = new Pending(words, this.#session, this.#door, command);
+    const pending = new Pending(words, this.#session, this.#context, command);
     this.#append(pending);
-    if (isAlone) this.#alone = pending;
-    this.#door.commands += 1;
+    if (isAlone) this.#runningBarrier = pending;
+    this.#context.commands += 1;
     try {
       const reply = this.#run(pending);
       if (reply instanceof Promise) this.#await(pending, reply);
@@ -177,11 +177,11 @@ export class Connection {
     } catch (error) {
       this.#answer(pending, replyFailure(error));
     }
-    this.#quieten(pending);
+    this.#applyReplyMode(pending);
   }
 
   /** Looks up the command. The last lookup is cached, because clients usually repeat the same command. */
-  #commandOf(words: Words): Command | undefined {
+  #commandOf(words: CommandArgs): Command | undefined {
     if (this.#lastName !== undefined && words.is(0, this.#lastName)) return this.#lastCommand;
     this.#lastName = Uint8Array.from(words.bytes(0));
     this.#lastCommand = commandNamed(words.text(0));
@@ -194,18 +194,18 @@ export class Connection {
     const { transaction } = session;
     if (transaction !== undefined && command?.amidMulti !== 'atOnce')
       return refusal === undefined
-        ? transaction.keep(kept(new Pending(words, session, this.#door, command)))
-        : transaction.spoil(refusal);
+        ? transaction.enqueue(kept(new Pending(words, session, this.#context, command)))
+        : transaction.abort(refusal);
     return refusal ?? carryOut(pending);
   }
 
-  #unknown(words: Words): Failure {
+  #unknown(words: CommandArgs): ErrorReply {
     const name = words.name(0);
     if (HTTP_WORDS.includes(name)) {
       this.#session.isEnding = true;
       this.#socket.destroy();
     }
-    return absentCommand(name);
+    return unsupportedCommand(name);
   }
 
   #await(pending: Pending, reply: Promise<RespReply>): void {
@@ -224,21 +224,21 @@ export class Connection {
     if (this.#first === undefined) this.#first = pending;
     else this.#last!.next = pending;
     this.#last = pending;
-    this.#underWay += 1;
+    this.#inFlight += 1;
   }
 
   /** Queues a push message behind pending replies, so that an invalidation cannot overtake the read it invalidates. */
-  #tell(reply: RespReply): void {
+  #push(reply: RespReply): void {
     if (this.#socket.destroyed) return;
     // Disconnect slow consumers, as Redis does.
-    if (this.#underWay > 2 * UNDER_WAY_MAX) return void this.#socket.destroy();
-    const pending = new Pending(NO_WORDS, this.#session, this.#door, undefined);
+    if (this.#inFlight > 2 * IN_FLIGHT_MAX) return void this.#socket.destroy();
+    const pending = new Pending(NO_WORDS, this.#session, this.#context, undefined);
     this.#append(pending);
     this.#answer(pending, reply);
   }
 
   /** Suppresses the reply according to CLIENT REPLY. SKIP suppresses its own reply and the next one. */
-  #quieten(pending: Pending): void {
+  #applyReplyMode(pending: Pending): void {
     const { session } = pending;
     if (session.replies === 'on') return;
     pending.isSilent = true;
@@ -248,25 +248,25 @@ export class Connection {
 
   /** Reports a protocol error and closes the connection, because the next command's start is unknown. */
   #refuse({ message }: ProtocolError): void {
-    const pending = new Pending(NO_WORDS, this.#session, this.#door, undefined);
+    const pending = new Pending(NO_WORDS, this.#session, this.#context, undefined);
     this.#append(pending);
     this.#session.isEnding = true;
     this.#socket.pause();
-    this.#answer(pending, new Failure(`ERR Protocol error: ${message}`));
+    this.#answer(pending, new ErrorReply(`ERR Protocol error: ${message}`));
   }
 }
 
 /** Checks authentication, arity and MULTI restrictions. Returns undefined if the command may run or be queued. */
 function refusalOf(
   { name, arity, isOpen, amidMulti }: Command,
-  words: Words,
+  words: CommandArgs,
   session: RedisSession,
-): Failure | undefined {
+): ErrorReply | undefined {
   if (!session.isIn && isOpen !== true) return NO_AUTH;
   if (arity < 0 ? words.count < -arity : words.count !== arity)
-    return new Failure(`ERR wrong number of arguments for '${name.toLowerCase()}' command`);
+    return new ErrorReply(`ERR wrong number of arguments for '${name.toLowerCase()}' command`);
   if (session.transaction !== undefined && amidMulti === 'refused')
-    return new Failure(`ERR ${name} is not allowed between MULTI and EXEC`);
+    return new ErrorReply(`ERR ${name} is not allowed between MULTI and EXEC`);
   return undefined;
 }
 
@@ -278,12 +278,12 @@ function carryOut(pending: Pending): RespReply | Promise<RespReply> {
 }
 
 /** Wraps a command for later execution by EXEC. */
-function kept(pending: Pending): KeptCommand {
+function kept(pending: Pending): QueuedCommand {
   const { words } = pending;
   const command = pending.command!;
   return {
     bytes: words.bytesInAll,
-    isAlone: isAlonePart(command, words),
+    isAlone: isBarrier(command, words),
     isWrite: command.isWrite === true,
     carryOut: async () => {
       try {
@@ -295,13 +295,13 @@ function kept(pending: Pending): KeptCommand {
   };
 }
 
-function noteReads(tracking: Tracking, { keys }: Command, words: Words): void {
+function noteReads(tracking: Tracking, { keys }: Command, words: CommandArgs): void {
   if (keys === undefined) return;
   const [first, last, step] = keys;
   const end = last < 0 ? words.count + last : last;
   for (let at = first; at <= end; at += step) tracking.reads(keyIn(words, at));
 }
 
-function isAlonePart({ isAlone, keys }: Command, words: Words): boolean {
-  return isAlone === true || (keys !== undefined && keys[1] < 0 && words.count > KEYS_BESIDE_OTHERS);
+function isBarrier({ isAlone, keys }: Command, words: CommandArgs): boolean {
+  return isAlone === true || (keys !== undefined && keys[1] < 0 && words.count > BARRIER_ARGUMENTS);
 }

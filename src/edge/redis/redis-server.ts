@@ -2,17 +2,17 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
-import { isLoopback } from '../../core/exposure.js';
+import { isLoopback } from '../../core/insecure-bind.js';
 import type { Log } from '../../ports/log.js';
 import type { Tls } from '../../ports/tls.js';
 import { listen } from '../http-server.js';
-import { certificateOf, handOver, renewing } from '../tls-front.js';
-import { Connection, type TurnAnswers } from './connection.js';
-import { Door, type DoorParts } from './door.js';
+import { certificateOf, routeByFirstByte, startCertificateReload } from '../tls-detection.js';
+import { Connection, type FlushQueue } from './connection.js';
+import { ServerContext, type ServerDeps } from './server-context.js';
 import { ReplyWriter } from './resp/reply-writer.js';
 import { RedisSession } from './session.js';
 
-interface RedisServerOptions extends DoorParts {
+interface RedisServerOptions extends ServerDeps {
   /** Omit to serve only plaintext. */
   readonly tls?: Tls | undefined;
   /** Bind address. */
@@ -38,7 +38,7 @@ const GRACE_MS = TOTAL_TIMEOUT_MS;
 
 /** Starts the Redis endpoint. Rejects with the socket error, such as EADDRINUSE, if it cannot listen. */
 export async function startRedisServer(options: RedisServerOptions): Promise<RedisServer> {
-  const site = new Site(options);
+  const site = new ConnectionManager(options);
   const { server, close } = serverOf(options, (socket, isEncrypted) => site.take(socket, isEncrypted));
   const port = await listen(server, options.port, options.host);
   site.door.port = port;
@@ -63,13 +63,13 @@ function serverOf(
   if (tls === undefined) return { server: plain, close: () => undefined };
   const secure = createTlsServer({ ...settings, ...certificateOf(tls) }, (socket) => take(socket, true));
   secure.on('tlsClientError', (_, socket) => socket.destroy());
-  const timer = renewing(secure, tls);
-  const server = createServer(settings, (socket) => handOver(socket, plain, secure, FIRST_BYTE_MS));
+  const timer = startCertificateReload(secure, tls);
+  const server = createServer(settings, (socket) => routeByFirstByte(socket, plain, secure, FIRST_BYTE_MS));
   return { server, close: () => clearInterval(timer) };
 }
 
-class Site implements TurnAnswers {
-  readonly door: Door;
+class ConnectionManager implements FlushQueue {
+  readonly door: ServerContext;
   readonly #options: RedisServerOptions;
   readonly #connections = new Map<Connection, Socket>();
   readonly #writer = new ReplyWriter();
@@ -80,7 +80,7 @@ class Site implements TurnAnswers {
 
   constructor(options: RedisServerOptions) {
     this.#options = options;
-    this.door = new Door(options);
+    this.door = new ServerContext(options);
   }
 
   take(socket: Socket, isEncrypted: boolean): void {

@@ -1,19 +1,19 @@
 /** Per-connection state: user, protocol version, consistency level, transaction and subscriptions. */
 import type { Level } from '../../core/level.js';
 import type { Receipt } from '../../core/receipt.js';
-import { NO_AUTH } from './failures.js';
-import type { KeyNews } from './news/key-news.js';
-import type { Subscriptions } from './news/subscriptions.js';
-import type { Tracking } from './news/tracking.js';
-import { Failure, type Protocol, type RespReply } from './resp/reply.js';
-import type { KeyTurns, KeyStore } from './store/key-turns.js';
+import { NO_AUTH } from './error-replies.js';
+import type { KeyChangeFeed } from './pubsub/key-change-feed.js';
+import type { Subscriptions } from './pubsub/subscriptions.js';
+import type { Tracking } from './pubsub/tracking.js';
+import { ErrorReply, type Protocol, type RespReply } from './resp/reply.js';
+import type { KeyQueues, KeyStore } from './store/key-queues.js';
 import type { Transaction } from './transaction.js';
 
 /** An SDK client with one user's permissions. Call `leave` to release it. */
 export interface UserEntry {
   readonly store: KeyStore;
-  readonly turns: KeyTurns;
-  readonly news: KeyNews;
+  readonly turns: KeyQueues;
+  readonly news: KeyChangeFeed;
   /** The user name, or undefined for an anonymous connection. */
   readonly user: string | undefined;
   leave(): void;
@@ -63,7 +63,7 @@ export class RedisSession {
     return this.#entered.store;
   }
 
-  get turns(): KeyTurns {
+  get turns(): KeyQueues {
     return this.#entered.turns;
   }
 
@@ -124,7 +124,7 @@ export class RedisSession {
     this.tracking?.missed();
     this.unsubscribe();
     this.untrack();
-    this.tell(new Failure(`ERR Notifications stopped: ${reason}`));
+    this.tell(new ErrorReply(`ERR Notifications stopped: ${reason}`));
     this.isEnding = true;
   }
 

@@ -3,24 +3,24 @@
  * observe partial results.
  */
 import type { Receipt } from '../../core/receipt.js';
-import { Failure, Status, type RespReply } from './resp/reply.js';
+import { ErrorReply, Status, type RespReply } from './resp/reply.js';
 
 /** Maximum size of the queue, equal to the size limit of a single command. */
-const KEPT_BYTES_MAX = 64 * 1024 * 1024;
+const QUEUE_BYTES_MAX = 64 * 1024 * 1024;
 /** Estimated memory overhead per queued command. */
 const COMMAND_BYTES = 256;
 /** Maximum number of concurrent commands. Each value is at most 1 MiB, so this bounds their memory. */
-const AT_ONCE = 64;
+const CONCURRENCY_MAX = 64;
 
 const QUEUED = new Status('QUEUED');
-const TOO_MUCH = new Failure('ERR The commands between MULTI and EXEC exceed 64 MiB. Send them in smaller batches.');
+const TOO_MUCH = new ErrorReply('ERR The commands between MULTI and EXEC exceed 64 MiB. Send them in smaller batches.');
 
 export interface TransactionAnswer {
   readonly reply: RespReply;
   readonly receipt: Receipt | undefined;
 }
 
-export interface KeptCommand {
+export interface QueuedCommand {
   /** Size of the command's arguments. */
   readonly bytes: number;
   /** Whether the command is a barrier, which must not run concurrently with others. */
@@ -31,31 +31,31 @@ export interface KeptCommand {
 }
 
 export class Transaction {
-  #kept: KeptCommand[] = [];
+  #queue: QueuedCommand[] = [];
   #bytes = 0;
   /** True if a command was rejected while queuing, which makes EXEC abort. */
   isSpoilt = false;
 
-  keep(command: KeptCommand): RespReply {
+  enqueue(command: QueuedCommand): RespReply {
     if (this.isSpoilt) return QUEUED;
     this.#bytes += command.bytes + COMMAND_BYTES;
-    if (this.#bytes > KEPT_BYTES_MAX) return this.spoil(TOO_MUCH);
-    this.#kept.push(command);
+    if (this.#bytes > QUEUE_BYTES_MAX) return this.abort(TOO_MUCH);
+    this.#queue.push(command);
     return QUEUED;
   }
 
   /** Marks the transaction as aborted and returns `refusal`. */
-  spoil(refusal: Failure): Failure {
+  abort(refusal: ErrorReply): ErrorReply {
     this.isSpoilt = true;
-    this.#kept = [];
+    this.#queue = [];
     return refusal;
   }
 
   /** Yields consecutive groups of commands that may run concurrently. */
-  *groups(): Generator<readonly KeptCommand[], void, undefined> {
-    let group: KeptCommand[] = [];
-    for (const command of this.#kept) {
-      if (group.length === AT_ONCE || (group.length > 0 && (command.isAlone || group[0]!.isAlone))) {
+  *groups(): Generator<readonly QueuedCommand[], void, undefined> {
+    let group: QueuedCommand[] = [];
+    for (const command of this.#queue) {
+      if (group.length === CONCURRENCY_MAX || (group.length > 0 && (command.isAlone || group[0]!.isAlone))) {
         yield group;
         group = [];
       }

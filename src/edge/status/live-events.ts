@@ -1,7 +1,7 @@
 /** GET /live: streams a node's per-second statistics as server-sent events. */
 import type { ServerResponse } from 'node:http';
 import type { LiveSample } from '../../core/live/live-sample.js';
-import { CROWDED_NOTICE } from '../../core/live/watchers.js';
+import { WATCHER_LIMIT_MESSAGE } from '../../core/live/watchers.js';
 import type { LiveSource } from '../../ports/admin.js';
 
 /** Delay before a browser reconnects. */
@@ -26,7 +26,7 @@ export class LiveEvents {
     });
     if (end === undefined) {
       response.writeHead(503, { 'content-type': 'application/json; charset=utf-8', 'cache-control': 'no-store' });
-      response.end(JSON.stringify({ error: CROWDED_NOTICE }));
+      response.end(JSON.stringify({ error: WATCHER_LIMIT_MESSAGE }));
       return;
     }
     response.once('close', end);

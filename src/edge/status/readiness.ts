@@ -1,6 +1,6 @@
 /** Builds the response body of /readyz. */
 import { majority } from '../../core/level.js';
-import type { MemberPhase, Standing } from '../../core/members/standing.js';
+import type { MemberPhase, MemberStatus } from '../../core/members/member-status.js';
 import type { NodeState, PeerStats, RepairStats } from '../../core/live/node-stats.js';
 
 export interface NodeReadiness extends NodeIdentity {
@@ -64,7 +64,7 @@ export function readinessOf(
 }
 
 function unreadyReason(
-  { reason }: Standing,
+  { reason }: MemberStatus,
   peers: readonly PeerStats[],
   refusals: ReadonlyMap<string, string>,
 ): string {

@@ -6,7 +6,7 @@ import type { LiveSource } from '../../ports/admin.js';
 import type { MetricsPage } from '../../ports/metrics.js';
 import type { Tls } from '../../ports/tls.js';
 import { hostNames, isForeign } from '../host-names.js';
-import { openHttpPort, wayOf, type HttpPort, type Way } from '../http-port.js';
+import { openHttpPort, connectionSecurityOf, type HttpPort, type ConnectionSecurity } from '../http-port.js';
 import { JSON_TYPE, send } from '../http-server.js';
 import { LiveEvents } from './live-events.js';
 
@@ -77,7 +77,10 @@ async function answer(
     }
     case '/live':
       if (method === 'GET')
-        return events.serve(response, () => refusalTo(options, wayOf(request), request.headers) === undefined);
+        return events.serve(
+          response,
+          () => checkMetricsAccess(options, connectionSecurityOf(request), request.headers) === undefined,
+        );
       return answerWith(response, 200, 'text/event-stream; charset=utf-8', '');
     default: {
       const known = ['/healthz', '/readyz', '/metrics', '/live'];
@@ -99,7 +102,7 @@ function isRefused(
     return true;
   }
   if (path !== '/metrics' && path !== '/live') return false;
-  const why = refusalTo(options, wayOf(request), request.headers);
+  const why = checkMetricsAccess(options, connectionSecurityOf(request), request.headers);
   if (why === undefined) return false;
   const isUnknown = why.code === 'UNAUTHENTICATED';
   if (isUnknown) response.setHeader('www-authenticate', 'Basic realm="fulcrum", Bearer');
@@ -108,9 +111,9 @@ function isRefused(
 }
 
 /** Checks access to /metrics and /live. If TLS is configured, remote clients must use HTTPS and authenticate. */
-export function refusalTo(
+export function checkMetricsAccess(
   { tls, refusal }: Pick<StatusServerOptions, 'tls' | 'refusal'>,
-  { isLocal, isEncrypted }: Way,
+  { isLocal, isEncrypted }: ConnectionSecurity,
   headers: IncomingHttpHeaders,
 ): ErrorDetails | undefined {
   if (tls === undefined || isLocal) return undefined;

@@ -3,15 +3,15 @@
  * writes of that key which each replica has acknowledged.
  */
 import type { AcknowledgedWrite } from '../../core/live/acknowledged-writes.js';
-import type { BallotPlace, Micros } from '../../core/register/ballot.js';
+import type { BallotOrderFields, Micros } from '../../core/register/ballot.js';
 import { CounterfactualRead, type ActualAnswer } from '../../core/live/counterfactual-read.js';
-import type { TimedWrite } from '../../core/live/delay-book.js';
+import type { TimedWrite } from '../../core/live/peer-latency-samples.js';
 import { COUNTERFACTUAL_TIMEOUT_MS } from '../../core/defaults.js';
 import type { State } from '../../core/register/state.js';
 import type { HeldVersion } from '../../core/live/staleness.js';
 import { NO_VERSION } from '../../core/register/version.js';
-import type { PeerAnswer, ReplySink } from '../peers/awaited-answers.js';
-import type { Tools } from '../requests/tools.js';
+import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
 interface ReadToSample {
   readonly key: string;
@@ -28,16 +28,16 @@ const ACKNOWLEDGED = 2;
 
 export class SampledRead implements ReplySink {
   readonly read: CounterfactualRead;
-  readonly #tools: Tools;
+  readonly #tools: CoordinatorContext;
   readonly #key: string;
   readonly #others: readonly string[];
   readonly #onTimed: ReadToSample['onTimed'];
   readonly #onDone: (done: SampledRead) => void;
   readonly #startedMs: number;
   #own: HeldVersion | undefined;
-  #owing: number;
+  #outstanding: number;
 
-  constructor(tools: Tools, sample: ReadToSample, onDone: (done: SampledRead) => void) {
+  constructor(tools: CoordinatorContext, sample: ReadToSample, onDone: (done: SampledRead) => void) {
     const { self, clock } = tools;
     this.#tools = tools;
     this.#key = sample.key;
@@ -46,7 +46,7 @@ export class SampledRead implements ReplySink {
     this.#onDone = onDone;
     this.#startedMs = clock.monotonicMs();
     // Each other replica sends two replies: its version and its acknowledged writes.
-    this.#owing = this.#others.length * 2;
+    this.#outstanding = this.#others.length * 2;
     this.read = new CounterfactualRead({
       self: self.node,
       homes: sample.homes,
@@ -92,7 +92,7 @@ export class SampledRead implements ReplySink {
     );
   }
 
-  #held(accepted: BallotPlace, state: State | null): HeldVersion {
+  #held(accepted: BallotOrderFields, state: State | null): HeldVersion {
     const isAbsent = state === null || !state.hasValue || state.isExpired(this.#tools.clock.physicalMicros());
     return { accepted, version: state?.version ?? NO_VERSION, weak: state?.weak === true, isAbsent };
   }
@@ -102,7 +102,7 @@ export class SampledRead implements ReplySink {
   }
 
   #received(answers: number): void {
-    this.#owing -= answers;
-    if (this.#owing === 0) this.#onDone(this);
+    this.#outstanding -= answers;
+    if (this.#outstanding === 0) this.#onDone(this);
   }
 }

@@ -1,12 +1,12 @@
 /** Encodes a batch as the payload of a write-ahead log entry, in replay order: frames, records, metadata entries. */
 import { type PayloadReader, type PayloadWriter } from '../../core/log/payload.js';
 import type { RecordCodec } from '../../ports/codecs.js';
-import { NOTE_SPACES, type NoteChange, type StoreBatch, type StoreChange } from '../../ports/store.js';
+import { METADATA_SPACES, type MetadataChange, type StoreBatch, type StoreChange } from '../../ports/store.js';
 
 export interface LoggedBatch {
   readonly frames: readonly Uint8Array[];
   readonly records: readonly StoreChange[];
-  readonly notes: readonly NoteChange[];
+  readonly notes: readonly MetadataChange[];
 }
 
 export function writeBatch(to: PayloadWriter, { frames = [], records, notes }: StoreBatch, codec: RecordCodec): void {
@@ -19,7 +19,7 @@ export function writeBatch(to: PayloadWriter, { frames = [], records, notes }: S
   }
   to.count(notes.length);
   for (const { space, name, bytes } of notes) {
-    to.count(NOTE_SPACES.indexOf(space));
+    to.count(METADATA_SPACES.indexOf(space));
     to.text(name);
     to.blob(bytes);
   }
@@ -33,7 +33,7 @@ export function readBatch(from: PayloadReader, codec: RecordCodec): LoggedBatch 
     return { key, record: bytes === null ? null : codec.decode(bytes) };
   });
   const notes = listOf(from, () => {
-    const space = NOTE_SPACES[from.count()]!;
+    const space = METADATA_SPACES[from.count()]!;
     const name = from.text();
     // Copy the bytes, because a view would keep the whole segment in memory.
     return { space, name, bytes: from.blob()?.slice() ?? null };

@@ -3,9 +3,9 @@
  * the starting point for recovery.
  */
 import type { Clock, Timer } from '../../ports/clock.js';
-import type { NoteChange, Store } from '../../ports/store.js';
+import type { MetadataChange, Store } from '../../ports/store.js';
 import type { PendingChanges, Slices } from './pending-changes.js';
-import type { Checkpoint, SegmentedLog } from './segmented-log.js';
+import type { Checkpoint, WriteAheadLog } from './write-ahead-log.js';
 
 /** Delay from the first unflushed change to a checkpoint, unless the size of the WAL triggers one earlier. */
 const PERIOD_MS = 10_000;
@@ -19,7 +19,7 @@ interface Job {
 
 interface CheckpointsOptions {
   readonly store: Store;
-  readonly log: SegmentedLog;
+  readonly log: WriteAheadLog;
   readonly pending: PendingChanges;
   readonly clock: Clock;
   /** Called when a checkpoint ends, which may free segments. After an error, no segment is ever freed again. */
@@ -30,7 +30,7 @@ export class Checkpoints {
   readonly #options: CheckpointsOptions;
   /** Flush jobs, served round-robin, one slice at a time. */
   readonly #jobs: Job[] = [];
-  #isBringing = false;
+  #isFlushing = false;
   #isRunning = false;
   /** The first write error. All later flushes fail with it, because the backing store is missing changes. */
   #failure: Error | null = null;
@@ -68,41 +68,41 @@ export class Checkpoints {
       this.changed();
       onEnd(null);
     };
-    this.bring(pending.all(), (error) => {
+    this.flush(pending.all(), (error) => {
       if (error === null) store.write({ records: [], notes: [checkpointNote(checkpoint)] }, marked);
       else onEnd(error);
     });
   }
 
   /** Writes these changes to the backing store, then calls `done`, possibly synchronously. */
-  bring(slices: Slices, done: Done): void {
+  flush(slices: Slices, done: Done): void {
     this.#jobs.push({ slices, done });
-    if (!this.#isBringing) this.#bringNext();
+    if (!this.#isFlushing) this.#flushNext();
   }
 
   /** Writes the next slice. Each slice is built just before it is written, so old data never overwrites newer data. */
-  #bringNext(): void {
+  #flushNext(): void {
     const job = this.#jobs.shift();
-    this.#isBringing = job !== undefined;
+    this.#isFlushing = job !== undefined;
     if (job === undefined) return;
     const slice = this.#failure === null ? job.slices.next().value : undefined;
     if (slice === undefined) {
       job.done(this.#failure);
-      return this.#bringNext();
+      return this.#flushNext();
     }
     const { store, pending } = this.#options;
     store.write(slice, (error) => {
       if (error === null) pending.written(slice);
       else this.#failure = error;
       this.#jobs.push(job);
-      this.#bringNext();
+      this.#flushNext();
     });
   }
 }
 
 const CHECKPOINT = 'checkpoint';
 
-export function checkpointNote(checkpoint: Checkpoint): NoteChange {
+export function checkpointNote(checkpoint: Checkpoint): MetadataChange {
   return { space: 'log', name: CHECKPOINT, bytes: new TextEncoder().encode(JSON.stringify(checkpoint)) };
 }
 

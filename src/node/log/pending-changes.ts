@@ -3,9 +3,15 @@
  * backing store. They are flushed in slices small enough not to block the event loop.
  */
 import type { Micros } from '../../core/register/ballot.js';
-import type { Record } from '../../core/register/register.js';
+import type { ReplicaRecord } from '../../core/register/register.js';
 import type { RecordCodec } from '../../ports/codecs.js';
-import { NOTE_SPACES, type NoteChange, type NoteSpace, type StoreBatch, type StoreChange } from '../../ports/store.js';
+import {
+  METADATA_SPACES,
+  type MetadataChange,
+  type MetadataSpace,
+  type StoreBatch,
+  type StoreChange,
+} from '../../ports/store.js';
 import { RecordTable } from '../records/record-table.js';
 
 /** Maximum changes per slice. Encoding this many takes about half a millisecond. */
@@ -25,7 +31,7 @@ export class PendingChanges {
   /** Equal to `#newest` unless a checkpoint is running. */
   #oldest: Generation;
   #newest: Generation;
-  readonly #notes = new Map(NOTE_SPACES.map((space) => [space, new Map<string, Uint8Array | null>()]));
+  readonly #notes = new Map(METADATA_SPACES.map((space) => [space, new Map<string, Uint8Array | null>()]));
   /** Keys that may have been created or deleted, so a listing of the backing store could be wrong about them. */
   readonly #unlisted = new Set<string>();
   readonly #expiring = new Map<string, Micros>();
@@ -47,7 +53,7 @@ export class PendingChanges {
   }
 
   /** Returns the key's pending record, null if the record was removed, or undefined if no change is pending. */
-  record(key: string): Record | null | undefined {
+  record(key: string): ReplicaRecord | null | undefined {
     return newestFrom(this.#oldest, key);
   }
 
@@ -55,7 +61,7 @@ export class PendingChanges {
    * Returns a lookup like {@link record} that also finds changes flushed after this call. Call it before reading the
    * backing store, because that read can miss a concurrent flush.
    */
-  readBehind(): (key: string) => Record | null | undefined {
+  pinnedLookup(): (key: string) => ReplicaRecord | null | undefined {
     const oldest = this.#oldest;
     return (key) => newestFrom(oldest, key);
   }
@@ -67,7 +73,7 @@ export class PendingChanges {
     yield* this.#recordsOf(records.keys(), Infinity);
     yield* this.#recordsOf(removed, Infinity);
     this.#oldest = this.#newest;
-    for (const space of NOTE_SPACES) yield* this.notesOf(space);
+    for (const space of METADATA_SPACES) yield* this.notesOf(space);
   }
 
   /** Yields the changes that affect key listings. Overwrites of existing values are left out. */
@@ -88,9 +94,9 @@ export class PendingChanges {
     return this.#recordsOf(due, due.length);
   }
 
-  *notesOf(space: NoteSpace): Slices {
+  *notesOf(space: MetadataSpace): Slices {
     const pending = this.#notes.get(space)!;
-    const changeOf = (name: string): NoteChange => ({ space, name, bytes: pending.get(name)! });
+    const changeOf = (name: string): MetadataChange => ({ space, name, bytes: pending.get(name)! });
     for (const notes of inSlices(pending.keys(), pending.size, changeOf, ({ bytes }) => bytes?.length ?? 0))
       yield { records: [], notes };
   }
@@ -132,7 +138,7 @@ export class PendingChanges {
   }
 }
 
-function newestFrom({ records, removed, next }: Generation, key: string): Record | null | undefined {
+function newestFrom({ records, removed, next }: Generation, key: string): ReplicaRecord | null | undefined {
   const newer = next && newestFrom(next, key);
   if (newer !== undefined) return newer;
   return records.get(key)?.record ?? (removed.has(key) ? null : undefined);

@@ -3,34 +3,34 @@
  * keys that differ. Two things that the trees do not cover are fetched separately: the ballot floor, and keys whose
  * promise or `maxOpTime` is ahead of their accepted state (docs/protocol.md rules 2d, 18c, 18d and 18h).
  */
-import { ANTI_ENTROPY_KEYS, ANTI_ENTROPY_MENDS, LINK_QUEUE_BYTES_MAX } from '../../core/defaults.js';
+import { ANTI_ENTROPY_KEYS, ANTI_ENTROPY_CONCURRENCY, LINK_QUEUE_BYTES_MAX } from '../../core/defaults.js';
 import { NO_BALLOT } from '../../core/register/ballot.js';
-import { caughtUp, exchanged } from '../../core/register/learning.js';
+import { mergeForCatchUp, mergeForLearner } from '../../core/register/replica-catch-up.js';
 import type { KeyBallot } from '../../core/repair/merkle-comparison.js';
 import type { Arc, Ring } from '../../core/ring.js';
-import { askPeer, askReplica } from '../repair/ask-once.js';
-import { fewAtOnce } from '../repair/few-at-once.js';
-import type { GivingWay } from '../repair/giving-way.js';
-import type { KeyMender } from '../repair/key-mender.js';
-import { TreeComparison, type Mend } from '../repair/tree-comparison.js';
-import type { TreeKeeper } from '../repair/tree-keeper.js';
-import { repairing, type Tools } from '../requests/tools.js';
+import { requestFromPeer, requestFromReplica } from '../repair/peer-request.js';
+import { forEachLimited } from '../repair/for-each-limited.js';
+import type { TransferThrottle } from '../repair/transfer-throttle.js';
+import type { KeyRepair } from '../repair/key-repair.js';
+import { TreeComparison, type RepairAction } from '../repair/tree-comparison.js';
+import type { MerkleIndex } from '../repair/merkle-index.js';
+import { repairAccept, type CoordinatorContext } from '../requests/coordinator-context.js';
 
-interface LearnerParts {
-  readonly tools: Tools;
+interface LearnerDeps {
+  readonly tools: CoordinatorContext;
   readonly ring: Ring;
-  readonly trees: TreeKeeper;
-  readonly mender: KeyMender;
-  readonly givingWay: GivingWay;
+  readonly trees: MerkleIndex;
+  readonly mender: KeyRepair;
+  readonly givingWay: TransferThrottle;
   /** Returns the membership epoch. The peer must be in the same epoch. */
   readonly epoch: () => number;
 }
 
 /** The largest request sizes allowed, because throughput matters more than latency for a learner. */
-const PORTIONS = { nodesPerAsk: 1_024, leavesPerList: 64, keysPerList: 2_048, leavesPerListMax: 1_024 };
+const REQUEST_SIZES = { nodesPerAsk: 1_024, leavesPerList: 64, keysPerList: 2_048, leavesPerListMax: 1_024 };
 
 /** One synchronization task: the peer, the key ranges and the mode. */
-export interface Lesson {
+export interface SyncTask {
   readonly peer: string;
   /** Selects the key ranges to synchronize. */
   readonly isMeant: (arc: Arc) => boolean;
@@ -46,7 +46,7 @@ export interface Lesson {
 }
 
 /** A copy pass is repeated only if it fetched at least this many records. Fewer are quick to settle. */
-const COPIED_AGAIN_FROM = 1_000;
+const REPEAT_COPY_THRESHOLD = 1_000;
 
 /** Maximum number of settled keys to remember. Further keys may be settled again for each peer. */
 const SETTLED_KEPT_MAX = 500_000;
@@ -55,10 +55,10 @@ export class Learner {
   /** Number of records fetched from peers since startup. */
   learnt = 0;
   #bytes = 0;
-  readonly #parts: LearnerParts;
+  readonly #deps: LearnerDeps;
   #comparison: TreeComparison | undefined;
   /** Whether the current comparison repeats an earlier pass over the same ranges. */
-  #isAgain = false;
+  #isRepeatPass = false;
   /** The epoch in which each replica group was copied. Copying from one peer is enough. */
   readonly #copied = new Map<string, number>();
   /**
@@ -67,31 +67,31 @@ export class Learner {
    */
   #settled = { epoch: 0, keys: new Set<string>() };
 
-  constructor(parts: LearnerParts) {
-    this.#parts = parts;
+  constructor(parts: LearnerDeps) {
+    this.#deps = parts;
   }
 
   /** Number of concurrent fetches, chosen so that records of average size fill at most half of a link's queue. */
-  get #atOnce(): number {
+  get #concurrency(): number {
     const fitting = (LINK_QUEUE_BYTES_MAX * this.learnt) / (2 * Math.max(this.#bytes, 1));
-    return Math.min(ANTI_ENTROPY_KEYS, Math.max(ANTI_ENTROPY_MENDS, Math.floor(fitting)));
+    return Math.min(ANTI_ENTROPY_KEYS, Math.max(ANTI_ENTROPY_CONCURRENCY, Math.floor(fitting)));
   }
 
   /** Progress of the current task, 0 to 1. Only the first pass counts. */
   get progress(): number {
-    return this.#isAgain ? 1 : (this.#comparison?.progress ?? 0);
+    return this.#isRepeatPass ? 1 : (this.#comparison?.progress ?? 0);
   }
 
   /** Clears the set of settled keys if the membership epoch has changed. */
   forgetEarlier(): void {
-    const epoch = this.#parts.epoch();
+    const epoch = this.#deps.epoch();
     if (epoch !== this.#settled.epoch) this.#settled = { epoch, keys: new Set() };
   }
 
   /** Runs a synchronization task. `done` receives true if every key was synchronized. */
-  learn(lesson: Lesson, done: (whole: boolean) => void): void {
-    this.#isAgain = false;
-    if (!this.#parts.trees.forest.isComplete) return done(false);
+  learn(lesson: SyncTask, done: (whole: boolean) => void): void {
+    this.#isRepeatPass = false;
+    if (!this.#deps.trees.forest.isComplete) return done(false);
     if (lesson.until === 'given') return this.#compare(lesson, done);
     if (lesson.until === 'copied') return this.#copy(lesson, Infinity, done);
     if (lesson.until !== 'settled') return this.#learnOnce(lesson, done);
@@ -103,50 +103,50 @@ export class Learner {
   }
 
   /** Runs one copy pass. `before` is the number of records that the previous pass fetched; 0 prevents a repeat. */
-  #copy(lesson: Lesson, before: number, done: (whole: boolean) => void): void {
+  #copy(lesson: SyncTask, before: number, done: (whole: boolean) => void): void {
     const began = this.learnt;
-    const epoch = this.#parts.epoch();
+    const epoch = this.#deps.epoch();
     // A rebalance copies keys in one epoch and settles them in the next.
     const isMeant = (arc: Arc): boolean =>
       lesson.isMeant(arc) && (this.#copied.get(arc.group) ?? -Infinity) < epoch - 1;
-    const arcs = this.#parts.ring.arcs.filter(isMeant);
+    const arcs = this.#deps.ring.arcs.filter(isMeant);
     this.#compare({ ...lesson, isMeant, until: 'latest' }, (isWhole) => {
       const taken = this.learnt - began;
-      this.#isAgain = arcs.length > 0;
-      if (isWhole && taken >= COPIED_AGAIN_FROM && taken < before / 2) return this.#copy(lesson, taken, done);
+      this.#isRepeatPass = arcs.length > 0;
+      if (isWhole && taken >= REPEAT_COPY_THRESHOLD && taken < before / 2) return this.#copy(lesson, taken, done);
       if (isWhole) for (const { group } of arcs) this.#copied.set(group, epoch);
       done(isWhole);
     });
   }
 
-  #learnOnce(lesson: Lesson, done: (whole: boolean) => void): void {
+  #learnOnce(lesson: SyncTask, done: (whole: boolean) => void): void {
     const own = lesson.until === 'latest' ? [] : this.#ownAhead(lesson);
-    this.#takeAll(lesson, own, (isWhole) => {
+    this.#syncKeys(lesson, own, (isWhole) => {
       if (isWhole) this.#learnAhead(lesson, '', done);
       else done(false);
     });
   }
 
-  #ownAhead(lesson: Lesson): string[] {
-    const { trees } = this.#parts;
+  #ownAhead(lesson: SyncTask): string[] {
+    const { trees } = this.#deps;
     const keys: string[] = [];
     for (let after = '', more = true; more; after = keys.at(-1) ?? '') {
       const page = trees.ahead(after);
       keys.push(...page.keys);
       more = page.more;
     }
-    return this.#meant(lesson, keys);
+    return this.#selectedKeys(lesson, keys);
   }
 
-  #learnAhead(lesson: Lesson, after: string, done: (whole: boolean) => void): void {
-    const { tools } = this.#parts;
+  #learnAhead(lesson: SyncTask, after: string, done: (whole: boolean) => void): void {
+    const { tools } = this.#deps;
     // Keys that the peer settles count for this epoch only after the peer confirms that it is in this epoch.
     this.forgetEarlier();
     const settled = lesson.until === 'settled' ? this.#settled.keys : undefined;
-    askPeer(tools, lesson.peer, { kind: 'ahead', after, epoch: this.#parts.epoch() }, 'ahead', (reply) => {
+    requestFromPeer(tools, lesson.peer, { kind: 'ahead', after, epoch: this.#deps.epoch() }, 'ahead', (reply) => {
       if (reply === undefined) return done(false);
       tools.replica.raiseFloor(reply.floor);
-      this.#takeAll(lesson, this.#meant(lesson, reply.keys), (isWhole) => {
+      this.#syncKeys(lesson, this.#selectedKeys(lesson, reply.keys), (isWhole) => {
         if (!isWhole) done(false);
         else if (reply.more) this.#learnAhead(lesson, reply.keys.at(-1)!, done);
         else this.#compare(lesson, done, settled);
@@ -154,18 +154,18 @@ export class Learner {
     });
   }
 
-  #meant({ isMeant }: Lesson, keys: readonly string[]): string[] {
-    return keys.filter((key) => isMeant(this.#parts.ring.arcOf(key)));
+  #selectedKeys({ isMeant }: SyncTask, keys: readonly string[]): string[] {
+    return keys.filter((key) => isMeant(this.#deps.ring.arcOf(key)));
   }
 
   /** Synchronizes the keys that differ. Skips the keys in `settled`, and adds fetched keys to that set. */
-  #compare(lesson: Lesson, done: (whole: boolean) => void, settled?: Set<string>): void {
-    const { tools, trees } = this.#parts;
+  #compare(lesson: SyncTask, done: (whole: boolean) => void, settled?: Set<string>): void {
+    const { tools, trees } = this.#deps;
     const mendOf =
-      ({ key }: KeyBallot): Mend =>
+      ({ key }: KeyBallot): RepairAction =>
       (mended) => {
         if (settled?.has(key) === true) return mended(true);
-        this.#take(lesson, key, (isTaken) => {
+        this.#syncKey(lesson, key, (isTaken) => {
           if (isTaken && settled !== undefined && settled.size < SETTLED_KEPT_MAX) settled.add(key);
           mended(isTaken);
         });
@@ -176,47 +176,47 @@ export class Learner {
       peer: lesson.peer,
       isMeant: lesson.isMeant,
       youngFrom: Infinity,
-      portions: PORTIONS,
-      atOnce: () => this.#atOnce,
+      portions: REQUEST_SIZES,
+      atOnce: () => this.#concurrency,
       mendsOf: ({ push, pull }) => [...(lesson.until === 'latest' ? [] : push), ...pull].map(mendOf),
       onEnd: done,
     });
     this.#comparison.begin();
   }
 
-  #takeAll(lesson: Lesson, keys: readonly string[], done: (whole: boolean) => void): void {
+  #syncKeys(lesson: SyncTask, keys: readonly string[], done: (whole: boolean) => void): void {
     let isWhole = true;
     const take = (key: string, next: () => void): void =>
-      this.#take(lesson, key, (isTaken) => {
+      this.#syncKey(lesson, key, (isTaken) => {
         isWhole &&= isTaken;
         next();
       });
-    fewAtOnce(keys, this.#atOnce, take, () => done(isWhole));
+    forEachLimited(keys, this.#concurrency, take, () => done(isWhole));
   }
 
-  #give(peer: string, key: string, done: (isGiven: boolean) => void): void {
-    const { tools, mender } = this.#parts;
+  #handOff(peer: string, key: string, done: (isGiven: boolean) => void): void {
+    const { tools, mender } = this.#deps;
     tools.replica.durable(key, ({ accepted, state }) => {
       if (state === null) return done(true);
-      mender.hand(peer, key, { ballot: accepted, state }, (isThere) => {
+      mender.handOff(peer, key, { ballot: accepted, state }, (isThere) => {
         if (!isThere) return done(false);
-        const late = { ...repairing(tools.clock, key, accepted, state), base: NO_BALLOT };
-        askReplica(tools, peer, late, (reply) => done(reply !== undefined));
+        const late = { ...repairAccept(tools.clock, key, accepted, state), base: NO_BALLOT };
+        requestFromReplica(tools, peer, late, (reply) => done(reply !== undefined));
       });
     });
   }
 
-  #take({ peer, until }: Lesson, key: string, done: (isTaken: boolean) => void): void {
-    const { tools, mender, givingWay } = this.#parts;
+  #syncKey({ peer, until }: SyncTask, key: string, done: (isTaken: boolean) => void): void {
+    const { tools, mender, givingWay } = this.#deps;
     // The peer does not throttle these two modes, so throttle here to protect this node's clients.
     if (until === 'agreed') return givingWay.run(() => mender.settle(key, undefined, done));
-    if (until === 'given') return givingWay.run(() => this.#give(peer, key, done));
+    if (until === 'given') return givingWay.run(() => this.#handOff(peer, key, done));
     const settled = until === 'settled';
-    askPeer(tools, peer, { kind: 'record', key, settled }, 'record', (reply) => {
+    requestFromPeer(tools, peer, { kind: 'record', key, settled }, 'record', (reply) => {
       if (reply === undefined) return done(false);
       this.learnt += 1;
       this.#bytes += reply.state?.size ?? 0;
-      const rule = settled ? exchanged : caughtUp;
+      const rule = settled ? mergeForLearner : mergeForCatchUp;
       tools.replica.learn(
         key,
         (before, floor) => rule(before, reply, floor),

@@ -3,41 +3,41 @@
  * (docs/protocol.md rule 18).
  */
 import type { ErrorDetails } from '../../core/errors.js';
-import type { Layout, MemberChange } from '../../core/members/layout.js';
-import { lossOf } from '../../core/members/loss.js';
-import { withoutLost, withMembers, type Seats } from '../../core/members/seats.js';
+import type { Layout, MemberChange } from '../../core/members/rebalance-plan.js';
+import { lossOf } from '../../core/members/data-loss-estimate.js';
+import { withoutLost, withMembers, type MembershipConfig } from '../../core/members/membership-config.js';
 import type { RefusedChange } from '../../ports/admin.js';
-import type { Tools } from '../requests/tools.js';
-import type { Members } from './members.js';
-import type { SeatRegister } from './seat-register.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { MemberLifecycle } from './member-lifecycle.js';
+import type { MembershipRegister } from './membership-register.js';
 
-interface MemberChangesParts {
+interface MemberChangesDeps {
   /** The cluster's initial layout. */
   readonly cluster: Omit<Layout, 'goal' | 'move'>;
-  readonly members: Pick<Members, 'votes' | 'standing' | 'seats' | 'seat' | 'adopt'>;
-  readonly register: SeatRegister;
-  readonly tools: Tools;
+  readonly members: Pick<MemberLifecycle, 'votes' | 'standing' | 'seats' | 'seat' | 'adopt'>;
+  readonly register: MembershipRegister;
+  readonly tools: CoordinatorContext;
 }
 
 /** Upper bound of the random amount by which accepting data loss raises the membership epoch. */
 const JUMP_MAX = 2 ** 20;
 
 export class MemberChanges {
-  readonly #parts: MemberChangesParts;
+  readonly #deps: MemberChangesDeps;
 
-  constructor(parts: MemberChangesParts) {
-    this.#parts = parts;
+  constructor(parts: MemberChangesDeps) {
+    this.#deps = parts;
   }
 
   get layout(): Layout {
-    const { cluster, members } = this.#parts;
+    const { cluster, members } = this.#deps;
     const { nodes, replicas, addresses } = cluster;
     return members.seats.layout ?? { nodes, replicas, addresses, goal: null, move: null };
   }
 
   /** Requests a change. `done` receives the rejection, or undefined once it is committed and rebalancing can start. */
   ask(change: MemberChange, done: (refused: RefusedChange | undefined) => void): void {
-    const { members, register, tools } = this.#parts;
+    const { members, register, tools } = this.#deps;
     if (change.kind === 'accept-loss') return this.#acceptLoss(change.lost, done);
     if (!members.votes) return done({ code: 'UNAVAILABLE', reason: members.standing.reason });
     let refused: RefusedChange | undefined;
@@ -46,14 +46,14 @@ export class MemberChanges {
     // counts as reachable if it is reachable either here or when the change is applied.
     const wereHere = this.layout.nodes.filter(isHere);
     const answers = (node: string): boolean => wereHere.includes(node) || isHere(node);
-    const step = (seats: Seats): Seats | undefined => {
+    const step = (seats: MembershipConfig): MembershipConfig | undefined => {
       const next = withMembers(seats, this.layout, change, answers);
       if (typeof next !== 'string') return next;
       refused = { code: 'INVALID_ARGUMENT', reason: next };
       return undefined;
     };
     register.change(members.seats, step, (seats, error) => {
-      if (seats === undefined) done(refused ?? notTakenOn(error));
+      if (seats === undefined) done(refused ?? changeFailure(error));
       else members.adopt(seats, () => done(undefined));
     });
   }
@@ -63,16 +63,16 @@ export class MemberChanges {
    * alone and its peers adopt the result. A lost node that returns rejoins as a learner.
    */
   #acceptLoss(lost: readonly string[], done: (refused: RefusedChange | undefined) => void): void {
-    const { members, tools } = this.#parts;
-    const reason = this.#needlessOrWrong(lost);
+    const { members, tools } = this.#deps;
+    const reason = this.#acceptLossProblem(lost);
     if (reason !== undefined) return done({ code: 'INVALID_ARGUMENT', reason });
     const jump = 1 + (Number.parseInt(tools.random.hex64().slice(0, 8), 16) % JUMP_MAX);
     members.adopt(withoutLost(members.seats, lost, members.seat, jump), () => done(undefined));
   }
 
   /** Returns the reason to reject an accept-loss request, or undefined if it is valid. */
-  #needlessOrWrong(lost: readonly string[]): string | undefined {
-    const { members, tools } = this.#parts;
+  #acceptLossProblem(lost: readonly string[]): string | undefined {
+    const { members, tools } = this.#deps;
     const { self, links } = tools;
     const { nodes, replicas } = this.layout;
     const unknown = lost.filter((node) => !nodes.includes(node));
@@ -94,7 +94,7 @@ export class MemberChanges {
 }
 
 /** Explains a failed change. `error` comes from writing the configuration, and is undefined if the read failed. */
-function notTakenOn(error: ErrorDetails | undefined): RefusedChange {
+function changeFailure(error: ErrorDetails | undefined): RefusedChange {
   if (error?.definite === false)
     return { code: 'OUTCOME_UNKNOWN', reason: 'no majority confirmed the membership change' };
   const isOvertaken = error?.code === 'CONDITION_FAILED';

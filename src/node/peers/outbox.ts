@@ -3,7 +3,7 @@ import { FRAME_BYTES_MAX, FRAME_OPERATIONS_MAX, LARGE_VALUE_BYTES } from '../../
 import type { PeerMessage } from '../../core/register/peer-message.js';
 import type { RepairRequest } from '../../core/repair/repair-message.js';
 import { sizeOf, type Request } from '../../core/request.js';
-import { AwaitedAnswers, type ReplySink } from './awaited-answers.js';
+import { PendingReplies, type ReplySink } from './pending-replies.js';
 
 export type LinkMessage = PeerMessage | Request | RepairRequest;
 export type FrameKind = PeerMessage['kind'] | 'forward' | 'repair';
@@ -13,7 +13,7 @@ export interface Draft {
   readonly kind: FrameKind;
   readonly bulk: boolean;
   readonly messages: LinkMessage[];
-  readonly calls: AwaitedAnswers;
+  readonly calls: PendingReplies;
   bytes: number;
 }
 
@@ -46,7 +46,7 @@ export class Outbox {
     const name = nameOf(kind, bulk, targets);
     let draft = this.#open.get(name);
     if (draft === undefined) {
-      draft = { kind, bulk, messages: [], calls: new AwaitedAnswers(targets, 0), bytes: 0 };
+      draft = { kind, bulk, messages: [], calls: new PendingReplies(targets, 0), bytes: 0 };
       this.#open.set(name, draft);
     }
     return draft;

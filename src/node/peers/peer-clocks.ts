@@ -1,6 +1,6 @@
 /** Estimates each peer's clock offset and round-trip time from heartbeats. */
 import { CLOCK_BOUND_MS, CLOCK_WARN_MS } from '../../core/defaults.js';
-import { CommonClock } from '../../core/peers/common-clock.js';
+import { MedianClock } from '../../core/peers/median-clock.js';
 import type { Micros } from '../../core/register/ballot.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
@@ -13,7 +13,7 @@ interface Measured {
 export class PeerClocks {
   readonly #clock: Clock;
   readonly #log: Log;
-  readonly #common = new CommonClock(CLOCK_BOUND_MS * 1_000);
+  readonly #common = new MedianClock(CLOCK_BOUND_MS * 1_000);
   readonly #measured = new Map<string, Measured>();
   /** Peers whose last clock offset exceeded the warning threshold. */
   readonly #off = new Set<string>();

@@ -4,10 +4,10 @@
  */
 import type { Micros, ProcessId } from '../../core/register/ballot.js';
 import { LINK_QUEUE_BYTES_MAX, SLOW_START_MS, SUSPECT_AFTER_MS } from '../../core/defaults.js';
-import { AwakeClock } from '../../core/peers/awake-clock.js';
+import { PauseAwareClock } from '../../core/peers/pause-aware-clock.js';
 import { heartbeatPeriodMs } from '../../core/peers/peer-liveness.js';
-import type { MemberAddress } from '../../core/members/layout.js';
-import type { LogMark } from '../../core/members/log-mark.js';
+import type { MemberAddress } from '../../core/members/rebalance-plan.js';
+import type { WalPosition } from '../../core/members/wal-position.js';
 import type { LinkStats } from '../../core/live/node-stats.js';
 import type { PeerMessage } from '../../core/register/peer-message.js';
 import type { RepairRequest } from '../../core/repair/repair-message.js';
@@ -22,24 +22,24 @@ import type {
   PeerTransport,
   ReplyFrame,
   RequestFrame,
-  WholeFrame,
+  SingleReplyFrame,
 } from '../../ports/peers.js';
-import { AwaitedFrame, type FrameSink, type ReplySink } from './awaited-answers.js';
+import { PendingFrameAcks, type FrameSink, type ReplySink } from './pending-replies.js';
 import { Outbox, type Draft, type FrameKind, type LinkMessage } from './outbox.js';
-import { NO_EPOCH, type HeardLogs } from './heard-logs.js';
+import { NO_EPOCH, type PeerWalPositions } from './peer-wal-positions.js';
 import { newPeer, type Peer } from './peer.js';
 import { PeerClocks } from './peer-clocks.js';
 import { answerFrame, type PeerService } from './peer-service.js';
-import { SentFrames } from './sent-frames.js';
+import { InFlightFrames } from './in-flight-frames.js';
 
 /** Builds a frame from its assigned ID and the current epochs. */
-export type AskedFrame = (id: number, epochs: Epochs) => WholeFrame;
+export type FrameFactory = (id: number, epochs: Epochs) => SingleReplyFrame;
 
 interface PeerLinksOptions {
   readonly self: string;
   readonly addresses: Readonly<{ [node: string]: MemberAddress }>;
   readonly transport: PeerTransport;
-  readonly heard: HeardLogs;
+  readonly heard: PeerWalPositions;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -51,10 +51,10 @@ export class PeerLinks implements LinkReceiver {
   readonly #options: PeerLinksOptions;
   readonly #peers = new Map<string, Peer>();
   /** A clock that excludes pauses of this process, so that a local stall does not make peers look dead. */
-  readonly #awake: AwakeClock;
+  readonly #awake: PauseAwareClock;
   readonly clocks: PeerClocks;
   readonly #outbox = new Outbox();
-  readonly #sent = new SentFrames();
+  readonly #sent = new InFlightFrames();
   /** Set by `start`. */
   #service!: PeerService;
   #nextFrame = 1;
@@ -65,7 +65,7 @@ export class PeerLinks implements LinkReceiver {
 
   constructor(options: PeerLinksOptions) {
     this.#options = options;
-    this.#awake = new AwakeClock(SUSPECT_AFTER_MS / 2);
+    this.#awake = new PauseAwareClock(SUSPECT_AFTER_MS / 2);
     this.clocks = new PeerClocks(options.clock, options.log);
     for (const id of Object.keys(options.addresses)) this.#add(id);
   }
@@ -74,7 +74,7 @@ export class PeerLinks implements LinkReceiver {
     this.#service = service;
     this.#options.transport.start(this);
     this.#options.transport.know(this.#options.addresses);
-    this.#beat();
+    this.#sendHeartbeats();
   }
 
   async stop(): Promise<void> {
@@ -145,11 +145,11 @@ export class PeerLinks implements LinkReceiver {
   }
 
   /** Flushes the outbox and sends a frame immediately. Each target acknowledges the frame as a unit. */
-  ask(targets: readonly string[], frame: AskedFrame, sink: FrameSink): void {
+  ask(targets: readonly string[], frame: FrameFactory, sink: FrameSink): void {
     this.#flush();
     const { transport, clock } = this.#options;
     const id = this.#nextFrame++;
-    const awaited = new AwaitedFrame(targets, sink, clock.monotonicMs());
+    const awaited = new PendingFrameAcks(targets, sink, clock.monotonicMs());
     transport.send(targets, frame(id, this.#service.epochs()));
     this.#sent.add(id, awaited, this.#lostOf(targets));
   }
@@ -182,7 +182,7 @@ export class PeerLinks implements LinkReceiver {
     return this.clocks.now();
   }
 
-  get log(): LogMark {
+  get log(): WalPosition {
     return this.#service.members.log;
   }
 
@@ -284,7 +284,7 @@ export class PeerLinks implements LinkReceiver {
     return targets.filter((target) => this.#peers.get(target)?.linkUp !== true);
   }
 
-  #beat(): void {
+  #sendHeartbeats(): void {
     const { clock, transport } = this.#options;
     const nowMs = clock.monotonicMs();
     this.#awake.tick(nowMs);
@@ -300,11 +300,11 @@ export class PeerLinks implements LinkReceiver {
       peer.resetAtMs = nowMs;
       transport.reset(peer.id);
     }
-    this.#sent.dropForgotten(nowMs);
+    this.#sent.dropExpired(nowMs);
     const isAllWell = [...this.#peers.values()].every(({ id }) => this.reachable(id));
     const periodMs = heartbeatPeriodMs({ peers: this.#peers.size, isAllWell, isQuiet: this.#isQuiet });
     this.#isQuiet = true;
-    this.#timer = clock.setTimer(periodMs, () => this.#beat());
+    this.#timer = clock.setTimer(periodMs, () => this.#sendHeartbeats());
   }
 
   #add(id: string): void {

@@ -1,26 +1,26 @@
 /** Dispatches incoming frames from peers. */
-import type { LogMark } from '../../core/members/log-mark.js';
+import type { WalPosition } from '../../core/members/wal-position.js';
 import type { PeerMessage } from '../../core/register/peer-message.js';
 import type { RepairReply, RepairRequest } from '../../core/repair/repair-message.js';
 import type { Reply, Request } from '../../core/request.js';
-import type { UserNews } from '../../ports/access.js';
+import type { UserListVersion } from '../../ports/access.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Epochs, Heartbeat, ReplyFrame, RequestFrame } from '../../ports/peers.js';
-import type { ReplySink } from './awaited-answers.js';
-import { InboundAnswers } from './inbound-answers.js';
-import { answerWhole, type WholeReplica } from './inbound-whole.js';
+import type { ReplySink } from './pending-replies.js';
+import { ReplyBatcher } from './reply-batcher.js';
+import { handleBatch, type BatchReplica } from './batch-handler.js';
 
 /** The node components that handle peer requests. */
 export interface PeerService {
   /** Returns this node's current policy and membership epochs. */
   readonly epochs: () => Epochs;
-  readonly replica: WholeReplica & {
+  readonly replica: BatchReplica & {
     handle(message: PeerMessage, sink: ReplySink, token: number, from: string): void;
   };
   /** Returns this node's durable WAL position. */
   readonly position: () => number;
   readonly members: {
-    readonly log: LogMark;
+    readonly log: WalPosition;
     /** Whether this node is a voter. */
     readonly votes: boolean;
     linkUp(peer: string): void;
@@ -33,7 +33,7 @@ export interface PeerService {
     otherEpoch(peer: string): void;
     answer(from: string, request: RepairRequest, done: (reply: RepairReply) => void): void;
   };
-  readonly users: UserNews;
+  readonly users: UserListVersion;
   /** Executes a request that a peer has forwarded. */
   readonly execute: (request: Request, done: (reply: Reply) => void, from: string) => void;
 }
@@ -52,8 +52,8 @@ export function answerFrame(
   const current = isSame && members.votes;
   if (!isSame && frame.kind !== 'repair') background.otherEpoch(from);
   if (frame.kind === 'follow' || frame.kind === 'compare' || frame.kind === 'write')
-    return answerWhole(replica, frame, from, current, respond);
-  const answers = new InboundAnswers(frame.id, frame.messages.length, respond, clock);
+    return handleBatch(replica, frame, from, current, respond);
+  const answers = new ReplyBatcher(frame.id, frame.messages.length, respond, clock);
   if (frame.kind === 'repair')
     frame.messages.forEach((request, index) =>
       background.answer(from, request, (reply) => answers.onReply(index, from, { kind: 'repaired', reply })),

@@ -8,9 +8,9 @@
  */
 import { hashText } from '../../core/hash.js';
 import type { Ballot } from '../../core/register/ballot.js';
-import type { Record } from '../../core/register/register.js';
-import type { Reading, RecordCodec } from '../../ports/codecs.js';
-import { PlaceIndex } from './place-index.js';
+import type { ReplicaRecord } from '../../core/register/register.js';
+import type { RecordReadMode, RecordCodec } from '../../ports/codecs.js';
+import { OffsetIndex } from './offset-index.js';
 
 const SIZE = 2;
 const HASH = 3;
@@ -40,7 +40,7 @@ export class PackedRecords {
   readonly #blocks: Block[] = [];
   readonly #blockLines: number;
   readonly #ringLines: number;
-  readonly #index = new PlaceIndex((place, key) => this.#isAt(place, key));
+  readonly #index = new OffsetIndex((place, key) => this.#isAt(place, key));
   /** Start of the next entry (head) and of the oldest (tail), in lines. Both only grow; offsets are modulo the ring. */
   #head = 0;
   #tail = 0;
@@ -49,7 +49,7 @@ export class PackedRecords {
   /** Caches the last lookup, because a write usually follows a read of the same key. */
   #lastKey: string | undefined;
   #lastHash = 0;
-  #lastPlace = -1;
+  #lastOffset = -1;
 
   /**
    * @param seed - Hash seed, which stops clients from choosing colliding keys.
@@ -71,11 +71,11 @@ export class PackedRecords {
   }
 
   /** Returns the offset of the key's entry, valid until the next change, or -1 if the key is absent. */
-  placeOf(key: string): number {
-    if (key === this.#lastKey) return this.#lastPlace;
+  offsetOf(key: string): number {
+    if (key === this.#lastKey) return this.#lastOffset;
     this.#lastKey = key;
     this.#lastHash = hashText(key, this.seed) | 0;
-    return (this.#lastPlace = this.#index.find(key, this.#lastHash));
+    return (this.#lastOffset = this.#index.find(key, this.#lastHash));
   }
 
   keyAt(place: number): string {
@@ -84,7 +84,7 @@ export class PackedRecords {
     return Reflect.apply(String.fromCharCode, undefined, units) as string;
   }
 
-  recordAt(place: number, reading: Reading): Record {
+  recordAt(place: number, reading: RecordReadMode): ReplicaRecord {
     const { words, bytes } = this.#blockOf(place);
     const at = wordAt(place);
     const from = recordStart(at, words[at + KEY_LENGTH]!);
@@ -103,13 +103,13 @@ export class PackedRecords {
   }
 
   /** Inserts or replaces a record. Returns false, and leaves the key absent, if the record cannot be stored. */
-  put(key: string, record: Record, commit: number): boolean {
+  put(key: string, record: ReplicaRecord, commit: number): boolean {
     const length = this.codec.sizeOf(record);
     const lines = Math.ceil((recordStart(0, key.length) + length) / LINE_BYTES);
-    let place = this.placeOf(key);
+    let place = this.offsetOf(key);
     if (place < 0 || this.#word(place, SIZE) < lines) {
       if (place >= 0) this.#vacate(place);
-      place = this.#lastPlace = this.#add(key, this.#lastHash, lines);
+      place = this.#lastOffset = this.#add(key, this.#lastHash, lines);
       if (place < 0) return false;
     }
     const { numbers, words, bytes } = this.#blockOf(place);
@@ -121,9 +121,9 @@ export class PackedRecords {
   }
 
   delete(key: string): void {
-    const place = this.placeOf(key);
+    const place = this.offsetOf(key);
     if (place >= 0) this.#vacate(place);
-    this.#lastPlace = -1;
+    this.#lastOffset = -1;
   }
 
   /** Yields all keys. The buffer must not be modified during the iteration. */

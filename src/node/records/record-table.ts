@@ -1,13 +1,13 @@
 /** An in-memory table of records by key. Small records are packed as bytes; large ones stay shared objects. */
 import type { Ballot } from '../../core/register/ballot.js';
-import type { Record } from '../../core/register/register.js';
-import { SHARED_STATE_BYTES_MAX } from '../../core/register/small-bytes.js';
-import type { Reading, RecordCodec } from '../../ports/codecs.js';
+import type { ReplicaRecord } from '../../core/register/register.js';
+import { SHARED_STATE_BYTES_MAX } from '../../core/register/slab-allocator.js';
+import type { RecordReadMode, RecordCodec } from '../../ports/codecs.js';
 import { PackedRecords } from './packed-records.js';
 
 /** The result of a lookup. The caller may reassign its fields without affecting the table. */
 export interface CachedRecord {
-  record: Record;
+  record: ReplicaRecord;
   /** Number of the commit that will make `record` durable, or 0 if it is already durable. */
   commit: number;
 }
@@ -17,7 +17,7 @@ const PACKED_SHARE = 3 / 4;
 /** Measured overhead of an unpacked record and its map entry, excluding the key and state. */
 const OBJECTS_BYTES = 1_000;
 /** Maximum eviction candidates per insert. One is not enough, because sizes differ and unsynced records must stay. */
-const LEAVING_MAX = 16;
+const EVICTIONS_MAX = 16;
 
 export class RecordTable {
   /** The highest durable commit. Records of later commits exist only here, so they are never evicted. */
@@ -34,7 +34,7 @@ export class RecordTable {
     seed: number,
   ) {
     this.#packed = new PackedRecords(bytesMax * PACKED_SHARE, codec, seed | 0, (place) => {
-      if (!this.#mayLeave(this.#packed.commitAt(place)))
+      if (!this.#isEvictable(this.#packed.commitAt(place)))
         this.#keep(this.#packed.keyAt(place), this.#entryAt(place, 'whole'));
     });
   }
@@ -43,8 +43,8 @@ export class RecordTable {
     return this.#objectBytes + this.#packed.bytes;
   }
 
-  get(key: string, reading: Reading = 'whole'): CachedRecord | undefined {
-    const place = this.#packed.placeOf(key);
+  get(key: string, reading: RecordReadMode = 'whole'): CachedRecord | undefined {
+    const place = this.#packed.offsetOf(key);
     if (place >= 0) return this.#entryAt(place, reading);
     const entry = this.#take(key);
     if (entry === undefined) return undefined;
@@ -54,17 +54,17 @@ export class RecordTable {
 
   /** Returns the accepted ballot without decoding the record, or undefined unless the record is packed and durable. */
   durablyAccepted(key: string): Ballot | undefined {
-    const place = this.#packed.placeOf(key);
+    const place = this.#packed.offsetOf(key);
     return place < 0 || this.#packed.commitAt(place) > this.durable ? undefined : this.#packed.acceptedAt(place);
   }
 
-  set(key: string, record: Record, commit = 0): void {
+  set(key: string, record: ReplicaRecord, commit = 0): void {
     this.#take(key);
     if (!this.#pack(key, record, commit)) {
       this.#packed.delete(key);
       this.#keep(key, { record, commit });
     }
-    if (this.#objects.size > 1 && this.bytes > this.bytesMax) this.#makeRoom(key);
+    if (this.#objects.size > 1 && this.bytes > this.bytesMax) this.#evict(key);
   }
 
   delete(key: string): void {
@@ -79,19 +79,19 @@ export class RecordTable {
     yield* Array.from(this.#objects.keys());
   }
 
-  #entryAt(place: number, reading: Reading): CachedRecord {
+  #entryAt(place: number, reading: RecordReadMode): CachedRecord {
     return this.#entryOf(this.#packed.recordAt(place, reading), this.#packed.commitAt(place));
   }
 
-  #entryOf(record: Record, commit: number): CachedRecord {
+  #entryOf(record: ReplicaRecord, commit: number): CachedRecord {
     return { record, commit: commit > this.durable ? commit : 0 };
   }
 
-  #mayLeave(commit: number): boolean {
+  #isEvictable(commit: number): boolean {
     return commit <= this.durable;
   }
 
-  #pack(key: string, record: Record, commit: number): boolean {
+  #pack(key: string, record: ReplicaRecord, commit: number): boolean {
     if ((record.state?.size ?? 0) > SHARED_STATE_BYTES_MAX) return false;
     try {
       return this.#packed.put(key, record, commit);
@@ -114,13 +114,13 @@ export class RecordTable {
     return entry;
   }
 
-  #makeRoom(newest: string): void {
-    let left = LEAVING_MAX;
+  #evict(newest: string): void {
+    let left = EVICTIONS_MAX;
     for (const [key, entry] of this.#objects) {
       if (left === 0 || key === newest || this.bytes <= this.bytesMax) return;
       left -= 1;
       this.#take(key);
-      if (!this.#mayLeave(entry.commit)) this.#keep(key, entry);
+      if (!this.#isEvictable(entry.commit)) this.#keep(key, entry);
     }
   }
 }

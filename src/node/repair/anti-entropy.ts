@@ -5,24 +5,24 @@
  */
 import { ANTI_ENTROPY_PERIOD_MS, ANTI_ENTROPY_YOUNG_MS } from '../../core/defaults.js';
 import type { LeafDifference } from '../../core/repair/merkle-comparison.js';
-import type { SettledMarks } from '../../core/repair/settled-marks.js';
+import type { RepairWatermarks } from '../../core/repair/repair-watermarks.js';
 import { sharedBy, type Ring } from '../../core/ring.js';
-import { Upkeep } from './upkeep.js';
-import type { KeyMender } from './key-mender.js';
-import { marksNote } from '../replica/node-memory.js';
-import type { Tools } from '../requests/tools.js';
-import { TreeComparison, type Mend } from './tree-comparison.js';
-import type { TreeKeeper } from './tree-keeper.js';
+import { PeriodicTask } from './periodic-task.js';
+import type { KeyRepair } from './key-repair.js';
+import { watermarksEntry } from '../replica/persistent-metadata.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import { TreeComparison, type RepairAction } from './tree-comparison.js';
+import type { MerkleIndex } from './merkle-index.js';
 
-interface AntiEntropyParts {
-  readonly tools: Tools;
-  readonly trees: TreeKeeper;
-  readonly mender: KeyMender;
+interface AntiEntropyDeps {
+  readonly tools: CoordinatorContext;
+  readonly trees: MerkleIndex;
+  readonly mender: KeyRepair;
   readonly ring: Ring;
-  readonly marks: SettledMarks;
+  readonly marks: RepairWatermarks;
 }
 
-export class AntiEntropy extends Upkeep<AntiEntropyParts> {
+export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
   readonly #waiting: string[] = [];
   #current: { readonly peer: string; readonly comparison: TreeComparison } | undefined;
   #complete = 0;
@@ -36,11 +36,11 @@ export class AntiEntropy extends Upkeep<AntiEntropyParts> {
    * For a policy change, runs an identity round on all replicas for every key that differs from this peer
    * (docs/protocol.md rule 19). `done` receives whether all succeeded, and the number of differing keys.
    */
-  settleAll(peer: string, done: (whole: boolean, keys: number) => void): Settling {
+  settleAll(peer: string, done: (whole: boolean, keys: number) => void): RunningComparison {
     const { tools, trees, mender } = this.parts;
     const { isComplete } = trees.forest;
     let keys = 0;
-    const settlesOf = ({ push, pull }: LeafDifference): Mend[] => {
+    const settlesOf = ({ push, pull }: LeafDifference): RepairAction[] => {
       const differing = [...push, ...pull];
       keys += differing.length;
       return differing.map(({ key }) => (mended) => {
@@ -62,7 +62,7 @@ export class AntiEntropy extends Upkeep<AntiEntropyParts> {
   }
 
   /** Schedules a comparison with a reconnected peer ahead of the others, unless one is already queued. */
-  hurry(peer: string): void {
+  prioritize(peer: string): void {
     if (!this.#waiting.includes(peer)) this.#waiting.unshift(peer);
     this.#next();
   }
@@ -112,12 +112,12 @@ export class AntiEntropy extends Upkeep<AntiEntropyParts> {
     const onEnd = (whole: boolean): void => {
       this.#current = undefined;
       marks.comparisonEnds(peer, whole);
-      if (whole) this.#wasWhole(peer);
+      if (whole) this.#onComplete(peer);
       tools.clock.defer(() => {
         this.#next();
       });
     };
-    const mendsOf = (difference: LeafDifference): Mend[] => this.#repairsOf(peer, difference);
+    const mendsOf = (difference: LeafDifference): RepairAction[] => this.#repairsOf(peer, difference);
     const isMeant = sharedBy(tools.self.node, peer);
     const comparison = new TreeComparison({ tools, trees, peer, isMeant, youngFrom, mendsOf, onEnd });
     this.#current = { peer, comparison };
@@ -125,30 +125,30 @@ export class AntiEntropy extends Upkeep<AntiEntropyParts> {
     comparison.begin();
   }
 
-  #repairsOf(peer: string, { push, pull }: LeafDifference): Mend[] {
+  #repairsOf(peer: string, { push, pull }: LeafDifference): RepairAction[] {
     const { mender } = this.parts;
     const pushes = push.map(
-      ({ key }): Mend =>
+      ({ key }): RepairAction =>
         (mended) =>
           mender.push(peer, key, mended),
     );
     const pulls = pull.map(
-      ({ key }): Mend =>
+      ({ key }): RepairAction =>
         (mended) =>
           mender.pull(peer, key, mended),
     );
     return [...pushes, ...pulls];
   }
 
-  #wasWhole(peer: string): void {
-    this.parts.tools.replica.note(marksNote(this.parts.marks));
+  #onComplete(peer: string): void {
+    this.parts.tools.replica.note(watermarksEntry(this.parts.marks));
     this.#complete += 1;
     this.#comparedAtMs.set(peer, Math.floor(this.parts.tools.clock.physicalMicros() / 1_000));
   }
 }
 
 /** A running comparison, as returned by `settleAll`. */
-export interface Settling {
+export interface RunningComparison {
   /** Fraction completed, 0 to 1. */
   readonly progress: number;
 }

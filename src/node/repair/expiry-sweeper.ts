@@ -4,25 +4,25 @@
  */
 import { SWEEP_BATCH, SWEEP_BUSY_PAUSE_MS, SWEEP_PERIOD_MS, TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
 import { makeOperation } from '../../core/register/operation.js';
-import type { Record } from '../../core/register/register.js';
+import type { ReplicaRecord } from '../../core/register/register.js';
 import type { Reply } from '../../core/request.js';
 import type { Ring } from '../../core/ring.js';
 import type { Version } from '../../core/register/version.js';
 import type { Kv } from '../../ports/kv.js';
 import type { Expiry, Store } from '../../ports/store.js';
-import type { Tools } from '../requests/tools.js';
-import { Upkeep } from './upkeep.js';
-import { fewAtOnce } from './few-at-once.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import { PeriodicTask } from './periodic-task.js';
+import { forEachLimited } from './for-each-limited.js';
 
-interface ExpirySweeperParts {
-  readonly tools: Tools;
+interface ExpirySweeperDeps {
+  readonly tools: CoordinatorContext;
   readonly ring: Ring;
   readonly store: Store;
   /** Executes an internal request. */
   readonly execute: Kv['execute'];
 }
 
-export class ExpirySweeper extends Upkeep<ExpirySweeperParts> {
+export class ExpirySweeper extends PeriodicTask<ExpirySweeperDeps> {
   /** Cursor into the expiry index. Null makes the next run start from the beginning. */
   #after: Expiry | null = null;
   #outdated: Expiry[] = [];
@@ -43,7 +43,7 @@ export class ExpirySweeper extends Upkeep<ExpirySweeperParts> {
       const visit = (expiry: Expiry, done: () => void): void => {
         this.#visit(expiry, done);
       };
-      fewAtOnce(expiries, Infinity, visit, () => {
+      forEachLimited(expiries, Infinity, visit, () => {
         if (this.isStopped) return;
         this.#forget();
         this.later(isFull ? SWEEP_BUSY_PAUSE_MS : SWEEP_PERIOD_MS, () => this.#run());
@@ -53,7 +53,7 @@ export class ExpirySweeper extends Upkeep<ExpirySweeperParts> {
 
   #visit(expiry: Expiry, done: () => void): void {
     this.parts.tools.replica.durable(expiry.key, (record) => {
-      if (!bearsOut(record, expiry)) {
+      if (!matchesExpiry(record, expiry)) {
         this.#outdated.push(expiry);
         done();
       } else if (this.isStopped || !this.#isFirst(expiry.key)) done();
@@ -90,7 +90,7 @@ export class ExpirySweeper extends Upkeep<ExpirySweeperParts> {
     const outdated: Expiry[] = [];
     for (const expiry of this.#outdated.splice(0)) {
       tools.replica.newest(expiry.key, (record) => {
-        if (!bearsOut(record, expiry)) outdated.push(expiry);
+        if (!matchesExpiry(record, expiry)) outdated.push(expiry);
       });
     }
     if (outdated.length === 0) return;
@@ -101,7 +101,7 @@ export class ExpirySweeper extends Upkeep<ExpirySweeperParts> {
   }
 }
 
-function bearsOut({ state }: Record, { expiresAt }: Expiry): boolean {
+function matchesExpiry({ state }: ReplicaRecord, { expiresAt }: Expiry): boolean {
   return state?.hasValue === true && state.expiresAt === expiresAt;
 }
 

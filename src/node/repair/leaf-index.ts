@@ -2,14 +2,16 @@
  * A stored index from Merkle tree leaves to keys, which avoids scanning the records. All trees share the index and
  * anti-entropy reads it once per tree and peer, so recent reads are cached.
  */
-import { keyOfPlaceName, leafPrefix, placeName } from '../../core/repair/merkle-tree.js';
+import { keyOfLeafIndexName, leafPrefix, leafIndexName } from '../../core/repair/merkle-tree.js';
 import type { Timer } from '../../ports/clock.js';
 import type { Store } from '../../ports/store.js';
-import type { Tools } from '../requests/tools.js';
-import { fewAtOnce } from './few-at-once.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import { forEachLimited } from './for-each-limited.js';
 
-export interface LeafIndexParts {
-  readonly tools: Pick<Tools, 'clock'> & { readonly replica: Pick<Tools['replica'], 'note' | 'whenWritten'> };
+export interface LeafIndexDeps {
+  readonly tools: Pick<CoordinatorContext, 'clock'> & {
+    readonly replica: Pick<CoordinatorContext['replica'], 'note' | 'whenWritten'>;
+  };
   readonly store: Pick<Store, 'notes'>;
   /** Called if the store cannot be read. That is fatal, because catch-up and repair depend on the Merkle trees. */
   readonly onFatal: (error: Error) => void;
@@ -27,15 +29,15 @@ const LEAF_DIGITS = leafPrefix(0).length;
 const ROW_DIGITS = LEAF_DIGITS - 2;
 const ROWS = 16 ** ROW_DIGITS;
 /** Maximum concurrent index reads, which limits the delay for the disk reads of client requests. */
-const READ_AT_ONCE = 16;
+const READ_CONCURRENCY = 16;
 const PAGE_KEYS = 10_000;
 /** Seeking to one leaf costs about as much as reading this many keys sequentially. */
-const KEYS_A_LOOK = 64;
+const KEYS_PER_SEEK = 64;
 /** Cache size, enough for about 250,000 short keys. Rows that do not fit are read from the store each time. */
-export const KEPT_BYTES_MAX = 32 * 1024 * 1024;
+export const LEAF_CACHE_BYTES_MAX = 32 * 1024 * 1024;
 const KEY_OVERHEAD_BYTES = 100;
 /** Idle time after which the cache is cleared. It must exceed the pauses of a throttled transfer. */
-export const KEPT_MS = 20_000;
+export const LEAF_CACHE_IDLE_MS = 20_000;
 const NOTHING = new Uint8Array(0);
 
 export class LeafIndex {
@@ -46,7 +48,7 @@ export class LeafIndex {
   #forgetting: Timer | undefined;
   #isStopped = false;
 
-  constructor(private readonly parts: LeafIndexParts) {}
+  constructor(private readonly parts: LeafIndexDeps) {}
 
   stop(): void {
     this.#isStopped = true;
@@ -55,7 +57,7 @@ export class LeafIndex {
 
   /** Adds or removes a key's index entry, in the same commit as its record. */
   changed(key: string, isThere: boolean): void {
-    const name = placeName(key);
+    const name = leafIndexName(key);
     this.size += isThere ? 1 : -1;
     this.parts.tools.replica.note({ space: 'place', name, bytes: isThere ? NOTHING : null });
     const row = this.#rows.get(rowOf(name));
@@ -70,15 +72,15 @@ export class LeafIndex {
   ): void {
     const wanted = new Set(leaves.map(leafPrefix));
     const rows = new Set(Array.from(wanted, rowOf));
-    const areMany = wanted.size * KEYS_A_LOOK > (rows.size * this.size) / ROWS;
+    const areMany = wanted.size * KEYS_PER_SEEK > (rows.size * this.size) / ROWS;
     const look = (prefix: string, next: () => void): void => {
       const use = (names: Iterable<string>): void =>
-        found([...names].filter((name) => wanted.has(name.slice(0, LEAF_DIGITS))).map(keyOfPlaceName), next);
+        found([...names].filter((name) => wanted.has(name.slice(0, LEAF_DIGITS))).map(keyOfLeafIndexName), next);
       if (areMany) this.#row(prefix, use);
       else this.#read(prefix, [], use);
     };
     if (areMany) this.#forgetLater();
-    fewAtOnce([...(areMany ? rows : wanted)], READ_AT_ONCE, look, done);
+    forEachLimited([...(areMany ? rows : wanted)], READ_CONCURRENCY, look, done);
   }
 
   #row(prefix: string, use: (names: Iterable<string>) => void): void {
@@ -104,7 +106,7 @@ export class LeafIndex {
     const bytes = name.length + KEY_OVERHEAD_BYTES;
     row.bytes += bytes;
     this.#bytes += bytes;
-    if (this.#bytes <= KEPT_BYTES_MAX) return;
+    if (this.#bytes <= LEAF_CACHE_BYTES_MAX) return;
     // Evict this row and not the oldest: comparisons read all rows in order, so an LRU cache would never hit.
     this.#rows.delete(rowOf(name));
     this.#bytes -= row.bytes;
@@ -123,7 +125,7 @@ export class LeafIndex {
   #forgetLater(): void {
     this.#forgetting?.cancel();
     if (this.#isStopped) return;
-    this.#forgetting = this.parts.tools.clock.setTimer(KEPT_MS, () => {
+    this.#forgetting = this.parts.tools.clock.setTimer(LEAF_CACHE_IDLE_MS, () => {
       this.#rows.clear();
       this.#bytes = 0;
     });

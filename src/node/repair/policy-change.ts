@@ -1,21 +1,21 @@
 /** Coordinates one policy change, on the node that received the request (docs/protocol.md rule 19). */
-import type { Policy, PolicyStand } from '../../core/policy.js';
+import type { Policy, PolicyState } from '../../core/policy.js';
 import type { RepairReply } from '../../core/repair/repair-message.js';
 import type { Ring } from '../../core/ring.js';
 import type { PolicyStep } from '../../ports/admin.js';
 import type { Timer } from '../../ports/clock.js';
-import { askPeer } from './ask-once.js';
-import type { Tools } from '../requests/tools.js';
+import { requestFromPeer } from './peer-request.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
-interface PolicyChangeParts {
-  readonly tools: Tools;
+interface PolicyChangeDeps {
+  readonly tools: CoordinatorContext;
   readonly ring: Ring;
 }
 
 /** The local node's policy state. */
 interface PolicyHolder {
-  readonly stand: PolicyStand;
-  hear(stand: PolicyStand): void;
+  readonly stand: PolicyState;
+  hear(stand: PolicyState): void;
   barrier(epoch: number): RepairReply;
   settle(): void;
 }
@@ -23,11 +23,11 @@ interface PolicyHolder {
 type Report = (step: PolicyStep) => void;
 
 /** Polling interval for nodes that have not finished. */
-export const ASK_AGAIN_MS = 200;
+export const POLICY_POLL_MS = 200;
 
 export class PolicyChange {
-  readonly #parts: PolicyChangeParts;
-  readonly #keeper: PolicyHolder;
+  readonly #deps: PolicyChangeDeps;
+  readonly #manager: PolicyHolder;
   readonly #epoch: number;
   readonly #reports: Report[];
   /** Peers that have confirmed the current state of this change. */
@@ -37,16 +37,16 @@ export class PolicyChange {
   #timer: Timer | undefined;
   isRunning = true;
 
-  constructor(parts: PolicyChangeParts, keeper: PolicyHolder, report: Report) {
-    this.#parts = parts;
-    this.#keeper = keeper;
+  constructor(parts: PolicyChangeDeps, keeper: PolicyHolder, report: Report) {
+    this.#deps = parts;
+    this.#manager = keeper;
     this.#epoch = keeper.stand.epoch;
     this.#reports = [report];
   }
 
   /** Announces the change once it is durable locally, so that a crash cannot lose a change that peers have seen. */
   start(): void {
-    this.#parts.tools.replica.whenWritten(() => {
+    this.#deps.tools.replica.whenWritten(() => {
       this.#step();
     });
   }
@@ -59,16 +59,16 @@ export class PolicyChange {
 
   readonly #step = (): void => {
     this.#timer?.cancel();
-    if (!this.isRunning || this.#isOvertaken()) return;
+    if (!this.isRunning || this.#endIfSuperseded()) return;
     const awaited = this.#awaited();
     if (awaited.length > 0) this.#announce(awaited);
-    else if (!this.#keeper.stand.settled) this.#settle();
+    else if (!this.#manager.stand.settled) this.#settle();
     else {
       this.#end({ ...this.#progress(), phase: 'done', waitingFor: [], settledShare: 1 });
       return;
     }
-    this.#tell(this.#progress());
-    this.#timer = this.#parts.tools.clock.setTimer(ASK_AGAIN_MS, this.#step);
+    this.#notify(this.#progress());
+    this.#timer = this.#deps.tools.clock.setTimer(POLICY_POLL_MS, this.#step);
   };
 
   /**
@@ -76,15 +76,15 @@ export class PolicyChange {
    * peers are skipped, because they receive the policy when they reconnect.
    */
   #awaited(): string[] {
-    const { tools, ring } = this.#parts;
+    const { tools, ring } = this.#deps;
     const peers = ring.othersThan(tools.self.node);
     const unheard = peers.filter((peer) => !this.#announced.has(peer));
-    return this.#keeper.stand.settled ? unheard.filter((peer) => tools.links.reachable(peer)) : unheard;
+    return this.#manager.stand.settled ? unheard.filter((peer) => tools.links.reachable(peer)) : unheard;
   }
 
   /** Ends this change, and returns true, if a concurrent change with a higher epoch has replaced it. */
-  #isOvertaken(): boolean {
-    const { stand } = this.#keeper;
+  #endIfSuperseded(): boolean {
+    const { stand } = this.#manager;
     if (stand.epoch === this.#epoch) return false;
     const reason = `a concurrent change to ${stand.policy} replaced this one`;
     this.#end({ ...this.#progress(), phase: 'refused', waitingFor: [], reason });
@@ -92,38 +92,38 @@ export class PolicyChange {
   }
 
   #announce(awaited: readonly string[]): void {
-    const { stand } = this.#keeper;
+    const { stand } = this.#manager;
     for (const peer of awaited.filter((one) => !this.#asking.has(one))) {
       this.#asking.add(peer);
-      askPeer(this.#parts.tools, peer, { kind: 'policy', stand }, 'policy', (reply) => {
+      requestFromPeer(this.#deps.tools, peer, { kind: 'policy', stand }, 'policy', (reply) => {
         this.#asking.delete(peer);
         if (reply === undefined) return;
         const theirs = reply.stand;
-        if (theirs.epoch !== this.#epoch) this.#keeper.hear(theirs);
-        else if (theirs.settled === this.#keeper.stand.settled) this.#announced.add(peer);
+        if (theirs.epoch !== this.#epoch) this.#manager.hear(theirs);
+        else if (theirs.settled === this.#manager.stand.settled) this.#announced.add(peer);
         if (this.#awaited().length === 0) this.#step();
       });
     }
   }
 
   #settle(): void {
-    const { tools, ring } = this.#parts;
+    const { tools, ring } = this.#deps;
     const peers = ring.othersThan(tools.self.node);
-    this.#note(tools.self.node, this.#keeper.barrier(this.#epoch));
+    this.#note(tools.self.node, this.#manager.barrier(this.#epoch));
     for (const peer of peers.filter((one) => this.#settled.get(one)?.done !== true)) {
-      askPeer(tools, peer, { kind: 'barrier', epoch: this.#epoch }, 'barrier', (reply) => {
+      requestFromPeer(tools, peer, { kind: 'barrier', epoch: this.#epoch }, 'barrier', (reply) => {
         if (reply !== undefined) this.#note(peer, reply);
       });
     }
   }
 
   #note(node: string, reply: RepairReply): void {
-    const { stand } = this.#keeper;
+    const { stand } = this.#manager;
     if (!this.isRunning || stand.epoch !== this.#epoch || stand.settled || reply.kind !== 'barrier') return;
     this.#settled.set(node, reply);
     const done = [...this.#settled.values()].filter((one) => one.done).length;
-    if (done <= this.#parts.ring.othersThan(this.#parts.tools.self.node).length) return;
-    this.#keeper.settle();
+    if (done <= this.#deps.ring.othersThan(this.#deps.tools.self.node).length) return;
+    this.#manager.settle();
     this.#announced = new Set();
     this.start();
   }
@@ -131,17 +131,17 @@ export class PolicyChange {
   #end(last: PolicyStep): void {
     this.isRunning = false;
     this.#timer?.cancel();
-    this.#tell(last);
+    this.#notify(last);
   }
 
-  #tell(step: PolicyStep): void {
+  #notify(step: PolicyStep): void {
     for (const report of this.#reports) report(step);
   }
 
   #progress(): PolicyStep {
-    const { tools, ring } = this.#parts;
+    const { tools, ring } = this.#deps;
     const peers = ring.othersThan(tools.self.node);
-    const { policy, epoch } = this.#keeper.stand;
+    const { policy, epoch } = this.#manager.stand;
     const awaited = this.#awaited();
     const unsettled = [tools.self.node, ...peers].filter((node) => this.#settled.get(node)?.done !== true);
     const states = [...this.#settled.values()];

@@ -3,19 +3,19 @@
  * replica coordinates the purge, and only while all replicas are reachable.
  */
 import type { Ballot, Micros } from '../../core/register/ballot.js';
-import { collectable, inspect } from '../../core/repair/collection.js';
+import { collectable, inspect } from '../../core/repair/tombstone-gc.js';
 import { COLLECT_BATCH, COLLECT_PERIOD_MS } from '../../core/defaults.js';
 import type { Inspection } from '../../core/repair/repair-message.js';
 import type { Ring } from '../../core/ring.js';
-import type { Note, Store } from '../../ports/store.js';
-import { Upkeep } from './upkeep.js';
-import { askPeer } from './ask-once.js';
-import { fewAtOnce } from './few-at-once.js';
+import type { MetadataEntry, Store } from '../../ports/store.js';
+import { PeriodicTask } from './periodic-task.js';
+import { requestFromPeer } from './peer-request.js';
+import { forEachLimited } from './for-each-limited.js';
 import type { RecordStep } from '../replica/record-watcher.js';
-import type { Tools } from '../requests/tools.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
-interface TombstoneCollectorParts {
-  readonly tools: Tools;
+interface TombstoneCollectorDeps {
+  readonly tools: CoordinatorContext;
   readonly ring: Ring;
   readonly store: Store;
   /** Minimum age of a tombstone before it may be purged. */
@@ -24,7 +24,7 @@ interface TombstoneCollectorParts {
 
 const NOTHING = new Uint8Array(0);
 
-export class TombstoneCollector extends Upkeep<TombstoneCollectorParts> {
+export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
   /** Number of tombstones that this node has purged from all replicas since startup. */
   collected = 0;
 
@@ -66,10 +66,10 @@ export class TombstoneCollector extends Upkeep<TombstoneCollectorParts> {
     store.notes('tombstone', '', after, COLLECT_BATCH, (error, notes) => {
       if (this.isStopped) return;
       if (error !== null) tools.log.warn({ error: error.message }, 'tombstones cannot be listed');
-      const collect = ({ name }: Note, done: () => void): void => {
+      const collect = ({ name }: MetadataEntry, done: () => void): void => {
         this.#collectIfFirst(name, done);
       };
-      fewAtOnce(notes, Infinity, collect, () => {
+      forEachLimited(notes, Infinity, collect, () => {
         if (this.isStopped) return;
         if (notes.length === COLLECT_BATCH) this.#run(notes.at(-1)!.name);
         else this.start();
@@ -94,12 +94,12 @@ export class TombstoneCollector extends Upkeep<TombstoneCollectorParts> {
   #inspectAll(key: string, others: readonly string[], done: (found: readonly Inspection[]) => void): void {
     const found: Inspection[] = [];
     const inspectAt = (peer: string, inspected: () => void): void => {
-      askPeer(this.parts.tools, peer, { kind: 'inspect', key }, 'inspected', (reply) => {
+      requestFromPeer(this.parts.tools, peer, { kind: 'inspect', key }, 'inspected', (reply) => {
         if (reply !== undefined) found.push(reply);
         inspected();
       });
     };
-    fewAtOnce(others, Infinity, inspectAt, () => {
+    forEachLimited(others, Infinity, inspectAt, () => {
       done(found);
     });
   }
@@ -119,7 +119,7 @@ export class TombstoneCollector extends Upkeep<TombstoneCollectorParts> {
       if (left === 0) done(removed === others.length + 1);
     };
     for (const peer of others) {
-      askPeer(this.parts.tools, peer, { kind: 'collect', key, accepted, before }, 'collected', (reply) => {
+      requestFromPeer(this.parts.tools, peer, { kind: 'collect', key, accepted, before }, 'collected', (reply) => {
         ended(reply?.removed === true);
       });
     }

@@ -3,7 +3,7 @@ import {
   ANTI_ENTROPY_KEYS,
   ANTI_ENTROPY_LEAVES,
   ANTI_ENTROPY_LEAVES_MAX,
-  ANTI_ENTROPY_MENDS,
+  ANTI_ENTROPY_CONCURRENCY,
 } from '../../core/defaults.js';
 import {
   compareLeaf,
@@ -14,17 +14,17 @@ import {
 } from '../../core/repair/merkle-comparison.js';
 import type { Micros } from '../../core/register/ballot.js';
 import type { Arc } from '../../core/ring.js';
-import type { Tools } from '../requests/tools.js';
-import { askPeer } from './ask-once.js';
-import { fewAtOnce } from './few-at-once.js';
-import type { TreeKeeper } from './tree-keeper.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import { requestFromPeer } from './peer-request.js';
+import { forEachLimited } from './for-each-limited.js';
+import type { MerkleIndex } from './merkle-index.js';
 
 /** Repairs one key and calls back once with whether it succeeded. */
-export type Mend = (mended: (isMended: boolean) => void) => void;
+export type RepairAction = (mended: (isMended: boolean) => void) => void;
 
 interface TreeComparisonOptions {
-  readonly tools: Tools;
-  readonly trees: TreeKeeper;
+  readonly tools: CoordinatorContext;
+  readonly trees: MerkleIndex;
   readonly peer: string;
   /** Selects the key ranges to compare. The peer must have trees for them too. */
   readonly isMeant: (arc: Arc) => boolean;
@@ -32,9 +32,9 @@ interface TreeComparisonOptions {
   readonly youngFrom: Micros;
   /** Request sizes. The defaults are small, so that client requests are served in between. */
   readonly portions?: MerkleComparisonOptions;
-  /** Returns the number of concurrent repairs. Default: `ANTI_ENTROPY_MENDS`. */
+  /** Returns the number of concurrent repairs. Default: `ANTI_ENTROPY_CONCURRENCY`. */
   readonly atOnce?: () => number;
-  readonly mendsOf: (difference: LeafDifference) => readonly Mend[];
+  readonly mendsOf: (difference: LeafDifference) => readonly RepairAction[];
   /** Called once, with true if the comparison finished and every repair succeeded. */
   readonly onEnd: (whole: boolean) => void;
 }
@@ -48,7 +48,7 @@ const LISTS: MerkleComparisonOptions = {
 export class TreeComparison {
   readonly #options: TreeComparisonOptions;
   readonly #comparison: MerkleComparison;
-  #unmended = 0;
+  #failedRepairs = 0;
 
   constructor(options: TreeComparisonOptions) {
     this.#options = options;
@@ -68,7 +68,7 @@ export class TreeComparison {
     const { tools, peer, onEnd } = this.#options;
     switch (step.do) {
       case 'ask':
-        askPeer(tools, peer, step.request, 'digests', (reply) => {
+        requestFromPeer(tools, peer, step.request, 'digests', (reply) => {
           if (reply === undefined) onEnd(false);
           else this.#perform(this.#comparison.onDigests(reply.digests));
         });
@@ -77,7 +77,7 @@ export class TreeComparison {
         this.#list(step.group, step.leaves);
         return;
       case 'finish':
-        onEnd(this.#unmended === 0);
+        onEnd(this.#failedRepairs === 0);
         return;
       case 'fail':
         tools.log.warn({ peer, reason: step.reason }, 'a comparison of Merkle trees failed');
@@ -87,23 +87,23 @@ export class TreeComparison {
 
   #list(group: string, leaves: readonly number[]): void {
     const { tools, trees, peer, youngFrom, mendsOf, onEnd } = this.#options;
-    askPeer(tools, peer, { kind: 'leaves', group, leaves }, 'keys', (reply) => {
+    requestFromPeer(tools, peer, { kind: 'leaves', group, leaves }, 'keys', (reply) => {
       if (reply === undefined) return onEnd(false);
       trees.keysOf(group, leaves, (ours) => {
-        this.#mend(mendsOf(compareLeaf(ours, reply.keys, youngFrom)), () => {
+        this.#repair(mendsOf(compareLeaf(ours, reply.keys, youngFrom)), () => {
           this.#perform(this.#comparison.onListed(Math.max(ours.length, reply.keys.length)));
         });
       });
     });
   }
 
-  #mend(mends: readonly Mend[], done: () => void): void {
-    fewAtOnce(
+  #repair(mends: readonly RepairAction[], done: () => void): void {
+    forEachLimited(
       mends,
-      this.#options.atOnce?.() ?? ANTI_ENTROPY_MENDS,
+      this.#options.atOnce?.() ?? ANTI_ENTROPY_CONCURRENCY,
       (mend, next) => {
         mend((isMended) => {
-          if (!isMended) this.#unmended += 1;
+          if (!isMended) this.#failedRepairs += 1;
           next();
         });
       },

@@ -4,8 +4,8 @@
  */
 import type { Clock } from '../../ports/clock.js';
 import { compareBallots, isNone, type Ballot } from '../../core/register/ballot.js';
-import type { Record } from '../../core/register/register.js';
-import type { NoteChange, Store, StoreChange, StoreFrame } from '../../ports/store.js';
+import type { ReplicaRecord } from '../../core/register/register.js';
+import type { MetadataChange, Store, StoreChange, StoreFrame } from '../../ports/store.js';
 import type { RecordTable } from '../records/record-table.js';
 
 interface GroupCommitOptions {
@@ -15,7 +15,7 @@ interface GroupCommitOptions {
   /** Returns the ballot floor. A record with no accepted state and no promise above the floor is deleted. */
   readonly floor: () => Ballot;
   /** Returns a metadata entry to piggyback on the next commit. It never triggers a commit. */
-  readonly besides: () => NoteChange | undefined;
+  readonly besides: () => MetadataChange | undefined;
   readonly clock: Clock;
   /** Called on disk failure. The node must stop, because it may only reply with durable data. */
   readonly onFatal: (error: Error) => void;
@@ -23,11 +23,11 @@ interface GroupCommitOptions {
 
 /** An updated record that is waiting to be committed. */
 export interface NewRecord extends StoreChange {
-  readonly record: Record;
+  readonly record: ReplicaRecord;
   readonly overwrites: boolean;
 }
 
-export function newRecord(key: string, before: Record, record: Record): NewRecord {
+export function newRecord(key: string, before: ReplicaRecord, record: ReplicaRecord): NewRecord {
   return { key, record, overwrites: before.state?.hasValue === true && record.state?.hasValue === true };
 }
 
@@ -35,7 +35,7 @@ export class GroupCommit {
   /** Sequence number of the next commit. */
   #number = 1;
   #entries = new Map<string, NewRecord>();
-  #notes: NoteChange[] = [];
+  #notes: MetadataChange[] = [];
   /** Replication frames for the next commit. `#framed` counts the records that they changed. */
   #frames: StoreFrame[] = [];
   #framed = 0;
@@ -77,7 +77,7 @@ export class GroupCommit {
   }
 
   /** Queues a metadata entry, which is written atomically with the records of the next commit. */
-  addNote(note: NoteChange): void {
+  addNote(note: MetadataChange): void {
     this.#notes.push(note);
     this.#arm();
   }
@@ -149,7 +149,7 @@ export class GroupCommit {
     const floor = this.options.floor();
     const changes = [...this.#entries.values()];
     this.#entries = new Map();
-    return changes.map((change) => (saysNothing(change.record, floor) ? { key: change.key, record: null } : change));
+    return changes.map((change) => (isEmptyRecord(change.record, floor) ? { key: change.key, record: null } : change));
   }
 
   #onWritten(number: number, records: number): void {
@@ -171,6 +171,6 @@ export class GroupCommit {
   }
 }
 
-function saysNothing({ promised, accepted }: Record, floor: Ballot): boolean {
+function isEmptyRecord({ promised, accepted }: ReplicaRecord, floor: Ballot): boolean {
   return isNone(accepted) && compareBallots(promised, floor) <= 0;
 }

@@ -12,17 +12,17 @@ import {
   type OwnerTerms,
 } from '../../core/register/owner-path.js';
 import type { Operation } from '../../core/register/operation.js';
-import type { Record } from '../../core/register/register.js';
+import type { ReplicaRecord } from '../../core/register/register.js';
 import type { FollowCodec, Follows, PackedFollows } from '../../ports/codecs.js';
 import type { FrameReplay, StoreChange } from '../../ports/store.js';
 import type { CachedRecord } from '../records/record-table.js';
 import { newRecord, type GroupCommit, type NewRecord } from './group-commit.js';
-import type { Registers } from './registers.js';
+import type { RecordLoader } from './record-loader.js';
 import type { RecordStep } from './record-watcher.js';
 
-interface OwnerPathParts {
+interface OwnerPathDeps {
   readonly self: ProcessId;
-  readonly registers: Registers;
+  readonly registers: RecordLoader;
   readonly commit: GroupCommit;
   readonly followCodec: FollowCodec;
   /** Called synchronously with each updated record. */
@@ -37,7 +37,7 @@ export interface OwnWrite extends Followed {
 }
 
 export class OwnerPath {
-  constructor(private readonly parts: OwnerPathParts) {}
+  constructor(private readonly parts: OwnerPathDeps) {}
 
   /**
    * Applies an operation in memory to a key that this process owns. To make it durable, pass it to {@link sent} before
@@ -92,7 +92,7 @@ export class OwnerPath {
         changes.push(change);
         applied.push(message);
       } else if (entry !== undefined) {
-        if (!isThere(entry.record, message)) exceptions.push(index);
+        if (!isAlreadyApplied(entry.record, message)) exceptions.push(index);
       } else {
         left += 1;
         this.parts.registers.fetch(key, (fetched) => {
@@ -118,7 +118,7 @@ export class OwnerPath {
   #followAlone(entry: CachedRecord, message: FollowMessage, context: FollowContext, from: string): boolean {
     const change = this.#followed(entry, message, context, from);
     if (change !== undefined) this.parts.commit.add(change);
-    return change !== undefined || isThere(entry.record, message);
+    return change !== undefined || isAlreadyApplied(entry.record, message);
   }
 
   #followed(entry: CachedRecord, message: FollowMessage, context: FollowContext, from: string): NewRecord | undefined {
@@ -128,7 +128,7 @@ export class OwnerPath {
     return followed && this.#replace(key, entry.record, followed.record, from);
   }
 
-  #replace(key: string, before: Record, after: Record, from: string): NewRecord {
+  #replace(key: string, before: ReplicaRecord, after: ReplicaRecord, from: string): NewRecord {
     const change = newRecord(key, before, after);
     this.parts.commit.addFramed(change);
     this.parts.followed({ key, before, after, from });
@@ -137,7 +137,7 @@ export class OwnerPath {
 }
 
 /** Whether the message has already been applied. The network may deliver a frame twice. */
-function isThere({ accepted }: Record, { parent }: FollowMessage): boolean {
+function isAlreadyApplied({ accepted }: ReplicaRecord, { parent }: FollowMessage): boolean {
   return sameBallot(accepted, successor(parent));
 }
 
@@ -147,7 +147,7 @@ export function replayOf(codec: FollowCodec): FrameReplay {
     keysOf: (bytes) => codec.unpack(bytes).messages.map(({ key }) => key),
     replay: (bytes, recordOf) => {
       const { context, messages } = codec.unpack(bytes);
-      const made = new Map<string, Record>();
+      const made = new Map<string, ReplicaRecord>();
       for (const { key, parent, operation } of messages) {
         const record = made.get(key) ?? recordOf(key);
         if (record === undefined || !sameBallot(record.accepted, parent)) continue;

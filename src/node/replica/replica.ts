@@ -12,9 +12,9 @@ import {
   type Micros,
   type ProcessId,
 } from '../../core/register/ballot.js';
-import { latencyState } from '../../core/register/mutation.js';
+import { lwwState } from '../../core/register/mutation.js';
 import type { Operation } from '../../core/register/operation.js';
-import { collect } from '../../core/repair/collection.js';
+import { collect } from '../../core/repair/tombstone-gc.js';
 import { CLOCK_BOUND_MS } from '../../core/defaults.js';
 import {
   ACCEPTED,
@@ -32,7 +32,7 @@ import {
   emptyRecord,
   highest,
   prepare,
-  type Record,
+  type ReplicaRecord,
   type ReplicaContext,
 } from '../../core/register/register.js';
 import type { GetRequest } from '../../core/request.js';
@@ -40,14 +40,14 @@ import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { FollowCodec, RecordCodec } from '../../ports/codecs.js';
 import type { Random } from '../../ports/random.js';
-import type { NoteChange, Store } from '../../ports/store.js';
-import { floorNote } from './node-memory.js';
+import type { MetadataChange, Store } from '../../ports/store.js';
+import { floorEntry } from './persistent-metadata.js';
 import { GroupCommit, newRecord } from './group-commit.js';
 import { OwnerPath } from './owner-path.js';
 import { RecordTable, type CachedRecord } from '../records/record-table.js';
 import type { RecordStep, RecordWatcher } from './record-watcher.js';
-import { Registers } from './registers.js';
-import type { ReplySink } from '../peers/awaited-answers.js';
+import { RecordLoader } from './record-loader.js';
+import type { ReplySink } from '../peers/pending-replies.js';
 
 interface ReplicaOptions {
   readonly self: ProcessId;
@@ -61,13 +61,13 @@ interface ReplicaOptions {
   /** The stored ballot floor, which covers the ballots of all purged tombstones (F in docs/protocol.md). */
   readonly floor: Ballot;
   /** Returns a metadata entry to piggyback on the next commit. */
-  readonly besides: () => NoteChange | undefined;
+  readonly besides: () => MetadataChange | undefined;
   readonly onFatal: (error: Error) => void;
 }
 
 export class Replica {
   readonly #options: ReplicaOptions;
-  readonly #registers: Registers;
+  readonly #registers: RecordLoader;
   readonly #commit: GroupCommit;
   #floor: Ballot;
   #watcher!: RecordWatcher;
@@ -81,7 +81,7 @@ export class Replica {
     this.#options = options;
     this.#floor = options.floor;
     const cache = new RecordTable(options.cacheBytesMax, options.recordCodec, options.random.unit() * 2 ** 32);
-    this.#registers = new Registers({ ...options, cache }, () => emptyRecord(this.#floor));
+    this.#registers = new RecordLoader({ ...options, cache }, () => emptyRecord(this.#floor));
     this.#commit = new GroupCommit({ ...options, cache, floor: () => this.#floor });
     const followed = (step: RecordStep): void => this.#watcher.followed(step);
     this.ownerPath = new OwnerPath({ ...options, registers: this.#registers, commit: this.#commit, followed });
@@ -104,7 +104,7 @@ export class Replica {
   }
 
   /** Writes a metadata entry in the same commit as the records changed in this event loop iteration. */
-  note(change: NoteChange): void {
+  note(change: MetadataChange): void {
     this.#commit.addNote(change);
   }
 
@@ -135,7 +135,7 @@ export class Replica {
         return;
       }
       this.#floor = maxBallot(this.#floor, floor);
-      this.#commit.addNote(floorNote(this.#floor));
+      this.#commit.addNote(floorEntry(this.#floor));
       this.#change(key, entry, emptyRecord(this.#floor), this.#options.self.node);
       this.#commit.whenDurable(entry.commit, () => {
         done(true);
@@ -147,14 +147,14 @@ export class Replica {
    * Passes the latest local record to `use`, durable or not. No other change can happen while `use` runs
    * (docs/protocol.md rule 6a).
    */
-  newest(key: string, use: (record: Record) => void): void {
+  newest(key: string, use: (record: ReplicaRecord) => void): void {
     this.#registers.load(key, (entry) => {
       use(entry.record);
     });
   }
 
   /** Replaces a record during catch-up or rebalancing, bypassing the accept rules. Calls `done` once it is durable. */
-  learn(key: string, change: (record: Record, floor: Ballot) => Record, done: () => void): void {
+  learn(key: string, change: (record: ReplicaRecord, floor: Ballot) => ReplicaRecord, done: () => void): void {
     this.#registers.load(key, (entry) => {
       const after = change(entry.record, this.#floor);
       if (after !== entry.record) this.#change(key, entry, after, this.#options.self.node);
@@ -170,11 +170,11 @@ export class Replica {
   raiseFloor(floor: Ballot): void {
     if (compareBallots(floor, this.#floor) <= 0) return;
     this.#floor = floor;
-    this.#commit.addNote(floorNote(floor));
+    this.#commit.addNote(floorEntry(floor));
   }
 
   /** Passes the current record to `use` once it is durable. */
-  durable(key: string, use: (record: Record) => void): void {
+  durable(key: string, use: (record: ReplicaRecord) => void): void {
     this.#registers.load(key, (entry) => {
       const { record } = entry;
       if (entry.commit === 0) use(record);
@@ -199,7 +199,7 @@ export class Replica {
    * Applies a last-writer-wins write that this node coordinates. Returns the previously accepted ballot, or undefined
    * if the record is not cached or the write is rejected.
    */
-  takeLatencyWrite(key: string, operation: Operation): Ballot | undefined {
+  applyLwwWrite(key: string, operation: Operation): Ballot | undefined {
     const entry = this.#registers.cached(key);
     if (entry === undefined || compareBallots(highest(entry.record), operation.id) >= 0) return undefined;
     const { accepted: base } = entry.record;
@@ -215,12 +215,12 @@ export class Replica {
   }
 
   #write(entry: CachedRecord, { key, operation, base }: WriteMessage, from: string): boolean {
-    const state = latencyState(operation);
+    const state = lwwState(operation);
     return this.#accept(entry, { kind: 'accept', key, ballot: operation.id, state, base }, from) === ACCEPTED;
   }
 
   /** Returns the record if it is cached and durable, decoding only the parts that this read needs. */
-  atHand({ key, after, whole }: GetRequest): Record | undefined {
+  cachedDurable({ key, after, whole }: GetRequest): ReplicaRecord | undefined {
     const entry = this.#registers.cached(key, after === undefined && whole !== true ? 'windowless' : 'whole');
     return entry?.commit === 0 ? entry.record : undefined;
   }
@@ -268,7 +268,7 @@ export class Replica {
     return { kind: 'promised', accepted, state, maxOpTime, incarnation: this.#options.self.incarnation, floor };
   }
 
-  #change(key: string, entry: CachedRecord, after: Record, from: string, base?: Ballot): void {
+  #change(key: string, entry: CachedRecord, after: ReplicaRecord, from: string, base?: Ballot): void {
     const before = entry.record;
     entry.record = after;
     entry.commit = this.#commit.add(newRecord(key, before, after));

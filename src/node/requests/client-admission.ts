@@ -1,7 +1,7 @@
 /** Per-client rate limiting, and load shedding of large writes that would miss their deadline. */
-import { CLIENTS_LIMITED_MAX, LARGE_UNDER_WAY_BYTES, LARGE_VALUE_BYTES } from '../../core/defaults.js';
+import { CLIENTS_LIMITED_MAX, LARGE_IN_FLIGHT_BYTES, LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import type { ClientLimit } from '../../core/limits/token-bucket.js';
-import { Pace } from '../../core/limits/pace.js';
+import { ThroughputEstimator } from '../../core/limits/throughput-estimator.js';
 import {
   sizeOf,
   type ErrorReply,
@@ -88,7 +88,7 @@ export class LimitedKv implements Kv {
   readonly #clock: Clock;
   readonly #admission: ClientAdmission | undefined;
   /** Estimates large-write throughput. Its threshold is the SDK's in-flight limit, so one client can reach it. */
-  readonly #pace = new Pace(LARGE_UNDER_WAY_BYTES);
+  readonly #pace = new ThroughputEstimator(LARGE_IN_FLIGHT_BYTES);
 
   /** Omit `limit` to disable rate limiting. */
   constructor(kv: Kv, clock: Clock, limit?: ClientLimit) {
@@ -104,8 +104,8 @@ export class LimitedKv implements Kv {
     done(refused);
   }
 
-  glance(request: GetRequest, caller?: Caller): ValueReply | undefined {
-    return this.#admission === undefined ? this.#kv.glance?.(request, caller) : undefined;
+  tryLocalRead(request: GetRequest, caller?: Caller): ValueReply | undefined {
+    return this.#admission === undefined ? this.#kv.tryLocalRead?.(request, caller) : undefined;
   }
 
   /** Rejects a large write before starting it if, at the measured throughput, it would miss its deadline. */

@@ -1,16 +1,16 @@
 /** Forwards a request for a key that this node does not replicate to the key's first reachable replica. */
 import { withoutNestedClaim } from '../../core/nested-failure.js';
 import type { Reply } from '../../core/request.js';
-import type { PeerAnswer, ReplySink } from '../peers/awaited-answers.js';
-import type { Pending } from './pending.js';
+import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
+import type { PendingRequest } from './pending-request.js';
 import * as refusals from '../../core/refusals.js';
-import type { Ticking, Tools } from './tools.js';
+import type { Ticking, CoordinatorContext } from './coordinator-context.js';
 
 export class ForwardCall implements ReplySink, Ticking {
-  readonly #tools: Tools;
-  readonly #pending: Pending;
+  readonly #tools: CoordinatorContext;
+  readonly #pending: PendingRequest;
 
-  constructor(tools: Tools, pending: Pending) {
+  constructor(tools: CoordinatorContext, pending: PendingRequest) {
     this.#tools = tools;
     this.#pending = pending;
   }

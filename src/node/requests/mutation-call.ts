@@ -4,16 +4,16 @@ import { countBits, requiredReplicas } from '../../core/level.js';
 import type { Decided } from '../../core/register/mutation.js';
 import type { Proposer } from '../../core/register/proposer.js';
 import type { MutateRequest, Reply } from '../../core/request.js';
-import { foundBy, receiptOf, shortfallOf } from './decided.js';
-import type { Pending } from './pending.js';
+import { writeResult, receiptOf, shortfallOf } from './consensus-reply.js';
+import type { PendingRequest } from './pending-request.js';
 import * as refusals from '../../core/refusals.js';
 import type { QueuedCall } from './key-queue.js';
 import { catchUp, SlowPath } from './slow-path.js';
-import type { Ticking, Tools } from './tools.js';
+import type { Ticking, CoordinatorContext } from './coordinator-context.js';
 
 /** One of the requests that share a round. */
 interface Member {
-  readonly pending: Pending<MutateRequest>;
+  readonly pending: PendingRequest<MutateRequest>;
   /** Whether a PA policy has lowered the requested level to a majority, because a replica is unreachable. */
   readonly degraded: boolean;
   /** Whether an earlier attempt on this node may have applied the write. */
@@ -21,14 +21,14 @@ interface Member {
 }
 
 export class MutationCall implements QueuedCall, Ticking {
-  readonly #tools: Tools;
+  readonly #tools: CoordinatorContext;
   readonly #key: string;
   readonly #homes: readonly string[];
   #members: readonly Member[];
   /** Set once the call has left the key's queue and starts proposing. */
   #path: SlowPath | undefined;
 
-  constructor(tools: Tools, member: Member) {
+  constructor(tools: CoordinatorContext, member: Member) {
     this.#tools = tools;
     this.#key = member.pending.key;
     this.#homes = member.pending.homes;
@@ -48,7 +48,7 @@ export class MutationCall implements QueuedCall, Ticking {
   enter(): void {
     const { calls, queue, replica } = this.#tools;
     replica.newest(this.#key, () => {
-      this.#members = this.#members.filter((member) => !member.pending.isAnswered && !this.#isTaken(member));
+      this.#members = this.#members.filter((member) => !member.pending.isAnswered && !this.#tryBatch(member));
       if (!this.hasEnded) return this.#propose();
       calls.ends(this);
       queue.leave(this.#key);
@@ -69,7 +69,7 @@ export class MutationCall implements QueuedCall, Ticking {
     const late = this.#members.filter(({ pending }) => nowMs >= pending.deadlineMs && !pending.isAnswered);
     if (late.length === 0) return;
     const everyone = this.#members.every(({ pending }) => pending.isAnswered || nowMs >= pending.deadlineMs);
-    if (this.#path === undefined) this.#leaveBehind(late);
+    if (this.#path === undefined) this.#failExpired(late);
     // If the write is committed but still waiting for ALL, stopping reports it as applied with fewer copies.
     else if (everyone || this.#path.proposer.isChosen) this.#path.stop();
     // The round continues for the other requests, so the timed-out operations may still be applied.
@@ -77,13 +77,13 @@ export class MutationCall implements QueuedCall, Ticking {
   }
 
   /** Tries the batched owner path, which may be possible once the record is cached and the key is idle. */
-  #isTaken({ pending, degraded, mayHaveApplied }: Member): boolean {
+  #tryBatch({ pending, degraded, mayHaveApplied }: Member): boolean {
     const isNew = !degraded && !mayHaveApplied && pending.request.operation.form !== 'latency';
     return isNew && this.#tools.ownerWrites.take(pending);
   }
 
   /** Fails timed-out requests and removes them, so that their operations are not proposed. */
-  #leaveBehind(late: readonly Member[]): void {
+  #failExpired(late: readonly Member[]): void {
     for (const { pending, mayHaveApplied } of late) pending.answer(refusals.late(mayHaveApplied));
     this.#members = this.#members.filter(({ pending }) => !pending.isAnswered);
     if (this.hasEnded) this.#tools.calls.ends(this);
@@ -176,6 +176,6 @@ export class MutationCall implements QueuedCall, Ticking {
     acknowledged: number,
   ): refusals.Found {
     const receipt = receiptOf(this.#tools, pending, outcome, { accepted, acknowledged, rounds, degraded });
-    return foundBy(this.#tools, pending, outcome, chosen.ballot, receipt);
+    return writeResult(this.#tools, pending, outcome, chosen.ballot, receipt);
   }
 }

@@ -7,11 +7,18 @@ import { makeOperation, type Operation } from '../../core/register/operation.js'
 import type { Proposer } from '../../core/register/proposer.js';
 import type { GetRequest, Reply } from '../../core/request.js';
 import type { State } from '../../core/register/state.js';
-import { type PeerAnswer, type ReplySink, UNREACHABLE } from '../peers/awaited-answers.js';
-import type { Pending } from './pending.js';
+import { type PeerAnswer, type ReplySink, UNREACHABLE } from '../peers/pending-replies.js';
+import type { PendingRequest } from './pending-request.js';
 import * as refusals from '../../core/refusals.js';
 import { SlowPath } from './slow-path.js';
-import { askReplicas, repairing, serverMicros, unreachableOf, type Ticking, type Tools } from './tools.js';
+import {
+  sendToReplicas,
+  repairAccept,
+  serverMicros,
+  unreachableOf,
+  type Ticking,
+  type CoordinatorContext,
+} from './coordinator-context.js';
 import { readReceipt, type ReadPlan } from './read-receipt.js';
 import { valueReply } from '../../core/value-reply.js';
 
@@ -19,8 +26,8 @@ const READING = 1;
 const REPAIRING = 2;
 
 export class ReadCall implements ReplySink, Ticking {
-  readonly #tools: Tools;
-  readonly #pending: Pending<GetRequest>;
+  readonly #tools: CoordinatorContext;
+  readonly #pending: PendingRequest<GetRequest>;
   readonly #plan: ReadPlan;
   readonly #read: QuorumRead;
   /** The consensus round that runs if read repair cannot make the replicas agree, or the value has expired. */
@@ -29,7 +36,7 @@ export class ReadCall implements ReplySink, Ticking {
   #spreadAtMs = Infinity;
   #prepareAtMs = Infinity;
 
-  constructor(tools: Tools, pending: Pending<GetRequest>, plan: ReadPlan) {
+  constructor(tools: CoordinatorContext, pending: PendingRequest<GetRequest>, plan: ReadPlan) {
     this.#tools = tools;
     this.#pending = pending;
     this.#plan = plan;
@@ -113,7 +120,7 @@ export class ReadCall implements ReplySink, Ticking {
   #repair(ballot: Ballot, state: State): void {
     this.#prepareAtMs = this.#tools.clock.monotonicMs() + READ_REPAIR_WAIT_MS;
     const { key, homes } = this.#pending;
-    askReplicas(this.#tools, homes, repairing(this.#tools.clock, key, ballot, state), this, REPAIRING);
+    sendToReplicas(this.#tools, homes, repairAccept(this.#tools.clock, key, ballot, state), this, REPAIRING);
   }
 
   #settle(): void {

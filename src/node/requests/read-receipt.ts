@@ -2,7 +2,7 @@
 import type { State } from '../../core/register/state.js';
 import { countBits, majority } from '../../core/level.js';
 import type { Guarantee, ReceiptShape, ReceiptShapes } from '../../core/receipt.js';
-import type { Pending } from './pending.js';
+import type { PendingRequest } from './pending-request.js';
 
 export interface ReadPlan {
   /** Number of replicas that must reply or, for a consistent read, agree. */
@@ -23,7 +23,7 @@ interface Read {
   readonly rounds: number;
 }
 
-export function readReceipt(shapes: ReceiptShapes, pending: Pending, plan: ReadPlan, read: Read): ReceiptShape {
+export function readReceipt(shapes: ReceiptShapes, pending: PendingRequest, plan: ReadPlan, read: Read): ReceiptShape {
   const { state, expired, holding, answered, rounds } = read;
   return pending.receipt(shapes, {
     guarantee: expired ? 'eventual' : guaranteeOf(pending.homes.length, plan, read),

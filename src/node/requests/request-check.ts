@@ -1,6 +1,6 @@
 /** Validates an untrusted request before it runs. Its key and value were already checked during decoding. */
 import { isWellFormed, type Micros } from '../../core/register/ballot.js';
-import { isReserved, operationNameProblem } from '../../core/claim.js';
+import { isReserved, idempotencyKeyProblem } from '../../core/idempotency-record.js';
 import { CLOCK_BOUND_MS } from '../../core/defaults.js';
 import { isTtl } from '../../core/limits.js';
 import { KEEP_EXPIRY, type Form, type Mutation } from '../../core/register/operation.js';
@@ -33,7 +33,7 @@ export function refusalOf(request: GetRequest | MutateRequest, origin: Origin, c
 
 function operationProblem({ name, operation }: MutateRequest, { id: node, now }: NodeClock): Reply | undefined {
   const { mutation, id, form } = operation;
-  const problem = (name === null ? undefined : operationNameProblem(name)) ?? mutationProblem(mutation, form);
+  const problem = (name === null ? undefined : idempotencyKeyProblem(name)) ?? mutationProblem(mutation, form);
   if (problem !== undefined) return refusals.invalid(problem);
   if (!isWellFormed(id) || id.sub !== 0) return refusals.invalid('the operation id is malformed');
   const ahead = id.time - now();

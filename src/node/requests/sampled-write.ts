@@ -2,7 +2,7 @@
 import { compareBallots, type Ballot } from '../../core/register/ballot.js';
 import { COUNTERFACTUAL_TIMEOUT_MS } from '../../core/defaults.js';
 import type { Clock } from '../../ports/clock.js';
-import type { PeerAnswer, ReplySink } from '../peers/awaited-answers.js';
+import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
 
 export interface WriteToTime {
   readonly homes: readonly string[];

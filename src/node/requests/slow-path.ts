@@ -18,10 +18,10 @@ import { precedentOf, type Precedent } from '../../core/register/register.js';
 import { Proposer } from '../../core/register/proposer.js';
 import type { ProposerOptions, Step } from '../../core/register/proposer-step.js';
 import type { Timer } from '../../ports/clock.js';
-import type { PeerAnswer, ReplySink } from '../peers/awaited-answers.js';
+import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
 import type { QueuedCall } from './key-queue.js';
 import type { SampledWrite } from './sampled-write.js';
-import { askReplicas, type Ticking, type Tools } from './tools.js';
+import { sendToReplicas, type Ticking, type CoordinatorContext } from './coordinator-context.js';
 
 type Proposed = 'mayHaveApplied' | 'waitForAll' | 'seed' | 'mustHear' | 'promises';
 
@@ -40,7 +40,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
   /** Set by `enter`. */
   proposer!: Proposer;
   hasEnded = false;
-  readonly #tools: Tools;
+  readonly #tools: CoordinatorContext;
   readonly #plan: SlowPathPlan;
   readonly #onEnd: (proposer: Proposer | undefined) => void;
   #hasTurn = false;
@@ -53,7 +53,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
   #timed: SampledWrite | null | undefined;
 
   /** `onEnd` receives the finished proposer, or undefined if the round timed out in the key's queue. */
-  constructor(tools: Tools, plan: SlowPathPlan, onEnd: (proposer: Proposer | undefined) => void) {
+  constructor(tools: CoordinatorContext, plan: SlowPathPlan, onEnd: (proposer: Proposer | undefined) => void) {
     this.#tools = tools;
     this.#plan = plan;
     this.#onEnd = onEnd;
@@ -162,7 +162,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
 
   #ask(message: PeerMessage, sink: ReplySink = this): void {
     this.#attemptEndsMs = this.#tools.clock.monotonicMs() + this.#tools.patienceMs();
-    askReplicas(this.#tools, this.#plan.homes, message, sink, this.proposer.attempt);
+    sendToReplicas(this.#tools, this.#plan.homes, message, sink, this.proposer.attempt);
   }
 
   #prepare(): void {
@@ -191,7 +191,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
  * (docs/protocol.md rule 10). `done` receives the bitmask of replicas with that state or a later one.
  */
 export function catchUp(
-  tools: Tools,
+  tools: CoordinatorContext,
   { key, homes, deadlineMs }: Pick<SlowPathPlan, 'key' | 'homes' | 'deadlineMs'>,
   done: (holding: number) => void,
 ): void {

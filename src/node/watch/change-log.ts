@@ -2,11 +2,11 @@
  * Streams this node's committed key changes to watchers. History is recorded from the first subscription on. A watcher
  * that applies backpressure keeps only a position in the shared history, so it needs no buffer.
  */
-import { CHANGED_KEYS_MAX, CHANGES_AT_ONCE_MAX, WATCH_BEAT_MS, WATCH_PAUSE_MS } from '../../core/defaults.js';
+import { CHANGED_KEYS_MAX, CHANGE_BATCH_MAX, WATCH_BEAT_MS, WATCH_PAUSE_MS } from '../../core/defaults.js';
 import { isNone, type ProcessId } from '../../core/register/ballot.js';
 import { compareKeys, publicRange } from '../../core/scan/key-range.js';
 import { ChangeHistory, type ChangesAfter } from '../../core/watch/change-history.js';
-import { logOf } from '../../core/watch/coverage.js';
+import { logOf } from '../../core/watch/gap-detection.js';
 import type { ChangedRange, ChangePage, ChangeSource, Follower, Following } from '../../ports/changes.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { StoreBatch, StoreChange } from '../../ports/store.js';
@@ -14,14 +14,14 @@ import type { StoreBatch, StoreChange } from '../../ports/store.js';
 /** Up-to-date watchers of the same key ranges. New changes are read once per group. */
 interface Group {
   readonly isAsked: (key: string) => boolean;
-  readonly followed: Set<Followed>;
+  readonly followed: Set<Subscription>;
   /** The history position that the group has reached. */
   position: number;
   /** Whether the group has been sent a page since the last heartbeat. */
   isTold: boolean;
 }
 
-interface Followed {
+interface Subscription {
   readonly follower: Follower;
   readonly name: string;
   position: number;
@@ -34,7 +34,7 @@ export class ChangeLog implements ChangeSource {
   readonly #log: string;
   readonly #clock: Clock;
   readonly #history = new ChangeHistory(CHANGED_KEYS_MAX);
-  readonly #followed = new Set<Followed>();
+  readonly #followed = new Set<Subscription>();
   readonly #groups = new Map<string, Group>();
   #isFollowed = false;
   #wake: Timer | undefined;
@@ -52,21 +52,21 @@ export class ChangeLog implements ChangeSource {
     for (const { changes } of frames) for (const change of changes) this.#add(change);
     for (const change of records) this.#add(change);
     if (this.#history.end > before && this.#groups.size > 0)
-      this.#wake ??= this.#clock.setTimer(WATCH_PAUSE_MS, () => this.#tellAll());
+      this.#wake ??= this.#clock.setTimer(WATCH_PAUSE_MS, () => this.#notifyAll());
   };
 
   follow(follower: Follower): Following {
     this.#isFollowed = true;
-    this.#beat ??= this.#clock.setTimer(WATCH_BEAT_MS, () => this.#beatAll());
+    this.#beat ??= this.#clock.setTimer(WATCH_BEAT_MS, () => this.#sendHeartbeats());
     const { since } = follower;
     const reaches = since?.log === this.#log && this.#history.reaches(since.position);
     const position = reaches ? since.position : this.#history.end;
     const name = JSON.stringify(follower.ranges);
-    const followed: Followed = { follower, name, position, isOver: false };
+    const followed: Subscription = { follower, name, position, isOver: false };
     this.#followed.add(followed);
-    if (this.#give(followed, { changes: [], position })) this.#goOn(followed);
+    if (this.#send(followed, { changes: [], position })) this.#catchUp(followed);
     return {
-      resume: () => this.#goOn(followed),
+      resume: () => this.#catchUp(followed),
       stop: () => {
         followed.isOver = true;
         this.#followed.delete(followed);
@@ -87,51 +87,51 @@ export class ChangeLog implements ChangeSource {
   }
 
   /** Sends history to a lagging watcher until it catches up or applies backpressure. */
-  #goOn(followed: Followed): void {
-    const isAsked = asked(followed.follower.ranges);
+  #catchUp(followed: Subscription): void {
+    const isAsked = keyFilter(followed.follower.ranges);
     while (followed.position < this.#history.end) {
       if (followed.isOver) return;
       if (!this.#history.reaches(followed.position)) return followed.follower.end(FELL_BEHIND);
-      const page = this.#history.after(followed.position, CHANGES_AT_ONCE_MAX, isAsked);
-      if (!this.#give(followed, page)) return;
+      const page = this.#history.after(followed.position, CHANGE_BATCH_MAX, isAsked);
+      if (!this.#send(followed, page)) return;
     }
     this.#join(followed);
   }
 
-  #join(followed: Followed): void {
+  #join(followed: Subscription): void {
     const { name, follower, isOver } = followed;
     if (isOver) return;
     // Bring the group up to date first. That removes the group if all of its followers apply backpressure.
     const existing = this.#groups.get(name);
-    if (existing !== undefined) this.#tell(existing);
+    if (existing !== undefined) this.#notify(existing);
     let group = this.#groups.get(name);
     if (group === undefined) {
-      group = { isAsked: asked(follower.ranges), followed: new Set(), position: this.#history.end, isTold: false };
+      group = { isAsked: keyFilter(follower.ranges), followed: new Set(), position: this.#history.end, isTold: false };
       this.#groups.set(name, group);
     }
     group.followed.add(followed);
   }
 
-  #leave(followed: Followed): void {
+  #leave(followed: Subscription): void {
     const group = this.#groups.get(followed.name);
     if (group?.followed.delete(followed) === true && group.followed.size === 0) this.#groups.delete(followed.name);
   }
 
-  #tellAll(): void {
+  #notifyAll(): void {
     this.#wake = undefined;
-    for (const group of [...this.#groups.values()]) this.#tell(group);
+    for (const group of [...this.#groups.values()]) this.#notify(group);
   }
 
-  #tell(group: Group): void {
+  #notify(group: Group): void {
     const { isAsked } = group;
     while (group.position < this.#history.end) {
-      const page = this.#history.after(group.position, CHANGES_AT_ONCE_MAX, isAsked);
+      const page = this.#history.after(group.position, CHANGE_BATCH_MAX, isAsked);
       group.position = page.position;
-      if (page.changes.length > 0) this.#giveAll(group, page);
+      if (page.changes.length > 0) this.#sendToGroup(group, page);
     }
   }
 
-  #giveAll(group: Group, page: ChangesAfter): void {
+  #sendToGroup(group: Group, page: ChangesAfter): void {
     group.isTold = true;
     const whole = this.#pageOf(page);
     for (const followed of [...group.followed]) {
@@ -141,16 +141,16 @@ export class ChangeLog implements ChangeSource {
   }
 
   /** Sends idle watchers the current position, so that their resume point stays within the retained history. */
-  #beatAll(): void {
-    this.#beat = this.#clock.setTimer(WATCH_BEAT_MS, () => this.#beatAll());
+  #sendHeartbeats(): void {
+    this.#beat = this.#clock.setTimer(WATCH_BEAT_MS, () => this.#sendHeartbeats());
     for (const group of [...this.#groups.values()]) {
-      this.#tell(group);
-      if (!group.isTold) this.#giveAll(group, { changes: [], position: group.position });
+      this.#notify(group);
+      if (!group.isTold) this.#sendToGroup(group, { changes: [], position: group.position });
       group.isTold = false;
     }
   }
 
-  #give(followed: Followed, page: ChangesAfter): boolean {
+  #send(followed: Subscription, page: ChangesAfter): boolean {
     followed.position = page.position;
     return followed.follower.take(this.#pageOf(page));
   }
@@ -161,7 +161,7 @@ export class ChangeLog implements ChangeSource {
 }
 
 /** Returns a predicate that matches the keys in these ranges, excluding reserved keys. */
-function asked(ranges: readonly ChangedRange[]): (key: string) => boolean {
+function keyFilter(ranges: readonly ChangedRange[]): (key: string) => boolean {
   const open = ranges.map((range) => publicRange({ ...range, reverse: false })).filter((range) => range !== undefined);
   return (key) => open.some(({ from, to }) => compareKeys(key, from) >= 0 && (to === '' || compareKeys(key, to) < 0));
 }

@@ -5,7 +5,7 @@ import test, { type ExecutionContext } from 'ava';
 import { backupOf, readBackup, type ReadBackup } from '../../../src/adapters/backup/backup-files.js';
 import { filesIn, saveBackup } from '../../../src/adapters/backup/backup-folder.js';
 import { MANIFEST_FILE } from '../../../src/adapters/backup/manifest.js';
-import type { BackupEntry, BackupFile } from '../../../src/adapters/backup/parts.js';
+import type { BackupEntry, BackupFile } from '../../../src/adapters/backup/part-files.js';
 import { fromTar, toTar } from '../../../src/adapters/backup/tar.js';
 import { CodecError } from '../../../src/adapters/wire/codec-error.js';
 

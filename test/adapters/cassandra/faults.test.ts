@@ -1,17 +1,18 @@
 /** Injects faults that are rare on real Cassandra nodes: lost responses, clock skew and unavailable replicas. */
 import test from 'ava';
-import { DECIDE, READ, WRITE } from '../../../src/adapters/cassandra/schema.js';
-import { Caller, putOf, ScriptedServers } from './scripted-servers.js';
+import { COMPARE_AND_SET, READ, WRITE } from '../../../src/adapters/cassandra/schema.js';
+import { Caller, putOf, FakeCassandra } from './fake-cassandra.js';
 
 const LOST = { code: 0x1100, received: 1, blockFor: 2, writeType: 'CAS' };
 const AWAY = { code: 0x1000, required: 3, alive: 2 };
 
 for (const isDone of [true, false]) {
   test(`a conditional write with a lost response applies once (first attempt ${isDone ? '' : 'not '}executed)`, async (t) => {
-    const servers = new ScriptedServers();
+    const servers = new FakeCassandra();
     const caller = new Caller(servers);
     let losses = 1;
-    servers.fault = (statement) => (statement === DECIDE && losses-- > 0 ? { error: LOST, isDone } : undefined);
+    servers.fault = (statement) =>
+      statement === COMPARE_AND_SET && losses-- > 0 ? { error: LOST, isDone } : undefined;
     const reply = await caller.put('k', 'one', 'absent');
     t.like(reply, { kind: 'mutated', existed: false, receipt: { guarantee: 'linearizable', replayed: isDone } });
     t.is(await caller.read('k'), 'one');
@@ -20,12 +21,12 @@ for (const isDone of [true, false]) {
 }
 
 test('a conditional write without a response is OUTCOME_UNKNOWN, and a retry returns its result', async (t) => {
-  const servers = new ScriptedServers();
+  const servers = new FakeCassandra();
   const caller = new Caller(servers);
   const request = caller.request('k', putOf('one', 'absent'));
   servers.fault = (statement, level) => {
     servers.clock.ms += 100;
-    if (statement === DECIDE) return { error: LOST, isDone: true };
+    if (statement === COMPARE_AND_SET) return { error: LOST, isDone: true };
     return statement === READ && level === 'SERIAL' ? { error: { code: 0x1200, received: 1, blockFor: 2 } } : undefined;
   };
   t.like(await caller.keyspace.answer(request), {
@@ -36,7 +37,7 @@ test('a conditional write without a response is OUTCOME_UNKNOWN, and a retry ret
 });
 
 test('retrying a timed-out LWW write does not overwrite a later write', async (t) => {
-  const servers = new ScriptedServers();
+  const servers = new FakeCassandra();
   const caller = new Caller(servers);
   const request = caller.request('k', putOf('first'), 'QUORUM');
   servers.fault = (statement) => (statement === WRITE ? { error: { name: 'OperationTimedOutError' } } : undefined);
@@ -48,7 +49,7 @@ test('retrying a timed-out LWW write does not overwrite a later write', async (t
 });
 
 test('a conditional write waits for the server clock to pass the previous LWW write, or fails with CLOCK_SKEW', async (t) => {
-  const servers = new ScriptedServers();
+  const servers = new FakeCassandra();
   const caller = new Caller(servers);
   await caller.read('k');
   // The client's clock is ahead of the server's.
@@ -71,7 +72,7 @@ test('a conditional write waits for the server clock to pass the previous LWW wr
 });
 
 test('with a replica down, a conditional write at ALL is LEVEL_NOT_MET and an LWW write is UNAVAILABLE', async (t) => {
-  const servers = new ScriptedServers();
+  const servers = new FakeCassandra();
   const caller = new Caller(servers);
   servers.fault = (_, level) => (level === 'ALL' ? { error: AWAY } : undefined);
   const counts = { required: 3, received: 2 };
@@ -84,7 +85,7 @@ test('with a replica down, a conditional write at ALL is LEVEL_NOT_MET and an LW
 });
 
 test('without a majority, an allowStale read uses one replica and is marked degraded', async (t) => {
-  const servers = new ScriptedServers();
+  const servers = new FakeCassandra();
   const caller = new Caller(servers);
   await caller.put('k', 'one', null, 'QUORUM');
   servers.fault = (_, level) => (level === 'ONE' ? undefined : { error: { code: 0x1000, required: 2, alive: 1 } });
@@ -93,7 +94,7 @@ test('without a majority, an allowStale read uses one replica and is marked degr
 });
 
 test('under PC/EC, QUORUM calls are linearizable except directly after an LWW write', async (t) => {
-  const servers = new ScriptedServers();
+  const servers = new FakeCassandra();
   const caller = new Caller(servers, 'PC/EC');
   const told = async (level: 'ONE' | 'QUORUM'): Promise<unknown> => {
     await caller.put('k', level, null, level);
@@ -108,7 +109,7 @@ test('under PC/EC, QUORUM calls are linearizable except directly after an LWW wr
 });
 
 test('a failed condition is confirmed by a SERIAL read and leaves the row unchanged', async (t) => {
-  const servers = new ScriptedServers();
+  const servers = new FakeCassandra();
   const caller = new Caller(servers);
   await caller.put('k', 'one', 'absent');
   const before = servers.rows.get('k');

@@ -1,17 +1,17 @@
 import { setImmediate } from 'node:timers/promises';
 import test from 'ava';
-import { DECIDE } from '../../../src/adapters/cassandra/schema.js';
-import { fails, opening, world } from '../../client/connected.js';
-import { Caller, ScriptedServers } from './scripted-servers.js';
+import { COMPARE_AND_SET } from '../../../src/adapters/cassandra/schema.js';
+import { fails, opening, world } from '../../client/client-fixture.js';
+import { Caller, FakeCassandra } from './fake-cassandra.js';
 
 const LOST = { code: 0x1100, received: 1, blockFor: 2, writeType: 'CAS' };
 
 test('an update with an opId applies once through the Cassandra engine, although answers are lost', async (t) => {
-  const servers = new ScriptedServers();
+  const servers = new FakeCassandra();
   const { keyspace } = new Caller(servers);
   let writes = 0;
   servers.fault = (statement) =>
-    statement === DECIDE && ++writes % 3 === 0 ? { error: LOST, isDone: writes % 2 === 0 } : undefined;
+    statement === COMPARE_AND_SET && ++writes % 3 === 0 ? { error: LOST, isDone: writes % 2 === 0 } : undefined;
   const { cluster, clock } = world();
   cluster.script = (_, request) => {
     const { pipe, sent } = cluster.received.findLast((one) => one.request === request)!;

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { waitUntil } from '../../../cluster/processes/wait.js';
-import { foundDamaged, markDamaged, openDataFolder, setAside } from '../../../src/adapters/disk/data-folder.js';
+import { readDamageMarker, markDamaged, openDataFolder, setAside } from '../../../src/adapters/disk/data-folder.js';
 import { FulcrumError } from '../../../src/core/errors.js';
 
 async function newFolder(t: ExecutionContext): Promise<string> {
@@ -113,10 +113,10 @@ test('damaged data is moved aside together with its damage marker', async (t) =>
   await openDataFolder({ folder, cluster: 'c', node: 'n1' });
   await mkdir(join(folder, 'store'));
   markDamaged(folder, 'the record of a key');
-  t.is(await foundDamaged(folder), 'the record of a key\n');
+  t.is(await readDamageMarker(folder), 'the record of a key\n');
   const aside = await setAside(folder);
   t.deepEqual((await readdir(aside)).sort(), ['damaged.txt', 'store']);
-  t.is(await foundDamaged(folder), undefined);
+  t.is(await readDamageMarker(folder), undefined);
 });
 
 test('the folder of another node or of another cluster is refused and left alone', async (t) => {

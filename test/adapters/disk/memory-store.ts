@@ -2,10 +2,18 @@
  * An in-memory store for tests and benchmarks. Like a disk store, it holds encoded bytes and responds asynchronously.
  */
 import type { Micros } from '../../../src/core/register/ballot.js';
-import type { Record } from '../../../src/core/register/register.js';
+import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import { isInRange } from '../../core/scan/in-range.js';
 import { NO_KEYS, type KeyPage, type KeyRange } from '../../../src/core/scan/key-range.js';
-import type { Done, Expiry, Note, NoteSpace, LoggedStore, RecordPage, StoreBatch } from '../../../src/ports/store.js';
+import type {
+  Done,
+  Expiry,
+  MetadataEntry,
+  MetadataSpace,
+  LoggedStore,
+  RecordPage,
+  StoreBatch,
+} from '../../../src/ports/store.js';
 import { KeyPageBuilder } from '../../../src/adapters/disk/level-store.js';
 import { decodeRecord, encodeRecord } from '../../../src/adapters/disk/record-codec.js';
 import { closedFailure } from '../../../src/core/errors.js';
@@ -13,14 +21,14 @@ import { closedFailure } from '../../../src/core/errors.js';
 /** The data of a MemoryStore. Like a folder, it outlives the store. */
 export class MemoryDisk {
   readonly records = new Map<string, Uint8Array>();
-  readonly notes = new Map<NoteSpace, Map<string, Uint8Array>>();
+  readonly notes = new Map<MetadataSpace, Map<string, Uint8Array>>();
 }
 
 export class MemoryStore implements LoggedStore {
   /** Writes so far. */
   position = 0;
   readonly #records: Map<string, Uint8Array>;
-  readonly #notes: Map<NoteSpace, Map<string, Uint8Array>>;
+  readonly #notes: Map<MetadataSpace, Map<string, Uint8Array>>;
   /** Cached keys in byte order. Reset when a key is added or removed. */
   #ordered: readonly string[] | undefined;
   #closed = false;
@@ -31,7 +39,7 @@ export class MemoryStore implements LoggedStore {
     this.#notes = disk.notes;
   }
 
-  read(keys: readonly string[], done: Done<readonly (Record | undefined)[]>): void {
+  read(keys: readonly string[], done: Done<readonly (ReplicaRecord | undefined)[]>): void {
     const wanted = [...keys];
     this.#later(done, [], () =>
       wanted.map((key) => {
@@ -68,9 +76,18 @@ export class MemoryStore implements LoggedStore {
     });
   }
 
-  notes(space: NoteSpace, prefix: string, after: string, limit: number, done: Done<readonly Note[]>): void {
+  notes(
+    space: MetadataSpace,
+    prefix: string,
+    after: string,
+    limit: number,
+    done: Done<readonly MetadataEntry[]>,
+  ): void {
     this.#later(done, [], () =>
-      Array.from(this.#notes.get(space) ?? [], ([name, bytes]): Note => ({ name, bytes: new Uint8Array(bytes) }))
+      Array.from(this.#notes.get(space) ?? [], ([name, bytes]): MetadataEntry => ({
+        name,
+        bytes: new Uint8Array(bytes),
+      }))
         .filter(({ name }) => name.startsWith(prefix) && (after === '' || compareUtf8(name, after) > 0))
         .sort((a, b) => compareUtf8(a.name, b.name))
         .slice(0, limit),
@@ -112,7 +129,7 @@ export class MemoryStore implements LoggedStore {
     });
   }
 
-  #keep(space: NoteSpace, name: string, bytes: Uint8Array | null): void {
+  #keep(space: MetadataSpace, name: string, bytes: Uint8Array | null): void {
     const notes = this.#notes.get(space) ?? new Map<string, Uint8Array>();
     this.#notes.set(space, notes);
     if (bytes === null) notes.delete(name);

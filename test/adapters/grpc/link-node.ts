@@ -1,18 +1,18 @@
 import { once } from 'node:events';
 import type { ProcessId } from '../../../src/core/register/ballot.js';
-import type { Layout } from '../../../src/core/members/layout.js';
-import type { LogMark } from '../../../src/core/members/log-mark.js';
-import { WIRE_VERSION_MAX, type Edition } from '../../../src/core/wire-version.js';
+import type { Layout } from '../../../src/core/members/rebalance-plan.js';
+import type { WalPosition } from '../../../src/core/members/wal-position.js';
+import { WIRE_VERSION_MAX, type SoftwareVersion } from '../../../src/core/wire-version.js';
 import type { Membership } from '../../../src/core/ring.js';
 import { LINK_PATH } from '../../../src/adapters/grpc/frame-stream.js';
 import { GrpcLinks } from '../../../src/adapters/grpc/grpc-links.js';
 import type { GrpcServer } from '../../../src/adapters/grpc/grpc-server.js';
-import { CallerProof } from '../../../src/adapters/grpc/node-proof.js';
+import { CallerProof } from '../../../src/adapters/grpc/peer-auth.js';
 import { systemClock } from '../../../src/adapters/system/system-clock.js';
 import { systemRandom } from '../../../src/adapters/system/system-random.js';
 import type { Tls } from '../../../src/ports/tls.js';
 import type { Heartbeat, LinkEnd, LinkReceiver, ReplyFrame, RequestFrame } from '../../../src/ports/peers.js';
-import { FakeLog, startWire, type RawClient } from '../wire.js';
+import { FakeLog, startWire, type RawClient } from '../transport-harness.js';
 
 export const EPOCHS = { policy: 1, config: 1 };
 export const MEMBERS: Membership = { nodes: ['a', 'b'], replicas: 2 };
@@ -41,7 +41,7 @@ export async function provenStream(client: RawClient, secret = SECRET): Promise<
 }
 
 /** The WAL position that test nodes report in their hello. */
-export const LOG: LogMark = { log: 'f'.repeat(16), position: 3 };
+export const LOG: WalPosition = { log: 'f'.repeat(16), position: 3 };
 
 /** One node's end of its peer links. It records all link events. */
 export class LinkNode implements LinkReceiver {
@@ -56,7 +56,7 @@ export class LinkNode implements LinkReceiver {
   /** The durable WAL positions that peers have reported. */
   readonly positions: number[] = [];
   members = MEMBERS;
-  edition: Edition = { release: '1.2.3', wireVersion: WIRE_VERSION_MAX };
+  edition: SoftwareVersion = { release: '1.2.3', wireVersion: WIRE_VERSION_MAX };
   secret = SECRET;
   /** The node's certificate. Undefined for plaintext. */
   tls: Tls | undefined;

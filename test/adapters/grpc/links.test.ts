@@ -3,12 +3,12 @@ import { status } from '@grpc/grpc-js';
 import { LINK_PATH } from '../../../src/adapters/grpc/frame-stream.js';
 import { encodeLinkHello, encodeRequestFrame } from '../../../src/adapters/wire/link-frames.js';
 import { sameState } from '../../../src/core/register/state.js';
-import { FIRST_EDITION } from '../../../src/core/wire-version.js';
+import { UNKNOWN_SOFTWARE_VERSION } from '../../../src/core/wire-version.js';
 import type { RequestFrame } from '../../../src/ports/peers.js';
 import { stateOf } from '../../conformance/records.js';
 import { EPOCHS, introduce, LOG, MEMBERS, node, NOWHERE, provenStream, withPair, reachedAt } from './link-node.js';
 import { UnreadStream } from './unread-stream.js';
-import { ending, type FakeLog, RawClient, until } from '../wire.js';
+import { ending, type FakeLog, RawClient, until } from '../transport-harness.js';
 
 const BALLOT = { time: 1_700_000_000_000_000, node: 'a', incarnation: '0123456789abcdef', sub: 0 };
 
@@ -161,7 +161,7 @@ test('a peer that sends a malformed frame is disconnected without affecting othe
       link: 99,
       bulk: false,
       log: LOG,
-      edition: FIRST_EDITION,
+      edition: UNKNOWN_SOFTWARE_VERSION,
     });
     const raw = new RawClient(b.server.address);
     for (const frames of [
@@ -209,7 +209,7 @@ test('a node stops reading from a peer that does not read its replies', async (t
       link: 1,
       bulk: false,
       log: LOG,
-      edition: FIRST_EDITION,
+      edition: UNKNOWN_SOFTWARE_VERSION,
     }),
   );
   const sent = 200;

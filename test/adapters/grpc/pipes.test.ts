@@ -13,7 +13,7 @@ import { FulcrumError } from '../../../src/core/errors.js';
 import { makeOperation } from '../../../src/core/register/operation.js';
 import type { Reply, Request } from '../../../src/core/request.js';
 import { UnreadStream } from './unread-stream.js';
-import { ending, get, HELLO, PROCESS, RawClient, startWire, TestPipe, until, type Wire } from '../wire.js';
+import { ending, get, HELLO, PROCESS, RawClient, startWire, TestPipe, until, type Wire } from '../transport-harness.js';
 
 const PIPE = '/fulcrum.v1.Kv/Pipe';
 const CLIENT = { node: 'raw', incarnation: 'eeeeeeeeeeeeeeee' };

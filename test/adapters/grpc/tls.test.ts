@@ -2,12 +2,12 @@ import test from 'ava';
 import { checkedTls } from '../../../src/adapters/cluster-file/tls-files.js';
 import { GrpcPipeTransport } from '../../../src/adapters/grpc/grpc-pipe.js';
 import { watchNode } from '../../../src/adapters/grpc/admin/node-watch.js';
-import { diallingWith } from '../../../src/adapters/grpc/tls.js';
+import { createDialer } from '../../../src/adapters/grpc/tls.js';
 import type { Tls } from '../../../src/ports/tls.js';
 import { Authority } from '../../integration/edge/certificates.js';
 import { FakeLive } from './admin/fake-live.js';
 import { node, NOWHERE, type LinkNode } from './link-node.js';
-import { startWire, until } from '../wire.js';
+import { startWire, until } from '../transport-harness.js';
 
 let ours: Authority;
 let theirs: Authority;
@@ -111,7 +111,7 @@ test('SDK streams and admin watches present the client certificate', async (t) =
     opened: () => (greeted = true),
   });
   const watcher = { onSample: none, onEnd: none };
-  const end = watchNode(server.address, watcher, diallingWith({ tls: client }));
+  const end = watchNode(server.address, watcher, createDialer({ tls: client }));
   await until(() => greeted && live.count === 1, 'both were answered');
   end();
   pipe.close();

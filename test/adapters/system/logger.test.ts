@@ -3,11 +3,11 @@ import { mkdtemp, readFile, rm, stat, truncate } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
-import { CallerLog } from '../../../src/adapters/grpc/caller-log.js';
+import { RateLimitedLog } from '../../../src/adapters/grpc/rate-limited-log.js';
 import { createLogger } from '../../../src/adapters/system/logger.js';
 import type { Clock } from '../../../src/ports/clock.js';
 import { LOG_BYTES_MAX } from '../../../src/core/defaults.js';
-import { FakeLog } from '../wire.js';
+import { FakeLog } from '../transport-harness.js';
 
 test('an oversized log file is rotated without losing lines', async (t) => {
   const folder = await mkdtemp(join(tmpdir(), 'fulcrum-log-'));
@@ -41,7 +41,7 @@ test('the log is not rotated if the descriptor refers to a different file', asyn
 test('warnings are rate-limited per host, and suppressed lines are counted', (t) => {
   let nowMs = 0;
   const log = new FakeLog();
-  const callers = new CallerLog(log, { monotonicMs: () => nowMs } as Clock);
+  const callers = new RateLimitedLog(log, { monotonicMs: () => nowMs } as Clock);
   // Different ports count as the same host.
   for (let port = 1_000; port < 2_000; port += 1) callers.warn(`10.0.0.1:${port}`, { reason: 'nonsense' }, 'Closed');
   t.is(log.lines.length, 5);
@@ -54,7 +54,7 @@ test('warnings are rate-limited per host, and suppressed lines are counted', (t)
 
 test('the number of warnings stays bounded with 100,000 hosts', (t) => {
   const log = new FakeLog();
-  const callers = new CallerLog(log, { monotonicMs: () => 0 } as Clock);
+  const callers = new RateLimitedLog(log, { monotonicMs: () => 0 } as Clock);
   for (let host = 0; host < 100_000; host += 1) callers.warn(`host${host}:1`, {}, 'Closed');
   t.true(log.lines.length <= 1_005);
 });

@@ -1,6 +1,6 @@
 /** Generators of random frames of every kind, as input for the encoders. */
 import fc from 'fast-check';
-import { followCodec } from '../../../src/adapters/wire/follow-codec.js';
+import { replicationCodec } from '../../../src/adapters/wire/replication-codec.js';
 import { encodeState } from '../../../src/adapters/wire/state-codec.js';
 import { NO_BALLOT, type Ballot } from '../../../src/core/register/ballot.js';
 import { ERROR_CODES, type ErrorDetails } from '../../../src/core/errors.js';
@@ -211,7 +211,7 @@ const context = fc.record({
 });
 const follows = fc
   .record({ context, messages: fc.array(follow, { maxLength: 20 }) })
-  .map((some) => ({ ...some, packed: followCodec.pack(some) }));
+  .map((some) => ({ ...some, packed: replicationCodec.pack(some) }));
 
 export const requestFrames: fc.Arbitrary<RequestFrame | Heartbeat> = fc.oneof(
   fc

@@ -27,7 +27,7 @@ import {
   requestBatches,
   requestFrames,
 } from './arbitrary-frames.js';
-import { clientHello, linkHello, nodeHello } from './hellos.js';
+import { clientHello, linkHello, nodeHello } from './sample-handshakes.js';
 import { enveloped, payloadOf } from '../grpc/unary/envelope.js';
 
 const process = { node: 'n1', incarnation: '0123456789abcdef' };

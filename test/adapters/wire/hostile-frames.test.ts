@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from 'ava';
 import fc from 'fast-check';
 import { CodecError } from '../../../src/adapters/wire/codec-error.js';
-import { followCodec } from '../../../src/adapters/wire/follow-codec.js';
+import { replicationCodec } from '../../../src/adapters/wire/replication-codec.js';
 import { decodeLinkRequest, encodeRequestFrame } from '../../../src/adapters/wire/link-frames.js';
 import { decodeLinkReply, encodeReplyFrame } from '../../../src/adapters/wire/link-replies.js';
 import {
@@ -319,5 +319,5 @@ function sampleFollows(): PackedFollows {
   });
   const context = { now: id.time, windowSize: 32, lifetime: 30_000_000 };
   const follows = { context, messages: [{ kind: 'follow' as const, key: 'k', parent: id, operation }] };
-  return { ...follows, packed: followCodec.pack(follows) };
+  return { ...follows, packed: replicationCodec.pack(follows) };
 }

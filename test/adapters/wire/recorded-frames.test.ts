@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import test from 'ava';
 import { fixture } from '../../fixtures/fixture.js';
 import { comparable } from './arbitrary-frames.js';
-import { readAndWritten, type Sender } from './wire-ends.js';
+import { readAndWritten, type Sender } from './frame-round-trip.js';
 
 interface Recorded {
   readonly from: Sender;

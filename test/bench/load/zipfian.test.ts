@@ -1,5 +1,5 @@
 import test from 'ava';
-import { KeyPicks } from '../../../bench/load/key-picks.js';
+import { KeySequence } from '../../../bench/load/key-sequence.js';
 import { KeySpace } from '../../../bench/load/key-space.js';
 import { SeededRandom } from '../../../chaos/measure/seeded-random.js';
 import { hashModulo, ScrambledZipfian, Zipfian, zeta, ZIPFIAN_CONSTANT } from '../../../bench/load/zipfian.js';
@@ -71,7 +71,7 @@ test('the most popular scrambled items have the same index and frequency as in Y
 test('uniform keys are equally frequent', (t) => {
   const space = new KeySpace(100, 16);
   const indexes = new Map(Array.from({ length: 100 }, (_, index) => [space.name(index), index]));
-  const picks = new KeyPicks(space, 'uniform', 5);
+  const picks = new KeySequence(space, 'uniform', 5);
   const seen = frequencies(space.count, () => indexes.get(picks.next())!);
   for (const share of seen) t.true(Math.abs(share - 0.01) < 0.001, `${share}`);
 });
@@ -79,7 +79,7 @@ test('uniform keys are equally frequent', (t) => {
 test('the same seed repeats the key sequence, and a different seed changes it', (t) => {
   const space = new KeySpace(1000, 16);
   const first = (seed: number): string[] => {
-    const picks = new KeyPicks(space, 'zipfian', seed);
+    const picks = new KeySequence(space, 'zipfian', seed);
     return Array.from({ length: 50 }, () => picks.next());
   };
   t.deepEqual(first(1), first(1));
@@ -88,7 +88,7 @@ test('the same seed repeats the key sequence, and a different seed changes it', 
 
 test('the latest distribution favours the newest key, including after inserts', (t) => {
   const space = new KeySpace(100, 16);
-  const picks = new KeyPicks(space, 'latest', 7);
+  const picks = new KeySequence(space, 'latest', 7);
   const most = (): string => {
     const counts = new Map<string, number>();
     for (let i = 0; i < 5_000; i += 1) {

@@ -1,10 +1,10 @@
 import test from 'ava';
-import { fitted, shownValue } from '../../../src/bin/terminal/terminal-text.js';
+import { truncateLine, shownValue } from '../../../src/bin/terminal/terminal-text.js';
 
 test('a line is truncated to the terminal width without splitting a character', (t) => {
-  t.is(fitted('12345', 5), '12345');
-  t.is(fitted('123456', 5), '1234…');
-  t.is(fitted('123😀56', 5), '123…');
+  t.is(truncateLine('12345', 5), '12345');
+  t.is(truncateLine('123456', 5), '1234…');
+  t.is(truncateLine('123😀56', 5), '123…');
 });
 
 test('text for a terminal ends with a newline and is truncated if very long', (t) => {

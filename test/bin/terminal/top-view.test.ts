@@ -1,6 +1,6 @@
 import test from 'ava';
 import { topView } from '../../../src/bin/terminal/top-view.js';
-import { clusterLive } from '../../../src/core/live/cluster-live.js';
+import { clusterLive } from '../../../src/core/live/cluster-stats.js';
 import { sampleOf } from '../../adapters/grpc/admin/fake-live.js';
 
 const plain = (text: string): string => text;

@@ -19,16 +19,16 @@ import {
   put,
   refused,
   unknownPut,
-  vouched,
+  withGuarantee,
   weakPut,
-} from '../support/written-history.js';
+} from '../support/history-builders.js';
 
 type Checker = (operations: readonly Operation[]) => Verdict;
 type Case = readonly [what: string, checker: Checker, good: HistoryEvent[][], bad: HistoryEvent[][]];
 
-const final = { final: true, ...vouched('eventual') };
+const final = { final: true, ...withGuarantee('eventual') };
 const attempt = (process: string, from: number, op: string, version: string): HistoryEvent[] =>
-  call(process, from, from + 1, 'put', { value: 'x', op }, vouched('linearizable', { version }));
+  call(process, from, from + 1, 'put', { value: 'x', op }, withGuarantee('linearizable', { version }));
 const withOp = (events: HistoryEvent[], op: string): HistoryEvent[] => events.map((event) => ({ ...event, op }));
 
 const cases: readonly Case[] = [
@@ -41,7 +41,7 @@ const cases: readonly Case[] = [
   [
     'a write that a final read with a weak guarantee misses',
     checkLostWrites,
-    [put('a', 0, 1, 'x', 'v1'), put('b', 2, 3, 'y', 'v2'), get('c', 4, 5, 'x', 'v1', vouched('eventual'))],
+    [put('a', 0, 1, 'x', 'v1'), put('b', 2, 3, 'y', 'v2'), get('c', 4, 5, 'x', 'v1', withGuarantee('eventual'))],
     [put('a', 0, 1, 'x', 'v1'), put('b', 2, 3, 'y', 'v2'), get('c', 4, 5, 'x', 'v1', final)],
   ],
   [
@@ -89,8 +89,8 @@ const cases: readonly Case[] = [
   [
     'a definitely failed write that an eventual read returns',
     checkDefiniteFailures,
-    [failedPut('a', 0, 1, 'x'), get('b', 4, 5, 'y', 'v1', vouched('eventual'))],
-    [failedPut('a', 0, 1, 'x'), get('b', 4, 5, 'x', 'v1', vouched('eventual'))],
+    [failedPut('a', 0, 1, 'x'), get('b', 4, 5, 'y', 'v1', withGuarantee('eventual'))],
+    [failedPut('a', 0, 1, 'x'), get('b', 4, 5, 'x', 'v1', withGuarantee('eventual'))],
   ],
   [
     'a deleted value that comes back',
@@ -107,8 +107,8 @@ const cases: readonly Case[] = [
   [
     'one version with two values',
     checkVersionValues,
-    [put('a', 0, 1, 'x', 'v1'), get('b', 2, 3, 'x', 'v1', vouched('eventual'))],
-    [put('a', 0, 1, 'x', 'v1'), get('b', 2, 3, 'y', 'v1', vouched('eventual'))],
+    [put('a', 0, 1, 'x', 'v1'), get('b', 2, 3, 'x', 'v1', withGuarantee('eventual'))],
+    [put('a', 0, 1, 'x', 'v1'), get('b', 2, 3, 'y', 'v1', withGuarantee('eventual'))],
   ],
   [
     'one version made twice',

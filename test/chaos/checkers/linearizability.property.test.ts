@@ -6,7 +6,12 @@ import type { HistoryEvent } from '../../../chaos/history.js';
 import { atomicHistory, type Load } from '../support/atomic-register.js';
 import { bruteForce } from '../support/brute-force.js';
 import { hasTornVersion, perturb } from '../support/perturb.js';
-import { plantDoubleApply, plantLostUpdate, plantStaleRead, plantSwappedOrder } from '../support/planted.js';
+import {
+  plantDoubleApply,
+  plantLostUpdate,
+  plantStaleRead,
+  plantSwappedOrder,
+} from '../support/injected-violations.js';
 import { Seeded } from '../support/seeded.js';
 
 const seeds = fc.integer({ min: 0, max: 0x7fff_ffff });

@@ -12,9 +12,9 @@ import {
   put,
   refused,
   unknownPut,
-  vouched,
+  withGuarantee,
   weakPut,
-} from '../support/written-history.js';
+} from '../support/history-builders.js';
 
 const verdictOf = (...calls: HistoryEvent[][]): string => checkLinearizability(operationsOf(...calls)).verdict;
 
@@ -82,19 +82,22 @@ const pairs: readonly (readonly [what: string, good: HistoryEvent[][], bad: Hist
   ],
   [
     'create if absent',
-    [del('a', 0, 1, 't1'), call('a', 2, 3, 'create', { value: 'x' }, vouched('linearizable', { version: 'v1' }))],
-    [put('a', 0, 1, 'y', 'v2'), call('a', 2, 3, 'create', { value: 'x' }, vouched('linearizable', { version: 'v1' }))],
+    [del('a', 0, 1, 't1'), call('a', 2, 3, 'create', { value: 'x' }, withGuarantee('linearizable', { version: 'v1' }))],
+    [
+      put('a', 0, 1, 'y', 'v2'),
+      call('a', 2, 3, 'create', { value: 'x' }, withGuarantee('linearizable', { version: 'v1' })),
+    ],
   ],
   [
     'create after a delete of unknown outcome',
     [
       put('a', 0, 1, 'y', 'v2'),
       call('b', 2, 0, 'delete', {}, null),
-      call('a', 3, 4, 'create', { value: 'x' }, vouched('linearizable', { version: 'v1' })),
+      call('a', 3, 4, 'create', { value: 'x' }, withGuarantee('linearizable', { version: 'v1' })),
     ],
     [
       put('a', 0, 1, 'y', 'v2'),
-      call('a', 3, 4, 'create', { value: 'x' }, vouched('linearizable', { version: 'v1' })),
+      call('a', 3, 4, 'create', { value: 'x' }, withGuarantee('linearizable', { version: 'v1' })),
       call('b', 5, 0, 'delete', {}, null),
     ],
   ],
@@ -111,11 +114,11 @@ const pairs: readonly (readonly [what: string, good: HistoryEvent[][], bad: Hist
   [
     'expiry',
     [
-      call('a', 0, 1, 'put', { value: 'x', ttlMs: 50 }, vouched('linearizable', { version: 'v1' })),
+      call('a', 0, 1, 'put', { value: 'x', ttlMs: 50 }, withGuarantee('linearizable', { version: 'v1' })),
       get('b', 90, 91, null, 't9'),
     ],
     [
-      call('a', 0, 1, 'put', { value: 'x', ttlMs: 50 }, vouched('linearizable', { version: 'v1' })),
+      call('a', 0, 1, 'put', { value: 'x', ttlMs: 50 }, withGuarantee('linearizable', { version: 'v1' })),
       get('b', 80, 81, null, 't9'),
       get('b', 90, 91, 'x', 'v1'),
     ],
@@ -125,12 +128,12 @@ const pairs: readonly (readonly [what: string, good: HistoryEvent[][], bad: Hist
     [
       call('a', 0, 1, 'put', { value: 'x', op: 'o' }, { type: 'unknown' }),
       put('b', 2, 3, 'y', 'v2'),
-      call('c', 4, 5, 'put', { value: 'x', op: 'o' }, vouched('linearizable', { version: 'v1' })),
+      call('c', 4, 5, 'put', { value: 'x', op: 'o' }, withGuarantee('linearizable', { version: 'v1' })),
       get('b', 6, 7, 'y', 'v2'),
     ],
     [
       put('b', 2, 3, 'y', 'v2'),
-      call('c', 4, 5, 'put', { value: 'x', op: 'o' }, vouched('linearizable', { version: 'v1' })),
+      call('c', 4, 5, 'put', { value: 'x', op: 'o' }, withGuarantee('linearizable', { version: 'v1' })),
       get('b', 6, 7, 'y', 'v2'),
     ],
   ],
@@ -146,15 +149,15 @@ test('reads without a linearizable receipt do not constrain the order', (t) => {
   const wrong = (receipt: Partial<HistoryEvent>): HistoryEvent[] =>
     call('b', 2, 3, 'get', {}, { value: 'never', version: 'v9', ...receipt });
   t.is(verdictOf(put('a', 0, 1, 'x', 'v1'), wrong({})), 'valid');
-  t.is(verdictOf(put('a', 0, 1, 'x', 'v1'), wrong(vouched('quorum'))), 'valid');
-  t.is(verdictOf(put('a', 0, 1, 'x', 'v1'), wrong(vouched('linearizable'))), 'invalid');
+  t.is(verdictOf(put('a', 0, 1, 'x', 'v1'), wrong(withGuarantee('quorum'))), 'valid');
+  t.is(verdictOf(put('a', 0, 1, 'x', 'v1'), wrong(withGuarantee('linearizable'))), 'invalid');
 });
 
 test('keys are checked independently', (t) => {
   const verdict = checkLinearizability(
     operationsOf(
       put('a', 0, 1, 'x', 'v1'),
-      call('b', 2, 3, 'get', { key: 'other' }, vouched('linearizable', { key: 'other', value: null })),
+      call('b', 2, 3, 'get', { key: 'other' }, withGuarantee('linearizable', { key: 'other', value: null })),
     ),
   );
   t.is(verdict.verdict, 'valid');

@@ -4,7 +4,7 @@ import { strongestGuarantee } from '../../../chaos/checkers/strongest-guarantee.
 import type { HistoryKind, HistoryReceipt } from '../../../chaos/history.js';
 import type { Level } from '../../../src/core/level.js';
 import { POLICIES } from '../../../src/core/policy.js';
-import { call, operationsOf } from '../support/written-history.js';
+import { call, operationsOf } from '../support/history-builders.js';
 
 const honest: HistoryReceipt = {
   guarantee: 'linearizable',

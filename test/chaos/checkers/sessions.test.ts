@@ -2,7 +2,7 @@ import test from 'ava';
 import { checkMonotonicReads, checkReadYourWrites } from '../../../chaos/checkers/session-guarantees.js';
 import type { HistoryEvent } from '../../../chaos/history.js';
 import { formatVersion, NO_VERSION } from '../../../src/core/register/version.js';
-import { call, cas, del, get, operationsOf, put, vouched } from '../support/written-history.js';
+import { call, cas, del, get, operationsOf, put, withGuarantee } from '../support/history-builders.js';
 
 const ryw = (...calls: HistoryEvent[][]): string => checkReadYourWrites(operationsOf(...calls)).verdict;
 const monotonic = (...calls: HistoryEvent[][]): string => checkMonotonicReads(operationsOf(...calls)).verdict;
@@ -31,7 +31,7 @@ test('operations with weaker receipts have session guarantees only inside a sess
   const weak = (more: object): HistoryEvent[][] => [
     older,
     put('a', 2, 3, 'x', 'v1', more),
-    get('a', 4, 5, 'w', 'v0', { ...vouched('eventual'), ...more }),
+    get('a', 4, 5, 'w', 'v0', { ...withGuarantee('eventual'), ...more }),
   ];
   t.is(ryw(...weak({})), 'valid');
   t.is(ryw(...weak({ session: 's' })), 'invalid');
@@ -53,7 +53,7 @@ test('a process that reads an older version after a newer one violates monotonic
 
 test('a session must not return to a version that it has seen replaced', (t) => {
   const read = (from: number, version: string): HistoryEvent[] =>
-    call('a', from, from + 1, 'get', { session: 's' }, vouched('eventual', { value: version, version }));
+    call('a', from, from + 1, 'get', { session: 's' }, withGuarantee('eventual', { value: version, version }));
   t.is(monotonic(read(0, 'v1'), read(2, 'v2'), read(4, 'v1')), 'invalid');
   t.is(monotonic(read(0, 'v1'), read(2, 'v2'), read(4, 'v2')), 'valid');
 });
@@ -66,13 +66,13 @@ test('non-linearizable writes are ordered by timestamp rather than by real time'
       put('a', 2, 3, 'x', known, { session: 's', ...more }),
       get('a', 4, 5, 'w', shown, { session: 's' }),
     );
-  t.is(told(earlier!, later!, vouched('eventual')), 'valid', 'the last writer wins');
-  t.is(told(later!, earlier!, vouched('eventual')), 'invalid');
+  t.is(told(earlier!, later!, withGuarantee('eventual')), 'valid', 'the last writer wins');
+  t.is(told(later!, earlier!, withGuarantee('eventual')), 'invalid');
   t.is(told(earlier!, later!, {}), 'invalid', 'a linearizable write is ordered by real time');
 });
 
 test('an absent result without a version may match any delete that the session has seen', (t) => {
   const read = (from: number, more: object): HistoryEvent[] =>
-    call('a', from, from + 1, 'get', { session: 's' }, vouched('eventual', { value: null, ...more }));
+    call('a', from, from + 1, 'get', { session: 's' }, withGuarantee('eventual', { value: null, ...more }));
   t.is(monotonic(read(0, { version: 't1' }), read(2, {}), read(4, { version: 't1' })), 'valid');
 });

@@ -1,7 +1,7 @@
 import test from 'ava';
 import * as chaos from '../../../chaos/index.js';
 import { StepPlayer } from '../../../chaos/run/step-player.js';
-import { untilAnswered } from '../../integration/calls/calls-through.js';
+import { untilAnswered } from '../../integration/calls/client-helpers.js';
 
 const FAULTS: readonly ((cluster: chaos.ChaosCluster, id: string) => chaos.Fault)[] = [
   (cluster, id) => chaos.partition(cluster, `isolate ${id}`),

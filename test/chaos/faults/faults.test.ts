@@ -13,7 +13,7 @@ import {
   type ChaosCluster,
   type Fault,
 } from '../../../chaos/index.js';
-import { lookAlong } from '../../../chaos/faults/path-probe.js';
+import { probeLink } from '../../../chaos/faults/path-probe.js';
 import { loseDisk } from '../../../chaos/faults/disk-losses.js';
 import { confirmed } from '../../../chaos/faults/fault.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
@@ -63,8 +63,8 @@ test.serial('a one-way cut lets the other direction through', async (t) => {
   await comesAndGoes(t, cluster, partition(cluster, 'n1 > n2'));
   await cluster.inject(partition(cluster, 'n1 > n2'));
   const isOneWay = async (): Promise<boolean> => {
-    const there = await lookAlong(cluster, 'n1', 'n2', { timeoutMs: 1_000 });
-    const back = await lookAlong(cluster, 'n2', 'n1', { timeoutMs: 1_000 });
+    const there = await probeLink(cluster, 'n1', 'n2', { timeoutMs: 1_000 });
+    const back = await probeLink(cluster, 'n2', 'n1', { timeoutMs: 1_000 });
     // On n1's connection, the initial frame from n2 arrives but the request from n1 is dropped.
     t.is(there.asked?.roundTripMs, undefined);
     // On n2's connection, the request reaches n1 but the response is dropped.

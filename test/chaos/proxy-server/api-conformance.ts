@@ -2,8 +2,8 @@
 import type { ExecutionContext } from 'ava';
 import { Toxiproxy, ToxiproxyError, type Latency } from 'toxiproxy-node-client';
 import { startEcho } from './echo-server.js';
-import { ask } from './subject.js';
-import { Talker } from './talker.js';
+import { ask } from './server-under-test.js';
+import { TcpClient } from './tcp-client.js';
 
 /** `url` is the API address of a server that has no proxies. */
 export type Promised = readonly [name: string, run: (t: ExecutionContext, url: string) => Promise<void>];
@@ -199,16 +199,16 @@ export const apiConformance: readonly Promised[] = [
       t.teardown(() => echo.close());
       const made = await ask(url, 'POST', '/proxies', { ...wanted('a'), upstream: echo.address });
       const { listen } = made.body as ListedProxy;
-      const talker = await Talker.to(listen);
+      const talker = await TcpClient.to(listen);
       talker.say('one');
       await talker.hears(3);
       await ask(url, 'PATCH', '/proxies/a', { enabled: false });
       await talker.ends();
-      const refused = await Talker.to(listen);
+      const refused = await TcpClient.to(listen);
       await refused.ends();
       t.is(refused.received.length, 0);
       await ask(url, 'PATCH', '/proxies/a', { enabled: true });
-      const after = await Talker.to(listen);
+      const after = await TcpClient.to(listen);
       t.teardown(() => after.close());
       after.say('two');
       await after.hears(3);

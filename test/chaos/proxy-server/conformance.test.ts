@@ -2,7 +2,7 @@
 import test, { type ExecutionContext } from 'ava';
 import { installedToxiproxy } from '../../../chaos/toxiproxy/toxiproxy-process.js';
 import { apiConformance } from './api-conformance.js';
-import { startSubject, withoutProxies, type Subject } from './subject.js';
+import { startSubject, withoutProxies, type Subject } from './server-under-test.js';
 import { toxicConformance } from './toxic-conformance.js';
 
 const real = installedToxiproxy();

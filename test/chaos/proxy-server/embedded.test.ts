@@ -7,8 +7,8 @@ import test, { type ExecutionContext } from 'ava';
 import { upstreamAddress } from '../../../chaos/proxy-server/addresses.js';
 import { startProxyServer } from '../../../chaos/proxy-server/server.js';
 import { cuts } from '../../../chaos/proxy-server/toxics.js';
-import { ask } from './subject.js';
-import { Talker } from './talker.js';
+import { ask } from './server-under-test.js';
+import { TcpClient } from './tcp-client.js';
 
 async function started(t: ExecutionContext): Promise<string> {
   const server = await startProxyServer();
@@ -42,7 +42,7 @@ test('proxies connect only to loopback upstreams', async (t) => {
   const url = await started(t);
   const wanted = { name: 'a', listen: 'localhost:0', upstream: '192.0.2.1:80' };
   const { listen } = (await ask(url, 'POST', '/proxies', wanted)).body as { listen: string };
-  const talker = await Talker.to(listen);
+  const talker = await TcpClient.to(listen);
   await talker.ends();
   t.is(talker.received.length, 0);
 });

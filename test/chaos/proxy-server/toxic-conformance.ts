@@ -3,8 +3,8 @@ import type { ExecutionContext } from 'ava';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import type { Promised } from './api-conformance.js';
 import { startEcho, type EchoServer } from './echo-server.js';
-import { ask } from './subject.js';
-import { Talker } from './talker.js';
+import { ask } from './server-under-test.js';
+import { TcpClient } from './tcp-client.js';
 
 const WAIT_MS = 20_000;
 /** Data that has not arrived after this long counts as blocked. */
@@ -14,7 +14,7 @@ const TOLERANCE_MS = 5;
 
 interface Bench {
   readonly echo: EchoServer;
-  readonly dial: () => Promise<Talker>;
+  readonly dial: () => Promise<TcpClient>;
   readonly add: (type: string, stream: string, attributes?: object, more?: object) => Promise<void>;
   readonly change: (name: string, body: object) => Promise<void>;
   readonly remove: (name: string) => Promise<void>;
@@ -32,7 +32,7 @@ async function bench(t: ExecutionContext, url: string, { answers = true } = {}):
   return {
     echo,
     dial: async () => {
-      const talker = await Talker.to(listen);
+      const talker = await TcpClient.to(listen);
       t.teardown(() => talker.close());
       return talker;
     },
@@ -42,7 +42,7 @@ async function bench(t: ExecutionContext, url: string, { answers = true } = {}):
   };
 }
 
-async function isSilent(talker: Talker, bytes: number): Promise<boolean> {
+async function isSilent(talker: TcpClient, bytes: number): Promise<boolean> {
   return !(await waitUntil(() => talker.received.length > bytes || talker.end !== undefined, SILENCE_MS));
 }
 

@@ -1,7 +1,7 @@
 import test from 'ava';
-import { policiesOn, refuseForeign } from '../../../chaos/run/engines.js';
+import { policiesOn, assertScenarioSupported } from '../../../chaos/run/engines.js';
 import { runScenario } from '../../../chaos/run/run-scenario.js';
-import { shippedScenarios } from '../../../chaos/scenario/shipped.js';
+import { shippedScenarios } from '../../../chaos/scenario/load.js';
 import { POLICIES } from '../../../src/core/policy.js';
 
 test('policiesOn selects only the policies that the engine supports', (t) => {
@@ -13,9 +13,9 @@ test('policiesOn selects only the policies that the engine supports', (t) => {
 test('scenarios that Cassandra does not support are rejected, naming the unsupported action', async (t) => {
   const scenarios = new Map((await shippedScenarios()).map((scenario) => [scenario.name, scenario]));
   const refused = [...scenarios.values()].filter((scenario) => {
-    refuseForeign('fulcrum', scenario);
+    assertScenarioSupported('fulcrum', scenario);
     try {
-      refuseForeign('cassandra', scenario);
+      assertScenarioSupported('cassandra', scenario);
       return false;
     } catch {
       return true;
@@ -25,5 +25,5 @@ test('scenarios that Cassandra does not support are rejected, naming the unsuppo
   t.deepEqual(names, ['bridge', 'clock-ahead', 'come-and-go', 'old-disk', 'policy-change', 'power-cut', 'slow-disk']);
   const run = runScenario(scenarios.get('power-cut')!, { engine: 'cassandra', policy: 'PC/EC', seed: 1 });
   await t.throwsAsync(run, { code: 'INVALID_ARGUMENT', message: /uses power-cut/ });
-  t.throws(() => refuseForeign('cassandra', scenarios.get('bridge')!), { message: /needs 5 nodes/ });
+  t.throws(() => assertScenarioSupported('cassandra', scenarios.get('bridge')!), { message: /needs 5 nodes/ });
 });

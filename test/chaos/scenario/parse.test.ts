@@ -1,7 +1,7 @@
 import test from 'ava';
 import { parseScenario } from '../../../chaos/scenario/parse.js';
 import { stretched } from '../../../chaos/scenario/scenario.js';
-import { findScenario, shippedScenarios } from '../../../chaos/scenario/shipped.js';
+import { findScenario, shippedScenarios } from '../../../chaos/scenario/load.js';
 import { POLICIES } from '../../../src/core/policy.js';
 
 const HEAD = 'title T\nworkload register\n';

@@ -1,5 +1,5 @@
 /** Tests how a Toxiproxy server is selected, and the cleanup on an external one. */
-import { endNow } from '../../../cluster/processes/signals.js';
+import { killAndWait } from '../../../cluster/processes/signals.js';
 import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,7 +7,7 @@ import test, { type ExecutionContext } from 'ava';
 import { startChaosCluster } from '../../../chaos/index.js';
 import { chooseToxiproxy } from '../../../chaos/toxiproxy/toxiproxy-choice.js';
 import { installedToxiproxy } from '../../../chaos/toxiproxy/toxiproxy-process.js';
-import { ask, startSubject } from '../proxy-server/subject.js';
+import { ask, startSubject } from '../proxy-server/server-under-test.js';
 
 async function folder(t: ExecutionContext): Promise<string> {
   const path = await mkdtemp(join(tmpdir(), 'fulcrum-test-'));
@@ -28,7 +28,7 @@ test('toxiproxy-server is searched for in PATH order', async (t) => {
 test('the embedded server is used if neither TOXIPROXY_URL nor toxiproxy-server is available', async (t) => {
   const logFile = join(await folder(t), 'log');
   const chosen = await chooseToxiproxy({ withParent: true, logFile, env: { PATH: '' } });
-  t.teardown(async () => chosen.process && endNow(chosen.process));
+  t.teardown(async () => chosen.process && killAndWait(chosen.process));
   t.is(chosen.kind, 'embedded');
   t.is((await ask(chosen.url, 'GET', '/version')).status, 200);
 });

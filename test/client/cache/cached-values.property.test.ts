@@ -3,8 +3,8 @@ import fc from 'fast-check';
 import { CachedValues, type CachedValue } from '../../../src/client/cache/cached-values.js';
 import type { NearCache } from '../../../src/client/cache/near-cache.js';
 import { Seeded } from '../../chaos/support/seeded.js';
-import { connected, type Connected } from '../connected.js';
-import { CorrectRegisters } from '../correct-registers.js';
+import { connected, type Connected } from '../client-fixture.js';
+import { CorrectRegisters } from '../linearizable-registers.js';
 
 const valueOf = (bytes: number): CachedValue => ({
   value: new Uint8Array(bytes),

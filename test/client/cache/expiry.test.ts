@@ -1,7 +1,7 @@
 import test from 'ava';
 import type { NearCache } from '../../../src/client/cache/near-cache.js';
 import type { NearCacheOptions } from '../../../src/client/calls/options.js';
-import { fails, opening, settled, world, type Connected } from '../connected.js';
+import { fails, opening, settled, world, type Connected } from '../client-fixture.js';
 import { errorReply, mutated, valueReply } from '../fake-cluster.js';
 
 const TTL_MS = 300;

@@ -1,8 +1,8 @@
 import test, { type ExecutionContext } from 'ava';
 import type { NearCache } from '../../../src/client/cache/near-cache.js';
 import type { NearCacheOptions } from '../../../src/client/calls/options.js';
-import { connected, fails, settled, type Connected } from '../connected.js';
-import { CorrectRegisters } from '../correct-registers.js';
+import { connected, fails, settled, type Connected } from '../client-fixture.js';
+import { CorrectRegisters } from '../linearizable-registers.js';
 import { errorReply, valueReply } from '../fake-cluster.js';
 
 interface Cached extends Connected {

@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
 import test from 'ava';
-import { connected, fails, goodReply, keyOf, settled } from '../connected.js';
+import { connected, fails, goodReply, keyOf, settled } from '../client-fixture.js';
 import { errorReply } from '../fake-cluster.js';
 
 const KEY = keyOf(['n1', 'n2', 'n3']);

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { connected, fails, keyOf } from '../connected.js';
+import { connected, fails, keyOf } from '../client-fixture.js';
 import { mutated, valueReply } from '../fake-cluster.js';
 
 const KEY = keyOf(['n1', 'n2', 'n3']);

@@ -1,7 +1,7 @@
 import test from 'ava';
 import type { PutEntry } from '../../../src/client/calls/batch.js';
 import type { FulcrumError } from '../../../src/core/errors.js';
-import { answersAfter, connected, fails, goodReply, settled, type World } from '../connected.js';
+import { answersAfter, connected, fails, goodReply, settled, type World } from '../client-fixture.js';
 
 /** The cluster answers `count` requests every 10 ms, in order of arrival. */
 function serveAtRate({ cluster, clock }: World, count: number): void {

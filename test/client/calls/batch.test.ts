@@ -1,5 +1,5 @@
 import test from 'ava';
-import { connected, fails } from '../connected.js';
+import { connected, fails } from '../client-fixture.js';
 import { errorReply, mutated, valueReply } from '../fake-cluster.js';
 
 test('getMany returns entries in key argument order, and one failure does not affect the others', async (t) => {

@@ -2,7 +2,7 @@ import test from 'ava';
 import type { Client } from '../../../src/client/client.js';
 import type { GetRequest, MutateRequest } from '../../../src/core/request.js';
 import { formatVersion } from '../../../src/core/register/version.js';
-import { connected, fails, keyOf } from '../connected.js';
+import { connected, fails, keyOf } from '../client-fixture.js';
 import { RECEIPT } from '../../core/receipts.js';
 import { errorReply, mutated, valueReply } from '../fake-cluster.js';
 

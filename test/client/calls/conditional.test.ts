@@ -1,7 +1,7 @@
 import test from 'ava';
 import type { MutateRequest } from '../../../src/core/request.js';
 import { formatVersion } from '../../../src/core/register/version.js';
-import { connected, fails, keyOf } from '../connected.js';
+import { connected, fails, keyOf } from '../client-fixture.js';
 import { RECEIPT } from '../../core/receipts.js';
 import { errorReply, mutated } from '../fake-cluster.js';
 

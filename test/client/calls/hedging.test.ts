@@ -10,7 +10,7 @@ import {
   operationTimes,
   settled,
   type Connected,
-} from '../connected.js';
+} from '../client-fixture.js';
 
 const KEY = keyOf(['n1', 'n2', 'n3']);
 

@@ -1,11 +1,11 @@
 import test from 'ava';
-import { LARGE_UNDER_WAY_BYTES, VALUE_BYTES_MAX } from '../../../src/core/defaults.js';
-import { connected, fails, keyOf, settled, type Connected } from '../connected.js';
+import { LARGE_IN_FLIGHT_BYTES, VALUE_BYTES_MAX } from '../../../src/core/defaults.js';
+import { connected, fails, keyOf, settled, type Connected } from '../client-fixture.js';
 import { mutated, valueReply } from '../fake-cluster.js';
 
 const KEY = keyOf(['n1', 'n2', 'n3']);
 const LARGE = new Uint8Array(VALUE_BYTES_MAX / 2);
-const AT_ONCE = LARGE_UNDER_WAY_BYTES / LARGE.length;
+const AT_ONCE = LARGE_IN_FLIGHT_BYTES / LARGE.length;
 
 /** Makes the cluster process large values serially with a fixed delay, and small values immediately. */
 function takesOneEvery({ cluster, clock }: Connected, ms: number): void {

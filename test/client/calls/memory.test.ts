@@ -2,11 +2,11 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import test from 'ava';
 import type { Hello, Pipe, PipeEvents, PipeRequest, PipeTransport } from '../../../src/ports/pipe.js';
-import { hmacCursorSeal } from '../../../src/adapters/system/cursor-seal.js';
+import { hmacCursorSeal } from '../../../src/adapters/system/cursor-signing.js';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
 import { Client } from '../../../src/client/client.js';
 import { settingsOf } from '../../../src/client/calls/settings.js';
-import { HALF, NO_CHANGES } from '../connected.js';
+import { HALF, NO_CHANGES } from '../client-fixture.js';
 import { FakeClock } from '../fake-clock.js';
 import { mutated } from '../fake-cluster.js';
 

@@ -1,6 +1,6 @@
 import test from 'ava';
 import type { CallEnd, CallStart } from '../../../src/client/telemetry.js';
-import { answersAfter, connected, fails, goodReply, keyOf, settled } from '../connected.js';
+import { answersAfter, connected, fails, goodReply, keyOf, settled } from '../client-fixture.js';
 import { errorReply } from '../fake-cluster.js';
 
 const KEY = keyOf(['n1', 'n2', 'n3']);

@@ -11,7 +11,7 @@ import {
 import { startCluster } from '../../../cluster/index.js';
 import { connect, connectAdmin, systemClock, watchCluster } from '../../../src/index.js';
 import * as resilience from '../../../src/client/resilience/index.js';
-import { connected } from '../connected.js';
+import { connected } from '../client-fixture.js';
 
 /** Bypasses the type checker, like a JavaScript caller. */
 const MISTYPED = { ttl: 5_000 } as object;

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { isLookUp } from '../../../src/core/register/operation.js';
 import type { MutateRequest, Reply, Request } from '../../../src/core/request.js';
-import { connected, fails, type Connected } from '../connected.js';
+import { connected, fails, type Connected } from '../client-fixture.js';
 import { RECEIPT } from '../../core/receipts.js';
 import { errorReply, mutated } from '../fake-cluster.js';
 

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { FulcrumError } from '../../../src/core/errors.js';
-import { connected, fails, keyOf, operationTimes } from '../connected.js';
+import { connected, fails, keyOf, operationTimes } from '../client-fixture.js';
 import { errorReply, mutated, valueReply } from '../fake-cluster.js';
 
 const KEY = keyOf(['n1', 'n2', 'n3']);

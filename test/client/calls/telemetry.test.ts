@@ -3,7 +3,7 @@ import { SpanKind, SpanStatusCode } from '@opentelemetry/api';
 import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base';
 import test from 'ava';
 import type { CallHook } from '../../../src/client/telemetry.js';
-import { connected, fails, goodReply, keyOf, settled } from '../connected.js';
+import { connected, fails, goodReply, keyOf, settled } from '../client-fixture.js';
 import { errorReply } from '../fake-cluster.js';
 
 const KEY = keyOf(['n1', 'n2', 'n3']);

@@ -1,6 +1,6 @@
 import test from 'ava';
 import type { ClientEvent } from '../../../src/client/events.js';
-import { answersAfter, connected, fails, goodReply, keyOf, settled } from '../connected.js';
+import { answersAfter, connected, fails, goodReply, keyOf, settled } from '../client-fixture.js';
 
 const KEY = keyOf(['n1', 'n2', 'n3']);
 

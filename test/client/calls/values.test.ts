@@ -1,7 +1,7 @@
 import test from 'ava';
 import { BIGINT_BITS_MAX, NESTING_MAX } from '../../../src/core/defaults.js';
 import { parseVersion } from '../../../src/core/register/version.js';
-import { connected, fails, type Connected } from '../connected.js';
+import { connected, fails, type Connected } from '../client-fixture.js';
 import { mutated, valueReply } from '../fake-cluster.js';
 
 /** Makes the fake cluster store values and return them. */

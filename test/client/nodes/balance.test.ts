@@ -1,8 +1,17 @@
 import test from 'ava';
 import type { ClientEvent } from '../../../src/client/events.js';
 import type { Random } from '../../../src/ports/random.js';
-import { answersAfter, askedOf, connected, goodReply, HALF, keyOf, settled, type Connected } from '../connected.js';
-import { seeded } from '../resilience/seeded.js';
+import {
+  answersAfter,
+  askedOf,
+  connected,
+  goodReply,
+  HALF,
+  keyOf,
+  settled,
+  type Connected,
+} from '../client-fixture.js';
+import { seeded } from '../resilience/seeded-random.js';
 
 function drawnFrom(seed: number): Random {
   return { ...HALF, ...seeded(seed) };

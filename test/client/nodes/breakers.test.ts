@@ -4,7 +4,16 @@ import type { ClientEvent } from '../../../src/client/events.js';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
 import type { FulcrumError } from '../../../src/core/errors.js';
 import { NO_KEYS } from '../../../src/core/scan/key-range.js';
-import { answersAfter, askedOf, connected, fails, goodReply, keyOf, settled, type Connected } from '../connected.js';
+import {
+  answersAfter,
+  askedOf,
+  connected,
+  fails,
+  goodReply,
+  keyOf,
+  settled,
+  type Connected,
+} from '../client-fixture.js';
 import { RECEIPT } from '../../core/receipts.js';
 import { errorReply, valueReply, type FakeClusterOptions } from '../fake-cluster.js';
 

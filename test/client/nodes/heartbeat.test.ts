@@ -1,6 +1,6 @@
 import test from 'ava';
 import type { ClientEvent } from '../../../src/client/events.js';
-import { askedOf, connected, goodReply, keyOf, settled, type Connected } from '../connected.js';
+import { askedOf, connected, goodReply, keyOf, settled, type Connected } from '../client-fixture.js';
 
 const KEY = keyOf(['n1', 'n2', 'n3']);
 

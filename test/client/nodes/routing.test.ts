@@ -1,6 +1,6 @@
 import test from 'ava';
 import { Ring } from '../../../src/core/ring.js';
-import { connected, fails, keyOf, opening, world } from '../connected.js';
+import { connected, fails, keyOf, opening, world } from '../client-fixture.js';
 import { mutated, valueReply } from '../fake-cluster.js';
 
 const FIVE = ['n1', 'n2', 'n3', 'n4', 'n5'];

@@ -3,7 +3,7 @@ import test from 'ava';
 import { SLOW_START_MS } from '../../../src/core/defaults.js';
 import type { Level } from '../../../src/core/level.js';
 import { Ring } from '../../../src/core/ring.js';
-import { askedOf, connected, goodReply, settled, type Connected } from '../connected.js';
+import { askedOf, connected, goodReply, settled, type Connected } from '../client-fixture.js';
 import { errorReply } from '../fake-cluster.js';
 
 const RING = new Ring({ nodes: ['n1', 'n2', 'n3'], replicas: 3 });

@@ -2,7 +2,7 @@ import test from 'ava';
 import fc from 'fast-check';
 import { LoadScore } from '../../../src/client/resilience/load-score.js';
 import { PowerOfTwo, RoundRobin, type Picker, type Scored } from '../../../src/client/resilience/picker.js';
-import { seeded } from './seeded.js';
+import { seeded } from './seeded-random.js';
 
 class Fixed implements Scored {
   constructor(

@@ -3,7 +3,7 @@ import type { Client } from '../../../src/client/client.js';
 import { compareKeys } from '../../../src/core/scan/key-range.js';
 import type { Request, Reply } from '../../../src/core/request.js';
 import { Ring } from '../../../src/core/ring.js';
-import { connected, fails, settled, type Connected } from '../connected.js';
+import { connected, fails, settled, type Connected } from '../client-fixture.js';
 import { errorReply } from '../fake-cluster.js';
 
 const FIVE = ['n1', 'n2', 'n3', 'n4', 'n5'];

@@ -6,7 +6,7 @@ import { isInRange } from '../../core/scan/in-range.js';
 import type { GetRequest, ListReply, ListRequest, Reply, Request } from '../../../src/core/request.js';
 import { Ring } from '../../../src/core/ring.js';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
-import { connected, type Connected } from '../connected.js';
+import { connected, type Connected } from '../client-fixture.js';
 import { valueReply, type FakeClusterOptions } from '../fake-cluster.js';
 
 /** A value, or the ballot of a tombstone. */

@@ -1,6 +1,6 @@
 import test from 'ava';
 import type { PageOptions } from '../../../src/client/scan/scan-options.js';
-import { fails } from '../connected.js';
+import { fails } from '../client-fixture.js';
 import { scannable, type Scannable } from './scan-cluster.js';
 
 const KEYS = Array.from({ length: 40 }, (_, index) => `k${String(index).padStart(2, '0')}`);

@@ -1,6 +1,6 @@
 import test from 'ava';
 import type { Page, PageOptions } from '../../../src/client/scan/scan-options.js';
-import { fails } from '../connected.js';
+import { fails } from '../client-fixture.js';
 import { errorReply } from '../fake-cluster.js';
 import { keysOf, scannable, type Scannable } from './scan-cluster.js';
 

@@ -6,7 +6,7 @@ import { FulcrumError } from '../../../src/core/errors.js';
 import type { Client } from '../../../src/client/client.js';
 import type { GetResult, MutateResult } from '../../../src/client/results.js';
 import { Seeded } from '../../chaos/support/seeded.js';
-import { connected } from '../connected.js';
+import { connected } from '../client-fixture.js';
 import { LaggingReplicas } from '../lagging-replicas.js';
 
 const SEEDS = 60;

@@ -4,7 +4,7 @@ import type { Session } from '../../../src/client/session/session.js';
 import { FulcrumError } from '../../../src/core/errors.js';
 import type { MutateRequest } from '../../../src/core/request.js';
 import { Seeded } from '../../chaos/support/seeded.js';
-import { connected, fails, opening, world, type Connected } from '../connected.js';
+import { connected, fails, opening, world, type Connected } from '../client-fixture.js';
 import { LaggingReplicas } from '../lagging-replicas.js';
 
 const ONE = { level: 'ONE' } as const;

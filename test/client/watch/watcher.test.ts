@@ -6,7 +6,7 @@ import type { Reply, Request } from '../../../src/core/request.js';
 import type { ChangeListener, ChangeTransport } from '../../../src/ports/changes.js';
 import type { Watcher } from '../../../src/client/watch/watcher.js';
 import { WATCHES_MAX } from '../../../src/client/watch/watches.js';
-import { HALF, opening, settled, world, type Connected } from '../connected.js';
+import { HALF, opening, settled, world, type Connected } from '../client-fixture.js';
 import { errorReply, valueReply } from '../fake-cluster.js';
 
 const KEYS = ['a', 'b', 'c', 'd'];

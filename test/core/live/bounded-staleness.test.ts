@@ -6,8 +6,8 @@ import {
   StalenessCalibration,
   type Delay,
 } from '../../../src/core/live/bounded-staleness.js';
-import { DelayBook, type NodeDelay } from '../../../src/core/live/delay-book.js';
-import { seeded } from '../../client/resilience/seeded.js';
+import { PeerLatencySamples, type NodeDelay } from '../../../src/core/live/peer-latency-samples.js';
+import { seeded } from '../../client/resilience/seeded-random.js';
 
 const DRAWS = 20_000;
 /** Five standard deviations of a proportion estimated from this many draws. */
@@ -70,7 +70,7 @@ test('the probability matches a direct simulation of each draw', (t) => {
 
 test('random sampling of delays agrees with enumerating all combinations', (t) => {
   const { unit } = seeded(11);
-  const book = new DelayBook(unit);
+  const book = new PeerLatencySamples(unit);
   const homes = ['n1', 'n2'];
   const delay = (node: string, time: number): NodeDelay => ({ node, there: time, back: 0 });
   const [arrivals, asked] = [
@@ -94,7 +94,7 @@ test('random sampling of delays agrees with enumerating all combinations', (t) =
 });
 
 test('a model exists only for a writer and replica set with measured delays', (t) => {
-  const book = new DelayBook(seeded(1).unit);
+  const book = new PeerLatencySamples(seeded(1).unit);
   const delays = ['n1', 'n2'].map((node) => ({ node, there: 1, back: 1 }));
   t.is(book.model('n1', ['n1', 'n2'], 0), undefined);
   book.addWrite('n1', { required: 1, delays });
@@ -106,7 +106,7 @@ test('a model exists only for a writer and replica set with measured delays', (t
 });
 
 test('a cached model is rebuilt periodically from new measurements', (t) => {
-  const book = new DelayBook(seeded(1).unit);
+  const book = new PeerLatencySamples(seeded(1).unit);
   const timed = (ms: number): void =>
     book.addWrite('n2', {
       required: 1,

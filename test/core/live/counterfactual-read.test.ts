@@ -12,7 +12,7 @@ function held(ballot: Ballot): HeldVersion {
   return { accepted: ballot, version: versionOf(ballot, 0), weak: false, isAbsent: false };
 }
 
-function begun(actual?: Ballot): CounterfactualRead {
+function startRead(actual?: Ballot): CounterfactualRead {
   return new CounterfactualRead({
     self: 'n1',
     homes: ['n1', 'n2', 'n3'],
@@ -22,7 +22,7 @@ function begun(actual?: Ballot): CounterfactualRead {
 }
 
 test("a level's latency is that of the slowest replica it needs", (t) => {
-  const read = begun();
+  const read = startRead();
   read.onHeld('n1', held(recent), 0.25);
   read.onHeld('n3', held(recent), 2);
   read.onHeld('n2', held(recent), 9);
@@ -42,7 +42,7 @@ test("a level's latency is that of the slowest replica it needs", (t) => {
 });
 
 test('a stale local replica makes ONE stale and adds a repair round to higher levels', (t) => {
-  const read = begun(old);
+  const read = startRead(old);
   read.onHeld('n1', held(old), 0);
   read.onHeld('n2', held(recent), 3);
   read.onHeld('n3', held(old), 4);
@@ -62,7 +62,7 @@ test('a stale local replica makes ONE stale and adds a repair round to higher le
 });
 
 test('a quorum of two stale replicas is stale', (t) => {
-  const read = begun();
+  const read = startRead();
   read.onHeld('n1', held(old), 0);
   read.onHeld('n3', held(old), 1);
   read.onHeld('n2', held(recent), 2);
@@ -73,7 +73,7 @@ test('a quorum of two stale replicas is stale', (t) => {
 });
 
 test('a level counts as failed if too few replicas reply', (t) => {
-  const read = begun();
+  const read = startRead();
   read.onHeld('n1', held(old), 0);
   read.onHeld('n2', held(old), 1);
   read.onSilence('n3');
@@ -84,7 +84,7 @@ test('a level counts as failed if too few replicas reply', (t) => {
 });
 
 test('lastWrite is the latest write acknowledged before the read', (t) => {
-  const read = begun();
+  const read = startRead();
   read.onHeld('n1', held(recent), 0);
   read.onAcknowledged('n1', [{ version: versionOf(old, 0), at: NOW - 9_000 }]);
   read.onAcknowledged('n2', [
@@ -92,7 +92,7 @@ test('lastWrite is the latest write acknowledged before the read', (t) => {
     { version: versionOf(ballotAt(3), 0), at: NOW + 2_000 },
   ]);
   t.deepEqual(read.observe().lastWrite, { msAgo: 2, writer: 'n2' });
-  const own = begun();
+  const own = startRead();
   own.onAcknowledged('n1', [{ version: versionOf(old, 0), at: NOW - 9_000 }]);
   t.deepEqual(own.observe().lastWrite, { msAgo: 9, writer: 'n1' });
 });

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { Sampler, samplesPerSecond } from '../../../src/core/live/sampler.js';
-import { seeded } from '../../client/resilience/seeded.js';
+import { seeded } from '../../client/resilience/seeded-random.js';
 
 function taken(sampler: Sampler, requests: number): number {
   return Array.from({ length: requests }, () => sampler.takes()).filter(Boolean).length;

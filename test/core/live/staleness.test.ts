@@ -1,6 +1,6 @@
 import test from 'ava';
 import type { Ballot } from '../../../src/core/register/ballot.js';
-import { stalenessOf, type HeldVersion, type Known } from '../../../src/core/live/staleness.js';
+import { stalenessOf, type HeldVersion, type StalenessEvidence } from '../../../src/core/live/staleness.js';
 import { NO_VERSION, versionOf } from '../../../src/core/register/version.js';
 import { ballotAt } from '../register/operations.js';
 
@@ -15,7 +15,7 @@ function acknowledged(ballot: Ballot, at: number) {
   return { version: versionOf(ballot, 0), at };
 }
 
-function known(fields: Partial<Known>): Known {
+function known(fields: Partial<StalenessEvidence>): StalenessEvidence {
   return { replicas: 3, begunAt: NOW, acknowledged: [], held: [], ...fields };
 }
 

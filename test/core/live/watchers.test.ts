@@ -11,7 +11,7 @@ function watching() {
     onSample: () => (state.told += 1),
     onEnd: (notice) => state.notices.push(notice),
   });
-  const tell = (): void => watchers.tell({} as LiveSample);
+  const tell = (): void => watchers.broadcast({} as LiveSample);
   return { watchers, state, tell };
 }
 

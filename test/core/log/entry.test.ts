@@ -1,7 +1,13 @@
 import { crc32 } from 'node:zlib';
 import test from 'ava';
 import fc from 'fast-check';
-import { entriesIn, ENTRY_HEAD_BYTES, sealEntry, unbroken, type LogEntry } from '../../../src/core/log/entry.js';
+import {
+  entriesIn,
+  ENTRY_HEAD_BYTES,
+  sealEntry,
+  contiguousEntriesAfter,
+  type LogEntry,
+} from '../../../src/core/log/entry.js';
 
 const ID = '00c0ffee00c0ffee';
 const checksum = (bytes: Uint8Array): number => crc32(bytes);
@@ -18,9 +24,9 @@ const said = (entries: readonly LogEntry[]): string[] => entries.map(({ payload 
 
 test('WAL entries are read in order, ignoring trailing zeros', (t) => {
   const segment = Buffer.concat([entryOf(1, 'one'), entryOf(2, ''), entryOf(3, 'three'), Buffer.alloc(500)]);
-  t.deepEqual(said(unbroken(read(segment), 0)), ['one', '', 'three']);
-  t.deepEqual(said(unbroken(read(segment), 2)), ['three']);
-  t.deepEqual(unbroken(read(segment), 3), []);
+  t.deepEqual(said(contiguousEntriesAfter(read(segment), 0)), ['one', '', 'three']);
+  t.deepEqual(said(contiguousEntriesAfter(read(segment), 2)), ['three']);
+  t.deepEqual(contiguousEntriesAfter(read(segment), 3), []);
 });
 
 test('a final entry torn at any byte is dropped, and earlier entries survive', (t) => {
@@ -32,7 +38,7 @@ test('a final entry torn at any byte is dropped, and earlier entries survive', (
   ]) {
     for (let torn = 0; torn < last.length; torn += 1) {
       const segment = Buffer.concat([before, last.subarray(0, torn), old]);
-      t.deepEqual(said(unbroken(read(segment).slice(0, 2), 0)), ['one', 'two']);
+      t.deepEqual(said(contiguousEntriesAfter(read(segment).slice(0, 2), 0)), ['one', 'two']);
       t.is(Math.max(...read(segment).map(({ position }) => position)), 2);
     }
   }
@@ -44,15 +50,15 @@ test('corruption before an intact entry is an error unless a checkpoint covers i
   for (let at = start; at < start + entries[1]!.length; at += 1) {
     const segment = Buffer.concat(entries);
     segment[at]! ^= 1 << (at % 8);
-    t.throws(() => unbroken(read(segment), 0), { message: /entry 2 of the log is wrong/ });
-    t.throws(() => unbroken(read(segment), 1), { message: /entry 2 of the log is wrong/ });
-    t.deepEqual(said(unbroken(read(segment), 2)), ['three']);
+    t.throws(() => contiguousEntriesAfter(read(segment), 0), { message: /entry 2 of the log is wrong/ });
+    t.throws(() => contiguousEntriesAfter(read(segment), 1), { message: /entry 2 of the log is wrong/ });
+    t.deepEqual(said(contiguousEntriesAfter(read(segment), 2)), ['three']);
   }
 });
 
 test('a log that ends before its checkpoint is refused', (t) => {
-  t.throws(() => unbroken([], 5), { message: /ends before its entry 5/ });
-  t.throws(() => unbroken(read(entryOf(4, 'four')), 5), { message: /ends before its entry 5/ });
+  t.throws(() => contiguousEntriesAfter([], 5), { message: /ends before its entry 5/ });
+  t.throws(() => contiguousEntriesAfter(read(entryOf(4, 'four')), 5), { message: /ends before its entry 5/ });
 });
 
 test("garbage and another WAL's entries are ignored", (t) => {

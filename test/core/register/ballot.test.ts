@@ -15,7 +15,7 @@ import {
   type Ballot,
 } from '../../../src/core/register/ballot.js';
 import { anyBallot, crowdedBallot } from '../arbitraries.js';
-import { formatBallot } from '../../sim/judge/transcript.js';
+import { formatBallot } from '../../sim/checkers/transcript.js';
 
 const base: Ballot = { time: 5, node: 'm', incarnation: '5'.repeat(16), sub: 5 };
 

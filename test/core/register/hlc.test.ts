@@ -1,15 +1,15 @@
 import test from 'ava';
 import fc from 'fast-check';
 import { compareBallots, type Ballot } from '../../../src/core/register/ballot.js';
-import { BallotMint, HybridClock } from '../../../src/core/register/hlc.js';
+import { BallotGenerator, HybridClock } from '../../../src/core/register/hlc.js';
 import { STEP_ABOVE } from '../../../src/core/register/register.js';
 
 const BOUND = 500;
 const self = { node: 'n1', incarnation: '0'.repeat(16) };
 
-function newMint(): BallotMint {
+function newMint(): BallotGenerator {
   let drawn = 0;
-  return new BallotMint(self, BOUND, () => (drawn += 1).toString(16).padStart(16, '0'));
+  return new BallotGenerator(self, BOUND, () => (drawn += 1).toString(16).padStart(16, '0'));
 }
 
 test('the hybrid clock follows the wall clock and never repeats a time', (t) => {
@@ -134,7 +134,7 @@ test('pruning expired future ranges does not cause duplicate ballots', (t) => {
 });
 
 test('a ballot only slightly exceeds the requested minimum, despite earlier future ballots', (t) => {
-  const mint = new BallotMint(self, 500_000, () => 'f'.repeat(16));
+  const mint = new BallotGenerator(self, 500_000, () => 'f'.repeat(16));
   const seen = [90_000_000, 89_997_000, 89_997_001, 89_997_001];
   const minted = seen.map((above) => mint.mint('k', 1_000, above));
   for (const [index, { time }] of minted.entries()) {

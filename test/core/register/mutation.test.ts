@@ -1,6 +1,6 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { applyOperations, latencyState, type ApplyContext, type Outcome } from '../../../src/core/register/mutation.js';
+import { applyOperations, lwwState, type ApplyContext, type Outcome } from '../../../src/core/register/mutation.js';
 import { KEEP_EXPIRY, type Operation } from '../../../src/core/register/operation.js';
 import { sameState, State } from '../../../src/core/register/state.js';
 import { versionOf } from '../../../src/core/register/version.js';
@@ -174,7 +174,7 @@ test('the window survives expiry', (t) => {
 });
 
 test('a successful write over an LWW value reports the weak flag and clears it', (t) => {
-  const weak = latencyState(putOperation(10, 'v', { form: 'latency' }));
+  const weak = lwwState(putOperation(10, 'v', { form: 'latency' }));
   const { state, outcomes } = apply(weak, [putOperation(20, 'w')]);
   t.like(outcomes[0], { kind: 'applied', weak: true });
   t.false(state.weak);
@@ -182,7 +182,7 @@ test('a successful write over an LWW value reports the weak flag and clears it',
 });
 
 test('a failed condition keeps the weak flag', (t) => {
-  const weak = latencyState(putOperation(10, 'v', { form: 'latency' }));
+  const weak = lwwState(putOperation(10, 'v', { form: 'latency' }));
   const { state, outcomes } = apply(weak, [putOperation(20, 'w', { expect: 'absent' })]);
   t.like(outcomes[0], { kind: 'mismatch', weak: true });
   t.true(state.weak);
@@ -197,17 +197,17 @@ test('an empty or fully replayed batch returns the same state object', (t) => {
 
 test('the state of an LWW write depends only on its operation', (t) => {
   const put = putOperation(10, 'v', { form: 'latency', ttlMs: 5 });
-  const state = latencyState(put);
-  t.true(sameState(state, latencyState(putOperation(10, 'v', { form: 'latency', ttlMs: 5 }))));
+  const state = lwwState(put);
+  t.true(sameState(state, lwwState(putOperation(10, 'v', { form: 'latency', ttlMs: 5 }))));
   t.like(state, { blind: true, weak: true, owner: null, windowFloor: 10, expiresAt: 5_010 });
   t.deepEqual(state.version, versionOf(put.id, 0));
   t.like(apply(state, [put]).outcomes[0], { kind: 'applied', replayed: true });
-  t.is(latencyState(deleteOperation(10, { form: 'latency' })).value, null);
+  t.is(lwwState(deleteOperation(10, { form: 'latency' })).value, null);
 });
 
 test('a replayed outcome keeps its weak flag', (t) => {
   const put = putOperation(20, 'w');
-  const { state } = apply(latencyState(putOperation(10, 'v', { form: 'latency' })), [put]);
+  const { state } = apply(lwwState(putOperation(10, 'v', { form: 'latency' })), [put]);
   t.false(state.weak);
   t.like(apply(state, [put]).outcomes[0], { replayed: true, weak: true });
 });

@@ -2,7 +2,7 @@ import test from 'ava';
 import fc from 'fast-check';
 import { BALLOT_SUB_MAX, compareBallots, NO_BALLOT, sameBallot, successor } from '../../../src/core/register/ballot.js';
 import { follow, ownerBallot, type FollowContext } from '../../../src/core/register/owner-path.js';
-import { accept, emptyRecord, type Record } from '../../../src/core/register/register.js';
+import { accept, emptyRecord, type ReplicaRecord } from '../../../src/core/register/register.js';
 import { sameState } from '../../../src/core/register/state.js';
 import { versionOf } from '../../../src/core/register/version.js';
 import { ballotAt, deleteOperation, putOperation, stateWith, text } from './operations.js';
@@ -72,7 +72,7 @@ const operations = fc.record({
 test('applying the operation and accepting the full state produce the same record', (t) => {
   fc.assert(
     fc.property(fc.array(operations, { maxLength: 20 }), (steps) => {
-      let [owner, peer, sent]: Record[] = [HELD, HELD, HELD] as const;
+      let [owner, peer, sent]: ReplicaRecord[] = [HELD, HELD, HELD] as const;
       for (const [index, { time, now, what }] of steps.entries()) {
         const op =
           what === 'delete'

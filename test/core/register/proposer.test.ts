@@ -1,6 +1,6 @@
 import test from 'ava';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
-import { applyOperations, latencyState } from '../../../src/core/register/mutation.js';
+import { applyOperations, lwwState } from '../../../src/core/register/mutation.js';
 import { sameState, State } from '../../../src/core/register/state.js';
 import { versionOf } from '../../../src/core/register/version.js';
 import { ballotAt, deleteOperation, putOperation, text, stateWith } from './operations.js';
@@ -118,7 +118,7 @@ test('a replay is committed first if the replicas disagree', (t) => {
 });
 
 test("adopting an LWW state raises the window floor to the majority's maxOpTime", (t) => {
-  const blind = latencyState(putOperation(90, 'v', { form: 'latency' }));
+  const blind = lwwState(putOperation(90, 'v', { form: 'latency' }));
   const proposer = newProposer([putOperation(150, 'w')]);
   proposer.prepare(B);
   proposer.onReply(proposer.attempt, 'n2', promise(ballotAt(90), blind, { maxOpTime: 90 }), 900);

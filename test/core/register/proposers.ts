@@ -5,7 +5,7 @@ import type { Promised } from '../../../src/core/register/peer-message.js';
 import { Proposer } from '../../../src/core/register/proposer.js';
 import type { ProposerOptions, Step } from '../../../src/core/register/proposer-step.js';
 import type { ReplyOrSilence } from '../../../src/core/register/peer-message.js';
-import type { Record } from '../../../src/core/register/register.js';
+import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import { State } from '../../../src/core/register/state.js';
 import { ballotAt, putOperation } from './operations.js';
 
@@ -47,7 +47,7 @@ export function afterPut(ballot: Ballot, value: string, base = State.absent(0)):
   return applyOperations(base, operations, { ballot, owner: SELF, now: 900, windowSize: 8, lifetime: 1_000_000 }).state;
 }
 
-export function recordOf(accepted: Ballot, state: State): Record {
+export function recordOf(accepted: Ballot, state: State): ReplicaRecord {
   return { promised: accepted, accepted, state, maxOpTime: state.opTimeMax };
 }
 

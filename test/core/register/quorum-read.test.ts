@@ -1,7 +1,7 @@
 import test from 'ava';
 import fc from 'fast-check';
 import { compareBallots, NO_BALLOT, sameBallot, type Ballot } from '../../../src/core/register/ballot.js';
-import { emptyRecord, type Record } from '../../../src/core/register/register.js';
+import { emptyRecord, type ReplicaRecord } from '../../../src/core/register/register.js';
 import { QuorumRead, type ReadStep } from '../../../src/core/register/quorum-read.js';
 import { State } from '../../../src/core/register/state.js';
 import type { ReplyOrSilence } from '../../../src/core/register/peer-message.js';
@@ -12,7 +12,7 @@ const SAME: ReplyOrSilence = { kind: 'same' };
 const GONE: ReplyOrSilence = { kind: 'unreachable' };
 
 /** Starts a read at replica `a`, given the time of its accepted ballot (0 for none). */
-function recordAt(time: number): Record {
+function recordAt(time: number): ReplicaRecord {
   if (time === 0) return emptyRecord(NO_BALLOT);
   return { promised: ballotAt(time), accepted: ballotAt(time), state: stateAt(time), maxOpTime: 0 };
 }

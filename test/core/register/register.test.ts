@@ -8,7 +8,13 @@ import {
   type Ballot,
 } from '../../../src/core/register/ballot.js';
 import { applyOperations } from '../../../src/core/register/mutation.js';
-import { accept, emptyRecord, prepare, type Record, type ReplicaContext } from '../../../src/core/register/register.js';
+import {
+  accept,
+  emptyRecord,
+  prepare,
+  type ReplicaRecord,
+  type ReplicaContext,
+} from '../../../src/core/register/register.js';
 import { State } from '../../../src/core/register/state.js';
 import { ballotAt, putOperation } from './operations.js';
 
@@ -26,14 +32,14 @@ function written(ballot: Ballot, opTime = ballot.time): State {
     .state;
 }
 
-function changed(result: { kind: string; record?: Record }): Record {
+function changed(result: { kind: string; record?: ReplicaRecord }): ReplicaRecord {
   if (result.record === undefined) throw new Error(`expected a change, not ${result.kind}`);
   return result.record;
 }
 
-const promised = (ballot: Ballot, record = emptyRecord(NO_BALLOT)): Record =>
+const promised = (ballot: Ballot, record = emptyRecord(NO_BALLOT)): ReplicaRecord =>
   changed(prepare(record, ballot, context()));
-const accepted = (ballot: Ballot, record = emptyRecord(NO_BALLOT)): Record =>
+const accepted = (ballot: Ballot, record = emptyRecord(NO_BALLOT)): ReplicaRecord =>
   changed(accept(record, ballot, written(ballot), context()));
 
 test('a prepare raises the promised ballot and keeps the accepted state', (t) => {
@@ -143,7 +149,7 @@ test('a key with no state rejects ballots at or below the floor', (t) => {
 });
 
 test('the floor holds for a record with only a promise below it (D12)', (t) => {
-  const record: Record = { promised: ballotAt(50), accepted: NO_BALLOT, state: null, maxOpTime: 0 };
+  const record: ReplicaRecord = { promised: ballotAt(50), accepted: NO_BALLOT, state: null, maxOpTime: 0 };
   const floor = ballotAt(100);
   t.like(accept(record, ballotAt(60), written(ballotAt(60)), context({ floor })), { kind: 'nack', promised: floor });
   t.like(prepare(record, ballotAt(100), context({ floor })), { kind: 'nack', promised: floor });
@@ -171,7 +177,7 @@ const anySent: fc.Arbitrary<Sent> = fc.record({
   now: fc.integer({ min: 0, max: 20_000 }),
 });
 
-function perform(record: Record, { kind, ballot, opTime, now }: Sent): Record {
+function perform(record: ReplicaRecord, { kind, ballot, opTime, now }: Sent): ReplicaRecord {
   const judged = context({ now, clockBound: 2_000 });
   const result =
     kind === 'prepare' ? prepare(record, ballot, judged) : accept(record, ballot, written(ballot, opTime), judged);

@@ -1,16 +1,16 @@
 /**
  * Simulates one key's replicas under random schedules, tracking true causality as the oracle for conflict detection.
  */
-import { adopt } from '../../../src/core/register/adoption.js';
+import { adopt } from '../../../src/core/register/adopt-state.js';
 import { compareBallots, isNone, NO_BALLOT, successor, type Ballot } from '../../../src/core/register/ballot.js';
-import { fateOfLoser, type LoserFate, type Held } from '../../../src/core/repair/conflicts.js';
-import { applyOperations, latencyState } from '../../../src/core/register/mutation.js';
+import { classifyOverwrite, type ConflictVerdict, type Held } from '../../../src/core/repair/conflicts.js';
+import { applyOperations, lwwState } from '../../../src/core/register/mutation.js';
 import type { Promised } from '../../../src/core/register/peer-message.js';
-import { accept, emptyRecord, highest, prepare, type Record } from '../../../src/core/register/register.js';
+import { accept, emptyRecord, highest, prepare, type ReplicaRecord } from '../../../src/core/register/register.js';
 import type { State } from '../../../src/core/register/state.js';
 import { formatVersion, NO_VERSION, sameVersion } from '../../../src/core/register/version.js';
 import { ballotAt, putOperation } from '../register/operations.js';
-import { formatBallot } from '../../sim/judge/transcript.js';
+import { formatBallot } from '../../sim/checkers/transcript.js';
 
 export type ModelStep =
   | { readonly kind: 'latency'; readonly coordinator: number; readonly reaches: readonly number[] }
@@ -23,7 +23,7 @@ export type ModelStep =
   | { readonly kind: 'repair'; readonly from: number; readonly to: number };
 
 export interface Judgement {
-  readonly fate: LoserFate;
+  readonly fate: ConflictVerdict;
   /** Whether the winner's coordinator had seen the loser. */
   readonly known: boolean;
   /** True for an LWW write that any replica accepted, or a consensus write that a majority accepted. */
@@ -34,13 +34,13 @@ export interface Judgement {
 interface Event {
   readonly loser: Held;
   readonly winner: Held;
-  readonly fate: LoserFate;
+  readonly fate: ConflictVerdict;
 }
 
 const CONTEXT = { now: 1e9, clockBound: 1e9, floor: NO_BALLOT };
 
 export class PartitionModel {
-  readonly #records: Record[];
+  readonly #records: ReplicaRecord[];
   readonly #windowSize: number;
   /** For each ballot, the versions in its causal history, including its own. */
   readonly #lineage = new Map<string, ReadonlySet<string>>();
@@ -95,7 +95,7 @@ export class PartitionModel {
 
   #latency(coordinator: number, reaches: readonly number[]): void {
     const operation = putOperation(this.#time, `v${this.#time}`, { form: 'latency' });
-    const held = { ballot: operation.id, state: latencyState(operation) };
+    const held = { ballot: operation.id, state: lwwState(operation) };
     const base = this.#records[coordinator]!.accepted;
     this.#made(held, base);
     this.#latencyVersions.add(formatVersion(held.state.version));
@@ -152,7 +152,7 @@ export class PartitionModel {
     this.#accepts.set(name, (this.#accepts.get(name) ?? new Set()).add(replica));
     if (before.state === null || compareBallots(highest(result.record), before.accepted) <= 0) return;
     const loser = { ballot: before.accepted, state: before.state };
-    const fate = fateOfLoser(loser, winner, { settledUntil: 0, base, isLive: false });
+    const fate = classifyOverwrite(loser, winner, { settledUntil: 0, base, isLive: false });
     this.#events.push({ loser, winner, fate });
   }
 }

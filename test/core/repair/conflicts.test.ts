@@ -1,8 +1,13 @@
 import test from 'ava';
 import fc from 'fast-check';
 import { NO_BALLOT, successor, type Ballot } from '../../../src/core/register/ballot.js';
-import { fateOfLoser, type Evidence, type LoserFate, type Held } from '../../../src/core/repair/conflicts.js';
-import { applyOperations, latencyState } from '../../../src/core/register/mutation.js';
+import {
+  classifyOverwrite,
+  type Evidence,
+  type ConflictVerdict,
+  type Held,
+} from '../../../src/core/repair/conflicts.js';
+import { applyOperations, lwwState } from '../../../src/core/register/mutation.js';
 import { State } from '../../../src/core/register/state.js';
 import { PartitionModel, type Judgement, type ModelStep } from './conflict-model.js';
 import { ballotAt, putOperation } from '../register/operations.js';
@@ -11,7 +16,7 @@ const UNKNOWN: Evidence = { settledUntil: 0, base: null, isLive: false };
 
 function latency(time: number): Held {
   const operation = putOperation(time, `v${time}`, { form: 'latency' });
-  return { ballot: operation.id, state: latencyState(operation) };
+  return { ballot: operation.id, state: lwwState(operation) };
 }
 
 /** Applies a consensus put to a state. An LWW base state is adopted with the given maxOpTime. */
@@ -38,7 +43,7 @@ const table: readonly {
   loser: Held;
   winner: Held;
   evidence?: Partial<Evidence>;
-  fate: LoserFate;
+  fate: ConflictVerdict;
 }[] = [
   {
     what: 'the key was never written',
@@ -119,20 +124,20 @@ const table: readonly {
 
 for (const { what, loser, winner, evidence, fate } of table) {
   test(`${what}: ${fate}`, (t) => {
-    t.is(fateOfLoser(loser, winner, { ...UNKNOWN, ...evidence }), fate);
+    t.is(classifyOverwrite(loser, winner, { ...UNKNOWN, ...evidence }), fate);
   });
 }
 
 test('there is no conflict if the winner includes another attempt of the same operation', (t) => {
   const loser = consensus(ballotAt(20), null, 15);
   const again = consensus(ballotAt(40), latency(12), 15);
-  t.is(fateOfLoser(loser, again, UNKNOWN), 'superseded');
+  t.is(classifyOverwrite(loser, again, UNKNOWN), 'superseded');
 });
 
 test('a losing attempt is a conflict if only that attempt built on an LWW write', (t) => {
   const loser = consensus(ballotAt(40), latency(30), 35);
   const again = consensus(ballotAt(50), consensus(ballotAt(20), null), 35);
-  t.is(fateOfLoser(loser, again, UNKNOWN), 'possible');
+  t.is(classifyOverwrite(loser, again, UNKNOWN), 'possible');
 });
 
 const REPLICAS = 3;

@@ -7,7 +7,7 @@ import {
   HINT_LIFETIME_MS,
   HINT_OVERHEAD_BYTES,
 } from '../../../src/core/defaults.js';
-import { HintBook, type Hint } from '../../../src/core/repair/hints.js';
+import { HintIndex, type Hint } from '../../../src/core/repair/hints.js';
 import { crowdedBallot } from '../arbitraries.js';
 import { ballotAt } from '../register/operations.js';
 
@@ -24,8 +24,8 @@ function half(key: string, ballot: Ballot): Hint {
   return { ...hint(key, ballot), bytes: HINT_BYTES_MAX / 2 - 2 * key.length - HINT_OVERHEAD_BYTES };
 }
 
-function bookOf(...hints: readonly Hint[]): HintBook {
-  const book = new HintBook();
+function bookOf(...hints: readonly Hint[]): HintIndex {
+  const book = new HintIndex();
   for (const one of hints) book.add(TARGET, one);
   return book;
 }
@@ -35,7 +35,7 @@ const keysOf = (hints: readonly Hint[]): string[] => hints.map(({ key }) => key)
 test('only the hint with the highest ballot is kept per key, in any arrival order', (t) => {
   fc.assert(
     fc.property(fc.array(crowdedBallot, { minLength: 1, maxLength: 12 }), (ballots) => {
-      const book = new HintBook();
+      const book = new HintIndex();
       let highest = NO_BALLOT;
       for (const ballot of ballots) {
         const isNewer = compareBallots(ballot, highest) > 0;
@@ -102,7 +102,7 @@ test('hint delivery keeps to its byte rate for any hint sizes', (t) => {
     fc.property(
       fc.array(fc.integer({ min: 0, max: 2 * HINT_BYTES_PER_SECOND }), { minLength: 50, maxLength: 50 }),
       (sizes) => {
-        const book = new HintBook();
+        const book = new HintIndex();
         sizes.forEach((bytes, index) => book.add(TARGET, { ...hint(`k${index}`, ballotAt(1)), bytes }));
         let sent = 0;
         let now = 0;

@@ -10,7 +10,7 @@ import {
 import { sharedBy } from '../../../src/core/ring.js';
 import { arcOf } from '../arcs.js';
 import { MerkleForest } from '../../../src/core/repair/merkle-forest.js';
-import { leafAt, placeOf } from '../../../src/core/repair/merkle-tree.js';
+import { leafAt, leafHashOf } from '../../../src/core/repair/merkle-tree.js';
 import { ballotAt } from '../register/operations.js';
 
 const HOMES = ['n1', 'n2', 'n3'];
@@ -21,7 +21,7 @@ class Side {
 
   constructor(self: string) {
     this.forest = new MerkleForest(self);
-    this.forest.plant([arcOf(HOMES)]);
+    this.forest.setArcs([arcOf(HOMES)]);
     this.forest.scanEnded();
   }
 
@@ -34,7 +34,7 @@ class Side {
   leaves(wanted: readonly number[]): KeyBallot[] {
     const leaves = new Set(wanted);
     return Array.from(this.records, ([key, accepted]) => ({ key, accepted })).filter(({ key }) =>
-      leaves.has(leafAt(placeOf(key))),
+      leaves.has(leafAt(leafHashOf(key))),
     );
   }
 }

@@ -14,7 +14,7 @@ const { group: GROUP } = HOMES;
 
 function complete(records: Iterable<readonly [string, Ballot]>): MerkleForest {
   const forest = new MerkleForest('n1');
-  forest.plant([HOMES]);
+  forest.setArcs([HOMES]);
   forest.scanEnded();
   for (const [key, accepted] of records) forest.wrote(key, HOMES, NO_BALLOT, accepted);
   return forest;
@@ -31,7 +31,7 @@ test('a startup scan with concurrent writes adds every key once, with its newest
     fc.property(fc.dictionary(fc.constantFrom(...KEYS), crowdedBallot), fc.array(anyStep), (stored, steps) => {
       const records = new Map<string, Ballot>(Object.entries(stored));
       const forest = new MerkleForest('n1');
-      forest.plant([HOMES]);
+      forest.setArcs([HOMES]);
       let scanned = '';
       const scan = (): boolean => {
         const next = [...records.keys()].sort(compareKeys).find((key) => compareKeys(key, scanned) > 0);
@@ -88,7 +88,7 @@ test('the order of the home replicas does not matter, and a peer shares only the
 
 test('no digests are returned for unknown trees or out-of-range indexes', (t) => {
   const forest = complete([]);
-  forest.plant([HOMES]);
+  forest.setArcs([HOMES]);
   t.deepEqual(forest.answer({ kind: 'roots', groups: [GROUP] }), new Uint32Array(2));
   t.deepEqual(forest.answer({ kind: 'children', group: GROUP, level: 0, nodes: [0] }), new Uint32Array(32));
   t.is(forest.answer({ kind: 'children', group: GROUP, level: 9, nodes: [0] }), undefined);
@@ -102,7 +102,7 @@ test('trees merged after a rebalance equal rebuilt ones, and unexpected arcs are
   const keys = Array.from({ length: 200 }, (_, index) => `key-${index}`);
   const plantedBy = (self: string, ring: Ring): MerkleForest => {
     const forest = new MerkleForest(self);
-    forest.plant(ring.arcs);
+    forest.setArcs(ring.arcs);
     forest.scanEnded();
     for (const key of keys) forest.wrote(key, ring.arcOf(key), NO_BALLOT, ballotAt(1));
     return forest;
@@ -124,7 +124,7 @@ test('trees merged after a rebalance equal rebuilt ones, and unexpected arcs are
 test('a learner has a tree for its incoming keys and keeps it as a voter', (t) => {
   const forest = new MerkleForest('n4');
   const moving = { homes: ['n1', 'n2', 'n3 (leaving)'], learners: ['n4'], group: 'n1 n2 n3 > n1 n2 n4' };
-  forest.plant([moving]);
+  forest.setArcs([moving]);
   forest.scanEnded();
   forest.wrote('a', moving, NO_BALLOT, ballotAt(1));
   const root = forest.tree(moving.group)!.root();
@@ -133,8 +133,8 @@ test('a learner has a tree for its incoming keys and keeps it as a voter', (t) =
     forest.groupsOf(({ learners }) => learners.includes('n4')),
     [moving.group],
   );
-  forest.plant([{ ...moving, homes: ['n1', 'n2', 'n4'], learners: [] }]);
+  forest.setArcs([{ ...moving, homes: ['n1', 'n2', 'n4'], learners: [] }]);
   t.deepEqual(forest.tree(moving.group)!.root(), root);
-  forest.plant([arcOf(['n1', 'n2', 'n3'])]);
+  forest.setArcs([arcOf(['n1', 'n2', 'n3'])]);
   t.is(forest.tree(moving.group), undefined);
 });

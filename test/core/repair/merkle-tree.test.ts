@@ -3,13 +3,13 @@ import fc from 'fast-check';
 import { NO_BALLOT, type Ballot } from '../../../src/core/register/ballot.js';
 import {
   areNodes,
-  keyOfPlaceName,
+  keyOfLeafIndexName,
   leafAt,
   leafPrefix,
   LEAVES,
   MerkleTree,
-  placeName,
-  placeOf,
+  leafIndexName,
+  leafHashOf,
 } from '../../../src/core/repair/merkle-tree.js';
 import { crowdedBallot } from '../arbitraries.js';
 import { ballotAt } from '../register/operations.js';
@@ -38,7 +38,7 @@ test('an incrementally updated tree equals one built from the final keys', (t) =
       const rebuilt = treeOf(records);
       t.deepEqual(tree.root(), rebuilt.root());
       for (const key of records.keys()) {
-        const parent = Math.floor(leafAt(placeOf(key)) / 16);
+        const parent = Math.floor(leafAt(leafHashOf(key)) / 16);
         t.deepEqual(tree.children(3, [parent]), rebuilt.children(3, [parent]));
       }
     }),
@@ -85,7 +85,7 @@ test('a digest is the sum of its children in each lane', (t) => {
 test('keys spread evenly over the leaves even with a common prefix', (t) => {
   const leaves = new Uint16Array(LEAVES);
   const keys = 200_000;
-  for (let i = 0; i < keys; i += 1) leaves[leafAt(placeOf(`user:profile:${i}`))]! += 1;
+  for (let i = 0; i < keys; i += 1) leaves[leafAt(leafHashOf(`user:profile:${i}`))]! += 1;
   // A mean of 3; Poisson leaves 1 in 20 empty and none above 20.
   t.true(leaves.reduce((most, count) => Math.max(most, count), 0) < 20);
   const empty = leaves.reduce((count, keysOfLeaf) => count + (keysOfLeaf === 0 ? 1 : 0), 0) / LEAVES;
@@ -95,9 +95,9 @@ test('keys spread evenly over the leaves even with a common prefix', (t) => {
 test("a leaf's index prefix matches exactly that leaf's keys", (t) => {
   for (let i = 0; i < 2_000; i += 1) {
     const key = `k${i}`;
-    const name = placeName(key);
-    t.is(keyOfPlaceName(name), key);
-    const leaf = leafAt(placeOf(key));
+    const name = leafIndexName(key);
+    t.is(keyOfLeafIndexName(name), key);
+    const leaf = leafAt(leafHashOf(key));
     for (const other of [leaf - 1, leaf, leaf + 1].filter((index) => index >= 0 && index < LEAVES)) {
       t.is(name.startsWith(leafPrefix(other)), other === leaf, `${name} in ${other}`);
     }

@@ -100,7 +100,7 @@ function walk(plan: readonly Step[], range: KeyRange, limits: readonly number[],
   let rest = range;
   if (lost !== undefined) merge.lose(lost);
   const feedOne = (): void => {
-    const node = merge.hungry[asked % merge.hungry.length]!;
+    const node = merge.awaitingPage[asked % merge.awaitingPage.length]!;
     asked += 1;
     const through = merge.throughOf(node);
     merge.add(
@@ -111,7 +111,7 @@ function walk(plan: readonly Step[], range: KeyRange, limits: readonly number[],
   const take = (count: number): void => {
     for (let taken = 0; taken < count && !merge.isDone;) {
       const candidate = merge.next();
-      if (candidate === undefined && merge.hungry.length > 0) return feedOne();
+      if (candidate === undefined && merge.awaitingPage.length > 0) return feedOne();
       if (candidate === undefined) return;
       found.push(candidate.key);
       taken += 1;
@@ -201,11 +201,11 @@ test("the merge never advances beyond the slowest replica's listing", (t) => {
   t.is(merge.next()?.key, 'a');
   t.is(merge.next(), undefined);
   t.is(merge.through, 'b');
-  t.deepEqual(merge.hungry, ['n3']);
+  t.deepEqual(merge.awaitingPage, ['n3']);
   merge.lose('n3');
   t.is(merge.next()?.key, 'c');
   t.is(merge.next(), undefined);
-  t.deepEqual(merge.hungry, ['n2']);
+  t.deepEqual(merge.awaitingPage, ['n2']);
   merge.add('n2', page(['d']));
   t.is(merge.next()?.key, 'd');
   t.is(merge.next()?.key, 'e');
@@ -218,7 +218,7 @@ test('an empty page still advances the scan position', (t) => {
   const merge = merged({ n1: page([], [], 'm'), n2: page([], [], 'k'), n3: page([]) });
   t.is(merge.next(), undefined);
   t.is(merge.through, 'k');
-  t.deepEqual(merge.hungry, ['n1', 'n2']);
+  t.deepEqual(merge.awaitingPage, ['n1', 'n2']);
 });
 
 test('scan coverage depends on the level and each replica set, not on the node count', (t) => {

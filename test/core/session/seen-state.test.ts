@@ -1,8 +1,8 @@
 import test from 'ava';
 import fc from 'fast-check';
 import { NO_BALLOT, successor, type Ballot } from '../../../src/core/register/ballot.js';
-import { showsWhatWasSeen, type SeenState } from '../../../src/core/session/seen-state.js';
-import { applyOperations, latencyState } from '../../../src/core/register/mutation.js';
+import { satisfiesSession, type SeenState } from '../../../src/core/session/seen-state.js';
+import { applyOperations, lwwState } from '../../../src/core/register/mutation.js';
 import type { Operation } from '../../../src/core/register/operation.js';
 import { State } from '../../../src/core/register/state.js';
 import { NO_VERSION } from '../../../src/core/register/version.js';
@@ -26,24 +26,24 @@ const put = (time: number, value: string): Operation => putOperation(time, value
 test('a session accepts the ballot that it saw and rejects lower ones', (t) => {
   const first = after(NOTHING, ballotAt(10), put(9, 'a'));
   const second = after(first, successor(first.accepted), put(11, 'b'));
-  t.true(showsWhatWasSeen(second, seen(second)));
-  t.true(showsWhatWasSeen(second, seen(first)));
-  t.false(showsWhatWasSeen(first, seen(second)));
-  t.false(showsWhatWasSeen({ accepted: NO_BALLOT, state: null }, seen(first)));
+  t.true(satisfiesSession(second, seen(second)));
+  t.true(satisfiesSession(second, seen(first)));
+  t.false(satisfiesSession(first, seen(second)));
+  t.false(satisfiesSession({ accepted: NO_BALLOT, state: null }, seen(first)));
 });
 
 test('a session accepts the same version under a higher ballot', (t) => {
   const first = after(NOTHING, ballotAt(10), put(9, 'a'));
-  t.true(showsWhatWasSeen({ ...first, accepted: ballotAt(20) }, seen(first)));
-  t.false(showsWhatWasSeen(first, { ...seen(first), accepted: ballotAt(20) }));
+  t.true(satisfiesSession({ ...first, accepted: ballotAt(20) }, seen(first)));
+  t.false(satisfiesSession(first, { ...seen(first), accepted: ballotAt(20) }));
 });
 
 test('a session rejects an older version that was recommitted under a higher ballot', (t) => {
   const old = after(NOTHING, ballotAt(10), put(9, 'a'));
   const lost = after(old, ballotAt(20, 'n2'), put(19, 'b'));
   const settled = { ...old, accepted: ballotAt(30, 'n3') };
-  t.false(showsWhatWasSeen(settled, seen(lost)));
-  t.true(showsWhatWasSeen(after(settled, ballotAt(31, 'n3'), put(30, 'c')), seen(lost)), 'a later write is accepted');
+  t.false(satisfiesSession(settled, seen(lost)));
+  t.true(satisfiesSession(after(settled, ballotAt(31, 'n3'), put(30, 'c')), seen(lost)), 'a later write is accepted');
 });
 
 test('a session accepts an LWW write with an older version if its window has the seen version', (t) => {
@@ -51,21 +51,21 @@ test('a session accepts an LWW write with an older version if its window has the
   const read = after(NOTHING, ballotAt(20), put(14, 'a'));
   const on = after(read, ballotAt(30), minted);
   t.true(on.state.version.time < read.accepted.time);
-  t.true(showsWhatWasSeen(on, seen(read)));
+  t.true(satisfiesSession(on, seen(read)));
   const beside = after(NOTHING, ballotAt(30), minted);
-  t.false(showsWhatWasSeen(beside, seen(read)), 'a state without the seen version in its window is rejected');
+  t.false(satisfiesSession(beside, seen(read)), 'a state without the seen version in its window is rejected');
 });
 
 test('versions alone cannot order writes by two processes in the same microsecond', (t) => {
   const one = after(NOTHING, ballotAt(10, 'n1'), put(9, 'a'));
   const other = after(NOTHING, ballotAt(10, 'n2'), put(9, 'b'));
-  t.false(showsWhatWasSeen(other, seen(one)));
-  t.true(showsWhatWasSeen(after(one, ballotAt(10, 'n2'), put(9, 'c')), seen(one)), 'the window orders them');
+  t.false(satisfiesSession(other, seen(one)));
+  t.true(satisfiesSession(after(one, ballotAt(10, 'n2'), put(9, 'c')), seen(one)), 'the window orders them');
 });
 
 test('if the session saw no version, only ballots are compared', (t) => {
   const old = after(NOTHING, ballotAt(10), put(9, 'a'));
-  t.true(showsWhatWasSeen({ ...old, accepted: ballotAt(30) }, { accepted: ballotAt(20), version: NO_VERSION }));
+  t.true(satisfiesSession({ ...old, accepted: ballotAt(30) }, { accepted: ballotAt(20), version: NO_VERSION }));
 });
 
 test('session reads never return to an earlier version', (t) => {
@@ -82,12 +82,12 @@ test('session reads never return to an earlier version', (t) => {
         const base = replicas[from];
         if (kind === 'latency') {
           const operation = { ...putOperation(time, `v${index}`), form: 'latency' as const };
-          replicas[at] = { accepted: operation.id, state: latencyState(operation) };
+          replicas[at] = { accepted: operation.id, state: lwwState(operation) };
         } else if (kind === 'consensus')
           replicas[at] = after(base ?? NOTHING, ballotAt(time), put(time - 1, `v${index}`));
         else if (base !== undefined) replicas[at] = { ...base, accepted: ballotAt(time) };
         const held = replicas[reader];
-        if (held === undefined || (floor !== undefined && !showsWhatWasSeen(held, floor))) continue;
+        if (held === undefined || (floor !== undefined && !satisfiesSession(held, floor))) continue;
         const version = JSON.stringify(held.state.version);
         if (left.includes(version)) return false;
         if (floor !== undefined && version !== JSON.stringify(floor.version)) left.push(JSON.stringify(floor.version));

@@ -1,16 +1,16 @@
 import test from 'ava';
 import fc from 'fast-check';
 import {
-  decodeStandings,
-  encodeStandings,
+  decodeSeenStates,
+  encodeSeenStates,
   hashOfKey,
-  type KeyStanding,
+  type SeenKeyState,
 } from '../../../src/core/session/session-token.js';
 import { NO_VERSION, versionOf } from '../../../src/core/register/version.js';
 import { ballots } from '../../adapters/arbitrary-records.js';
 import { ballotAt } from '../register/operations.js';
 
-const standings: fc.Arbitrary<KeyStanding> = fc
+const standings: fc.Arbitrary<SeenKeyState> = fc
   .tuple(ballots, ballots, fc.boolean())
   .chain(([accepted, other, absent]) =>
     fc.constantFrom(
@@ -26,7 +26,7 @@ const tokens = fc
 test('a session token round-trips', (t) => {
   fc.assert(
     fc.property(tokens, (held) => {
-      t.deepEqual(decodeStandings(encodeStandings(held)), held);
+      t.deepEqual(decodeSeenStates(encodeSeenStates(held)), held);
     }),
   );
 });
@@ -36,17 +36,17 @@ test('a token that is truncated or has trailing bytes is rejected', (t) => {
     [hashOfKey('a'), { accepted: ballotAt(5), version: NO_VERSION, absent: true }],
     [hashOfKey('b'), { accepted: ballotAt(6, 'n2', 7), version: versionOf(ballotAt(4), 2), absent: false }],
   ]);
-  const encoded = encodeStandings(held);
+  const encoded = encodeSeenStates(held);
   for (let length = 1; length < encoded.length; length += 1) {
-    t.is(decodeStandings(encoded.subarray(0, length)), undefined, `cut at ${length}`);
+    t.is(decodeSeenStates(encoded.subarray(0, length)), undefined, `cut at ${length}`);
   }
-  t.is(decodeStandings(Uint8Array.from([...encoded, 0])), undefined);
+  t.is(decodeSeenStates(Uint8Array.from([...encoded, 0])), undefined);
 });
 
 test('decoding arbitrary bytes never throws', (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
-      const held = decodeStandings(bytes);
+      const held = decodeSeenStates(bytes);
       return held === undefined || held instanceof Map;
     }),
     { numRuns: 2_000 },
@@ -56,11 +56,11 @@ test('decoding arbitrary bytes never throws', (t) => {
 
 test('each key adds 23 bytes to a token, regardless of its length', (t) => {
   const of = (count: number): number => {
-    const held = Array.from({ length: count }, (_, index): [number, KeyStanding] => {
+    const held = Array.from({ length: count }, (_, index): [number, SeenKeyState] => {
       const accepted = ballotAt(1_000 + index, `n${index % 3}`);
       return [hashOfKey('k'.repeat(900) + String(index)), { accepted, version: versionOf(accepted, 0), absent: false }];
     });
-    return encodeStandings(new Map(held)).length;
+    return encodeSeenStates(new Map(held)).length;
   };
   t.is(of(1_003) - of(3), 23_000);
 });

@@ -5,12 +5,12 @@ import test from 'ava';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import { dialNode } from '../../../src/edge/balancer/l4-dial.js';
 import { L4Node, L4Relay } from '../../../src/edge/balancer/l4-node.js';
-import { call, HOST, NEVER_MS, shout, startBalancer, startNode } from './l4-rig.js';
+import { call, HOST, NEVER_MS, echoUpperCase, startBalancer, startNode } from './l4-rig.js';
 
 const DEADLINE_MS = 60_000;
 
 test('the balancer forwards data in both directions and supports half-close', async (t) => {
-  const node = await startNode(t, 'n1', shout);
+  const node = await startNode(t, 'n1', echoUpperCase);
   const { balancer } = await startBalancer(t, [node]);
   const caller = call(t, balancer);
   caller.socket.end('over and out');
@@ -71,7 +71,7 @@ test('a client that stops reading applies backpressure to the node without losin
 });
 
 test('simultaneous connections are spread evenly', async (t) => {
-  const nodes = await Promise.all(['n1', 'n2', 'n3'].map((name) => startNode(t, name, shout)));
+  const nodes = await Promise.all(['n1', 'n2', 'n3'].map((name) => startNode(t, name, echoUpperCase)));
   const { balancer } = await startBalancer(t, nodes);
   for (let index = 0; index < 12; index += 1) call(t, balancer).socket.write('hello');
   t.true(await waitUntil(() => balancer.stats().connections.open === 12, DEADLINE_MS));
@@ -82,7 +82,7 @@ test('simultaneous connections are spread evenly', async (t) => {
 });
 
 test('pending connection attempts count towards the load of a node', async (t) => {
-  const { backend } = await startNode(t, 'n1', shout);
+  const { backend } = await startNode(t, 'n1', echoUpperCase);
   const node = new L4Node(backend, 0);
   const dialled = Promise.all([node.dial(NEVER_MS), node.dial(NEVER_MS)]);
   t.is(node.connections, 2);
@@ -112,7 +112,7 @@ test('data sent before a node closes still reaches a slow client', async (t) => 
 });
 
 test('a refused connection marks the node down and is retried on another node', async (t) => {
-  const nodes = await Promise.all(['n1', 'n2'].map((name) => startNode(t, name, shout)));
+  const nodes = await Promise.all(['n1', 'n2'].map((name) => startNode(t, name, echoUpperCase)));
   const { balancer, events } = await startBalancer(t, nodes);
   await nodes[0]!.close();
   const caller = call(t, balancer);
@@ -130,7 +130,7 @@ test('a refused connection marks the node down and is retried on another node', 
 });
 
 test('a connection is reset if no node is healthy', async (t) => {
-  const node = await startNode(t, 'n1', shout);
+  const node = await startNode(t, 'n1', echoUpperCase);
   await node.close();
   const { balancer, events } = await startBalancer(t, [node]);
   t.is(await call(t, balancer).over, 'ECONNRESET');
@@ -139,7 +139,7 @@ test('a connection is reset if no node is healthy', async (t) => {
 });
 
 test('connections above the limit are closed until a slot is free', async (t) => {
-  const node = await startNode(t, 'n1', shout);
+  const node = await startNode(t, 'n1', echoUpperCase);
   const { balancer } = await startBalancer(t, [node], { connectionsMax: 1 });
   const first = call(t, balancer);
   first.socket.write('first');
@@ -170,7 +170,7 @@ test('a reset by the node is propagated to the client', async (t) => {
 test('a reset by the client is propagated to the node, and the balancer keeps running', async (t) => {
   const errors: (string | undefined)[] = [];
   const node = await startNode(t, 'n1', (socket) => {
-    shout(socket);
+    echoUpperCase(socket);
     socket.on('error', ({ code }: NodeJS.ErrnoException) => errors.push(code));
   });
   const { balancer } = await startBalancer(t, [node]);
@@ -187,7 +187,7 @@ test('a reset by the client is propagated to the node, and the balancer keeps ru
 });
 
 test('stop refuses new connections and lets open ones finish', async (t) => {
-  const node = await startNode(t, 'n1', shout);
+  const node = await startNode(t, 'n1', echoUpperCase);
   const { balancer } = await startBalancer(t, [node]);
   const { port } = balancer;
   const caller = call(t, { port });
@@ -202,7 +202,7 @@ test('stop refuses new connections and lets open ones finish', async (t) => {
 });
 
 test('connections still open after the drain period are reset', async (t) => {
-  const node = await startNode(t, 'n1', shout);
+  const node = await startNode(t, 'n1', echoUpperCase);
   const { balancer } = await startBalancer(t, [node]);
   const caller = call(t, balancer);
   caller.socket.write('a');
@@ -213,7 +213,7 @@ test('connections still open after the drain period are reset', async (t) => {
 });
 
 test('cut ends the drain period early', async (t) => {
-  const node = await startNode(t, 'n1', shout);
+  const node = await startNode(t, 'n1', echoUpperCase);
   const { balancer } = await startBalancer(t, [node]);
   const caller = call(t, balancer);
   caller.socket.write('a');
@@ -225,13 +225,13 @@ test('cut ends the drain period early', async (t) => {
 });
 
 test('starting on a port in use rejects with EADDRINUSE', async (t) => {
-  const node = await startNode(t, 'n1', shout);
+  const node = await startNode(t, 'n1', echoUpperCase);
   const { balancer } = await startBalancer(t, [node]);
   await t.throwsAsync(startBalancer(t, [node], { port: balancer.port, host: HOST }), { code: 'EADDRINUSE' });
 });
 
 test('an added node receives new connections, and a removed node keeps only its open ones', async (t) => {
-  const [first, second] = await Promise.all(['n1', 'n2'].map((name) => startNode(t, name, shout)));
+  const [first, second] = await Promise.all(['n1', 'n2'].map((name) => startNode(t, name, echoUpperCase)));
   const { balancer } = await startBalancer(t, [first!]);
   const open = call(t, balancer);
   open.socket.write('before ');

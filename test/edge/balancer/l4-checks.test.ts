@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import type { HostPort } from '../../../src/core/cluster-file/address.js';
-import { call, HOST, shout, startBalancer, startNode } from './l4-rig.js';
+import { call, HOST, echoUpperCase, startBalancer, startNode } from './l4-rig.js';
 
 const DEADLINE_MS = 60_000;
 const OFTEN_MS = 5;
@@ -28,7 +28,7 @@ async function startReadiness(t: ExecutionContext): Promise<{ http: HostPort; st
 
 test('an unready node is marked down and loses its connections until it is ready again', async (t) => {
   const readiness = await startReadiness(t);
-  const node = await startNode(t, 'n1', shout, readiness.http);
+  const node = await startNode(t, 'n1', echoUpperCase, readiness.http);
   const { balancer, events } = await startBalancer(t, [node], { checkPeriodMs: OFTEN_MS });
   const caller = call(t, balancer);
   caller.socket.write('hello');
@@ -52,7 +52,7 @@ test('an unready node is marked down and loses its connections until it is ready
 
 test('clients of a failed node reconnect to a healthy node', async (t) => {
   const readiness = await startReadiness(t);
-  const nodes = [await startNode(t, 'n1', shout, readiness.http), await startNode(t, 'n2', shout)];
+  const nodes = [await startNode(t, 'n1', echoUpperCase, readiness.http), await startNode(t, 'n2', echoUpperCase)];
   const { balancer, events } = await startBalancer(t, nodes, { checkPeriodMs: OFTEN_MS });
   const callers = [call(t, balancer), call(t, balancer)];
   for (const { socket } of callers) socket.write('a');
@@ -73,7 +73,7 @@ test('clients of a failed node reconnect to a healthy node', async (t) => {
 
 test('a node is marked down if its health checks time out', async (t) => {
   const readiness = await startReadiness(t);
-  const node = await startNode(t, 'n1', shout, readiness.http);
+  const node = await startNode(t, 'n1', echoUpperCase, readiness.http);
   const { balancer, events } = await startBalancer(t, [node], { checkPeriodMs: OFTEN_MS, timeoutMs: 500 });
   t.is(balancer.stats().nodes[0]!.state, 'up');
   readiness.status = 0;
@@ -83,7 +83,7 @@ test('a node is marked down if its health checks time out', async (t) => {
 });
 
 test('a node without a status server is marked down when its port closes', async (t) => {
-  const nodes = [await startNode(t, 'n1', shout), await startNode(t, 'n2', shout)];
+  const nodes = [await startNode(t, 'n1', echoUpperCase), await startNode(t, 'n2', echoUpperCase)];
   const { balancer, events } = await startBalancer(t, nodes, { checkPeriodMs: OFTEN_MS });
   await nodes[1]!.close();
   t.true(await waitUntil(() => events.length > 0, DEADLINE_MS));
@@ -96,7 +96,7 @@ test('a node without a status server is marked down when its port closes', async
 
 test('a node that refuses connections stays down even if /readyz succeeds', async (t) => {
   const readiness = await startReadiness(t);
-  const node = await startNode(t, 'n1', shout, readiness.http);
+  const node = await startNode(t, 'n1', echoUpperCase, readiness.http);
   const { balancer, events } = await startBalancer(t, [node], { checkPeriodMs: OFTEN_MS });
   await node.close();
   t.is(await call(t, balancer).over, 'ECONNRESET');

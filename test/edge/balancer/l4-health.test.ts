@@ -1,11 +1,11 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { healthAfter, UNCHECKED, type L4Finding, type L4Health } from '../../../src/edge/balancer/l4-health.js';
+import { healthAfter, UNCHECKED, type L4CheckResult, type L4Health } from '../../../src/edge/balancer/l4-health.js';
 
-const ok: L4Finding = { kind: 'ok' };
-const failed: L4Finding = { kind: 'failed', reason: 'silence' };
-const refused: L4Finding = { kind: 'refused', reason: 'port closed' };
-const after = (...findings: readonly L4Finding[]): L4Health =>
+const ok: L4CheckResult = { kind: 'ok' };
+const failed: L4CheckResult = { kind: 'failed', reason: 'silence' };
+const refused: L4CheckResult = { kind: 'refused', reason: 'port closed' };
+const after = (...findings: readonly L4CheckResult[]): L4Health =>
   findings.reduce((health, finding) => healthAfter(health, finding), UNCHECKED);
 
 test('the first check sets the initial health', (t) => {

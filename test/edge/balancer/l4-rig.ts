@@ -39,7 +39,7 @@ export async function startNode(
 }
 
 /** Echoes data in upper case, and closes when the peer does. */
-export function shout(socket: Socket): void {
+export function echoUpperCase(socket: Socket): void {
   socket.on('data', (chunk: Buffer) => socket.write(chunk.toString().toUpperCase()));
   socket.on('end', () => socket.end());
 }

@@ -1,9 +1,19 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { L4_STRATEGIES, pickNode, type L4Candidate, type L4Draw } from '../../../src/edge/balancer/l4-strategy.js';
+import {
+  L4_STRATEGIES,
+  pickNode,
+  type L4Candidate,
+  type L4PickContext,
+} from '../../../src/edge/balancer/l4-strategy.js';
 
 const node = (place: number, connections = 0): L4Candidate => ({ name: `n${place + 1}`, place, connections });
-const draw = (given: Partial<L4Draw> = {}): L4Draw => ({ lastPlace: -1, source: 'a', random: () => 0, ...given });
+const draw = (given: Partial<L4PickContext> = {}): L4PickContext => ({
+  lastPlace: -1,
+  source: 'a',
+  random: () => 0,
+  ...given,
+});
 
 /** Candidate lists with gaps in their indexes, as when some nodes are down. */
 const candidates = fc
@@ -24,7 +34,7 @@ const drawOf = ({
   lastPlace: number;
   source: string;
   random: Iterator<number>;
-}): L4Draw => ({
+}): L4PickContext => ({
   lastPlace,
   source,
   random: () => random.next().value as number,

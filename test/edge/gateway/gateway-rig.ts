@@ -5,8 +5,8 @@ import type { FreshnessOptions } from '../../../src/edge/gateway/cache-directive
 import { startGateway, type Gateway } from '../../../src/edge/gateway/gateway.js';
 import type { Log } from '../../../src/ports/log.js';
 import type { MetricFamily } from '../../../src/ports/metrics.js';
-import { connected, type Connected } from '../../client/connected.js';
-import { CorrectRegisters } from '../../client/correct-registers.js';
+import { connected, type Connected } from '../../client/client-fixture.js';
+import { CorrectRegisters } from '../../client/linearizable-registers.js';
 
 const silent = (): void => undefined;
 const log: Log = { debug: silent, info: silent, warn: silent, error: silent };

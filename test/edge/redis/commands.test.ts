@@ -1,20 +1,20 @@
 /** Transcripts of Redis commands and their expected replies. */
 import test, { type ExecutionContext } from 'ava';
-import { ABSENT_GROUPS } from '../../../src/edge/redis/commands/absent.js';
+import { UNSUPPORTED_GROUPS } from '../../../src/edge/redis/commands/unsupported.js';
 import { REDIS_COMMANDS } from '../../../src/edge/redis/commands/table.js';
-import { worded, type Told } from './raw-redis.js';
-import { openDoor, type Door } from './redis-rig.js';
+import { replyText, type DecodedReply } from './raw-redis.js';
+import { startTestEndpoint, type TestEndpoint } from './redis-rig.js';
 
-type Line = readonly [said: string, reply: Told | RegExp];
+type Line = readonly [said: string, reply: DecodedReply | RegExp];
 
-async function talk(t: ExecutionContext, lines: readonly Line[], door?: Door): Promise<Door> {
-  const { redis } = door ?? (await openDoor(t));
+async function talk(t: ExecutionContext, lines: readonly Line[], door?: TestEndpoint): Promise<TestEndpoint> {
+  const { redis } = door ?? (await startTestEndpoint(t));
   for (const [said, expected] of lines) {
     const reply = await redis.say(said);
-    if (expected instanceof RegExp) t.regex(worded(reply), expected, said);
+    if (expected instanceof RegExp) t.regex(replyText(reply), expected, said);
     else t.deepEqual(reply, expected, said);
   }
-  return door ?? openDoor(t);
+  return door ?? startTestEndpoint(t);
 }
 
 test('SET and its variants support conditions, GET and expiry options', (t) =>
@@ -145,7 +145,7 @@ test('multi-key commands handle missing and repeated keys', (t) =>
   ]).then(() => undefined));
 
 test('SCAN returns each matching key once and rejects unknown cursors', async (t) => {
-  const door = await openDoor(t);
+  const door = await startTestEndpoint(t);
   const { store, redis } = door;
   const names = Array.from({ length: 95 }, (_, index) => `${index % 2 === 0 ? 'user' : 'item'}:${index}`);
   for (const name of names) store.store(name, 'v');
@@ -194,14 +194,14 @@ test.serial('FLUSHDB removes all keys, or none if there are more than 100,000', 
     ['FLUSHALL ASYNC', 'OK'],
     ['DBSIZE', 0],
   ]);
-  const full = await openDoor(t);
+  const full = await startTestEndpoint(t);
   for (let i = 0; i <= 100_000; i += 1) full.store.store(`k${i}`, 'v');
   await talk(t, [['FLUSHDB', /^-ERR There are more than 100000 keys, and none was removed/]], full);
   t.is(full.store.calls.length, 1);
 });
 
 test('SDK values are readable as text or JSON and keep their type when modified', async (t) => {
-  const door = await openDoor(t);
+  const door = await startTestEndpoint(t);
   const { store } = door;
   store.store('text', 'grüße');
   store.store('number', 41);
@@ -226,18 +226,18 @@ test('SDK values are readable as text or JSON and keep their type when modified'
 });
 
 test('unsupported and unknown commands return descriptive errors', async (t) => {
-  const { redis } = await openDoor(t);
-  const absent = ABSENT_GROUPS.flatMap(({ names }) => names.split(' '));
+  const { redis } = await startTestEndpoint(t);
+  const absent = UNSUPPORTED_GROUPS.flatMap(({ names }) => names.split(' '));
   t.is(new Set(absent).size, absent.length);
   for (const name of absent) {
     t.false(REDIS_COMMANDS.has(name), name);
-    t.regex(worded(await redis.ask(name, 'k')), new RegExp(`^-ERR ${name} is not supported: Fulcrum has no .+\\.`));
+    t.regex(replyText(await redis.ask(name, 'k')), new RegExp(`^-ERR ${name} is not supported: Fulcrum has no .+\\.`));
   }
-  t.regex(worded(await redis.say('GETT k')), /^-ERR unknown command 'GETT'/);
+  t.regex(replyText(await redis.say('GETT k')), /^-ERR unknown command 'GETT'/);
 });
 
 test('connection commands manage the name, protocol, level and last receipt', async (t) => {
-  const door = await openDoor(t);
+  const door = await startTestEndpoint(t);
   await talk(
     t,
     [
@@ -268,7 +268,7 @@ test('connection commands manage the name, protocol, level and last receipt', as
   const { redis } = door;
   t.true((await redis.say('HELLO 3')) instanceof Map);
   await redis.say('GET k');
-  const receipt = (await redis.say('FULCRUM RECEIPT')) as Map<string, Told>;
+  const receipt = (await redis.say('FULCRUM RECEIPT')) as Map<string, DecodedReply>;
   t.like(Object.fromEntries(receipt), { operation: 'get', guarantee: 'linearizable', acks: 2 });
   await redis.say('RESET');
   t.is(await redis.say('FULCRUM LEVEL'), 'DEFAULT');
@@ -277,7 +277,7 @@ test('connection commands manage the name, protocol, level and last receipt', as
 });
 
 test('commands require authentication if the cluster has users', async (t) => {
-  const door = await openDoor(t, { hasUsers: true });
+  const door = await startTestEndpoint(t, { hasUsers: true });
   await talk(
     t,
     [
@@ -298,12 +298,15 @@ test('commands require authentication if the cluster has users', async (t) => {
   t.true((await other.say('HELLO 3 AUTH default ada:lovelace SETNAME x')) instanceof Map);
   t.is(await other.say('GET k'), 'v');
   const stranger = await door.another();
-  t.regex(worded(await stranger.ask('SET', 'k', new Uint8Array(20_000))), /^-ERR Protocol error: invalid bulk length/);
+  t.regex(
+    replyText(await stranger.ask('SET', 'k', new Uint8Array(20_000))),
+    /^-ERR Protocol error: invalid bulk length/,
+  );
   await stranger.ended;
 });
 
 test('a value expires at the exact millisecond of its TTL', async (t) => {
-  const { redis, clock } = await openDoor(t);
+  const { redis, clock } = await startTestEndpoint(t);
   await redis.say('SET k v PX 60');
   t.is(await redis.say('PTTL k'), 60);
   clock.pass(59);

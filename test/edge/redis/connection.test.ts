@@ -1,12 +1,12 @@
 /** Tests pipelining, ordering, backpressure and protocol errors on Redis connections. */
 import test from 'ava';
-import { encoded, worded, type Told } from './raw-redis.js';
-import { openDoor } from './redis-rig.js';
+import { encoded, replyText, type DecodedReply } from './raw-redis.js';
+import { startTestEndpoint } from './redis-rig.js';
 
 test('a long pipeline preserves reply order and per-key execution order', async (t) => {
-  const { redis } = await openDoor(t);
+  const { redis } = await startTestEndpoint(t);
   const commands: (readonly (string | number)[])[] = [];
-  const expected: Told[] = [];
+  const expected: DecodedReply[] = [];
   for (let i = 0; i < 3_000; i += 1) {
     commands.push(
       ['SET', 'k', i],
@@ -20,13 +20,13 @@ test('a long pipeline preserves reply order and per-key execution order', async 
     expected.push('OK', String(i), i + 1, null, 'PONG', String(i + 1), 0);
   }
   redis.socket.write(Buffer.concat(commands.map(encoded)));
-  const replies: Told[] = [];
+  const replies: DecodedReply[] = [];
   for (const _ of commands) replies.push(await redis.next());
   t.deepEqual(replies, expected);
 });
 
 test('pipelined commands on one key are batched into few cluster requests', async (t) => {
-  const { redis, store } = await openDoor(t);
+  const { redis, store } = await startTestEndpoint(t);
   const repeated = (...words: string[]): Buffer => Buffer.concat(Array.from({ length: 500 }, () => encoded(words)));
   redis.socket.write(repeated('INCR', 'n'));
   for (let i = 1; i <= 500; i += 1) t.is(await redis.next(), i);
@@ -38,7 +38,7 @@ test('pipelined commands on one key are batched into few cluster requests', asyn
 });
 
 test('a client that stops reading is paused and can resume reading its replies', async (t) => {
-  const { redis, another } = await openDoor(t);
+  const { redis, another } = await startTestEndpoint(t);
   await redis.ask('SET', 'large', new Uint8Array(500_000).fill(65));
   const slow = await another();
   slow.socket.pause();
@@ -48,18 +48,18 @@ test('a client that stops reading is paused and can resume reading its replies',
   const grown = process.memoryUsage().arrayBuffers - before;
   t.true(grown < 200_000_000, `${grown} bytes for a client that reads nothing`);
   slow.socket.resume();
-  for (let i = 0; i < 40; i += 1) t.is(worded(await slow.next()).length, 500_000);
+  for (let i = 0; i < 40; i += 1) t.is(replyText(await slow.next()).length, 500_000);
 });
 
 test('a client that half-closes still receives its replies', async (t) => {
-  const { redis } = await openDoor(t);
+  const { redis } = await startTestEndpoint(t);
   redis.socket.end('SET k 1\r\nINCR k\r\nGET k\r\n');
   t.deepEqual([await redis.next(), await redis.next(), await redis.next()], ['OK', 2, '2']);
   await redis.ended;
 });
 
 test('invalid RESP closes the connection after the earlier replies and an error', async (t) => {
-  const { redis } = await openDoor(t);
+  const { redis } = await startTestEndpoint(t);
   redis.socket.write(Buffer.concat([encoded(['SET', 'k', 'v']), Buffer.from('*1\r\n!\r\n')]));
   t.is(await redis.next(), 'OK');
   t.is(await redis.next(), "-ERR Protocol error: expected '$', got '!'");
@@ -67,14 +67,14 @@ test('invalid RESP closes the connection after the earlier replies and an error'
 });
 
 test('an HTTP request is disconnected without running the commands in its body', async (t) => {
-  const { redis, store } = await openDoor(t);
+  const { redis, store } = await startTestEndpoint(t);
   redis.socket.write('POST / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\nSET k v\r\n');
   await redis.ended;
   t.deepEqual(store.calls, []);
 });
 
 test('CLIENT REPLY SKIP and OFF suppress replies', async (t) => {
-  const { redis } = await openDoor(t);
+  const { redis } = await startTestEndpoint(t);
   const said = ['CLIENT REPLY SKIP', 'PING a', 'PING b', 'CLIENT REPLY OFF', 'PING c', 'CLIENT REPLY ON', 'PING d'];
   redis.socket.write(Buffer.concat(said.map((line) => encoded(line.split(' ')))));
   t.deepEqual([await redis.next(), await redis.next(), await redis.next()], ['b', 'OK', 'd']);
@@ -82,7 +82,7 @@ test('CLIENT REPLY SKIP and OFF suppress replies', async (t) => {
 });
 
 test('closing the endpoint delivers pending replies', async (t) => {
-  const { redis, server } = await openDoor(t);
+  const { redis, server } = await startTestEndpoint(t);
   const answer = redis.say('INCR k');
   await redis.say('PING');
   const closed = server.close();

@@ -3,7 +3,7 @@ import type { GetResult, MutateResult } from '../../../src/client/results.js';
 import type { KeyListener } from '../../../src/client/watch/key-listener.js';
 import { FulcrumError } from '../../../src/core/errors.js';
 import type { Receipt } from '../../../src/core/receipt.js';
-import type { KeyStore } from '../../../src/edge/redis/store/key-turns.js';
+import type { KeyStore } from '../../../src/edge/redis/store/key-queues.js';
 import type { Clock } from '../../../src/ports/clock.js';
 import { RECEIPT } from '../../core/receipts.js';
 
@@ -14,7 +14,7 @@ interface Kept {
 }
 
 /** An injected write fault. `lost` applies the write and `dropped` does not; both throw OUTCOME_UNKNOWN. */
-export type Fate = 'lost' | 'dropped' | undefined;
+export type WriteFault = 'lost' | 'dropped' | undefined;
 
 export class MemoryStore implements KeyStore {
   readonly nearCache = undefined;
@@ -24,9 +24,9 @@ export class MemoryStore implements KeyStore {
   /** The calls received, such as `get a`. */
   readonly calls: string[] = [];
   /** Faults for the next conditional writes. */
-  readonly fates: Fate[] = [];
+  readonly fates: WriteFault[] = [];
   /** Faults for the next unconditional writes. */
-  readonly putFates: Fate[] = [];
+  readonly putFates: WriteFault[] = [];
   /** Runs before each conditional write. */
   interfere: (key: string) => void = () => undefined;
   readonly #kept = new Map<string, Kept>();

@@ -1,10 +1,10 @@
 import test from 'ava';
 import type { KeyListener } from '../../../src/client/watch/key-listener.js';
-import { worded } from './raw-redis.js';
-import { openDoor } from './redis-rig.js';
+import { replyText } from './raw-redis.js';
+import { startTestEndpoint } from './redis-rig.js';
 
 const disconnects = test.macro(async (t, command: string, interrupt: (listener: KeyListener) => void) => {
-  const { redis, store } = await openDoor(t);
+  const { redis, store } = await startTestEndpoint(t);
   const following = new Promise<KeyListener>((resolve) => {
     store.followKeys = (listener) => {
       listener.missed();
@@ -15,7 +15,7 @@ const disconnects = test.macro(async (t, command: string, interrupt: (listener: 
   await redis.say('HELLO 3');
   await redis.say(command);
   interrupt(await following);
-  t.regex(worded(await redis.next()), /^-ERR Notifications stopped/);
+  t.regex(replyText(await redis.next()), /^-ERR Notifications stopped/);
   await redis.ended;
 });
 

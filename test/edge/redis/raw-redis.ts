@@ -3,16 +3,16 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 
 /** A decoded reply. Errors are strings that start with a minus sign. */
-export type Told = null | number | string | Told[] | Map<Told, Told>;
+export type DecodedReply = null | number | string | DecodedReply[] | Map<DecodedReply, DecodedReply>;
 
 /** Converts a reply to text for regex assertions. */
-export function worded(reply: Told): string {
+export function replyText(reply: DecodedReply): string {
   return typeof reply === 'string' ? reply : JSON.stringify(reply);
 }
 
 export class RawRedis {
   #buffer = Buffer.alloc(0);
-  readonly #waiting: ((reply: Told) => void)[] = [];
+  readonly #waiting: ((reply: DecodedReply) => void)[] = [];
   readonly ended: Promise<unknown>;
 
   constructor(readonly socket: Socket) {
@@ -36,7 +36,7 @@ export class RawRedis {
     return this.#buffer.toString('latin1');
   }
 
-  next(): Promise<Told> {
+  next(): Promise<DecodedReply> {
     return new Promise((resolve) => {
       this.#waiting.push(resolve);
       this.#tell();
@@ -52,13 +52,13 @@ export class RawRedis {
     }
   }
 
-  ask(...words: readonly (string | number | Uint8Array)[]): Promise<Told> {
+  ask(...words: readonly (string | number | Uint8Array)[]): Promise<DecodedReply> {
     this.socket.write(encoded(words));
     return this.next();
   }
 
   /** Sends a space-separated command. Quoting is not supported. */
-  say(line: string): Promise<Told> {
+  say(line: string): Promise<DecodedReply> {
     return this.ask(...line.split(' '));
   }
 }
@@ -72,7 +72,7 @@ export function encoded(words: readonly (string | number | Uint8Array)[]): Buffe
 }
 
 interface Read {
-  readonly reply: Told;
+  readonly reply: DecodedReply;
   readonly end: number;
 }
 
@@ -109,8 +109,8 @@ function bulkAt(buffer: Buffer, at: number, length: number): Read | undefined {
   return { reply: buffer.toString('latin1', at, at + length), end: at + length + 2 };
 }
 
-function itemsAt(buffer: Buffer, at: number, count: number): { reply: Told[]; end: number } | undefined {
-  const reply: Told[] = [];
+function itemsAt(buffer: Buffer, at: number, count: number): { reply: DecodedReply[]; end: number } | undefined {
+  const reply: DecodedReply[] = [];
   let end = at;
   for (let i = 0; i < count; i += 1) {
     const item = replyAt(buffer, end);

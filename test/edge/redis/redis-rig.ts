@@ -13,7 +13,7 @@ const silent = (): void => undefined;
 const log: Log = { debug: silent, info: silent, warn: silent, error: silent };
 
 /** Real timers with a frozen wall clock, so that TTL tests do not depend on the machine's speed. */
-class StandingClock implements Clock {
+class FrozenClock implements Clock {
   readonly monotonicMs = (): number => systemClock.monotonicMs();
   readonly setTimer: Clock['setTimer'] = (delayMs, run) => systemClock.setTimer(delayMs, run);
   readonly defer: Clock['defer'] = (run) => systemClock.defer(run);
@@ -28,8 +28,8 @@ class StandingClock implements Clock {
   }
 }
 
-export interface Door {
-  readonly clock: StandingClock;
+export interface TestEndpoint {
+  readonly clock: FrozenClock;
   readonly store: MemoryStore;
   readonly server: RedisServer;
   readonly redis: RawRedis;
@@ -41,8 +41,8 @@ interface Teardown {
 }
 
 /** Starts an endpoint and connects to it. With `hasUsers`, it requires the token `ada:lovelace`. */
-export async function openDoor(t: Teardown, { hasUsers = false } = {}): Promise<Door> {
-  const clock = new StandingClock();
+export async function startTestEndpoint(t: Teardown, { hasUsers = false } = {}): Promise<TestEndpoint> {
+  const clock = new FrozenClock();
   const store = new MemoryStore(clock);
   const users = {
     use: async <T>(token: string, run: (client: Client) => Promise<T>): Promise<T> => {

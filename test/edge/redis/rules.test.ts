@@ -3,20 +3,20 @@ import test from 'ava';
 import fc from 'fast-check';
 import { keyProblem } from '../../../src/core/limits.js';
 import { ReplyWriter } from '../../../src/edge/redis/resp/reply-writer.js';
-import { Failure, Fields, OK, type RespReply } from '../../../src/edge/redis/resp/reply.js';
-import { Words } from '../../../src/edge/redis/resp/words.js';
+import { ErrorReply, MapReply, OK, type RespReply } from '../../../src/edge/redis/resp/reply.js';
+import { CommandArgs } from '../../../src/edge/redis/resp/command-args.js';
 import { literalPrefix, matchesGlob } from '../../../src/edge/redis/rules/glob.js';
-import { BYTES_MARK, bytesOfKey, keyIn, latin1OfKey } from '../../../src/edge/redis/rules/key-names.js';
-import { decimalSum, decimalText, wholeIn } from '../../../src/edge/redis/rules/numbers.js';
+import { BYTES_PREFIX, bytesOfKey, keyIn, latin1OfKey } from '../../../src/edge/redis/rules/key-names.js';
+import { decimalSum, decimalText, parseInt64 } from '../../../src/edge/redis/rules/numbers.js';
 import { replyAt } from './raw-redis.js';
 
-const keyOf = (bytes: string | Uint8Array): string => keyIn(Words.of([bytes]), 0);
+const keyOf = (bytes: string | Uint8Array): string => keyIn(CommandArgs.of([bytes]), 0);
 
 test('binary keys map to distinct, valid Fulcrum keys and round-trip', (t) => {
   const bytes = fc.oneof(
     fc.uint8Array({ minLength: 1, maxLength: 50 }),
     fc.string({ unit: 'grapheme', minLength: 1 }).map((text) => Buffer.from(text)),
-    fc.uint8Array({ maxLength: 9 }).map((rest) => Buffer.concat([Buffer.from(BYTES_MARK), rest])),
+    fc.uint8Array({ maxLength: 9 }).map((rest) => Buffer.concat([Buffer.from(BYTES_PREFIX), rest])),
   );
   fc.assert(
     fc.property(bytes, bytes, (a, b) => {
@@ -27,8 +27,8 @@ test('binary keys map to distinct, valid Fulcrum keys and round-trip', (t) => {
     }),
   );
   t.is(keyOf('user/ada ü'), 'user/ada ü', 'the SDK sees the same key');
-  t.is(keyOf(Uint8Array.of(0xff, 0x41)), `${BYTES_MARK}ÿA`);
-  t.is(bytesOfKey(`${BYTES_MARK}☃`).toString(), `${BYTES_MARK}☃`, 'an SDK key may start with the escape prefix');
+  t.is(keyOf(Uint8Array.of(0xff, 0x41)), `${BYTES_PREFIX}ÿA`);
+  t.is(bytesOfKey(`${BYTES_PREFIX}☃`).toString(), `${BYTES_PREFIX}☃`, 'an SDK key may start with the escape prefix');
 });
 
 test('glob patterns follow Redis semantics', (t) => {
@@ -72,9 +72,9 @@ test('a pathological glob does not cause exponential backtracking', (t) => {
 });
 
 test('numbers are parsed and formatted as in Redis', (t) => {
-  for (const text of ['0', '-1', '9223372036854775807', '-9223372036854775808']) t.is(wholeIn(text), BigInt(text));
+  for (const text of ['0', '-1', '9223372036854775807', '-9223372036854775808']) t.is(parseInt64(text), BigInt(text));
   for (const text of ['', ' 1', '1 ', '01', '+1', '-0', '1.0', '9223372036854775808', '1e3', 'x'])
-    t.is(wholeIn(text), undefined, text);
+    t.is(parseInt64(text), undefined, text);
   t.is(decimalText(decimalSum(0.1, 0.2)), '0.3');
   t.is(decimalText(decimalSum(10.5, 0.1)), '10.6');
   t.is(decimalText(decimalSum(5.0e3, 2.0e2)), '5200');
@@ -90,9 +90,9 @@ test('replies are encoded correctly in RESP2 and RESP3', (t) => {
     'ü',
     Uint8Array.of(1, 2),
     OK,
-    new Failure('ERR two\r\nlines'),
+    new ErrorReply('ERR two\r\nlines'),
     [],
-    new Fields([['a', 1]]),
+    new MapReply([['a', 1]]),
   ];
   const written = (protocol: 2 | 3): string => {
     const writer = new ReplyWriter();

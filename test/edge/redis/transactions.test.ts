@@ -2,14 +2,14 @@
 import test from 'ava';
 import type { CommandCall } from '../../../src/edge/redis/commands/command.js';
 import { REDIS_COMMANDS } from '../../../src/edge/redis/commands/table.js';
-import { Status, type Failure, type RespReply } from '../../../src/edge/redis/resp/reply.js';
+import { Status, type ErrorReply, type RespReply } from '../../../src/edge/redis/resp/reply.js';
 import { RedisSession } from '../../../src/edge/redis/session.js';
 import { Transaction, type TransactionAnswer } from '../../../src/edge/redis/transaction.js';
-import { encoded, worded, type Told } from './raw-redis.js';
-import { openDoor } from './redis-rig.js';
+import { encoded, replyText, type DecodedReply } from './raw-redis.js';
+import { startTestEndpoint } from './redis-rig.js';
 
 test('EXEC runs the queued commands and returns one reply for each', async (t) => {
-  const { redis, store } = await openDoor(t);
+  const { redis, store } = await startTestEndpoint(t);
   t.is(await redis.say('MULTI'), 'OK');
   for (const line of ['SET a 1 EX 100', 'INCR a', 'GET a', 'SETRANGE a -1 x', 'KEYS *', 'DEL a none', 'PING'])
     t.is(await redis.say(line), 'QUEUED');
@@ -22,30 +22,30 @@ test('EXEC runs the queued commands and returns one reply for each', async (t) =
 });
 
 test('a transaction can be pipelined between other commands', async (t) => {
-  const { redis } = await openDoor(t);
+  const { redis } = await startTestEndpoint(t);
   const sets = Array.from({ length: 300 }, (_, index) => `SET k${index} ${index}`);
   const lines = ['SET k0 before', 'MULTI', ...sets, 'GET k299', 'EXEC', 'GET k0'];
   redis.socket.write(Buffer.concat(lines.map((line) => encoded(line.split(' ')))));
-  const replies: Told[] = [];
+  const replies: DecodedReply[] = [];
   for (const _ of lines) replies.push(await redis.next());
   t.deepEqual(replies.slice(-2), [[...sets.map(() => 'OK'), '299'], '0']);
 });
 
 test('nothing is executed after a queuing error, DISCARD or RESET', async (t) => {
-  const { redis, store } = await openDoor(t);
+  const { redis, store } = await startTestEndpoint(t);
   for (const refused of ['HSET h a 1', 'WATCH k', 'GET', 'SUBSCRIBE a', 'AUTH a b', 'CLIENT REPLY OFF']) {
     await redis.say('MULTI');
     t.is(await redis.say('SET k v'), 'QUEUED');
-    t.regex(worded(await redis.say(refused)), /^-ERR /);
+    t.regex(replyText(await redis.say(refused)), /^-ERR /);
     t.is(await redis.say('SET k v'), 'QUEUED');
-    t.regex(worded(await redis.say('EXEC')), /^-EXECABORT /);
+    t.regex(replyText(await redis.say('EXEC')), /^-EXECABORT /);
   }
   for (const end of ['DISCARD', 'RESET']) {
     await redis.say('MULTI');
-    t.regex(worded(await redis.say('MULTI')), /^-ERR MULTI calls can not be nested/);
+    t.regex(replyText(await redis.say('MULTI')), /^-ERR MULTI calls can not be nested/);
     await redis.say('SET k v');
     await redis.say(end);
-    t.regex(worded(await redis.say(end === 'RESET' ? 'EXEC' : 'DISCARD')), /^-ERR \w+ without MULTI/);
+    t.regex(replyText(await redis.say(end === 'RESET' ? 'EXEC' : 'DISCARD')), /^-ERR \w+ without MULTI/);
   }
   t.deepEqual(store.calls, []);
 });
@@ -56,11 +56,11 @@ test('EXEC skips the remaining commands once its replies exceed the size limit',
   session.transaction = new Transaction();
   let done = 0;
   const carryOut = async (): Promise<TransactionAnswer> => ({ reply: [large, (done += 1)], receipt: undefined });
-  for (let i = 0; i < 200; i += 1) session.transaction.keep({ bytes: 1, isAlone: false, isWrite: false, carryOut });
+  for (let i = 0; i < 200; i += 1) session.transaction.enqueue({ bytes: 1, isAlone: false, isWrite: false, carryOut });
   const replies = (await REDIS_COMMANDS.get('EXEC')!.run({ session } as CommandCall)) as readonly RespReply[];
   t.is(done, 128);
   t.deepEqual(replies[127], [large, 128]);
-  t.regex((replies[128] as Failure).message, /^ERR This command was not executed/);
+  t.regex((replies[128] as ErrorReply).message, /^ERR This command was not executed/);
   t.is(replies.length, 200);
 });
 
@@ -68,8 +68,11 @@ test('the MULTI queue is limited to 64 MiB', (t) => {
   const transaction = new Transaction();
   const carryOut = async (): Promise<TransactionAnswer> => ({ reply: null, receipt: undefined });
   const command = { bytes: 1024 * 1024, isAlone: false, isWrite: true, carryOut };
-  for (let i = 0; i < 63; i += 1) t.deepEqual(transaction.keep(command), new Status('QUEUED'));
-  t.regex((transaction.keep(command) as Failure).message, /^ERR The commands between MULTI and EXEC exceed 64 MiB/);
+  for (let i = 0; i < 63; i += 1) t.deepEqual(transaction.enqueue(command), new Status('QUEUED'));
+  t.regex(
+    (transaction.enqueue(command) as ErrorReply).message,
+    /^ERR The commands between MULTI and EXEC exceed 64 MiB/,
+  );
   t.true(transaction.isSpoilt);
   t.deepEqual([...transaction.groups()], []);
 });

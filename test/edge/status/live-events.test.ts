@@ -6,7 +6,7 @@ import { LiveEvents } from '../../../src/edge/status/live-events.js';
 import { startStatusServer } from '../../../src/edge/status/status-server.js';
 import type { LiveSample } from '../../../src/core/live/live-sample.js';
 import { FakeLive, sampleOf } from '../../adapters/grpc/admin/fake-live.js';
-import { until } from '../../adapters/wire.js';
+import { until } from '../../adapters/transport-harness.js';
 
 const silent = (): void => undefined;
 
@@ -50,9 +50,9 @@ test('every subscriber receives each sample as a numbered event', async (t) => {
   const watchers = [await listening(t, port), await listening(t, port)];
   t.is(watchers[0]!.response.headers.get('content-type'), 'text/event-stream; charset=utf-8');
   await until(() => watchers.every(({ heard }) => heard.text.startsWith('retry: 1000\n\n')), 'the streams were open');
-  live.tell(sampleOf(7));
+  live.broadcast(sampleOf(7));
   await until(() => watchers.every(({ heard }) => samplesIn(heard.text).length === 1), 'the sample was there');
-  live.tell(sampleOf(8));
+  live.broadcast(sampleOf(8));
   await until(() => watchers.every(({ heard }) => samplesIn(heard.text).length === 2), 'the next one was, too');
   for (const { heard } of watchers) {
     t.regex(heard.text, /\n\nid: 7\ndata: \{/);
@@ -79,10 +79,10 @@ test('a stream ends when its subscriber loses access', async (t) => {
   const port = await listen(server, 0, '127.0.0.1');
   t.teardown(() => close(server));
   const { heard } = await listening(t, port);
-  live.tell(sampleOf(1));
+  live.broadcast(sampleOf(1));
   await until(() => samplesIn(heard.text).length === 1, 'the sample was there');
   state.mayWatch = false;
-  live.tell(sampleOf(2));
+  live.broadcast(sampleOf(2));
   await until(() => heard.over, 'the stream had ended');
   t.is(samplesIn(heard.text).length, 1);
   await until(() => live.count === 0, 'the subscriber was removed');
@@ -108,7 +108,7 @@ test('a subscriber that stops reading is disconnected with a notice', async (t) 
   // Larger than the kernel's socket buffer.
   const large = sampleOf(1, { cluster: 'x'.repeat(16 * 1024 * 1024) });
   await until(() => {
-    live.tell(large);
+    live.broadcast(large);
     return live.count === 0;
   }, 'the subscriber was dropped');
   t.is(live.dropped, 1);

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { refusalTo } from '../../../src/edge/status/status-server.js';
+import { checkMetricsAccess } from '../../../src/edge/status/status-server.js';
 import type { ErrorDetails } from '../../../src/core/errors.js';
 
 const TLS = { ca: Buffer.alloc(0), cert: Buffer.alloc(0), key: Buffer.alloc(0) };
@@ -10,9 +10,9 @@ test('with TLS configured, remote access to metrics requires HTTPS and authentic
     authorization === undefined ? UNKNOWN : undefined;
   const [here, far] = [true, false].map((isLocal) => ({ isLocal, isEncrypted: false }));
   const known = { authorization: 'Bearer ada:secret' };
-  t.is(refusalTo({ refusal }, far!, {}), undefined, 'without TLS there is no access control');
-  t.is(refusalTo({ tls: TLS, refusal }, here!, {}), undefined);
-  t.is(refusalTo({ tls: TLS, refusal }, far!, known)?.code, 'PERMISSION_DENIED');
-  t.is(refusalTo({ tls: TLS, refusal }, { ...far!, isEncrypted: true }, {}), UNKNOWN);
-  t.is(refusalTo({ tls: TLS, refusal }, { ...far!, isEncrypted: true }, known), undefined);
+  t.is(checkMetricsAccess({ refusal }, far!, {}), undefined, 'without TLS there is no access control');
+  t.is(checkMetricsAccess({ tls: TLS, refusal }, here!, {}), undefined);
+  t.is(checkMetricsAccess({ tls: TLS, refusal }, far!, known)?.code, 'PERMISSION_DENIED');
+  t.is(checkMetricsAccess({ tls: TLS, refusal }, { ...far!, isEncrypted: true }, {}), UNKNOWN);
+  t.is(checkMetricsAccess({ tls: TLS, refusal }, { ...far!, isEncrypted: true }, known), undefined);
 });

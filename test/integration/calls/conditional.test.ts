@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
 import { FulcrumError, type Client } from '../../../src/index.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
-import { PAUSE_MS, refusal, throughEach, until, untilAnswered } from './calls-through.js';
+import { PAUSE_MS, refusal, connectToEachNode, until, untilAnswered } from './client-helpers.js';
 
 /** Increments a counter until stopped, counting acknowledged and unknown outcomes separately. */
 class Incrementer {
@@ -29,7 +29,7 @@ test.serial(
   'sixteen callers update one key while each node is restarted: no increment is lost or doubled',
   async (t) => {
     const cluster = await sharedCluster({ policy: 'PC/EC' });
-    const clients = [...(await throughEach(t, cluster)), await clientOf(t, cluster)];
+    const clients = [...(await connectToEachNode(t, cluster)), await clientOf(t, cluster)];
     let faultsAreOver = false;
     const callers = Array.from({ length: 16 }, (_, index) => new Incrementer(clients[index % 4]!));
     const running = callers.map((caller) => caller.run(() => faultsAreOver && caller.acknowledged > 0));
@@ -51,7 +51,7 @@ test.serial(
 
 for (const policy of ['PC/EC', 'PA/EL'] as const) {
   test.serial(`${policy}: exactly one concurrent create wins, and the others report its version`, async (t) => {
-    const clients = await throughEach(t, await sharedCluster({ policy }));
+    const clients = await connectToEachNode(t, await sharedCluster({ policy }));
     const creates = await Promise.allSettled(
       Array.from({ length: 30 }, (_, index) => clients[index % 3]!.create('seat', index, { timeoutMs: 10_000 })),
     );
@@ -71,7 +71,7 @@ for (const policy of ['PC/EC', 'PA/EL'] as const) {
   });
 
   test.serial(`${policy}: compare-and-set and delete check a version obtained from any node`, async (t) => {
-    const [first, second, third] = await throughEach(t, await sharedCluster({ policy }));
+    const [first, second, third] = await connectToEachNode(t, await sharedCluster({ policy }));
     const one = await first!.put('k', 'one', { level: 'ALL' });
     const two = await second!.compareAndSet('k', 'two', { expect: one.version });
     const stale = await refusal(third!.compareAndSet('k', 'three', { expect: one.version }));

@@ -5,7 +5,7 @@ import type { HistoryEvent } from '../../../chaos/history.js';
 import { recordHistory, type RecordedClient } from '../../../chaos/record-history.js';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
 import { FulcrumError, type ClientOptions } from '../../../src/index.js';
-import { untilAnswered } from './calls-through.js';
+import { untilAnswered } from './client-helpers.js';
 
 const KEYS = Array.from({ length: 6 }, (_, index) => `account/${index}`);
 

@@ -5,7 +5,7 @@ import test from 'ava';
 import type { LocalCluster } from '../../../cluster/index.js';
 import type { MutateResult } from '../../../src/index.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
-import { refusal, throughEach, untilAnswered } from './calls-through.js';
+import { refusal, connectToEachNode, untilAnswered } from './client-helpers.js';
 
 const WRITER = fileURLToPath(new URL('./named-writer.js', import.meta.url));
 const DUPLICATES = 50;
@@ -23,7 +23,7 @@ async function putInAnotherProcess(
 
 test.serial('50 puts with the same idempotency key apply once while nodes are killed', async (t) => {
   const cluster = await sharedCluster();
-  const [first, second, third] = await throughEach(t, cluster);
+  const [first, second, third] = await connectToEachNode(t, cluster);
   const everyone = await clientOf(t, cluster);
   const clients = [first!, second!, third!, everyone];
   const put = (index: number): Promise<MutateResult> =>
@@ -73,7 +73,7 @@ test.serial(
   'a retry with the same idempotency key replays a failed condition, even if it would now pass',
   async (t) => {
     const cluster = await sharedCluster();
-    const [first, second] = await throughEach(t, cluster);
+    const [first, second] = await connectToEachNode(t, cluster);
     const there = await first!.put('seat', 'ann');
     const refused = await refusal(first!.create('seat', 'bob', { opId: 'seat-bob' }));
     t.is(refused.code, 'CONDITION_FAILED');
@@ -89,7 +89,7 @@ test.serial(
 
 test.serial('reusing an idempotency key for a different write fails with OP_MISMATCH', async (t) => {
   const cluster = await sharedCluster();
-  const [first, second] = await throughEach(t, cluster);
+  const [first, second] = await connectToEachNode(t, cluster);
   const opId = 'x'.repeat(255);
   const { version } = await first!.put('a', 1, { opId });
   for (const call of [

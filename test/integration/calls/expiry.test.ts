@@ -3,9 +3,9 @@ import { waitUntil } from '../../../cluster/processes/wait.js';
 import type { LocalCluster } from '../../../cluster/index.js';
 import type { Client, Policy } from '../../../src/index.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
-import { throughEach, untilAnswered } from './calls-through.js';
+import { connectToEachNode, untilAnswered } from './client-helpers.js';
 
-const PATIENCE_MS = 60_000;
+const WAIT_MS = 60_000;
 
 /** Uses a cluster reserved for this file, so that other tests do not affect the sweep counts. */
 async function start(
@@ -43,8 +43,8 @@ for (const policy of ['PA/EL', 'PC/EC'] as const) {
     t.true(puts.every(({ ok }) => ok));
     await client.put('for ever', 1, { level: 'ALL' });
     await client.put('for long', 1, { level: 'ALL', ttlMs: 3_600_000 });
-    t.true(await waitUntil(async () => (await swept(cluster)) >= keys.length, PATIENCE_MS));
-    t.true(await waitUntil(async () => (await keysLeft(client)).length === 2, PATIENCE_MS));
+    t.true(await waitUntil(async () => (await swept(cluster)) >= keys.length, WAIT_MS));
+    t.true(await waitUntil(async () => (await keysLeft(client)).length === 2, WAIT_MS));
     t.deepEqual(await keysLeft(client), ['for ever', 'for long']);
     t.is(await swept(cluster), keys.length, 'each value is swept once, by one node');
   });
@@ -52,11 +52,11 @@ for (const policy of ['PA/EL', 'PC/EC'] as const) {
 
 test.serial('an expired value is absent on every node, and its key can be created again', async (t) => {
   const { cluster, client } = await start(t);
-  const clients = await throughEach(t, cluster);
+  const clients = await connectToEachNode(t, cluster);
   const { version } = await client.put('session', 'ann', { ttlMs: 3_000 });
   const before = await client.get('session');
   t.is(before.value, 'ann');
-  t.true(await waitUntil(async () => !(await clients[1]!.get('session', { level: 'QUORUM' })).found, PATIENCE_MS));
+  t.true(await waitUntil(async () => !(await clients[1]!.get('session', { level: 'QUORUM' })).found, WAIT_MS));
   for (const one of clients) {
     const read = await one.get('session', { level: 'QUORUM' });
     t.false(read.found);
@@ -73,8 +73,8 @@ test.serial('a value that expires while all nodes are down is swept after they r
   await client.put('short', 1, { ttlMs: 1_000, level: 'ALL' });
   for (const { id } of cluster.nodes) await cluster.kill(id);
   await Promise.all(cluster.nodes.map(({ id }) => cluster.restart(id)));
-  t.true(await waitUntil(async () => (await swept(cluster)) === 1, PATIENCE_MS));
+  t.true(await waitUntil(async () => (await swept(cluster)) === 1, WAIT_MS));
   // A sweep is counted once a majority has it, and the third node may still list the key.
-  t.true(await waitUntil(async () => !(await untilAnswered(() => keysLeft(client))).includes('short'), PATIENCE_MS));
+  t.true(await waitUntil(async () => !(await untilAnswered(() => keysLeft(client))).includes('short'), WAIT_MS));
   t.deepEqual(await untilAnswered(() => keysLeft(client)), lasting);
 });

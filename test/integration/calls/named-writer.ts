@@ -1,6 +1,6 @@
 /** Child process that puts a value with an idempotency key and prints the result as one line of JSON. */
 import { connect } from '../../../src/index.js';
-import { untilAnswered } from './calls-through.js';
+import { untilAnswered } from './client-helpers.js';
 
 const [addresses = '', key = '', value = '', opId = ''] = process.argv.slice(2);
 const client = await connect(addresses);

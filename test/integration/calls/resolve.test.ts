@@ -6,7 +6,7 @@ import type { LocalCluster } from '../../../cluster/index.js';
 import { waitFor } from '../../../cluster/processes/wait.js';
 import { connect, type Client, type Resolution } from '../../../src/index.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
-import { untilAnswered } from './calls-through.js';
+import { untilAnswered } from './client-helpers.js';
 
 const WRITER = fileURLToPath(new URL('./resolve-writer.js', import.meta.url));
 

@@ -3,7 +3,7 @@ import test, { type ExecutionContext } from 'ava';
 import type { LocalCluster } from '../../../cluster/index.js';
 import { connect, FulcrumError, type Client, type Level, type Page, type PageOptions } from '../../../src/index.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
-import { putAll, untilAnswered } from './calls-through.js';
+import { putAll, untilAnswered } from './client-helpers.js';
 
 const inBytes = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b));
 const ODD = ['\u{1f600}', '\ufffd', 'é', 'a', 'ab', '\u{10000}', 'a\u{1f600}', 'a\uffff', '\ud7ff', '\ue000', '\u0001'];

@@ -11,13 +11,13 @@ import {
   type NodeMetrics,
 } from '../../../src/index.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
-import { untilAnswered } from './calls-through.js';
+import { untilAnswered } from './client-helpers.js';
 
 const HEALED_WITHIN_MS = 2_000;
 /** Extra time allowed on a busy machine. */
 const SLACK_MS = 6_000;
 /** Generous timeout for calls whose latency is not under test. */
-const PATIENT_MS = 30_000;
+const LONG_TIMEOUT_MS = 30_000;
 
 async function start(
   t: ExecutionContext,
@@ -85,7 +85,7 @@ test.serial('an idle client detects a paused node, reconnects, and uses the node
 });
 
 test.serial('the client fails over from a node killed under load, and uses it again after a restart', async (t) => {
-  const { cluster, client } = await start(t, { timeoutMs: PATIENT_MS });
+  const { cluster, client } = await start(t, { timeoutMs: LONG_TIMEOUT_MS });
   const key = await keyOf(client, 'n3');
   const load = Promise.allSettled(Array.from({ length: 600 }, (_, index) => client.put(`load-${index}`, index)));
   await cluster.kill('n3');
@@ -127,7 +127,7 @@ test.serial('QUORUM calls fail fast and list the nodes if two of three circuit b
 });
 
 test.serial('close waits for in-flight calls, even if all nodes stall beyond the attempt timeout', async (t) => {
-  const { cluster, client } = await start(t, { timeoutMs: PATIENT_MS });
+  const { cluster, client } = await start(t, { timeoutMs: LONG_TIMEOUT_MS });
   const ends = { served: 0, givenUp: 0 };
   for (let index = 0; index < 500; index += 1)
     client.put(`closing-${index}`, index).then(

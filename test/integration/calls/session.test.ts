@@ -6,10 +6,10 @@ import type { HistoryEvent } from '../../../chaos/history.js';
 import type { LocalCluster } from '../../../cluster/index.js';
 import { connect, FulcrumError, type Client, type Policy } from '../../../src/index.js';
 import { sharedCluster } from '../shared-cluster.js';
-import { until } from './calls-through.js';
+import { until } from './client-helpers.js';
 
 const KEYS = 3;
-const STANDING_MS = 150;
+const NODE_PAUSE_MS = 150;
 const CALLS_BETWEEN_FAULTS = 40;
 const CALLS_AT_A_TIME = 50;
 const ONE = { level: 'ONE', timeoutMs: 20_000 } as const;
@@ -81,7 +81,7 @@ class User {
  * Pauses and restarts nodes in rotation, so that replicas lag. Faults are spaced by completed calls rather than by
  * time, so a slow machine has no more faults per call than a fast one.
  */
-async function disturb(cluster: LocalCluster, calls: () => number, isOver: () => boolean): Promise<void> {
+async function injectFaults(cluster: LocalCluster, calls: () => number, isOver: () => boolean): Promise<void> {
   for (let turn = 0; !isOver(); turn += 1) {
     const id = `n${(turn % 3) + 1}`;
     if (turn % 4 === 3) {
@@ -89,7 +89,7 @@ async function disturb(cluster: LocalCluster, calls: () => number, isOver: () =>
       await cluster.restart(id);
     } else {
       await cluster.pause(id);
-      await sleep(STANDING_MS);
+      await sleep(NODE_PAUSE_MS);
       await cluster.resume(id);
     }
     const enough = calls() + CALLS_BETWEEN_FAULTS;
@@ -113,7 +113,7 @@ async function history(
     const users = ['ann', 'bob', 'eve', 'joe'].map((name) => new User(scope, name, clients, inSession, now));
     const events = (): HistoryEvent[] => users.flatMap((user) => user.events);
     let isOver = false;
-    const faults = disturb(
+    const faults = injectFaults(
       cluster,
       () => time / 2,
       () => isOver,

@@ -6,7 +6,7 @@ import { waitUntil } from '../../../cluster/processes/wait.js';
 import { sharedCluster } from '../shared-cluster.js';
 
 const MIB = 1_048_576;
-const PATIENCE_MS = 60_000;
+const WAIT_MS = 60_000;
 
 let cluster: LocalCluster;
 let client: Client;
@@ -34,7 +34,7 @@ test.serial('update keeps the expiry time unless ttlMs is Infinity', async (t) =
   const next = (n: number | undefined): number => (n ?? 0) + 1;
   t.is((await client.update('visits', next)).value, 2);
   t.is((await client.update('kept', next, { ttlMs: Infinity })).value, 2);
-  t.true(await waitUntil(async () => !(await client.get('visits')).found, PATIENCE_MS));
+  t.true(await waitUntil(async () => !(await client.get('visits')).found, WAIT_MS));
   t.is((await client.get('kept')).value, 2);
 });
 

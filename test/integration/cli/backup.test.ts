@@ -6,15 +6,15 @@ import { startCluster } from '../../../cluster/index.js';
 import { localTopology } from '../../../cluster/planned-topology.js';
 import { readBackup } from '../../../src/adapters/backup/backup-files.js';
 import { filesIn } from '../../../src/adapters/backup/backup-folder.js';
-import { sha256 } from '../../../src/adapters/backup/parts.js';
+import { sha256 } from '../../../src/adapters/backup/part-files.js';
 import { RecordReader } from '../../../src/adapters/backup/record-reader.js';
 import { writeClusterFile } from '../../../src/adapters/cluster-file/cluster-file.js';
 import { decodeRecord } from '../../../src/adapters/disk/record-codec.js';
 import { AdminClient } from '../../../src/adapters/grpc/admin/admin-client.js';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
-import { USERS_KEY } from '../../../src/core/rights.js';
+import { USERS_KEY } from '../../../src/core/permissions.js';
 import { connect, FulcrumError, type Client } from '../../../src/index.js';
-import { putAll, until, untilAnswered } from '../calls/calls-through.js';
+import { putAll, until, untilAnswered } from '../calls/client-helpers.js';
 import { cliIn, workFolder, type Finished } from './run-cli.js';
 
 const KEYS = Array.from({ length: 400 }, (_, index) => `key/${index}`);

@@ -90,7 +90,7 @@ for (const signal of ['SIGINT', 'SIGKILL'] as const) {
       ...(await ownPorts()),
     ]);
     t.teardown(() => up.child.kill('SIGKILL'));
-    await up.says(/\n$/);
+    await up.waitForOutput(/\n$/);
     const { nodes } = JSON.parse(up.out) as { nodes: { pid: number }[] };
     const { out } = await cliIn(folder)('chaos', 'status', '--json');
     const { toxiproxy } = JSON.parse(out) as Status;

@@ -56,7 +56,7 @@ test('a node binds to its listen address instead of its public address', async (
     running.child.kill();
     await running.finished;
   });
-  await running.says(/The node listens/);
+  await running.waitForOutput(/The node listens/);
   t.like(await (await fetch(`http://127.0.0.1:${http}/healthz`)).json(), { cluster: 'moved', node: 'n1' });
   const put = await cliIn(folder)('put', 'k', 'v', '--nodes', `127.0.0.1:${grpc}`);
   t.is(put.code, 0, put.err);

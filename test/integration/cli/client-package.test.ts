@@ -3,7 +3,7 @@ import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import test from 'ava';
 import { sharedCluster } from '../shared-cluster.js';
-import { CHECKOUT, installed, outputOf, run, temporaryFolder } from './plain-project.js';
+import { CHECKOUT, installed, outputOf, run, temporaryFolder } from './consumer-project.js';
 
 const PACKAGES_MAX = 11;
 const BYTES_MAX = 5_000_000;

@@ -3,7 +3,7 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { randomPortRun } from '../../../cluster/processes/ports.js';
+import { randomPortRange } from '../../../cluster/processes/ports.js';
 import { processState } from '../../../cluster/processes/process-state.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import { cliIn, ownPorts, RunningCli, workFolder } from './run-cli.js';
@@ -29,7 +29,7 @@ async function upInForeground(
 ): Promise<{ up: RunningCli; report: Report }> {
   const up = new RunningCli(folder, ['up', '--json', ...(await ownPorts()), ...args]);
   t.teardown(() => up.child.kill('SIGKILL'));
-  await up.says(/\n$/);
+  await up.waitForOutput(/\n$/);
   return { up, report: JSON.parse(up.out) as Report };
 }
 
@@ -107,7 +107,7 @@ test.serial('up rejects settings that conflict with the existing data and sugges
 
 test.serial('up reports a taken port and uses the next free one', async (t) => {
   const folder = await workFolder(t);
-  const grpc = await randomPortRun(3);
+  const grpc = await randomPortRange(3);
   const http = grpc + 2;
   const blocker = createServer().listen(grpc, '127.0.0.1');
   await once(blocker, 'listening');
@@ -160,12 +160,12 @@ test.serial('a foreground up reports a dead node, restarts it on request and exi
   const fulcrum = cliIn(folder);
   const { up, report } = await upInForeground(t, folder);
   await fulcrum('kill', 'n2');
-  await up.says(
+  await up.waitForOutput(
     /n2 \(pid \d+\) was terminated by SIGKILL; the other nodes keep running\.\nThe end of its log:\n.*npx fulcrum restart n2/s,
   );
   t.is((await fulcrum('put', 'key', 'value')).code, 0);
   const restarted = JSON.parse((await fulcrum('restart', 'n2', '--json')).out) as { pid: number };
-  await up.says(/n2 is back/);
+  await up.waitForOutput(/n2 is back/);
   t.is((await fulcrum('get', 'key', '--level', 'ALL')).out, 'value');
   t.is((await fulcrum('down')).code, 0);
   t.is((await up.finished).code, 0);
@@ -212,7 +212,7 @@ test.serial('fulcrum node runs from a cluster file and explains startup failures
   await fulcrum('down');
   const node = new RunningCli(folder, ['node', ...config, 'n1', '--json']);
   t.teardown(() => node.child.kill('SIGKILL'));
-  await node.says(/"node":"n1".*\n/);
+  await node.waitForOutput(/"node":"n1".*\n/);
   t.is((await fulcrum('put', 'by', 'hand')).code, 0);
   node.child.kill('SIGTERM');
   t.is((await node.finished).code, 0);

@@ -18,7 +18,7 @@ async function up(t: ExecutionContext, ...args: string[]) {
     cli.child.kill('SIGTERM');
     await cli.finished;
   });
-  await cli.says(/\n$/, WAIT_MS * 2);
+  await cli.waitForOutput(/\n$/, WAIT_MS * 2);
   return { cli, fulcrum: cliIn(folder), ...(JSON.parse(cli.out) as { readonly console?: string }) };
 }
 

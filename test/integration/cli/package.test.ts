@@ -3,7 +3,7 @@ import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
-import { CHECKOUT, installed, outputOf, run, temporaryFolder } from './plain-project.js';
+import { CHECKOUT, installed, outputOf, run, temporaryFolder } from './consumer-project.js';
 
 /** The compiler's output folder. */
 const BUILT = fileURLToPath(new URL('../../../', import.meta.url));

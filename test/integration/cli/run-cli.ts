@@ -6,7 +6,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { randomPortRun } from '../../../cluster/processes/ports.js';
+import { randomPortRange } from '../../../cluster/processes/ports.js';
 import { runningNode } from '../../../cluster/processes/run-file.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 
@@ -44,7 +44,7 @@ export class RunningCli {
   }
 
   /** Waits until standard output or standard error matches the pattern. */
-  async says(pattern: RegExp, timeoutMs = 60_000): Promise<void> {
+  async waitForOutput(pattern: RegExp, timeoutMs = 60_000): Promise<void> {
     if (await waitUntil(() => pattern.test(this.out) || pattern.test(this.err), timeoutMs)) return;
     throw new Error(`The command never printed ${String(pattern)}. Its output:\n${this.out}\n${this.err}`);
   }
@@ -58,7 +58,7 @@ const NODES_MAX = 8;
  * nodes, even nodes that are temporarily down.
  */
 export async function ownPorts(): Promise<string[]> {
-  const first = await randomPortRun(2 * NODES_MAX);
+  const first = await randomPortRange(2 * NODES_MAX);
   return ['--grpc-port', String(first), '--http-port', String(first + NODES_MAX)];
 }
 

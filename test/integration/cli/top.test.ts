@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
-import type { ClusterLive } from '../../../src/core/live/cluster-live.js';
+import type { ClusterLive } from '../../../src/core/live/cluster-stats.js';
 import { watchCluster } from '../../../src/index.js';
 import { RunningCli } from './run-cli.js';
 

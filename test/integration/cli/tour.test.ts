@@ -56,7 +56,7 @@ test("Ctrl-C during the tour's partition leaves no processes or data behind", as
   await symlink(CLAIMS, join(folder, basename(CLAIMS)));
   const cli = new RunningCli(folder, ['tour'], undefined, { TMPDIR: folder });
   t.teardown(() => cli.child.kill('SIGKILL'));
-  await cli.says(/The network is partitioned/, MINUTES_5);
+  await cli.waitForOutput(/The network is partitioned/, MINUTES_5);
   // Ignore the port reservations, which all clusters on the machine share.
   const files = (await readdir(folder)).map((name) => join(folder, name, 'cluster.json'));
   const cluster = (await readClusterFile(files.find(existsSync)!))!;

@@ -11,7 +11,7 @@ testConnectionMode(
     onEnd(() => cluster.stop());
     const balancer = new RunningCli('.', ['balance', '--port', '0', '--cluster', cluster.file, '--json']);
     onEnd(() => balancer.child.kill('SIGKILL'));
-    await balancer.says(LISTENING);
+    await balancer.waitForOutput(LISTENING);
     return { nodes: [LISTENING.exec(balancer.out)![1]!], discover: false };
   },
   { scans: false },

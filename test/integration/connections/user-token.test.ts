@@ -1,7 +1,7 @@
 /** The client has no cluster secret, no admin permission and no permission on the whole key space. */
 import { startCluster } from '../../../cluster/index.js';
 import { connect, type FulcrumError } from '../../../src/index.js';
-import { until } from '../calls/calls-through.js';
+import { until } from '../calls/client-helpers.js';
 import { testConnectionMode } from './suite.js';
 
 const PREFIXES = 'abcdefghijklmnopqrstuvwxyz'.split('');

@@ -5,8 +5,8 @@ import { waitUntil } from '../../../cluster/processes/wait.js';
 import type { L4Event, L4Stats } from '../../../src/edge/balancer/l4-balancer.js';
 import type { L4NodeStats } from '../../../src/edge/balancer/l4-node.js';
 import { connect, type Client } from '../../../src/index.js';
-import { call, shout, startNode } from '../../edge/balancer/l4-rig.js';
-import { untilAnswered } from '../calls/calls-through.js';
+import { call, echoUpperCase, startNode } from '../../edge/balancer/l4-rig.js';
+import { untilAnswered } from '../calls/client-helpers.js';
 import { RunningCli } from '../cli/run-cli.js';
 
 const DEADLINE_MS = 60_000;
@@ -79,10 +79,10 @@ test('the balancer spreads clients over the nodes and fails over when a node is 
 });
 
 test('fulcrum balance prints its backends, health changes and final traffic totals', async (t) => {
-  const nodes = [await startNode(t, 'a', shout), await startNode(t, 'b', shout)];
+  const nodes = [await startNode(t, 'a', echoUpperCase), await startNode(t, 'b', echoUpperCase)];
   const addresses = nodes.map(({ backend }) => `${backend.address.host}:${backend.address.port}`);
   const cli = startBalance(t, '--nodes', addresses.join(','), '--drain', '1ms');
-  await cli.says(/Ctrl-C stops it/);
+  await cli.waitForOutput(/Ctrl-C stops it/);
   t.regex(cli.out, /listens at 127\.0\.0\.1:\d+, least-connections/);
   for (const address of addresses) t.regex(cli.out, new RegExp(`${address} +${address} +a TCP connection +ready`));
   const port = Number(/listens at 127\.0\.0\.1:(\d+)/.exec(cli.out)![1]);
@@ -98,7 +98,7 @@ test('fulcrum balance prints its backends, health changes and final traffic tota
   );
 
   await nodes[1]!.close();
-  await cli.says(new RegExp(`out +${addresses[1]}: connection refused; 0 connections cut`));
+  await cli.waitForOutput(new RegExp(`out +${addresses[1]}: connection refused; 0 connections cut`));
   cli.child.kill('SIGTERM');
   const { code, out, err } = await cli.finished;
   t.is(code, 0, err);

@@ -15,6 +15,6 @@ export async function startGatewayProcess(
 ): Promise<GatewayProcess> {
   const cli = new RunningCli('.', ['gateway', '--cluster', cluster.file, '--port', '0', '--json', ...more]);
   t.teardown(() => void cli.child.kill('SIGKILL'));
-  await cli.says(/\}\n/);
+  await cli.waitForOutput(/\}\n/);
   return { cli, url: (JSON.parse(cli.out) as { url: string }).url };
 }

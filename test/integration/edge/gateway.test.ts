@@ -1,7 +1,7 @@
 /** `fulcrum gateway` as a process, in front of a cluster of processes. */
 import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
-import { until, untilAnswered } from '../calls/calls-through.js';
+import { until, untilAnswered } from '../calls/client-helpers.js';
 import { startGatewayProcess } from './gateway-process.js';
 import { RunningCli } from '../cli/run-cli.js';
 

@@ -2,7 +2,7 @@
 import test, { type ExecutionContext } from 'ava';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
 import { connect } from '../../../src/index.js';
-import { untilAnswered } from '../calls/calls-through.js';
+import { untilAnswered } from '../calls/client-helpers.js';
 import { HAS_HAPROXY, startHaproxy, type Balancing } from './haproxy.js';
 import { UnaryClient } from '../calls/unary-client.js';
 

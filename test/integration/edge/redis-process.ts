@@ -15,6 +15,6 @@ export async function startRedisProcess(
 ): Promise<RedisProcess> {
   const cli = new RunningCli('.', ['redis', '--cluster', cluster.file, '--port', '0', '--json', ...more]);
   t.teardown(() => void cli.child.kill('SIGKILL'));
-  await cli.says(/\}\n/);
+  await cli.waitForOutput(/\}\n/);
   return { cli, port: (JSON.parse(cli.out) as { port: number }).port };
 }

@@ -10,8 +10,8 @@ import express from 'express';
 import session from 'express-session';
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
-import { clusterWithDoor } from '../../../bench/measures/redis-doors.js';
-import { randomFreePorts, randomPortRun } from '../../../cluster/processes/ports.js';
+import { clusterWithRedisPort } from '../../../bench/measures/redis-endpoints.js';
+import { randomFreePorts, randomPortRange } from '../../../cluster/processes/ports.js';
 import { RunningCli, workFolder } from '../cli/run-cli.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
@@ -189,13 +189,13 @@ test.serial('the sessions of an Express application survive a killed node', asyn
 
 test.serial('a node serves the Redis protocol if the cluster file sets its redis address', async (t) => {
   const folder = await workFolder(t);
-  const first = await randomPortRun(3);
+  const first = await randomPortRange(3);
   const [address, http, redis] = [0, 1, 2].map((index) => `127.0.0.1:${first + index}`);
   const nodes = [{ id: 'n1', address, http, redis }];
   await writeFile(join(folder, 'cluster.json'), JSON.stringify({ name: 'door', nodes }));
   const node = new RunningCli(folder, ['node', '--id', 'n1']);
   t.teardown(() => node.child.kill('SIGKILL'));
-  await node.says(/The node speaks Redis/);
+  await node.waitForOutput(/The node speaks Redis/);
   const client = ioredis(t, first + 2);
   t.is(await client.set('own/door', 'open'), 'OK');
   t.is(await client.get('own/door'), 'open');
@@ -206,7 +206,7 @@ test.serial('a node serves the Redis protocol if the cluster file sets its redis
 
 test.serial('the Redis endpoint of a node reads its own writes, whichever node is the primary', async (t) => {
   const [port] = (await randomFreePorts(1)) as [number];
-  const cluster = await clusterWithDoor(port);
+  const cluster = await clusterWithRedisPort(port);
   t.teardown(() => cluster.stop());
   const redis = ioredis(t, port);
   redis.on('error', () => undefined);

@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { credentials } from '@grpc/grpc-js';
 import test, { type ExecutionContext } from 'ava';
-import { lookAlong } from '../../../chaos/faults/path-probe.js';
+import { probeLink } from '../../../chaos/faults/path-probe.js';
 import { latency, startChaosCluster } from '../../../chaos/index.js';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
@@ -15,7 +15,7 @@ import { UnaryClient } from '../calls/unary-client.js';
 
 const WAIT_MS = 20_000;
 /** Probe timeout, well above the round-trip time of a working link. */
-const LOOK_MS = 1_000;
+const PROBE_TIMEOUT_MS = 1_000;
 const NODES = ['n1', 'n2', 'n3'];
 
 let ours: Authority;
@@ -174,7 +174,8 @@ test.serial('network faults can be injected and observed in a TLS cluster', asyn
   t.teardown(() => hurt.stop());
   // A target that a user assembles may have `tls` and no `credentials`.
   const target = { targets: hurt.targets, network: hurt.network, processes: hurt.processes, tls: hurt.tls };
-  const along = (to: string): ReturnType<typeof lookAlong> => lookAlong(target, 'n1', to, { timeoutMs: LOOK_MS });
+  const along = (to: string): ReturnType<typeof probeLink> =>
+    probeLink(target, 'n1', to, { timeoutMs: PROBE_TIMEOUT_MS });
   t.true(await waitUntil(async () => (await along('n2')).nodesAnswer, WAIT_MS));
   await hurt.inject(latency(hurt, { from: 'n1', to: 'n2', ms: 100 }));
   t.true(await waitUntil(async () => Number((await along('n2')).asked?.roundTripMs) >= 98, WAIT_MS));

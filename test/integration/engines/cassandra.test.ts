@@ -3,17 +3,17 @@ import { isDeepStrictEqual, promisify } from 'node:util';
 import test from 'ava';
 import { startCassandra } from '../../../chaos/cassandra/cassandra-cluster.js';
 import { openCql } from '../../../src/adapters/cassandra/cql.js';
-import { bucketOf } from '../../../src/adapters/cassandra/key-order.js';
-import { readPlace } from '../../../src/adapters/cassandra/place.js';
+import { bucketOf } from '../../../src/adapters/cassandra/key-index.js';
+import { parseCassandraUrl } from '../../../src/adapters/cassandra/connection-string.js';
 import { LIST_KEY, READ, readSettings, WRITE } from '../../../src/adapters/cassandra/schema.js';
 import { connect, type Level } from '../../../src/index.js';
 import { withCassandra } from '../../chaos/cassandra/with-cassandra.js';
-import { refusal, untilAnswered } from '../calls/calls-through.js';
+import { refusal, untilAnswered } from '../calls/client-helpers.js';
 import { CLI, RunningCli, workFolder } from '../cli/run-cli.js';
-import { copiesWhileItWorks } from './copied.js';
+import { assertLiveCopy } from './live-copy.js';
 import { testCalls } from './engine.js';
 
-const PATIENCE_MS = 30_000;
+const QUERY_TIMEOUT_MS = 30_000;
 
 /** The Cassandra cluster, started by the first test that needs it. */
 let starting: ReturnType<typeof startCassandra> | undefined;
@@ -38,7 +38,7 @@ testCalls('Cassandra', withCassandra as typeof test, async (t, options) => {
 });
 
 withCassandra('Cassandra: copying a live cluster resumes after a crash and produces identical data', async (t) => {
-  await copiesWhileItWorks(t, await keyspace('copied'));
+  await assertLiveCopy(t, await keyspace('copied'));
 });
 
 withCassandra('Cassandra: the error for an uninitialized keyspace suggests the init command', async (t) => {
@@ -137,11 +137,12 @@ async function sweep(url: string): Promise<unknown> {
 
 /** Indexes `key` with a timestamp one hour old. If `like` is set, also copies that key's value. */
 async function writtenLongAgo(url: string, key: string, like?: string): Promise<void> {
-  const cql = await openCql(await readPlace(url), false);
-  const { buckets } = await readSettings(cql, 'swept', PATIENCE_MS);
+  const cql = await openCql(await parseCassandraUrl(url), false);
+  const { buckets } = await readSettings(cql, 'swept', QUERY_TIMEOUT_MS);
   const time = BigInt(Date.now() - 3_600_000) * 1_000n;
-  await cql.run(LIST_KEY, [bucketOf(key, buckets), key, time], 'ALL', PATIENCE_MS);
-  const { rows } = like === undefined ? { rows: [] } : await cql.run(READ, [like], 'ALL', PATIENCE_MS);
-  for (const { state, revision } of rows) await cql.run(WRITE, [0, time, state, revision, key], 'ALL', PATIENCE_MS);
+  await cql.run(LIST_KEY, [bucketOf(key, buckets), key, time], 'ALL', QUERY_TIMEOUT_MS);
+  const { rows } = like === undefined ? { rows: [] } : await cql.run(READ, [like], 'ALL', QUERY_TIMEOUT_MS);
+  for (const { state, revision } of rows)
+    await cql.run(WRITE, [0, time, state, revision, key], 'ALL', QUERY_TIMEOUT_MS);
   await cql.close();
 }

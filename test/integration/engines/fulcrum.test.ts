@@ -2,7 +2,7 @@ import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
 import { RunningCli, workFolder } from '../cli/run-cli.js';
-import { copiesWhileItWorks } from './copied.js';
+import { assertLiveCopy } from './live-copy.js';
 import { testCalls } from './engine.js';
 
 testCalls('Fulcrum', test.serial as typeof test, async (t, options) =>
@@ -11,7 +11,7 @@ testCalls('Fulcrum', test.serial as typeof test, async (t, options) =>
 
 test.serial('Fulcrum: copying a live cluster resumes after a crash and produces identical data', async (t) => {
   await using other = await startCluster({ nodes: 1, replicas: 1 });
-  await copiesWhileItWorks(t, `fulcrum://${other.addresses.join(',')}`);
+  await assertLiveCopy(t, `fulcrum://${other.addresses.join(',')}`);
 });
 
 test.serial('Fulcrum: a cluster is not copied onto itself', async (t) => {

@@ -2,15 +2,15 @@
 import { isDeepStrictEqual } from 'node:util';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import type { Level } from '../../../src/index.js';
-import { refusal } from '../calls/calls-through.js';
+import { refusal } from '../calls/client-helpers.js';
 import type { Cases } from './cases.js';
 
-const PATIENCE_MS = 60_000;
+const WAIT_MS = 60_000;
 const QUORUM = { level: 'QUORUM' } as const;
 const MIB = 1_048_576;
 
 /** The guarantees that a receipt may report at each level. */
-const MOST: Readonly<Record<Level, readonly string[]>> = {
+const ALLOWED_GUARANTEES: Readonly<Record<Level, readonly string[]>> = {
   ONE: ['eventual'],
   QUORUM: ['quorum', 'linearizable'],
   ALL: ['quorum', 'linearizable'],
@@ -23,17 +23,20 @@ export const keyCalls: Cases = {
       const key = `levels/${level}`;
       const value = { text: 'ä', bytes: new Uint8Array([0, 255]), at: new Date(7), many: new Map([[1n, [null]]]) };
       const put = await db.put(key, value, { level });
-      t.true(await waitUntil(async () => (await db.get(key, { level })).found, PATIENCE_MS));
+      t.true(await waitUntil(async () => (await db.get(key, { level })).found, WAIT_MS));
       const read = await db.get(key, { level });
       t.deepEqual(read.value, value);
       t.is(read.version, put.version);
       const gone = await db.delete(key, { level });
       for (const { receipt } of [put, read, gone]) {
         t.is(receipt.level, level);
-        t.true(MOST[level].includes(receipt.guarantee), `${receipt.operation} at ${level}: ${receipt.guarantee}`);
+        t.true(
+          ALLOWED_GUARANTEES[level].includes(receipt.guarantee),
+          `${receipt.operation} at ${level}: ${receipt.guarantee}`,
+        );
         t.true(receipt.acks >= receipt.required && receipt.coordinator !== '');
       }
-      t.true(await waitUntil(async () => !(await db.get(key, { level })).found, PATIENCE_MS));
+      t.true(await waitUntil(async () => !(await db.get(key, { level })).found, WAIT_MS));
     }
   },
 
@@ -126,11 +129,11 @@ export const keyCalls: Cases = {
     await db.put('visits', 1, { ttlMs: 3_000, ...QUORUM });
     await db.create('kept', 1, { ttlMs: 3_000 });
     const read = await db.get('visits', QUORUM);
-    t.true(read.expiresAtMs !== undefined && Math.abs(read.expiresAtMs - Date.now()) < PATIENCE_MS);
+    t.true(read.expiresAtMs !== undefined && Math.abs(read.expiresAtMs - Date.now()) < WAIT_MS);
     const next = (n: number | undefined): number => (n ?? 0) + 1;
     t.is((await db.update('visits', next)).value, 2);
     t.is((await db.update('kept', next, { ttlMs: Infinity })).value, 2);
-    t.true(await waitUntil(async () => !(await db.get('visits', QUORUM)).found, PATIENCE_MS));
+    t.true(await waitUntil(async () => !(await db.get('visits', QUORUM)).found, WAIT_MS));
     t.is((await db.get('kept', QUORUM)).value, 2);
     t.false((await db.create('visits', 'again')).existed);
     t.is((await db.get('visits', QUORUM)).expiresAtMs, undefined);

@@ -1,6 +1,6 @@
 /** Multi-key conformance cases: batches, scans and pages in UTF-8 byte order. Each test uses its own prefix. */
 import type { Client, Page, ScanOptions } from '../../../src/index.js';
-import { putAll } from '../calls/calls-through.js';
+import { putAll } from '../calls/client-helpers.js';
 import type { Cases } from './cases.js';
 
 const QUORUM = { level: 'QUORUM', timeoutMs: 30_000 } as const;

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
 import { getJson } from '../../../cluster/processes/http-json.js';
-import { putAll, through, until, untilAnswered } from '../calls/calls-through.js';
+import { putAll, connectToNode, until, untilAnswered } from '../calls/client-helpers.js';
 import { cliIn } from '../cli/run-cli.js';
 
 const KEYS = 300;
@@ -28,7 +28,7 @@ test.serial('a restarted node catches up while serving requests, and status show
   await store('meanwhile');
   await cluster.restart('n3');
   const n3 = cluster.nodes.find(({ id }) => id === 'n3')!;
-  const one = await through(t, n3.address);
+  const one = await connectToNode(t, n3.address);
   t.is((await untilAnswered(() => one.get('key/1', { level: 'QUORUM' }))).value, 'meanwhile');
 
   let seen = 0;

@@ -2,7 +2,7 @@ import test, { type ExecutionContext } from 'ava';
 import { startChaosCluster } from '../../../chaos/index.js';
 import { getText } from '../edge/http-text.js';
 import type { Client, Policy, ReportedConflict } from '../../../src/index.js';
-import { putAll, through, until, untilAnswered, untilMissing } from '../calls/calls-through.js';
+import { putAll, connectToNode, until, untilAnswered, untilMissing } from '../calls/client-helpers.js';
 import { cliIn } from '../cli/run-cli.js';
 
 const KEYS = Array.from({ length: 30 }, (_, index) => `both/${index}`);
@@ -36,7 +36,7 @@ async function finalVersions(
   t: ExecutionContext,
   addresses: readonly string[],
 ): Promise<Map<string, string | undefined>> {
-  const clients = await Promise.all(addresses.map((address) => through(t, address)));
+  const clients = await Promise.all(addresses.map((address) => connectToNode(t, address)));
   const versions = new Map<string, string | undefined>();
   const settle = async (key: string): Promise<void> =>
     until(async () => {
@@ -56,7 +56,7 @@ for (const policy of ['PA/EC', 'PA/EL'] as const satisfies readonly Policy[]) {
       const cluster = await startChaosCluster({ policy });
       t.teardown(() => cluster.stop());
       const [n1, n2] = cluster.addresses;
-      const [minority, majority] = [await through(t, n1!), await through(t, n2!)];
+      const [minority, majority] = [await connectToNode(t, n1!), await connectToNode(t, n2!)];
       await putAll(
         minority,
         KEYS.map((key) => ({ key, value: 'before' })),

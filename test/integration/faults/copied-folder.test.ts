@@ -7,7 +7,7 @@ import test from 'ava';
 import { copyRunningFolder } from '../../../chaos/faults/disk-losses.js';
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import { FOLDER_STAMP_PERIOD_MS } from '../../../src/core/defaults.js';
-import { outlives } from './forgetful-node.js';
+import { assertRecoversFrom } from './data-loss-scenario.js';
 
 const identityIn = (folder: string): string => join(folder, 'identity.json');
 const copy = (folder: string): Promise<void> => copyRunningFolder(folder, `${folder}.old`);
@@ -18,7 +18,7 @@ async function copyBack(folder: string): Promise<void> {
 }
 
 test.serial('a restored folder that reuses the original inodes causes no stale reads', (t) =>
-  outlives(t, {
+  assertRecoversFrom(t, {
     prepare: copy,
     async inflict(folder) {
       await rm(folder, { recursive: true });
@@ -32,7 +32,7 @@ test.serial('a restored folder that reuses the original inodes causes no stale r
 );
 
 test.serial('overwriting a data folder with an old copy causes no stale reads', (t) =>
-  outlives(t, {
+  assertRecoversFrom(t, {
     async prepare(folder) {
       await copy(folder);
       const copied = await readFile(identityIn(`${folder}.old`));
@@ -45,7 +45,7 @@ test.serial('overwriting a data folder with an old copy causes no stale reads', 
 );
 
 test.serial('a restored folder without an identity file causes no stale reads', (t) =>
-  outlives(t, {
+  assertRecoversFrom(t, {
     prepare: copy,
     async inflict(folder) {
       await copyBack(folder);

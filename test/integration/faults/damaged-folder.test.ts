@@ -3,7 +3,7 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import test from 'ava';
 import { startChaosCluster } from '../../../chaos/index.js';
-import { untilAnswered } from '../calls/calls-through.js';
+import { untilAnswered } from '../calls/client-helpers.js';
 
 const PLACES: Readonly<Record<string, (content: Buffer) => number>> = {
   'their first byte': () => 0,

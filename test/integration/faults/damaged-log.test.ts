@@ -5,7 +5,7 @@ import { crc32 } from 'node:zlib';
 import test from 'ava';
 import { entriesIn } from '../../../src/core/log/entry.js';
 import { incarnationAt } from '../../../src/core/register/packed-numbers.js';
-import { LAST_VALUE, outlives } from './forgetful-node.js';
+import { LAST_VALUE, assertRecoversFrom } from './data-loss-scenario.js';
 
 /** Corrupts a WAL file. `ends` holds the end offset of each entry, up to the last write. */
 type Damage = (log: Buffer, ends: readonly number[]) => Buffer;
@@ -31,5 +31,5 @@ async function damageLog(folder: string, damage: Damage): Promise<void> {
 
 for (const [title, damage] of Object.entries(DAMAGES))
   test.serial(`a node recovers without stale reads from a WAL with ${title}`, (t) =>
-    outlives(t, { inflict: (folder) => damageLog(folder, damage) }),
+    assertRecoversFrom(t, { inflict: (folder) => damageLog(folder, damage) }),
   );

@@ -8,7 +8,7 @@ import { Level } from 'level';
 import { rollbackDisk } from '../../../chaos/index.js';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
 import { FulcrumError, type Client } from '../../../src/index.js';
-import { putAll, refusal, through, untilAnswered } from '../calls/calls-through.js';
+import { putAll, refusal, connectToNode, untilAnswered } from '../calls/client-helpers.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
 
 const NODE_PROCESS = fileURLToPath(new URL('../../../src/bin/node-process.js', import.meta.url));
@@ -43,13 +43,13 @@ async function othersServe(t: ExecutionContext, client: Client): Promise<void> {
 }
 
 async function nothingIsLost(t: ExecutionContext, { cluster }: Started): Promise<void> {
-  const one = await through(t, cluster.nodes.find(({ id }) => id === 'n3')!.address);
+  const one = await connectToNode(t, cluster.nodes.find(({ id }) => id === 'n3')!.address);
   for (let index = 0; index < 100; index += 1)
     t.is((await untilAnswered(() => one.get(`key/${index}`, { level: 'ONE' }))).value, index);
 }
 
 /** Asserts that n3 votes again and that acknowledged writes are readable with either other node down. */
-async function isWholeAgain(
+async function assertRecovered(
   t: ExecutionContext,
   started: Started,
   values: Record<string, unknown> = {},
@@ -68,7 +68,7 @@ async function isWholeAgain(
   await nothingIsLost(t, started);
 }
 
-const saidBy = async (folder: string): Promise<string> => readFile(join(folder, 'node.log'), 'utf8');
+const readNodeLog = async (folder: string): Promise<string> => readFile(join(folder, 'node.log'), 'utf8');
 
 test.serial('a node with a wiped disk recovers all data from its peers before voting', async (t) => {
   const started = await start(t);
@@ -76,8 +76,8 @@ test.serial('a node with a wiped disk recovers all data from its peers before vo
   await cluster.kill('n3');
   await rm(folder, { recursive: true });
   await cluster.restart('n3');
-  await isWholeAgain(t, started);
-  t.regex(await saidBy(folder), /"doubt":"node n[12] last saw it with a different disk"/);
+  await assertRecovered(t, started);
+  t.regex(await readNodeLog(folder), /"doubt":"node n[12] last saw it with a different disk"/);
 });
 
 test.serial('a node restored from a stale disk copy recovers missing writes before voting', async (t) => {
@@ -88,8 +88,11 @@ test.serial('a node restored from a stale disk copy recovers missing writes befo
   await client.put('later', 'than the copy', { level: 'ALL' });
   await client.put('key/7', 7, { level: 'ALL' });
   await copy.heal();
-  await isWholeAgain(t, started, { later: 'than the copy' });
-  t.regex(await saidBy(folder), /its log ended at entry \d+ when it started, and node n[12] had heard of entry \d+/);
+  await assertRecovered(t, started, { later: 'than the copy' });
+  t.regex(
+    await readNodeLog(folder),
+    /its log ended at entry \d+ when it started, and node n[12] had heard of entry \d+/,
+  );
 });
 
 test.serial('a node moves a corrupt store aside and recovers from its peers', async (t) => {
@@ -100,7 +103,7 @@ test.serial('a node moves a corrupt store aside and recovers from its peers', as
   const manifest = (await readdir(store)).find((file) => file.startsWith('MANIFEST'))!;
   await writeFile(join(store, manifest), Buffer.alloc((await stat(join(store, manifest))).size, 0xff));
   await cluster.restart('n3');
-  await isWholeAgain(t, started);
+  await assertRecovered(t, started);
   const [aside = ''] = (await readdir(folder)).filter((name) => name.startsWith('damaged-'));
   t.true((await readdir(join(folder, aside, 'store'))).includes(manifest));
 });
@@ -117,10 +120,10 @@ test.serial('a node that finds a corrupt record logs its key, exits, and recover
   await database.put('rkey/7', record);
   await database.close();
   await refusal(cluster.restart('n3'));
-  t.regex(await saidBy(folder), /The record of key \\"key\/7\\" .* is damaged/);
+  t.regex(await readNodeLog(folder), /The record of key \\"key\/7\\" .* is damaged/);
   await othersServe(t, client);
   await cluster.restart('n3');
-  await isWholeAgain(t, started);
+  await assertRecovered(t, started);
 });
 
 test.serial('a second process cannot open a data folder that a running node is using', async (t) => {
@@ -149,14 +152,14 @@ test.serial('a node refuses to start on a read-only data folder and keeps its da
   const started = await filled(t, await sharedCluster());
   const { cluster, client, folder } = started;
   await cluster.kill('n3');
-  await everything(join(folder, '..'), (path) => chmod(path, 0o555));
-  if (process.getuid?.() === 0) await everything(folder, (path) => chown(path, NOBODY.uid, NOBODY.gid));
+  await forEachPath(join(folder, '..'), (path) => chmod(path, 0o555));
+  if (process.getuid?.() === 0) await forEachPath(folder, (path) => chown(path, NOBODY.uid, NOBODY.gid));
   const denied = spawnUnprivileged([NODE_PROCESS, '--config', cluster.file, '--id', 'n3']);
   t.teardown(() => denied.kill('SIGKILL'));
   let said = '';
   denied.stderr.setEncoding('utf8').on('data', (text: string) => (said += text));
   const [code] = (await once(denied, 'close')) as [number];
-  await everything(join(folder, '..'), (path) => chmod(path, 0o700));
+  await forEachPath(join(folder, '..'), (path) => chmod(path, 0o700));
   t.is(code, 11, said);
   t.regex(said, /cannot be written: .*Nothing was changed. Give this user write permission/);
   await othersServe(t, client);
@@ -196,13 +199,13 @@ test.serial('a node with a full disk exits with the reason and keeps all acknowl
   t.true(acknowledged.length > 0);
   await othersServe(t, client);
   await cluster.restart('n3');
-  const one = await through(t, cluster.nodes.find(({ id }) => id === 'n3')!.address);
+  const one = await connectToNode(t, cluster.nodes.find(({ id }) => id === 'n3')!.address);
   for (const key of acknowledged) t.true((await untilAnswered(() => one.get(key, { level: 'ONE' }))).found, key);
   await nothingIsLost(t, started);
 });
 
 /** Applies `change` recursively to a folder, children first. */
-async function everything(folder: string, change: (path: string) => Promise<void>): Promise<void> {
+async function forEachPath(folder: string, change: (path: string) => Promise<void>): Promise<void> {
   const inside = await readdir(folder, { recursive: true });
   for (const name of inside.sort().reverse()) {
     await change(join(folder, name)).catch((error: unknown) => {

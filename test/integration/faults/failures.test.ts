@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import test, { type ExecutionContext } from 'ava';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
 import { connect, FulcrumError, type Client } from '../../../src/index.js';
-import { PAUSE_MS, refusal } from '../calls/calls-through.js';
+import { PAUSE_MS, refusal } from '../calls/client-helpers.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
 
 async function start(t: ExecutionContext): Promise<{ cluster: LocalCluster; client: Client }> {

@@ -6,7 +6,7 @@ import type { HistoryEvent } from '../../../chaos/history.js';
 import { startChaosCluster, type ChaosCluster } from '../../../chaos/index.js';
 import { recordHistory } from '../../../chaos/record-history.js';
 import { FulcrumError, type Client, type Policy, type PolicyStep } from '../../../src/index.js';
-import { PAUSE_MS, through, until, untilAnswered } from '../calls/calls-through.js';
+import { PAUSE_MS, connectToNode, until, untilAnswered } from '../calls/client-helpers.js';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
 /** Paces the load so that it does not saturate the machine. */
@@ -50,7 +50,7 @@ class Load {
 async function start(t: ExecutionContext, policy: Policy): Promise<{ cluster: ChaosCluster; load: Load }> {
   const cluster = await startChaosCluster({ policy });
   t.teardown(() => cluster.stop());
-  const load = new Load(await Promise.all(cluster.addresses.map((address) => through(t, address))));
+  const load = new Load(await Promise.all(cluster.addresses.map((address) => connectToNode(t, address))));
   await load.more(60);
   return { cluster, load };
 }
@@ -58,7 +58,7 @@ async function start(t: ExecutionContext, policy: Policy): Promise<{ cluster: Ch
 test.serial('changing PA/EL to PC/EC under load reports progress and keeps receipts valid', async (t) => {
   const { cluster, load } = await start(t, 'PA/EL');
   await cluster.partition('n1 | n2 n3');
-  const clients = await Promise.all(cluster.addresses.map((address) => through(t, address)));
+  const clients = await Promise.all(cluster.addresses.map((address) => connectToNode(t, address)));
   for (let index = 0; index < 40; index += 1) {
     const [minority, majority] = clients;
     await untilAnswered(() => minority!.put(`torn/${index}`, 'minority'));

@@ -2,7 +2,7 @@ import test, { type ExecutionContext } from 'ava';
 import { startChaosCluster, type ChaosCluster } from '../../../chaos/index.js';
 import { Ring } from '../../../src/core/ring.js';
 import type { Client, FulcrumError, Policy } from '../../../src/index.js';
-import { refusal, through, until, untilAnswered, untilMissing } from '../calls/calls-through.js';
+import { refusal, connectToNode, until, untilAnswered, untilMissing } from '../calls/client-helpers.js';
 import { sharedChaosCluster } from '../shared-cluster.js';
 
 const N1_ALONE = 'n1 | n2 n3';
@@ -17,7 +17,7 @@ interface Sides {
 async function start(t: ExecutionContext, policy: Policy): Promise<Sides> {
   const cluster = await sharedChaosCluster({ policy });
   const [n1, n2] = cluster.addresses;
-  return { cluster, minority: await through(t, n1!), majority: await through(t, n2!) };
+  return { cluster, minority: await connectToNode(t, n1!), majority: await connectToNode(t, n2!) };
 }
 
 /** Retries until the call fails definitely as UNAVAILABLE. Detecting a partition takes a second or two. */
@@ -34,7 +34,7 @@ async function untilRefused(call: () => Promise<unknown>): Promise<FulcrumError>
 }
 
 async function agree(t: ExecutionContext, { cluster }: Sides, key: string): Promise<unknown> {
-  const clients = await Promise.all(cluster.addresses.map((address) => through(t, address)));
+  const clients = await Promise.all(cluster.addresses.map((address) => connectToNode(t, address)));
   let value: unknown;
   await until(async () => {
     const read = clients.map((client) => untilAnswered(() => client.get(key, { level: 'ONE' })));
@@ -142,7 +142,7 @@ test.serial('PA/EC: fallback nodes store hints and hand them off when the home r
   const ring = new Ring({ nodes: ids, replicas: 3 });
   const homes = ring.homeReplicas('key');
   const [first, ...gone] = homes as [string, string, string];
-  const client = await through(t, cluster.nodes.find(({ id }) => id === first)!.address);
+  const client = await connectToNode(t, cluster.nodes.find(({ id }) => id === first)!.address);
   await client.put('key', 'before', { level: 'ALL' });
   for (const id of gone) await cluster.kill(id);
   await until(async () => {
@@ -161,7 +161,7 @@ test.serial('PA/EC: fallback nodes store hints and hand them off when the home r
   for (const id of gone) await cluster.restart(id);
   await until(async () => (await kept()) === 0);
   for (const id of gone) {
-    const one = await through(t, cluster.nodes.find((node) => node.id === id)!.address);
+    const one = await connectToNode(t, cluster.nodes.find((node) => node.id === id)!.address);
     await until(async () => (await untilAnswered(() => one.get('key', { level: 'ONE' }))).value === 'hinted');
   }
   t.pass();

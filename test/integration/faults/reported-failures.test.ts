@@ -8,10 +8,10 @@ import { confirmed } from '../../../chaos/faults/fault.js';
 import { StepPlayer } from '../../../chaos/run/step-player.js';
 import { readClusterFile } from '../../../src/adapters/cluster-file/cluster-file.js';
 import { readTls } from '../../../src/adapters/cluster-file/tls-files.js';
-import { foundDamaged } from '../../../src/adapters/disk/data-folder.js';
+import { readDamageMarker } from '../../../src/adapters/disk/data-folder.js';
 import { systemClock } from '../../../src/adapters/system/system-clock.js';
 import { RestoredNode } from '../../../src/bin/node-process/restored-node.js';
-import { changedMembers, type ChangingCluster } from '../../../src/client/member-change.js';
+import { runMemberChange, type ChangingCluster } from '../../../src/client/member-change.js';
 import { Authority } from '../edge/certificates.js';
 
 const failing = (message: string) => (): Promise<never> => Promise.reject(new Error(message));
@@ -39,7 +39,7 @@ test('an invalid replacement certificate causes a warning, and the previous one 
 test('an unreadable damage marker does not pass for healthy data', async (t) => {
   const folder = await tempFolder(t);
   await mkdir(join(folder, 'damaged.txt'));
-  await t.throwsAsync(foundDamaged(folder), { message: /damaged, but cannot be read/ });
+  await t.throwsAsync(readDamageMarker(folder), { message: /damaged, but cannot be read/ });
 });
 
 test('restore refuses a data folder that it cannot inspect', async (t) => {
@@ -58,7 +58,7 @@ test('a membership change that cannot be observed is not reported as still movin
     ask: () => Promise.resolve(),
     look: failing('no node answers'),
   } as unknown as ChangingCluster;
-  const change = changedMembers(cluster, { kind: 'replicas', replicas: 3 }, 1);
+  const change = runMemberChange(cluster, { kind: 'replicas', replicas: 3 }, 1);
   await t.throwsAsync(change, { code: 'TIMEOUT', message: /unknown: no node answers/ });
 });
 

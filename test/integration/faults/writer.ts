@@ -1,7 +1,7 @@
 /** Writes numbered keys and records which writes were acknowledged. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FulcrumError, type Client, type Level } from '../../../src/index.js';
-import { PAUSE_MS } from '../calls/calls-through.js';
+import { PAUSE_MS } from '../calls/client-helpers.js';
 
 const READ_ROUNDS_MAX = 10;
 /** Delay between a caller's writes after the target count is reached. */

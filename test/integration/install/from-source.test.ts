@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import test from 'ava';
-import { temporaryFolder } from '../cli/plain-project.js';
+import { temporaryFolder } from '../cli/consumer-project.js';
 import { ownPorts } from '../cli/run-cli.js';
 import { Project, unbuiltClone } from './project.js';
 import { checkQuickStart } from './quick-start.js';

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { cp, mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { CHECKOUT, run, withOutput } from '../cli/plain-project.js';
+import { CHECKOUT, run, withOutput } from '../cli/consumer-project.js';
 
 /** These variables would point commands at the developer's own cluster or repository. */
 const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(FULCRUM|GIT)_/.test(name)));

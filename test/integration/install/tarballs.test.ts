@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
 import { build } from 'esbuild';
-import { CHECKOUT, COMPILER, temporaryFolder } from '../cli/plain-project.js';
+import { CHECKOUT, COMPILER, temporaryFolder } from '../cli/consumer-project.js';
 import { ownPorts } from '../cli/run-cli.js';
 import { asJestTest, asScript, HARNESS_PROGRAM, sdkProgram } from './programs.js';
 import { Project, tarballs } from './project.js';

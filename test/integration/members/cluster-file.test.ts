@@ -4,7 +4,7 @@ import { startCluster } from '../../../cluster/index.js';
 import { withNewNode } from '../../../cluster/planned-topology.js';
 import { randomFreePorts } from '../../../cluster/processes/ports.js';
 import { readClusterFile, writeClusterFile } from '../../../src/adapters/cluster-file/cluster-file.js';
-import { until } from '../calls/calls-through.js';
+import { until } from '../calls/client-helpers.js';
 import { cliIn, ownPorts, RunningCli, workFolder } from '../cli/run-cli.js';
 
 const namedIn = async (file: string): Promise<string[]> =>

@@ -1,7 +1,7 @@
 /** The membership commands of the CLI: add, remove, replace and replicas. */
 import test from 'ava';
 import type { Members } from '../../../src/index.js';
-import { until } from '../calls/calls-through.js';
+import { until } from '../calls/client-helpers.js';
 import { cliIn, ownPorts, RunningCli, workFolder, type Finished } from '../cli/run-cli.js';
 
 const documentOf = ({ out }: Finished): unknown => JSON.parse(out);

@@ -22,7 +22,7 @@ test('a node started with --join becomes a voter, restarts with the same command
   await copyFile(join(dirname(cluster.file), SECRET_FILE), join(folder, SECRET_FILE));
   const first = new RunningCli(folder, command);
   t.teardown(() => first.child.kill('SIGKILL'));
-  await first.says(/"wanted":null/, 120_000);
+  await first.waitForOutput(/"wanted":null/, 120_000);
   const admin = await cluster.admin();
   const states = async (): Promise<string[]> => (await admin.members()).nodes.map(({ id, state }) => `${id} ${state}`);
   t.deepEqual(await states(), ['n1 voting', 'n2 voting', 'n3 voting', 'n4 voting']);
@@ -31,7 +31,7 @@ test('a node started with --join becomes a voter, restarts with the same command
 
   const second = new RunningCli(folder, command);
   t.teardown(() => second.child.kill('SIGKILL'));
-  await second.says(/"wanted":null/, 120_000);
+  await second.waitForOutput(/"wanted":null/, 120_000);
   t.true(await waitUntil(async () => (await states()).every((state) => state.endsWith('voting')), 60_000));
   for (const { key, ok, result } of await db.getMany(keys)) t.is(ok && result.value, key);
 

@@ -4,7 +4,7 @@
 import { rm } from 'node:fs/promises';
 import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
-import { putAll, refusal, until, untilAnswered } from '../calls/calls-through.js';
+import { putAll, refusal, until, untilAnswered } from '../calls/client-helpers.js';
 import { cliIn, workFolder, type Finished } from '../cli/run-cli.js';
 import { clientOf } from '../shared-cluster.js';
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { startChaosCluster } from '../../../chaos/index.js';
 import { startCluster } from '../../../cluster/index.js';
-import { putAll, refusal, until, untilAnswered } from '../calls/calls-through.js';
+import { putAll, refusal, until, untilAnswered } from '../calls/client-helpers.js';
 import { cliIn, ownPorts, RunningCli, workFolder } from '../cli/run-cli.js';
 
 test.serial('replace fails and keeps the disk if keys would lose their majority', async (t) => {
@@ -47,7 +47,7 @@ test.serial('replace waits for a recovery in progress instead of restarting it',
   await until(async () => (await admin.members()).nodes[2]!.learnt === 0.5);
 
   const asking = new RunningCli(await workFolder(t), ['replace', 'n3', '--cluster', cluster.file, '--json']);
-  await asking.says(/n3 is already recovering/);
+  await asking.waitForOutput(/n3 is already recovering/);
   await cluster.heal();
   t.deepEqual(JSON.parse((await asking.finished).out), { node: 'n3', pid: cluster.nodes[2]!.pid, aside: null });
   t.is((await untilAnswered(() => client.get('kept', { level: 'ALL' }))).value, 1);

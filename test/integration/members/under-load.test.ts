@@ -1,7 +1,7 @@
 /** Membership changes under load must lose no acknowledged write and fail no call. */
 import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
-import { putAll, until } from '../calls/calls-through.js';
+import { putAll, until } from '../calls/client-helpers.js';
 import { Load } from './load.js';
 
 const KEYS = 300;

@@ -6,7 +6,7 @@ import test, { type ExecutionContext } from 'ava';
 import { startCluster, type LocalCluster } from '../../../cluster/index.js';
 import { WIRE_VERSION_MAX, WIRE_VERSION_MIN } from '../../../src/core/wire-version.js';
 import { fixture } from '../../fixtures/fixture.js';
-import { until } from '../calls/calls-through.js';
+import { until } from '../calls/client-helpers.js';
 import { cliIn, workFolder } from '../cli/run-cli.js';
 import { Load } from './load.js';
 

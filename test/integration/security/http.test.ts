@@ -4,17 +4,17 @@ import { request as askSecurely } from 'node:https';
 import { text } from 'node:stream/consumers';
 import test from 'ava';
 import { startGatewayProcess } from '../edge/gateway-process.js';
-import { until } from '../calls/calls-through.js';
+import { until } from '../calls/client-helpers.js';
 import { securedCluster } from './secured-cluster.js';
 
-interface Heard {
+interface HttpReply {
   readonly status: number | undefined;
   readonly body: string;
   readonly headers: IncomingMessage['headers'];
 }
 
 /** Sends a GET with the path unchanged. `fetch` and `URL` would normalize it. */
-function get(origin: string, path: string, ca: string, authorization?: string): Promise<Heard> {
+function get(origin: string, path: string, ca: string, authorization?: string): Promise<HttpReply> {
   return new Promise((resolve, reject) => {
     const heard = (response: IncomingMessage): void => {
       const { statusCode: status, headers } = response;
@@ -61,7 +61,7 @@ test('the gateway enforces per-user permissions, including for cached responses'
 
   const { url } = await startGatewayProcess(t, cluster, '--max-age', '60s');
   for (const origin of [url, url.replace('http:', 'https:'), early.url]) {
-    const as = (authorization?: string, path = '/kv/shop/1'): Promise<Heard> =>
+    const as = (authorization?: string, path = '/kv/shop/1'): Promise<HttpReply> =>
       get(origin, path, authority.pem, authorization);
     t.is((await as(`Bearer ${ada}`)).body, '"carrots"\n');
     const again = await as(basic(ada));

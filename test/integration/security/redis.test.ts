@@ -1,7 +1,7 @@
 /** The Redis endpoint with certificates and users. */
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { until } from '../calls/calls-through.js';
+import { until } from '../calls/client-helpers.js';
 import { startRedisProcess } from '../edge/redis-process.js';
 import { securedCluster } from './secured-cluster.js';
 

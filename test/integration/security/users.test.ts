@@ -9,11 +9,11 @@ import { startCluster, type LocalCluster } from '../../../cluster/index.js';
 import { AdminClient } from '../../../src/adapters/grpc/admin/admin-client.js';
 import { watchNode } from '../../../src/adapters/grpc/admin/node-watch.js';
 import { asIs, PIPE_PATH } from '../../../src/adapters/grpc/frame-stream.js';
-import { diallingWith } from '../../../src/adapters/grpc/tls.js';
+import { createDialer } from '../../../src/adapters/grpc/tls.js';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
 import { connect, connectAdmin, FulcrumError, type Client } from '../../../src/index.js';
-import { ending, RawClient } from '../../adapters/wire.js';
-import { until } from '../calls/calls-through.js';
+import { ending, RawClient } from '../../adapters/transport-harness.js';
+import { until } from '../calls/client-helpers.js';
 import { cliIn, workFolder } from '../cli/run-cli.js';
 
 /** A user change should reach every node within one second. The rest is an allowance for slow machines. */
@@ -143,7 +143,7 @@ test('rotating a token or removing a user revokes access on every node, includin
     pipe.on('error', () => undefined);
     const watched = new Promise<string | undefined>((resolve) => {
       const watcher = { onSample: () => undefined, onEnd: (reason?: FulcrumError) => resolve(reason?.code) };
-      t.teardown(watchNode(address, watcher, diallingWith({ token: first })));
+      t.teardown(watchNode(address, watcher, createDialer({ token: first })));
     });
     return [ending(pipe).then(({ code }) => status[code]), watched];
   });

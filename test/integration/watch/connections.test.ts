@@ -30,7 +30,7 @@ test.serial('watches with a user token survive `replace`, directly and behind `f
   const token = await (await cluster.admin()).addUser('reader', { read: ['shop/'] });
   const balancer = new RunningCli('.', ['balance', '--port', '0', '--cluster', cluster.file]);
   t.teardown(() => void balancer.child.kill('SIGKILL'));
-  await balancer.says(/Ctrl-C/);
+  await balancer.waitForOutput(/Ctrl-C/);
   const address = /at (127\.0\.0\.1:\d+)/.exec(balancer.out)![1]!;
   await using direct = await connect({ nodes: [cluster.addresses[0]!], token });
   await using balanced = await connect({ nodes: [address], discover: false, token });

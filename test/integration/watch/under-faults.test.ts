@@ -10,7 +10,7 @@ const PREFIX = 'mirror/';
 const WRITERS = 4;
 const KEYS_EACH = 10;
 /** Number of changes after which the watcher is discarded and a new one resumes from its cursor. */
-const CHANGES_A_LIFE = 150;
+const CHANGES_PER_WATCHER = 150;
 const WAIT_MS = 60_000;
 
 /** Writes increasing numbers to this writer's keys. Every seventh operation is a delete. */
@@ -46,7 +46,7 @@ class Mirror {
       // Connecting fails while all nodes are down.
       await using db = await cluster.connect().catch(() => undefined);
       if (db === undefined) continue;
-      let left = CHANGES_A_LIFE;
+      let left = CHANGES_PER_WATCHER;
       const from = this.#cursor === undefined ? { snapshot: true } : { cursor: this.#cursor };
       for await (const change of db.watch<number>({ prefix: PREFIX, signal: end, ...from })) {
         this.#take(change.key, change.value);

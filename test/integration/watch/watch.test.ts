@@ -134,7 +134,7 @@ test.serial('behind a balancer a watch finds the nodes, with or without discover
   const cluster = await sharedCluster();
   const balance = new RunningCli('.', ['balance', '--port', '0', '--cluster', cluster.file, '--json']);
   t.teardown(() => void balance.child.kill('SIGKILL'));
-  await balance.says(/"listening"/);
+  await balance.waitForOutput(/"listening"/);
   const { address } = JSON.parse(balance.out.split('\n', 1)[0]!) as { address: string };
   await using db = await connect({ nodes: [address] });
   const watch = db.watch({ prefix: 'balanced/' });

@@ -5,7 +5,7 @@ import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { State } from '../../../src/core/register/state.js';
 import { Outbox, type FrameKind, type LinkMessage } from '../../../src/node/peers/outbox.js';
 import { ballotAt, stateWith } from '../../core/register/operations.js';
-import { RecordingSink } from '../sinks.js';
+import { RecordingSink } from '../recording-sink.js';
 
 const read = (key = 'k'): ReadMessage => ({ kind: 'read', key, known: NO_BALLOT });
 const sink = new RecordingSink();

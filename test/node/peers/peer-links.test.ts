@@ -2,13 +2,13 @@ import test from 'ava';
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { LINK_QUEUE_BYTES_MAX } from '../../../src/core/defaults.js';
 import type { PeerMessage } from '../../../src/core/register/peer-message.js';
-import { HeardLogs } from '../../../src/node/peers/heard-logs.js';
+import { PeerWalPositions } from '../../../src/node/peers/peer-wal-positions.js';
 import { PeerLinks } from '../../../src/node/peers/peer-links.js';
 import type { PeerService } from '../../../src/node/peers/peer-service.js';
 import type { Epochs } from '../../../src/ports/peers.js';
 import { addressesOf } from '../test-cluster.js';
 import { FakeNetwork, type FakeTransport } from '../fake-network.js';
-import { RecordingSink } from '../sinks.js';
+import { RecordingSink } from '../recording-sink.js';
 import { Timeline, type VirtualClock } from '../timeline.js';
 
 const read: PeerMessage = { kind: 'read', key: 'k', known: NO_BALLOT };
@@ -62,7 +62,7 @@ class Bench {
       self: id,
       addresses: addressesOf(ids),
       transport,
-      heard: new HeardLogs(id, {}),
+      heard: new PeerWalPositions(id, {}),
       clock,
       log: { debug: ignore, info: ignore, error: ignore, warn: (_, message) => warnings.push(message) },
     });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'ava';
 import fc from 'fast-check';
 import { recordCodec } from '../../../src/adapters/disk/record-codec.js';
-import type { Record } from '../../../src/core/register/register.js';
+import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import { State } from '../../../src/core/register/state.js';
 import { RecordTable } from '../../../src/node/records/record-table.js';
 import { ballotAt, stateWith } from '../../core/register/operations.js';
@@ -14,7 +14,7 @@ function tableOf(bytesMax = TABLE_BYTES, seed = 7): RecordTable {
   return new RecordTable(bytesMax, recordCodec, seed);
 }
 
-function recordOf(valueBytes: number, time = 1): Record {
+function recordOf(valueBytes: number, time = 1): ReplicaRecord {
   const state = stateWith(State.absent(0), { value: new Uint8Array(valueBytes).fill(time) });
   return { promised: ballotAt(time), accepted: ballotAt(time), state, maxOpTime: 0 };
 }
@@ -25,7 +25,7 @@ function fill(table: RecordTable, prefix: string, count: number, valueBytes: num
   return keys;
 }
 
-function isSame(found: Record | undefined, record: Record): boolean {
+function isSame(found: ReplicaRecord | undefined, record: ReplicaRecord): boolean {
   return found !== undefined && Buffer.compare(recordCodec.encode(found), recordCodec.encode(record)) === 0;
 }
 
@@ -93,7 +93,7 @@ test('lookups return the latest record, and only durable records are evicted', (
   const memory = fc.constantFrom(0, 4_096, TABLE_BYTES, Infinity);
   const holds = fc.property(fc.array(step, { maxLength: 300, size: 'max' }), memory, fc.nat(), (steps, most, seed) => {
     const table = tableOf(most, seed);
-    const newest = new Map<string, Record>();
+    const newest = new Map<string, ReplicaRecord>();
     steps.forEach((one, index) => {
       if (one.does === 'sync') table.durable = index;
       else if (one.does === 'delete') {

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { LEAVES } from '../../../src/core/repair/merkle-tree.js';
-import { KEPT_BYTES_MAX, KEPT_MS, LeafIndex } from '../../../src/node/repair/leaf-index.js';
-import type { NoteChange, Store } from '../../../src/ports/store.js';
+import { LEAF_CACHE_BYTES_MAX, LEAF_CACHE_IDLE_MS, LeafIndex } from '../../../src/node/repair/leaf-index.js';
+import type { MetadataChange, Store } from '../../../src/ports/store.js';
 import { FakeStore } from '../fake-store.js';
 import { Timeline } from '../timeline.js';
 
@@ -11,14 +11,14 @@ const ALL_LEAVES = Array.from({ length: LEAVES }, (_, leaf) => leaf);
 function indexOf(keys: readonly string[]) {
   const timeline = new Timeline();
   const store = new FakeStore(timeline);
-  const unwritten: NoteChange[] = [];
+  const unwritten: MetadataChange[] = [];
   const seen = { reads: 0, failures: [] as Error[] };
   const notes: Store['notes'] = (...asked) => {
     seen.reads += 1;
     store.notes(...asked);
   };
   const replica = {
-    note: (note: NoteChange) => void unwritten.push(note),
+    note: (note: MetadataChange) => void unwritten.push(note),
     whenWritten: (run: () => void) => store.write({ records: [], notes: unwritten.splice(0) }, run),
   };
   const onFatal = (error: Error): void => void seen.failures.push(error);
@@ -45,7 +45,7 @@ test('consecutive comparisons use the cached leaf index, which expires when idle
   const { reads } = seen;
   t.deepEqual(listed(), ['a', 'b']);
   t.is(seen.reads, reads);
-  timeline.advance(KEPT_MS);
+  timeline.advance(LEAF_CACHE_IDLE_MS);
   t.deepEqual(listed(), ['a', 'b']);
   t.is(seen.reads, 2 * reads);
 });
@@ -60,7 +60,7 @@ test('a key added after its index row was cached is found exactly once', (t) => 
 });
 
 test('keys that do not fit in the cache are read from the store on every lookup', (t) => {
-  const keys = Array.from({ length: 40 }, (_, at) => String(at).padEnd(KEPT_BYTES_MAX / 32, '.')).sort();
+  const keys = Array.from({ length: 40 }, (_, at) => String(at).padEnd(LEAF_CACHE_BYTES_MAX / 32, '.')).sort();
   const { listed, seen } = indexOf(keys);
   listed();
   const { reads } = seen;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'ava';
 import fc from 'fast-check';
 import { NO_BALLOT, type Ballot } from '../../../src/core/register/ballot.js';
-import { latencyState } from '../../../src/core/register/mutation.js';
+import { lwwState } from '../../../src/core/register/mutation.js';
 import { follow, type FollowMessage } from '../../../src/core/register/owner-path.js';
 import type { PeerMessage } from '../../../src/core/register/peer-message.js';
 import { State } from '../../../src/core/register/state.js';
@@ -10,9 +10,9 @@ import { Replica } from '../../../src/node/replica/replica.js';
 import type { RecordChange } from '../../../src/node/replica/record-watcher.js';
 import { ballotAt, bytes, deleteOperation, putOperation, stateWith, text } from '../../core/register/operations.js';
 import { encodeRecord, recordCodec } from '../../../src/adapters/disk/record-codec.js';
-import { followCodec } from '../../../src/adapters/wire/follow-codec.js';
+import { replicationCodec } from '../../../src/adapters/wire/replication-codec.js';
 import { FakeStore } from '../fake-store.js';
-import { RecordingSink } from '../sinks.js';
+import { RecordingSink } from '../recording-sink.js';
 import { Timeline } from '../timeline.js';
 
 const stateOf = (value: string): State => stateWith(State.absent(0), { value: bytes(value) });
@@ -45,7 +45,7 @@ class Bench {
       store: this.store,
       random: { unit: () => 0.5, hex64: () => 'b'.repeat(16) },
       cacheBytesMax,
-      followCodec,
+      followCodec: replicationCodec,
       recordCodec,
       floor: NO_BALLOT,
       log: { debug: ignore, info: ignore, warn: ignore, error: (fields) => this.alarms.push(fields) },
@@ -268,12 +268,12 @@ test('applying an owner frame in place produces the same records as the pure pro
 
 test('a cached read is unaffected by later writes and decodes the operation window only if needed', (t) => {
   const bench = new Bench();
-  const state = latencyState(putOperation(10, 'old'));
+  const state = lwwState(putOperation(10, 'old'));
   bench.after({ kind: 'accept', key: 'k', ballot: ballotAt(10), state });
   const request = { kind: 'get', key: 'k', level: 'ONE', allowStale: false, timeoutMs: 1 } as const;
   const seen = { accepted: ballotAt(10), version: state.version };
   const found = [{}, { after: seen }, { whole: true as const }].map(
-    (more) => bench.replica.atHand({ ...request, ...more })!.state!,
+    (more) => bench.replica.cachedDurable({ ...request, ...more })!.state!,
   );
   bench.after(accept('k', ballotAt(11), 'new'.repeat(10)));
   t.deepEqual(

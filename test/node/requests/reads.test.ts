@@ -1,5 +1,5 @@
 import test from 'ava';
-import { RESERVED_PREFIX } from '../../../src/core/claim.js';
+import { RESERVED_PREFIX } from '../../../src/core/idempotency-record.js';
 import type { Request } from '../../../src/core/request.js';
 import { putOperation, text } from '../../core/register/operations.js';
 import { TestCluster, type Answer } from '../test-cluster.js';

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { claimKey, parseClaim } from '../../../src/core/claim.js';
+import { idempotencyRecordKey, parseIdempotencyRecord } from '../../../src/core/idempotency-record.js';
 import { LOOK_UP, makeOperation, type Operation } from '../../../src/core/register/operation.js';
 import { putOperation, text } from '../../core/register/operations.js';
 import { TestCluster, type Answer } from '../test-cluster.js';
@@ -119,8 +119,8 @@ test('a write is resolved by its idempotency key even if its outcome was not rec
   cluster.network.passes = () => true;
   cluster.network.isolate('n1');
   cluster.timeline.advance(1_500);
-  const claim = cluster.of('n2').store.records.get(claimKey('order'))?.state?.value;
-  t.is(parseClaim(text(claim ?? null) ?? '')?.outcome, null, 'no other call has recorded the outcome');
+  const claim = cluster.of('n2').store.records.get(idempotencyRecordKey('order'))?.state?.value;
+  t.is(parseIdempotencyRecord(text(claim ?? null) ?? '')?.outcome, null, 'no other call has recorded the outcome');
   for (const node of ['n2', 'n3']) t.deepEqual(cluster.mutated(look(cluster, node, key, 'order')).version, version);
   t.is(valueAt(cluster, 'n2', key), 'v');
 });

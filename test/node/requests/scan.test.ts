@@ -96,7 +96,7 @@ class Walk {
   }
 
   page({ turn, limit }: Page): void {
-    const { hungry } = this.#merge;
+    const { awaitingPage: hungry } = this.#merge;
     const node = hungry[turn % hungry.length];
     if (node !== undefined) {
       const through = this.#merge.throughOf(node);

@@ -3,7 +3,7 @@ import test from 'ava';
 import type { Entry, PutEntry } from '../../../src/client/calls/batch.js';
 import type { MutateResult } from '../../../src/client/results.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
-import { UpdateWorld } from '../updates/update-world.js';
+import { SdkSimulation } from '../updates/sdk-simulation.js';
 
 const OUTAGE_MS = 180_000;
 const BATCH_SIZE = 1_000;
@@ -20,7 +20,7 @@ const OUTAGES: Record<string, (cluster: SimCluster) => void> = {
 };
 
 function heal({ nodes, network }: SimCluster): void {
-  network.mendAll();
+  network.healAll();
   for (const node of nodes) {
     node.resume();
     node.start();
@@ -29,7 +29,7 @@ function heal({ nodes, network }: SimCluster): void {
 
 for (const [outage, begin] of Object.entries(OUTAGES)) {
   test(`putMany reports every entry correctly while ${outage} for three minutes`, (t) =>
-    new UpdateWorld().run(async (world) => {
+    new SdkSimulation().run(async (world) => {
       const { cluster } = world;
       let requests = 0;
       const client = await world.connect((_, direction) => {

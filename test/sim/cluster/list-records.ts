@@ -1,9 +1,9 @@
 import { compareIn, type KeyPage, type KeyRange } from '../../../src/core/scan/key-range.js';
 import { isInRange } from '../../core/scan/in-range.js';
-import type { Record } from '../../../src/core/register/register.js';
+import type { ReplicaRecord } from '../../../src/core/register/register.js';
 
 /** Implements `Store.list` (src/ports/store.ts) over a map of records. */
-export function listRecords(records: ReadonlyMap<string, Record>, range: KeyRange, limit: number): KeyPage {
+export function listRecords(records: ReadonlyMap<string, ReplicaRecord>, range: KeyRange, limit: number): KeyPage {
   const inOrder = [...records].filter(([key]) => isInRange(key, range)).sort(([a], [b]) => compareIn(range, a, b));
   const looked = inOrder.slice(0, limit);
   return {

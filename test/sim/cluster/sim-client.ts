@@ -10,11 +10,11 @@ import { formatVersion } from '../../../src/core/register/version.js';
 import { Attempts, type AttemptsOptions, type End } from '../plan/attempts.js';
 import type { ClientKind, Plan } from '../plan/plan.js';
 import { Prng } from '../plan/prng.js';
-import type { Recorder } from '../judge/recorder.js';
+import type { Recorder } from '../checkers/recorder.js';
 import type { SimCluster } from './sim-cluster.js';
 import type { SimNode } from './sim-node.js';
 import { SimSession } from './sim-session.js';
-import { formatBallot } from '../judge/transcript.js';
+import { formatBallot } from '../checkers/transcript.js';
 
 export interface SimClientOptions {
   readonly plan: Plan;
@@ -74,11 +74,11 @@ export class SimClient {
     this.#number += 1;
     const random = new Prng(plan.seed, `client/${name}/${this.#number}`);
     cluster.scheduler.atTime(random.around(plan.workload.thinkMs), undefined, () => {
-      this.#carryOut(random);
+      this.#runOperation(random);
     });
   }
 
-  #carryOut(random: Prng): void {
+  #runOperation(random: Prng): void {
     const { plan, cluster, recorder, name, say } = this.#options;
     const drawn = weighted(plan.workload.kinds, random);
     const key = plan.workload.ownKeys === true ? name : random.pick(plan.keys);
@@ -90,7 +90,7 @@ export class SimClient {
     const timeoutMs = random.between(low, high);
     const label = `${name}.${this.#number}`;
     const plain = kind === 'get' ? get(key, level, timeoutMs) : this.#mutation(call, label, level, timeoutMs, random);
-    const request = this.#session?.asks(plain) ?? plain;
+    const request = this.#session?.withSeenVersion(plain) ?? plain;
     const described = describeRequest(request, label);
     recorder.invoke({ ...call, ...described.fields });
     say(`${described.line} at ${level}`);
@@ -142,7 +142,7 @@ export class SimClient {
       const { version, accepted } = end.reply;
       if (this.#session !== undefined)
         this.#clock.follow(Math.max(version.time, accepted.time), cluster.scheduler.nowMs);
-      recorder.ok(call, this.#session?.saw(request, end.reply) ?? end.reply);
+      recorder.ok(call, this.#session?.recordReply(request, end.reply) ?? end.reply);
     } else if (end.kind === 'unknown') recorder.ended(call.kind === 'get' ? 'fail' : 'unknown', call, end.code);
     else recorder.ended('fail', call, end.reply?.error.code ?? 'UNAVAILABLE', end.reply);
   }

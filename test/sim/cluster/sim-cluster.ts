@@ -1,8 +1,8 @@
 /** A single-threaded simulation of a cluster: machines, disks, clocks and the network. */
-import type { Layout } from '../../../src/core/members/layout.js';
+import type { Layout } from '../../../src/core/members/rebalance-plan.js';
 import type { Membership } from '../../../src/core/ring.js';
 import { addressesOf } from '../../node/test-cluster.js';
-import type { Observer } from '../judge/observer.js';
+import type { Observer } from '../checkers/observer.js';
 import type { Plan } from '../plan/plan.js';
 import { MicroStepScheduler } from './micro-step-scheduler.js';
 import { Prng } from '../plan/prng.js';
@@ -10,10 +10,10 @@ import type { Scheduler } from './scheduler.js';
 import { MachineClock } from './sim-clock.js';
 import { SimDisk } from './sim-disk.js';
 import { SimNetwork } from './sim-network.js';
-import { SimNode, type Seating } from './sim-node.js';
+import { SimNode, type MembershipView } from './sim-node.js';
 import { TimingScheduler } from './timing-scheduler.js';
-import { Violation } from '../judge/violation.js';
-import { Wishes } from '../judge/wishes.js';
+import { Violation } from '../checkers/violation.js';
+import { MembershipRequests } from '../checkers/membership-requests.js';
 import { CODECS, OBJECTS } from './wire.js';
 
 function firstLayout({ nodes, replicas }: Membership): Layout {
@@ -32,7 +32,7 @@ export class SimCluster {
   readonly leaving = new Set<string>();
   /** Nodes whose addition was requested, even if the request is not committed yet. */
   readonly coming = new Set<string>();
-  readonly wishes = new Wishes();
+  readonly wishes = new MembershipRequests();
   readonly #first: Layout;
 
   constructor(plan: Plan, observer: Observer) {
@@ -68,7 +68,7 @@ export class SimCluster {
   }
 
   /** The newest membership configuration known to any node. */
-  get seating(): Seating {
+  get seating(): MembershipView {
     let latest = { epoch: 0, layout: this.#first };
     for (const { seating } of this.machines)
       if (seating !== undefined && seating.epoch > latest.epoch) latest = seating;
@@ -89,7 +89,7 @@ export class SimCluster {
    * Runs until rebalancing finishes. Like an operator, restarts any joining node that exited because of an earlier
    * removal.
    */
-  runToRest(untilMs: number): void {
+  runUntilRebalanced(untilMs: number): void {
     const ended = (): SimNode[] =>
       (this.layout.goal?.nodes ?? []).map((name) => this.node(name)).filter(({ host }) => host === undefined);
     do {

@@ -4,29 +4,40 @@
  */
 import { crc32 } from 'node:zlib';
 import { recordCodec } from '../../../src/adapters/disk/record-codec.js';
-import { followCodec } from '../../../src/adapters/wire/follow-codec.js';
+import { replicationCodec } from '../../../src/adapters/wire/replication-codec.js';
 import { entriesIn, type LogEntry } from '../../../src/core/log/entry.js';
 import { PayloadReader } from '../../../src/core/log/payload.js';
 import { NO_BALLOT, sameBallot, type Ballot } from '../../../src/core/register/ballot.js';
 import { incarnationAt } from '../../../src/core/register/packed-numbers.js';
-import type { Record } from '../../../src/core/register/register.js';
+import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import { readBatch, type LoggedBatch } from '../../../src/node/log/batch-codec.js';
-import { openLogStore, type LogStoreOptions } from '../../../src/node/log/open-log-store.js';
-import { floorNote, memoryFrom, MEMORY_NOTES_MAX, type NodeMemory } from '../../../src/node/replica/node-memory.js';
+import { openWalStore, type WalStoreOptions } from '../../../src/node/log/wal-recovery.js';
+import {
+  floorEntry,
+  decodeMetadata,
+  METADATA_ENTRIES_MAX,
+  type PersistentMetadata,
+} from '../../../src/node/replica/persistent-metadata.js';
 import { replayOf } from '../../../src/node/replica/owner-path.js';
-import type { LogDisk, Segment } from '../../../src/ports/log-disk.js';
-import type { Note, NoteChange, LoggedStore, NoteSpace, StoreChange } from '../../../src/ports/store.js';
-import type { Observer } from '../judge/observer.js';
-import { Violation } from '../judge/violation.js';
+import type { WalDisk, Segment } from '../../../src/ports/wal-disk.js';
+import type {
+  MetadataEntry,
+  MetadataChange,
+  LoggedStore,
+  MetadataSpace,
+  StoreChange,
+} from '../../../src/ports/store.js';
+import type { Observer } from '../checkers/observer.js';
+import { Violation } from '../checkers/violation.js';
 import type { Prng } from '../plan/prng.js';
-import { NoteShelf } from './note-shelf.js';
+import { InMemoryMetadata } from './in-memory-metadata.js';
 import type { Host, Scheduler } from './scheduler.js';
 import { SimRecords, type DiskSpeed } from './sim-records.js';
 
 /** Replays replication frames, which the WAL stores verbatim. */
-const FRAMES = replayOf(followCodec);
+const FRAMES = replayOf(replicationCodec);
 
-const FLOOR_NAME = floorNote(NO_BALLOT).name;
+const FLOOR_NAME = floorEntry(NO_BALLOT).name;
 
 /** The durable contents of a file. */
 interface File {
@@ -43,8 +54,8 @@ interface Write {
 export interface DiskCopy {
   readonly files: readonly Uint8Array[];
   readonly records: SimRecords;
-  readonly synced: ReadonlyMap<string, Record>;
-  readonly notes: NoteShelf;
+  readonly synced: ReadonlyMap<string, ReplicaRecord>;
+  readonly notes: InMemoryMetadata;
   readonly floor: Ballot;
 }
 
@@ -52,11 +63,11 @@ export class SimDisk {
   #files: File[] = [];
   readonly #records: SimRecords;
   #writing: Write | undefined;
-  #synced = new Map<string, Record>();
-  #notes = new NoteShelf();
+  #synced = new Map<string, ReplicaRecord>();
+  #notes = new InMemoryMetadata();
   /** Every key ever written, including keys whose records were purged. */
   readonly #keys = new Set<string>();
-  readonly hintsSoFar: Note[] = [];
+  readonly hintsSoFar: MetadataEntry[] = [];
   #floor: Ballot = NO_BALLOT;
   /** Whether an in-flight write survives a crash. If undefined, each crash decides at random. */
   keepsUnsynced: boolean | undefined;
@@ -79,11 +90,11 @@ export class SimDisk {
     return this.#floor;
   }
 
-  synced(key: string): Record | undefined {
+  synced(key: string): ReplicaRecord | undefined {
     return this.#synced.get(key);
   }
 
-  notes(space: NoteSpace, limit: number): readonly Note[] {
+  notes(space: MetadataSpace, limit: number): readonly MetadataEntry[] {
     return this.#notes.list(space, '', '', limit);
   }
 
@@ -114,7 +125,7 @@ export class SimDisk {
     this.#files = copy?.files.map((bytes) => ({ bytes: bytes.slice() })) ?? [];
     this.#records.replace(copy?.records ?? new SimRecords(this.scheduler, this.random, this.speed));
     this.#synced = new Map(copy?.synced);
-    this.#notes = copy?.notes.copy() ?? new NoteShelf();
+    this.#notes = copy?.notes.copy() ?? new InMemoryMetadata();
     this.#floor = copy?.floor ?? NO_BALLOT;
     this.isOriginal = copy === undefined;
     this.observer.forgot(this.node);
@@ -128,22 +139,24 @@ export class SimDisk {
       log,
       policy,
       took,
-    }: Pick<LogStoreOptions, 'clock' | 'log' | 'took'> & { policy: NodeMemory['stand']['policy'] },
-    done: (store: LoggedStore, memory: NodeMemory) => void,
+    }: Pick<WalStoreOptions, 'clock' | 'log' | 'took'> & { policy: PersistentMetadata['stand']['policy'] },
+    done: (store: LoggedStore, memory: PersistentMetadata) => void,
   ): void {
     const { random } = this;
     const options = { clock, log, took, random, codec: recordCodec, segmentBytes: this.segmentBytes, frames: FRAMES };
-    openLogStore({ ...options, store: this.#records.storeFor(host), disk: this.#logFor(host) }, (store) => {
+    openWalStore({ ...options, store: this.#records.storeFor(host), disk: this.#logFor(host) }, (store) => {
       if (store instanceof Error) throw new Violation('an intact disk opens without errors', store.message);
       const keys = [...this.#keys];
       store.read(keys, (_, records) => {
         keys.forEach((key, index) => this.#compare(key, records[index]));
-        store.notes('meta', '', '', MEMORY_NOTES_MAX, (_failure, notes) => done(store, memoryFrom(notes, policy)));
+        store.notes('meta', '', '', METADATA_ENTRIES_MAX, (_failure, notes) =>
+          done(store, decodeMetadata(notes, policy)),
+        );
       });
     });
   }
 
-  #compare(key: string, found: Record | undefined): void {
+  #compare(key: string, found: ReplicaRecord | undefined): void {
     const durable = this.#synced.get(key);
     const isSame =
       sameBallot(found?.promised ?? NO_BALLOT, durable?.promised ?? NO_BALLOT) &&
@@ -152,7 +165,7 @@ export class SimDisk {
     if (!isSame) throw new Violation('durable records survive a restart', `${this.node} ${key}`);
   }
 
-  #logFor(host: Host): LogDisk {
+  #logFor(host: Host): WalDisk {
     const segmentOf = (file: File): Segment => ({
       read: () => file.bytes,
       write: (at, bytes, done) => {
@@ -204,7 +217,7 @@ export class SimDisk {
     this.#notes.change(notes);
     for (const { space, name, bytes } of notes)
       if (space === 'hint' && bytes !== null) this.hintsSoFar.push({ name, bytes });
-    if (notes.some(isFloor)) this.#floor = memoryFrom(this.notes('meta', MEMORY_NOTES_MAX), 'PC/EC').floor;
+    if (notes.some(isFloor)) this.#floor = decodeMetadata(this.notes('meta', METADATA_ENTRIES_MAX), 'PC/EC').floor;
     this.#keep(records, before);
   }
 
@@ -218,7 +231,7 @@ export class SimDisk {
   }
 }
 
-function isFloor({ space, name }: NoteChange): boolean {
+function isFloor({ space, name }: MetadataChange): boolean {
   return space === 'meta' && name === FLOOR_NAME;
 }
 

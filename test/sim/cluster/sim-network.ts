@@ -7,9 +7,9 @@ import type {
   PeerTransport,
   ReplyFrame,
   RequestFrame,
-  WholeFrame,
+  SingleReplyFrame,
 } from '../../../src/ports/peers.js';
-import type { Observer } from '../judge/observer.js';
+import type { Observer } from '../checkers/observer.js';
 import type { Prng } from '../plan/prng.js';
 import type { Host, Scheduler } from './scheduler.js';
 
@@ -33,7 +33,7 @@ export interface Wire {
 }
 
 /** A process attached to the network. */
-export interface Station {
+export interface NetworkEndpoint {
   readonly host: Host;
   readonly process: ProcessId;
   /** Returns the process's current policy epoch. */
@@ -46,8 +46,8 @@ export interface Station {
 type FrameName = RequestFrame['kind'] | 'heartbeat' | 'reply';
 
 interface Link {
-  readonly from: Station;
-  readonly to: Station;
+  readonly from: NetworkEndpoint;
+  readonly to: NetworkEndpoint;
   up: boolean;
   lastArrivalMs: { out: number; back: number };
 }
@@ -58,7 +58,7 @@ const CUT_AS: { readonly [kind in FrameName]?: FrameName } = { follow: 'accept',
 const REDIAL_MS = 80;
 
 export class SimNetwork {
-  readonly #stations = new Map<string, Station>();
+  readonly #stations = new Map<string, NetworkEndpoint>();
   readonly #links = new Map<string, Link>();
   /** The blocked directions. True buffers frames until the link heals, as TCP does; false drops them. */
   readonly #cut = new Map<string, boolean>();
@@ -73,10 +73,10 @@ export class SimNetwork {
   ) {}
 
   /** Attaches a process to the network. Peers reach it on their next connection attempt. */
-  attach(station: Station): PeerTransport {
+  attach(station: NetworkEndpoint): PeerTransport {
     const { node } = station.process;
     this.#stations.set(node, station);
-    this.#hangUp();
+    this.#resetStaleLinks();
     return {
       start: (receiver) => {
         const joined = station;
@@ -143,16 +143,16 @@ export class SimNetwork {
     this.#cut.set(way, stall);
   }
 
-  mend(way: string): void {
+  healLink(way: string): void {
     this.#cut.delete(way);
     const arriving = this.#stalled.filter((frame) => way.endsWith(frame.path));
     this.#stalled = this.#stalled.filter((frame) => !way.endsWith(frame.path));
     for (const { send } of arriving) send();
-    this.#hangUp();
+    this.#resetStaleLinks();
   }
 
   /** Resets half-open links to dead processes once the restarted node is reachable. */
-  #hangUp(): void {
+  #resetStaleLinks(): void {
     for (const link of [...this.#links.values()]) {
       const { from, to } = link;
       const [asker, peer] = [from.process.node, to.process.node];
@@ -162,8 +162,8 @@ export class SimNetwork {
     }
   }
 
-  mendAll(): void {
-    for (const way of [...this.#cut.keys()]) this.mend(way);
+  healAll(): void {
+    for (const way of [...this.#cut.keys()]) this.healLink(way);
   }
 
   #send(node: string, peer: string, frame: RequestFrame | Heartbeat): void {
@@ -227,7 +227,7 @@ export class SimNetwork {
     else this.scheduler.after(this.random.around(this.options.delayMs), link.from.host, down);
   }
 
-  #forget(station: Station, peer: string): void {
+  #forget(station: NetworkEndpoint, peer: string): void {
     station.peers.delete(peer);
     const name = path(station.process.node, peer);
     const link = this.#links.get(name);
@@ -235,14 +235,14 @@ export class SimNetwork {
     this.#links.delete(name);
   }
 
-  #dialLater(from: Station, to: string): void {
+  #dialLater(from: NetworkEndpoint, to: string): void {
     if (!from.peers.has(to)) return;
     this.scheduler.atTime(this.random.around(REDIAL_MS), from.host, () => {
       this.#dial(from, to);
     });
   }
 
-  #dial(from: Station, to: string): void {
+  #dial(from: NetworkEndpoint, to: string): void {
     const { node } = from.process;
     const peer = this.#stations.get(to);
     const isCut = this.#cut.has(path(node, to)) || this.#cut.has(path(to, node));
@@ -255,15 +255,15 @@ export class SimNetwork {
   }
 }
 
-function endOf({ process, receiver }: Station): LinkEnd {
+function endOf({ process, receiver }: NetworkEndpoint): LinkEnd {
   return { process, log: receiver!.log };
 }
 
-function isWhole(frame: RequestFrame | Heartbeat): frame is WholeFrame {
+function isWhole(frame: RequestFrame | Heartbeat): frame is SingleReplyFrame {
   return frame.kind === 'follow' || frame.kind === 'write' || frame.kind === 'compare';
 }
 
-function exceptingAll({ id, bulk, messages }: WholeFrame): ReplyFrame {
+function exceptingAll({ id, bulk, messages }: SingleReplyFrame): ReplyFrame {
   return { kind: 'agreed', to: id, bulk, exceptions: messages.map((_, index) => index) };
 }
 

@@ -1,22 +1,22 @@
 /** A simulated machine that runs a real node. Its disk and clock persist across process restarts. */
 import type { RefusedChange } from '../../../src/ports/admin.js';
 import type { Ballot, Micros } from '../../../src/core/register/ballot.js';
-import type { Layout, MemberChange } from '../../../src/core/members/layout.js';
+import type { Layout, MemberChange } from '../../../src/core/members/rebalance-plan.js';
 import { Ring } from '../../../src/core/ring.js';
-import type { Policy, PolicyStand } from '../../../src/core/policy.js';
+import type { Policy, PolicyState } from '../../../src/core/policy.js';
 import type { Reply, Request } from '../../../src/core/request.js';
-import { noteCodec } from '../../../src/adapters/disk/note-codec.js';
+import { noteCodec } from '../../../src/adapters/disk/metadata-codec.js';
 import { recordCodec } from '../../../src/adapters/disk/record-codec.js';
-import { followCodec } from '../../../src/adapters/wire/follow-codec.js';
-import type { NodeMemory } from '../../../src/node/replica/node-memory.js';
+import { replicationCodec } from '../../../src/adapters/wire/replication-codec.js';
+import type { PersistentMetadata } from '../../../src/node/replica/persistent-metadata.js';
 import { Node } from '../../../src/node/node.js';
 import { ChangeLog } from '../../../src/node/watch/change-log.js';
 import type { PolicyStep } from '../../../src/ports/admin.js';
 import type { Log } from '../../../src/ports/log.js';
 import type { PeerTransport } from '../../../src/ports/peers.js';
 import type { LoggedStore } from '../../../src/ports/store.js';
-import type { Observer } from '../judge/observer.js';
-import { Violation } from '../judge/violation.js';
+import type { Observer } from '../checkers/observer.js';
+import { Violation } from '../checkers/violation.js';
 import { addressesOf } from '../../node/test-cluster.js';
 import { Prng } from '../plan/prng.js';
 import type { Host, Scheduler, SimEvent } from './scheduler.js';
@@ -39,7 +39,7 @@ export interface SimNodeOptions {
 }
 
 /** A membership configuration and its epoch. */
-export interface Seating {
+export interface MembershipView {
   readonly epoch: number;
   readonly layout: Layout;
 }
@@ -67,7 +67,7 @@ export class SimNode {
   readonly disk: SimDisk;
   readonly #options: SimNodeOptions;
   #process: Process | undefined;
-  #lastSeating: Seating | undefined;
+  #lastSeating: MembershipView | undefined;
   #lives = 0;
   /** Caches the ring for the latest layout, because the invariant checker needs it on every write. */
   #ring: { readonly name: string; readonly ring: Ring } | undefined;
@@ -112,7 +112,7 @@ export class SimNode {
     disk.open(process, opening, (store, memory) => this.#run(process, store, memory));
   }
 
-  #run(process: Process, store: LoggedStore, memory: NodeMemory): void {
+  #run(process: Process, store: LoggedStore, memory: PersistentMetadata): void {
     const { name, seed, cluster, cacheBytesMax, graceMs, network, observer } = this.#options;
     const random = new Prng(seed, `node/${name}/${this.#lives}`);
     const self = { node: name, incarnation: random.hex64() };
@@ -133,12 +133,12 @@ export class SimNode {
       clock: clockOf(this.clock, process),
       random,
       store,
-      transport: this.#heldToRule2(transport, store, memory),
+      transport: this.#withStartupChecks(transport, store, memory),
       log: SILENT,
       cacheBytesMax,
       tombstoneGraceMs: graceMs,
       noteCodec,
-      followCodec,
+      followCodec: replicationCodec,
       recordCodec,
       memory,
       isWhole: this.disk.isOriginal,
@@ -170,7 +170,7 @@ export class SimNode {
    * writes. A non-voter must not coordinate, since a coordinator counts its own record. A node must not write before
    * peers confirm its WAL position, since new entries could hide a truncated WAL.
    */
-  #heldToRule2(transport: PeerTransport, store: LoggedStore, memory: NodeMemory): PeerTransport {
+  #withStartupChecks(transport: PeerTransport, store: LoggedStore, memory: PersistentMetadata): PeerTransport {
     let unproven = memory.log === undefined ? undefined : store.position;
     const send: PeerTransport['send'] = (to, frame) => {
       if (this.phase !== 'asking') unproven = undefined;
@@ -216,7 +216,7 @@ export class SimNode {
       this.#options.observer.answered(this.name, request, reply);
       done(reply);
     };
-    const seen = request.kind === 'get' ? node?.glance(request) : undefined;
+    const seen = request.kind === 'get' ? node?.tryLocalRead(request) : undefined;
     if (seen === undefined) node?.execute(request, answered);
     else answered(seen);
   }
@@ -231,7 +231,7 @@ export class SimNode {
   }
 
   /** The node's policy state, or undefined if the node is down. */
-  get stand(): PolicyStand | undefined {
+  get stand(): PolicyState | undefined {
     return this.#process?.node?.stand;
   }
 
@@ -240,7 +240,7 @@ export class SimNode {
   }
 
   /** The last membership configuration known to this node, or undefined if it never started. */
-  get seating(): Seating | undefined {
+  get seating(): MembershipView | undefined {
     const node = this.#process?.node;
     return node === undefined ? this.#lastSeating : { epoch: node.epochs.config, layout: node.layout };
   }

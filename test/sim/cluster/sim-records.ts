@@ -1,10 +1,10 @@
 /** The simulated record store that the WAL is flushed to. It survives restarts and writes one batch at a time. */
 import type { Micros } from '../../../src/core/register/ballot.js';
-import type { Record } from '../../../src/core/register/register.js';
+import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import type { Expiry, Store, StoreBatch } from '../../../src/ports/store.js';
 import type { Prng } from '../plan/prng.js';
 import { listRecords } from './list-records.js';
-import { NoteShelf } from './note-shelf.js';
+import { InMemoryMetadata } from './in-memory-metadata.js';
 import type { Host, Scheduler } from './scheduler.js';
 
 export interface DiskSpeed {
@@ -21,8 +21,8 @@ interface Change {
 }
 
 export class SimRecords {
-  #records = new Map<string, Record>();
-  #notes = new NoteShelf();
+  #records = new Map<string, ReplicaRecord>();
+  #notes = new InMemoryMetadata();
   /** The expiry index. Stale entries remain until `forgetExpiries` removes them. */
   #expiries = new Map<string, Expiry>();
   /** The write queue. The first entry is in flight. */
@@ -60,7 +60,7 @@ export class SimRecords {
     };
     const change = (apply: () => void, done: Change['done']): void => {
       this.#changes.push({ apply, done });
-      if (this.#changes.length === 1) this.#carryOut(host);
+      if (this.#changes.length === 1) this.#writeNext(host);
     };
     return {
       read: (keys, done) => answer(done, () => keys.map((key) => this.#records.get(key))),
@@ -84,14 +84,14 @@ export class SimRecords {
     };
   }
 
-  #carryOut(host: Host): void {
+  #writeNext(host: Host): void {
     const [first] = this.#changes;
     if (first === undefined) return;
     this.scheduler.after(this.random.around(this.speed.storeMs ?? this.speed.writeMs), host, () => {
       first.apply();
       first.done(null);
       this.#changes.shift();
-      this.#carryOut(host);
+      this.#writeNext(host);
     });
   }
 

@@ -9,7 +9,7 @@ import type { Reply } from '../../../src/core/request.js';
 import type { Prng } from '../plan/prng.js';
 import type { SimCluster } from './sim-cluster.js';
 import type { SimNode } from './sim-node.js';
-import { Violation } from '../judge/violation.js';
+import { Violation } from '../checkers/violation.js';
 
 export interface SimScanOptions {
   readonly cluster: SimCluster;
@@ -37,7 +37,7 @@ export class SimScan {
 
   constructor(options: SimScanOptions) {
     this.#options = options;
-    this.#merge = this.#begun();
+    this.#merge = this.#newMerge();
   }
 
   start(): void {
@@ -48,7 +48,7 @@ export class SimScan {
     this.#stopped = true;
   }
 
-  #begun(): ScanMerge {
+  #newMerge(): ScanMerge {
     const { ring } = this.#options;
     this.#lost = new Set();
     this.#shown = [];
@@ -58,12 +58,12 @@ export class SimScan {
   #step(): void {
     if (this.#stopped) return;
     for (let next = this.#merge.next(); next !== undefined; next = this.#merge.next()) this.#shown.push(next.key);
-    if (this.#merge.isDone) this.#judge();
+    if (this.#merge.isDone) this.#checkResult();
     else this.#feed();
   }
 
   #feed(): void {
-    const { hungry } = this.#merge;
+    const { awaitingPage: hungry } = this.#merge;
     let left = hungry.length;
     for (const name of hungry) {
       this.#ask(name, (reply) => {
@@ -75,7 +75,7 @@ export class SimScan {
         left -= 1;
         if (left > 0) return;
         // If too many nodes failed, keys could be missing. Abort the scan, as the SDK does, and start over.
-        if (uncovered(this.#options.ring.homeSets, this.#lost, 'QUORUM') !== undefined) this.#again('refused');
+        if (uncovered(this.#options.ring.homeSets, this.#lost, 'QUORUM') !== undefined) this.#restart('refused');
         else this.#step();
       });
     }
@@ -106,7 +106,7 @@ export class SimScan {
     });
   }
 
-  #judge(): void {
+  #checkResult(): void {
     const { lasting } = this.#options;
     const shown = this.#shown;
     const twice = shown.find((key, at) => shown.indexOf(key) !== at);
@@ -117,13 +117,13 @@ export class SimScan {
     if (shown.some((key, at) => at > 0 && key < shown[at - 1]!))
       throw new Violation('a scan returns keys in order', shown.join());
     this.completed += 1;
-    this.#again('complete');
+    this.#restart('complete');
   }
 
-  #again(what: string): void {
+  #restart(what: string): void {
     const { cluster, random, say } = this.#options;
     say(`scan ${what}: ${this.#shown.join()}`);
-    this.#merge = this.#begun();
+    this.#merge = this.#newMerge();
     cluster.scheduler.atTime(random.around(PAUSE_MS), undefined, () => {
       this.#step();
     });

@@ -1,15 +1,15 @@
 /** A model of an SDK session: tracks the versions that a client has seen and checks replies against them. */
-import { showsNoLess, Standings } from '../../../src/client/session/standings.js';
+import { isAtLeastAsNew, SeenVersions } from '../../../src/client/session/seen-versions.js';
 import { supersededReceipt } from '../../../src/core/receipt.js';
 import type { Reply, Request, ValueReply } from '../../../src/core/request.js';
 
 export class SimSession {
-  readonly #standings = new Standings(new Map());
+  readonly #standings = new SeenVersions(new Map());
 
   constructor(private readonly replicas: number) {}
 
   /** Adds the session's last seen version of the key to a request. */
-  asks(request: Request): Request {
+  withSeenVersion(request: Request): Request {
     if (request.kind === 'list') return request;
     const standing = this.#standings.of(request.key);
     if (standing === undefined) return request;
@@ -17,11 +17,11 @@ export class SimSession {
   }
 
   shows(key: string, reply: ValueReply): boolean {
-    return showsNoLess(this.#standings.of(key), reply);
+    return isAtLeastAsNew(this.#standings.of(key), reply);
   }
 
   /** Records a reply and returns it. A write ordered before a version already seen is marked as superseded. */
-  saw<Answer extends Reply>(request: Request, reply: Answer): Answer {
+  recordReply<Answer extends Reply>(request: Request, reply: Answer): Answer {
     if (request.kind === 'get' && reply.kind === 'value') this.#standings.sawValue(request.key, reply);
     if (request.kind !== 'mutate' || reply.kind !== 'mutated') return reply;
     const isDelete = request.operation.mutation.kind === 'delete';

@@ -3,7 +3,7 @@ import test, { type ExecutionContext } from 'ava';
 import type { Client } from '../../../src/client/client.js';
 import type { Lease } from '../../../src/client/lock/lease.js';
 import { FulcrumError } from '../../../src/core/errors.js';
-import { ClientHost, LockWorld, NODES } from './lock-world.js';
+import { ClientHost, LockSimulation, NODES } from './lock-simulation.js';
 
 const QUEUE = 'job#lock-queue';
 const HELD = { code: 'TIMEOUT', message: /still held by somebody else/ };
@@ -11,11 +11,11 @@ const SEEDS = Number(process.env['LOCK_SEEDS'] ?? 2);
 
 function simulate(
   title: string,
-  script: (t: ExecutionContext, world: LockWorld, db: Client) => Promise<void>,
+  script: (t: ExecutionContext, world: LockSimulation, db: Client) => Promise<void>,
   seed = 1,
 ): void {
   test.serial(title, (t) => {
-    const world = new LockWorld(seed);
+    const world = new LockSimulation(seed);
     return world.run(async () => script(t, world, await world.connect()));
   });
 }
@@ -127,7 +127,7 @@ simulate('the longest key can be locked, and a value under the queue key is left
 });
 
 /** Returns faults that each last for minutes and then heal. */
-function outages(world: LockWorld, holder: () => ClientHost): (() => Promise<void>)[] {
+function outages(world: LockSimulation, holder: () => ClientHost): (() => Promise<void>)[] {
   const { cluster, random } = world;
   const minutes = (): number => random.between(120_000, 180_000);
   return [
@@ -140,7 +140,7 @@ function outages(world: LockWorld, holder: () => ClientHost): (() => Promise<voi
     async () => {
       for (const from of NODES) for (const to of NODES) cluster.network.cut(`${from}>${to}`, random.chance(0.5));
       await world.sleep(minutes());
-      cluster.network.mendAll();
+      cluster.network.healAll();
     },
     async () => {
       const host = holder();
@@ -153,7 +153,7 @@ function outages(world: LockWorld, holder: () => ClientHost): (() => Promise<voi
   ];
 }
 
-async function contendThroughOutages(t: ExecutionContext, world: LockWorld): Promise<void> {
+async function contendThroughOutages(t: ExecutionContext, world: LockSimulation): Promise<void> {
   const { random } = world;
   const hosts = Array.from({ length: 4 }, () => new ClientHost());
   const served = new Set<ClientHost>();

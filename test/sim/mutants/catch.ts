@@ -3,7 +3,7 @@
  * planted-imports.ts).
  */
 import { drawPlan } from '../plan/draw-plan.js';
-import { clockSetBack, twoProcessesOfOneNode } from '../cluster/identities.js';
+import { checkBallotsAfterClockRollback, checkBallotsAcrossProcesses } from '../cluster/ballot-uniqueness.js';
 import { runPlan } from '../run-plan.js';
 import { expectedOf, runScenario } from '../scenarios/scenario.js';
 import { SCENARIOS } from '../scenarios/scenarios.js';
@@ -18,17 +18,18 @@ export interface Caught {
   readonly invariant: string | undefined;
 }
 
-export interface Effort {
+export interface SearchLimits {
   readonly seeds: number;
   readonly seconds: number;
   /** Runs only this scenario. Default: all scenarios. */
   readonly scenario?: string;
 }
 
-export function look({ seeds: seedsMax, seconds: secondsMax, scenario: only }: Effort): Caught {
+export function look({ seeds: seedsMax, seconds: secondsMax, scenario: only }: SearchLimits): Caught {
   const isAsked = (scenario: string): boolean => only === undefined || only === scenario;
   const directed = SCENARIOS.filter(({ name, text }) => isAsked(name) && fails(text)).map(({ name }) => name);
-  if (isAsked('D10') && (twoProcessesOfOneNode() ?? clockSetBack()) !== undefined) directed.push('D10');
+  if (isAsked('D10') && (checkBallotsAcrossProcesses() ?? checkBallotsAfterClockRollback()) !== undefined)
+    directed.push('D10');
   // The time limit covers only the seeds, because the scenarios could use all of it on a busy machine.
   const started = performance.now();
   const seconds = (): number => (performance.now() - started) / 1_000;

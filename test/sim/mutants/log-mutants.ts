@@ -4,20 +4,20 @@ import type { Mutant } from './mutant.js';
 export const LOG_MUTANTS: readonly Mutant[] = [
   {
     name: 'a write answered before its entry is durable',
-    file: 'node/log/log-store',
+    file: 'node/log/wal-store',
     find: 'this.#waiting.push({ batch, done });',
-    by: 'this.#waiting.push({ batch, done: () => undefined }); this.#parts.clock.defer(() => done(null));',
+    by: 'this.#waiting.push({ batch, done: () => undefined }); this.#deps.clock.defer(() => done(null));',
   },
   {
     name: 'a log replayed in the wrong order',
-    file: 'node/log/open-log-store',
+    file: 'node/log/wal-recovery',
     find: 'of batches) {',
     by: 'of [...batches].reverse()) {',
   },
   {
     name: 'a segment used again before its records are in the store',
     file: 'node/log/checkpoints',
-    find: 'this.bring(pending.all(),',
-    by: 'log.release(checkpoint.position); this.bring(pending.all(),',
+    find: 'this.flush(pending.all(),',
+    by: 'log.release(checkpoint.position); this.flush(pending.all(),',
   },
 ];

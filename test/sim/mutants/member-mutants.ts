@@ -9,19 +9,19 @@ const LEAVES_WITH_ALL: Patch = {
 
 const PROMISES_NOT_SETTLED: readonly Patch[] = [
   {
-    file: 'node/members/settled-record',
+    file: 'node/members/majority-record',
     find: 'if (isSame && sameBallot(found.promised, accepted))',
     by: 'if (isSame)',
   },
   {
-    file: 'node/members/settled-record',
+    file: 'node/members/majority-record',
     find: 'const isSettledHere = !isNone(accepted) && sameBallot(promised, accepted);',
     by: 'const isSettledHere = !isNone(accepted);',
   },
 ];
 
 const COPIED_UNSETTLED: Patch = {
-  file: 'node/members/settled-record',
+  file: 'node/members/majority-record',
   find: 'const homes = ring.homeReplicas(key);',
   by: 'return tools.replica.durable(key, ({ accepted, state, maxOpTime }) => done({ accepted, state, maxOpTime })); const homes = [];',
 };
@@ -35,84 +35,84 @@ const EPOCH_UNCHECKED: Patch = {
 const START_MUTANTS: readonly Mutant[] = [
   {
     name: '2(d) left out',
-    file: 'node/members/members',
+    file: 'node/members/member-lifecycle',
     find: 'return this.#learn(false);',
     by: 'return this.#vote();',
   },
   {
     name: '2(d) left out for a seat that is given up',
-    file: 'node/members/known-seats',
+    file: 'node/members/local-membership',
     find: 'keeps(arc, node);',
     by: 'arc.homes.includes(node) || arc.learners.includes(node);',
   },
   {
     name: 'repair by a node that does not vote',
-    file: 'node/repair/upkeep',
+    file: 'node/repair/periodic-task',
     find: 'this.isStopped = true; } start() {',
     by: 'this.isStopped = false; } start() {',
   },
   {
     name: 'a policy written by a node that asks',
-    file: 'node/repair/policy-keeper',
+    file: 'node/repair/policy-manager',
     find: 'if (this.#isStarted) this.#write();',
     by: 'this.#write();',
   },
   {
     name: 'dropping records below F',
-    file: 'core/register/learning',
+    file: 'core/register/replica-catch-up',
     find: 'const record = atFloor(before, floor);',
     by: "const none = { time: 0, node: '', incarnation: '', sub: 0 }; const record = atFloor(compareBallots(before.accepted, floor) > 0 ? before : { promised: none, accepted: none, state: null, maxOpTime: 0 }, floor);",
   },
   {
     name: 'only a majority asked, and learnt from',
-    file: 'node/members/witnesses',
+    file: 'node/members/peer-wal-reports',
     find: 'get isWaiting() {',
     by: 'get isWaiting() { return false;',
   },
   {
     name: 'old acknowledgements taken after a restart',
-    file: 'node/peers/heard-logs',
+    file: 'node/peers/peer-wal-positions',
     find: 'return this.#present.get(node) === incarnation;',
     by: 'return true;',
   },
   {
     name: 'a position told before it is durable',
-    file: 'node/log/log-store',
-    find: 'return this.#parts.log.durable;',
-    by: 'return this.#parts.log.durable + (this.#isWriting ? 1 : 0);',
+    file: 'node/log/wal-store',
+    find: 'return this.#deps.log.durable;',
+    by: 'return this.#deps.log.durable + (this.#isWriting ? 1 : 0);',
   },
   {
     name: 'a log that is shorter than others have heard is believed',
-    file: 'core/members/log-mark',
+    file: 'core/members/wal-position',
     find: 'if (found.position >= heard.position)',
     by: 'if (true)',
   },
 ];
 
-const SEAT_MUTANTS: readonly Mutant[] = [
+const REBALANCE_MUTANTS: readonly Mutant[] = [
   { name: 'a node leaves with what only it has', ...LEAVES_WITH_ALL },
   {
     name: 'the learner votes early',
-    file: 'node/members/mover',
+    file: 'node/members/rebalancer',
     find: 'get #permille() {',
     by: 'get #permille() { return 1000;',
   },
   {
     name: 'a seat stays given up though another voter is dead',
-    file: 'node/members/mover',
-    find: 'return this.#change(epoch, withSeatsBack);',
+    file: 'node/members/rebalancer',
+    find: 'return this.#change(epoch, withVotesRestored);',
     by: 'return;',
   },
   { name: 'the epoch not checked', ...EPOCH_UNCHECKED },
   {
     name: 'an assignment answered in before it is durable',
-    file: 'node/members/known-seats',
+    file: 'node/members/local-membership',
     find: 'tools.replica.whenWritten(use);',
     by: 'use();',
   },
   {
     name: 'copied from one seat',
-    file: 'node/members/members',
+    file: 'node/members/member-lifecycle',
     find: 'if (isExchange && ring.hasMajorities(this.seat.node, [...this.#learnt]))',
     by: 'if (isExchange && this.#learnt.size > 0)',
     and: [COPIED_UNSETTLED],
@@ -122,19 +122,19 @@ const SEAT_MUTANTS: readonly Mutant[] = [
   { name: 'promises not settled, nor the epoch checked', ...EPOCH_UNCHECKED, and: PROMISES_NOT_SETTLED },
   {
     name: 'a drop without settling',
-    file: 'node/members/mover',
+    file: 'node/members/rebalancer',
     find: 'return isSettling && learners.length === 0',
     by: 'return false && learners.length === 0',
     and: [LEAVES_WITH_ALL],
   },
   {
     name: 'what only an old copy has is kept below F',
-    file: 'core/register/learning',
+    file: 'core/register/replica-catch-up',
     find: 'isNone(accepted) ? floor : accepted) > 0;',
     by: 'accepted) > 0;',
     and: [
       {
-        file: 'node/members/settled-record',
+        file: 'node/members/majority-record',
         find: 'if (rounds === 0)',
         by: 'if (isNone(accepted)) return done({ accepted, state, maxOpTime }); if (rounds === 0)',
       },
@@ -142,10 +142,10 @@ const SEAT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'maxOpTime not learnt',
-    file: 'core/register/learning',
+    file: 'core/register/replica-catch-up',
     find: 'const latest = Math.max(before.maxOpTime, maxOpTime);',
     by: 'const latest = Math.max(before.maxOpTime, state?.opTimeMax ?? 0);',
   },
 ];
 
-export const MEMBER_MUTANTS: readonly Mutant[] = [...START_MUTANTS, ...SEAT_MUTANTS];
+export const MEMBER_MUTANTS: readonly Mutant[] = [...START_MUTANTS, ...REBALANCE_MUTANTS];

@@ -4,7 +4,7 @@ import { LOG_MUTANTS } from './log-mutants.js';
 import { MUTANTS } from './mutants.js';
 import { patchesOf, plant } from './mutant.js';
 import { PLANTED_BUGS, RARE_BUGS } from './planted-bugs.js';
-import { prove } from './prove.js';
+import { runMutant } from './run-mutant.js';
 
 /**
  * Maps planted bugs to the scenario that must catch each one. `npm run sim:mutants` also covers the bugs not listed
@@ -80,7 +80,7 @@ test('every bug that random schedules rarely expose has a directed scenario', (t
 });
 
 test('every directed scenario passes without a planted bug', async (t) => {
-  const { directed } = await prove(undefined, { seeds: 0, seconds: 0 });
+  const { directed } = await runMutant(undefined, { seeds: 0, seconds: 0 });
   t.deepEqual(directed, []);
 });
 
@@ -99,7 +99,7 @@ for (const [name, scenario] of CAUGHT) {
   test(`scenario "${scenario}" catches the planted bug "${name}"`, async (t) => {
     const mutant = MUTANTS.find((candidate) => candidate.name === name);
     t.truthy(mutant);
-    const { directed } = await prove(mutant, { seeds: 0, seconds: 0, scenario });
+    const { directed } = await runMutant(mutant, { seeds: 0, seconds: 0, scenario });
     t.deepEqual(directed, [scenario]);
   });
 }

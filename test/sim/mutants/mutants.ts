@@ -3,7 +3,7 @@ import { LOG_MUTANTS } from './log-mutants.js';
 import { MEMBER_MUTANTS } from './member-mutants.js';
 import type { Mutant } from './mutant.js';
 import { PATH_MUTANTS } from './path-mutants.js';
-import { UPKEEP_MUTANTS } from './upkeep-mutants.js';
+import { MAINTENANCE_MUTANTS } from './maintenance-mutants.js';
 
 const REPLICA_MUTANTS: readonly Mutant[] = [
   {
@@ -89,7 +89,7 @@ const WINDOW_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'maxOpTime left out when adopting a blind state',
-    file: 'core/register/adoption',
+    file: 'core/register/adopt-state',
     find: 'Math.max(state.windowFloor, maxOpTime)',
     by: 'state.windowFloor',
   },
@@ -133,7 +133,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...PATH_MUTANTS,
   ...WINDOW_MUTANTS,
   ...IDENTITY_MUTANTS,
-  ...UPKEEP_MUTANTS,
+  ...MAINTENANCE_MUTANTS,
   ...MEMBER_MUTANTS,
   ...LOG_MUTANTS,
 ];

@@ -6,7 +6,7 @@ const CONDITION = 'if (this.#state !== base || !agreed || supersedes || this.#op
 export const PATH_MUTANTS: readonly Mutant[] = [
   {
     name: 'an exception counted as applied',
-    file: 'node/requests/round',
+    file: 'node/requests/request-batch',
     find: 'excepted?.has(index) === true',
     by: 'false',
   },
@@ -18,13 +18,13 @@ export const PATH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a frame agreed to before it is durable',
-    file: 'node/peers/inbound-whole',
+    file: 'node/peers/batch-handler',
     find: '(exceptions) => { replica.whenWritten(() => answer(exceptions));',
     by: '(exceptions) => { answer(exceptions);',
   },
   {
     name: 'a frame read by one replica alone',
-    file: 'node/requests/read-round',
+    file: 'node/requests/read-batch',
     find: 'const { required } = this.plan;',
     by: 'const required = 1;',
   },
@@ -36,7 +36,7 @@ export const PATH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'adopting by version',
-    file: 'core/register/adoption',
+    file: 'core/register/adopt-state',
     find: 'compareBallots(promise.accepted, best.accepted) > 0',
     by: '(promise.state?.version.time ?? 0) > (best.state?.version.time ?? 0)',
   },
@@ -108,7 +108,7 @@ export const PATH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'latency write re-minted',
-    file: 'node/requests/latency-call',
+    file: 'node/requests/lww-call',
     find: 'const { operation } = request;',
     by: 'const { mint, clock } = this.#tools; const operation = { ...request.operation, id: mint.mint(key, clock.physicalMicros()) };',
   },
@@ -132,7 +132,7 @@ export const PATH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'expiry by a clock that is far ahead of the others',
-    file: 'core/peers/common-clock',
+    file: 'core/peers/median-clock',
     find: 'physical > common + this.bound ?',
     by: 'false ?',
   },
@@ -145,12 +145,12 @@ export const PATH_MUTANTS: readonly Mutant[] = [
   {
     name: 'a session not told that an answer is behind',
     file: 'core/value-reply',
-    find: 'behind: after !== undefined && !showsWhatWasSeen({ accepted, state }, after) ? true : undefined,',
+    find: 'behind: after !== undefined && !satisfiesSession({ accepted, state }, after) ? true : undefined,',
     by: 'behind: undefined,',
   },
   {
     name: 'a write below what its session saw taken for one that stands',
-    file: 'client/session/standings',
+    file: 'client/session/seen-versions',
     find: 'if (known !== undefined && compareBallots(accepted, known.accepted) < 0) return false;',
     by: '',
   },

@@ -2,7 +2,7 @@
 import { parseArgs } from 'node:util';
 import type { Caught } from './catch.js';
 import { MUTANTS } from './mutants.js';
-import { prove } from './prove.js';
+import { runMutant } from './run-mutant.js';
 
 const HELP = `Plants one bug at a time and reports which scenarios and which seed catch it.
 
@@ -35,7 +35,7 @@ if (values.help) {
   process.exit(0);
 }
 
-const { directed: failing } = await prove(undefined, { seeds: 0, seconds: 0 });
+const { directed: failing } = await runMutant(undefined, { seeds: 0, seconds: 0 });
 if (failing.length > 0)
   throw new Error(
     `these scenarios fail without a planted bug, so every bug would appear caught. Fix them first: ${failing.join(', ')}`,
@@ -48,7 +48,7 @@ if (!values.json)
   );
 let missed = 0;
 for (const mutant of chosen) {
-  const caught = await prove(mutant, effort);
+  const caught = await runMutant(mutant, effort);
   const isCaught = caught.directed.length > 0 || caught.seed !== undefined;
   if (!isCaught) missed += 1;
   print(values.json ? JSON.stringify({ name: mutant.name, ...caught }) : row(mutant.name, caught));

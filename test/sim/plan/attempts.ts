@@ -9,9 +9,9 @@ import type { Workload } from './plan.js';
 import type { Prng } from './prng.js';
 import type { Host } from '../cluster/scheduler.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
-import { describeReply } from '../judge/transcript.js';
+import { describeReply } from '../checkers/transcript.js';
 import type { SimNode } from '../cluster/sim-node.js';
-import { Violation } from '../judge/violation.js';
+import { Violation } from '../checkers/violation.js';
 
 export interface AttemptsOptions {
   readonly cluster: SimCluster;

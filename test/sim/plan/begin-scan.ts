@@ -4,12 +4,12 @@ import type { Reply, Request } from '../../../src/core/request.js';
 import type { Ring } from '../../../src/core/ring.js';
 import type { Plan } from './plan.js';
 import { Prng } from './prng.js';
-import type { Recorder } from '../judge/recorder.js';
+import type { Recorder } from '../checkers/recorder.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
 import type { SimNode } from '../cluster/sim-node.js';
 import { SimScan } from '../cluster/sim-scan.js';
 
-export interface ScanParts {
+export interface ScanDeps {
   readonly plan: Plan;
   readonly cluster: SimCluster;
   readonly ring: Ring;
@@ -19,7 +19,7 @@ export interface ScanParts {
 }
 
 /** Returns undefined if the plan has no scan. */
-export function beginScan(parts: ScanParts): SimScan | undefined {
+export function beginScan(parts: ScanDeps): SimScan | undefined {
   const { cluster, ring, plan, say } = parts;
   if (plan.scan === undefined) return undefined;
   for (const key of plan.scan.lasting) writeLasting(key, parts);
@@ -32,7 +32,7 @@ export function beginScan(parts: ScanParts): SimScan | undefined {
 /** The delay before retrying a write on a node that is not ready. */
 const PAUSE_MS = 50;
 
-function writeLasting(key: string, { cluster, ring, recorder, ask }: ScanParts): void {
+function writeLasting(key: string, { cluster, ring, recorder, ask }: ScanDeps): void {
   const node = cluster.node(ring.primary(key));
   const label = `lasting ${key}`;
   const id = node.mint(key)!;

@@ -9,7 +9,7 @@ export function drawFaults(nodes: readonly string[], operations: number, random:
 }
 
 /** Generates tombstone collections and policy changes. */
-export function drawUpkeep(
+export function drawMaintenance(
   nodes: readonly string[],
   keys: readonly string[],
   operations: number,

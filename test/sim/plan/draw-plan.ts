@@ -1,9 +1,9 @@
 /** Generates a simulation plan from a seed, using independent random streams for its parts. */
 import { POLICIES, type Policy } from '../../../src/core/policy.js';
-import { drawFaults, drawLostDisks, drawMembers, drawPossibleMembers, drawUpkeep } from './draw-faults.js';
+import { drawFaults, drawLostDisks, drawMembers, drawPossibleMembers, drawMaintenance } from './draw-faults.js';
 import type { Plan, Workload } from './plan.js';
 import { Prng } from './prng.js';
-import { withWrongTime } from './wrong-time.js';
+import { withFastClocks } from './fast-clocks.js';
 
 export type SchedulerKind = Plan['scheduler']['kind'];
 
@@ -22,7 +22,7 @@ export function drawMemberPlan(seed: number, scheduler?: SchedulerKind): Plan {
 
 function withTimeSource(plan: Plan): Plan {
   const random = new Prng(plan.seed, 'time source');
-  return random.chance(0.2) ? withWrongTime(plan, random) : plan;
+  return random.chance(0.2) ? withFastClocks(plan, random) : plan;
 }
 
 /** Adds membership changes to a plan. Removes policy changes, because rebalancing blocks them. */
@@ -86,7 +86,7 @@ function drawUsualPlan(seed: number, scheduler: SchedulerKind | undefined): Plan
     faults: [
       ...drawFaults(nodes, operations * clients.length, random),
       ...drawLostDisks(nodes, operations * clients.length, new Prng(seed, 'disks')),
-      ...drawUpkeep(nodes, keys, operations * clients.length, new Prng(seed, 'upkeep')),
+      ...drawMaintenance(nodes, keys, operations * clients.length, new Prng(seed, 'upkeep')),
     ],
   };
 }

@@ -1,5 +1,5 @@
 /** Injects each of a plan's faults after the specified number of client operations. */
-import type { MemberChange } from '../../../src/core/members/layout.js';
+import type { MemberChange } from '../../../src/core/members/rebalance-plan.js';
 import { addressesOf } from '../../node/test-cluster.js';
 import type { Fault } from './plan.js';
 import type { DiskCopy } from '../cluster/sim-disk.js';
@@ -55,7 +55,7 @@ export class Faults {
 
 /** Heals all partitions, restarts the nodes, and makes disks and links fast and reliable. */
 export function heal(cluster: SimCluster): void {
-  cluster.network.mendAll();
+  cluster.network.healAll();
   cluster.scheduler.calm();
   Object.assign(cluster.network.options, {
     drop: 0,
@@ -88,7 +88,7 @@ function begin(
       say(`partition: ${fault.name}${fault.stall ? ' (frames arrive afterwards)' : ''}`);
       for (const path of fault.cut) cluster.network.cut(path, fault.stall);
       later(fault.forMs, `partition over: ${fault.name}`, () => {
-        for (const path of fault.cut) cluster.network.mend(path);
+        for (const path of fault.cut) cluster.network.healLink(path);
       });
       return;
     case 'crash':
@@ -121,12 +121,12 @@ function begin(
       return;
     case 'jump':
     case 'drift':
-      misleadClock(cluster, fault, say);
+      skewClock(cluster, fault, say);
       return;
     case 'member':
     case 'collect':
     case 'policy':
-      keepUp(cluster, fault, say);
+      runAdminOperation(cluster, fault, say);
   }
 }
 
@@ -158,7 +158,7 @@ function changeMember(cluster: SimCluster, { node, via }: Extract<Fault, { kind:
   });
 }
 
-function misleadClock(cluster: SimCluster, fault: Extract<Fault, { kind: 'jump' | 'drift' }>, say: Say): void {
+function skewClock(cluster: SimCluster, fault: Extract<Fault, { kind: 'jump' | 'drift' }>, say: Say): void {
   const { clock } = cluster.node(fault.node);
   if (fault.kind === 'jump') {
     say(`${fault.node}'s clock jumps by ${fault.byMs.toFixed(0)} ms`);
@@ -169,7 +169,11 @@ function misleadClock(cluster: SimCluster, fault: Extract<Fault, { kind: 'jump' 
   clock.set(clock.offset, fault.ppm);
 }
 
-function keepUp(cluster: SimCluster, fault: Extract<Fault, { kind: 'member' | 'collect' | 'policy' }>, say: Say): void {
+function runAdminOperation(
+  cluster: SimCluster,
+  fault: Extract<Fault, { kind: 'member' | 'collect' | 'policy' }>,
+  say: Say,
+): void {
   if (fault.kind === 'member') return changeMember(cluster, fault, say);
   const node = cluster.node(fault.node);
   if (fault.kind === 'collect') {

@@ -1,6 +1,6 @@
 /** Runs a fixed range of seeds for the test suite and reports the first failure. */
 import { drawPlan, type SchedulerKind } from './draw-plan.js';
-import { reportFailure } from '../judge/report.js';
+import { reportFailure } from '../checkers/report.js';
 import { runPlan } from '../run-plan.js';
 
 export interface SeedsRun {

@@ -2,7 +2,7 @@ import test from 'ava';
 import { drawPlan } from './draw-plan.js';
 import { runPlan } from '../run-plan.js';
 import { shrink } from './shrink.js';
-import { Violation } from '../judge/violation.js';
+import { Violation } from '../checkers/violation.js';
 
 test('shrink returns the original plan if the violation does not reproduce', (t) => {
   const plan = drawPlan(5);

@@ -1,10 +1,10 @@
 /** Shrinks a failing plan for as long as it still violates the same invariant. */
 import type { Plan } from './plan.js';
 import { runPlan } from '../run-plan.js';
-import type { Violation } from '../judge/violation.js';
+import type { Violation } from '../checkers/violation.js';
 
 /** The number of seeds tried for each candidate plan. */
-const DICE = 6;
+const SEEDS_PER_CANDIDATE = 6;
 
 export interface Shrunk {
   readonly plan: Plan;
@@ -24,7 +24,7 @@ export function shrink(plan: Plan, violation: Violation, runsMax = 3_000): Shrun
     progress = false;
     for (const smaller of smallerPlans(best.plan)) {
       if (runs >= runsMax || steps >= STEPS_MAX) break;
-      const found = tryDice(smaller, violation.invariant);
+      const found = trySeeds(smaller, violation.invariant);
       runs += found.runs;
       steps += found.steps;
       if (found.violation === undefined) continue;
@@ -37,19 +37,19 @@ export function shrink(plan: Plan, violation: Violation, runsMax = 3_000): Shrun
 }
 
 /** Tries a candidate with several seeds, because shrinking changes the schedule and can hide the failure. */
-function tryDice(plan: Plan, invariant: string): Throws {
+function trySeeds(plan: Plan, invariant: string): CandidateResult {
   let steps = 0;
-  for (let dice = 0; dice < DICE; dice += 1) {
+  for (let dice = 0; dice < SEEDS_PER_CANDIDATE; dice += 1) {
     const thrown = { ...plan, seed: plan.seed + dice * 2 ** 32 };
     const result = runPlan(thrown);
     steps += result.steps;
     if (result.violation?.invariant !== invariant) continue;
     return { plan: thrown, violation: result.violation, runs: dice + 1, steps };
   }
-  return { plan, violation: undefined, runs: DICE, steps };
+  return { plan, violation: undefined, runs: SEEDS_PER_CANDIDATE, steps };
 }
 
-interface Throws {
+interface CandidateResult {
   readonly plan: Plan;
   readonly violation: Violation | undefined;
   readonly runs: number;

@@ -47,9 +47,9 @@ import {
   nodesOf,
   policyOf,
   replicasOf,
-} from './scenario-words.js';
-import { Violation } from '../judge/violation.js';
-import { Watch } from '../judge/watch.js';
+} from './scenario-parser.js';
+import { Violation } from '../checkers/violation.js';
+import { InvariantChecker } from '../checkers/invariant-checker.js';
 
 const MOMENT_MS = 60;
 const STUCK_MS = 1e9;
@@ -69,7 +69,7 @@ export function runScenario(text: string): string {
   const scenario = new Scenario(policyOf(lines), nodesOf(lines), replicasOf(lines));
   const happened: string[] = [];
   try {
-    for (const line of lines) happened.push(carryOut(scenario, line));
+    for (const line of lines) happened.push(runLine(scenario, line));
   } catch (error) {
     if (!(error instanceof Violation)) throw error;
     happened.push(`==> ${error.invariant}: ${error.message}`);
@@ -86,7 +86,7 @@ export function expectedOf(text: string): string {
     .join('\n');
 }
 
-function carryOut(scenario: Scenario, line: string): string {
+function runLine(scenario: Scenario, line: string): string {
   const [before = '', comment] = line.split('#', 2);
   const [command = '', expected] = before.split('=>', 2);
   const outcome = scenario.perform(
@@ -116,7 +116,7 @@ class Scenario {
     this.#replicas = replicas;
     this.#key = keyOfScenario(nodes, replicas);
     this.#session = new SimSession(replicas);
-    const watch = new Watch();
+    const watch = new InvariantChecker();
     this.#cluster = new SimCluster(planOfScenario(policy, nodes, replicas), watch);
     watch.use((node) => this.#cluster.node(node).disk, {
       nodes,
@@ -145,7 +145,7 @@ class Scenario {
     const [verb = '', subject = ''] = words;
     if (verb === 'collect') {
       checkKey(subject);
-      return this.#upkeep(label, words, (node, said) => {
+      return this.#runAdminCommand(label, words, (node, said) => {
         node.collect(this.#key, (collected) => {
           said(collected ? 'collected' : 'kept');
         });
@@ -153,13 +153,13 @@ class Scenario {
     }
     const change = memberChangeOf(verb, subject);
     if (change !== undefined)
-      return this.#upkeep(label, words, (node, said) => {
+      return this.#runAdminCommand(label, words, (node, said) => {
         this.#isMoving = true;
         node.changeMembers(change, (refused) => said(refused?.reason ?? 'taken on'));
       });
     if (verb !== 'change') return this.#ask(label, this.#request(label, words), words);
     if (!isPolicy(subject)) throw new Error(`unknown policy ${subject}`);
-    return this.#upkeep(label, words, (node, said) => {
+    return this.#runAdminCommand(label, words, (node, said) => {
       node.changePolicy(subject, ({ phase }) => {
         said(phase);
       });
@@ -167,7 +167,11 @@ class Scenario {
   }
 
   /** Runs an administrative command: tombstone collection, a membership change or a policy change. */
-  #upkeep(label: string, words: readonly string[], run: (node: SimNode, said: (what: string) => void) => void): string {
+  #runAdminCommand(
+    label: string,
+    words: readonly string[],
+    run: (node: SimNode, said: (what: string) => void) => void,
+  ): string {
     const asked: Asked = {};
     this.#asked.set(label, asked);
     run(this.#cluster.node(after('via', words) ?? 'n1'), (what) => {
@@ -189,8 +193,8 @@ class Scenario {
     const ways = words.map((word) => word.replace(':', ' '));
     if (command === 'cut' || command === 'hold') for (const way of ways) network.cut(way, command === 'hold');
     else if (command !== 'mend') return false;
-    else if (ways.length === 0) network.mendAll();
-    else for (const way of ways) network.mend(way);
+    else if (ways.length === 0) network.healAll();
+    else for (const way of ways) network.healLink(way);
     return true;
   }
 
@@ -272,8 +276,8 @@ class Scenario {
     const asked: Asked = { request };
     this.#asked.set(label, asked);
     const session = words.includes('session') ? this.#session : undefined;
-    node.execute(session?.asks(request) ?? request, (reply) => {
-      asked.reply = session?.saw(request, reply) ?? reply;
+    node.execute(session?.withSeenVersion(request) ?? request, (reply) => {
+      asked.reply = session?.recordReply(request, reply) ?? reply;
     });
     if (words.includes('meanwhile')) return this.#answerOf(asked);
     this.#run(MOMENT_MS, () => asked.reply !== undefined);

@@ -7,8 +7,8 @@ import { MEMBER_SCENARIOS } from './member-scenarios.js';
 import { PATH_SCENARIOS } from './path-scenarios.js';
 import { LOSS_SCENARIOS } from './loss-scenarios.js';
 import { REMOVAL_SCENARIOS } from './removal-scenarios.js';
-import { SEAT_SCENARIOS } from './seat-scenarios.js';
-import { UPKEEP_SCENARIOS } from './upkeep-scenarios.js';
+import { REBALANCE_SCENARIOS } from './rebalance-scenarios.js';
+import { MAINTENANCE_SCENARIOS } from './maintenance-scenarios.js';
 
 const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
   {
@@ -265,11 +265,11 @@ export const SCENARIOS: readonly DirectedScenario[] = [
   ...REGISTER_SCENARIOS,
   ...CLOCK_SCENARIOS,
   ...MEMBER_SCENARIOS,
-  ...SEAT_SCENARIOS,
+  ...REBALANCE_SCENARIOS,
   ...HANDOVER_SCENARIOS,
   ...REMOVAL_SCENARIOS,
   ...LOSS_SCENARIOS,
   ...PATH_SCENARIOS,
   ...LOG_SCENARIOS,
-  ...UPKEEP_SCENARIOS,
+  ...MAINTENANCE_SCENARIOS,
 ];

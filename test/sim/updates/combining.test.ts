@@ -2,11 +2,11 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import test, { type ExecutionContext } from 'ava';
 import type { Client } from '../../../src/client/client.js';
 import type { FulcrumError } from '../../../src/core/errors.js';
-import { fails } from '../../client/connected.js';
-import { append, increment, UpdateWorld } from './update-world.js';
+import { fails } from '../../client/client-fixture.js';
+import { append, increment, SdkSimulation } from './sdk-simulation.js';
 
-function scenario(title: string, body: (t: ExecutionContext, db: Client, world: UpdateWorld) => Promise<void>): void {
-  test.serial(title, (t) => new UpdateWorld().run(async (world) => body(t, await world.connect(), world)));
+function scenario(title: string, body: (t: ExecutionContext, db: Client, world: SdkSimulation) => Promise<void>): void {
+  test.serial(title, (t) => new SdkSimulation().run(async (world) => body(t, await world.connect(), world)));
 }
 
 const hang = (): Promise<never> => new Promise(() => undefined);

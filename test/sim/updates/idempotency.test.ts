@@ -4,8 +4,8 @@ import { z } from 'zod';
 import type { Client } from '../../../src/client/client.js';
 import { KEY_BYTES_MAX } from '../../../src/core/defaults.js';
 import { FulcrumError } from '../../../src/core/errors.js';
-import { fails } from '../../client/connected.js';
-import { append, increment, UpdateWorld } from './update-world.js';
+import { fails } from '../../client/client-fixture.js';
+import { append, increment, SdkSimulation } from './sdk-simulation.js';
 
 const SEEDS = Number(process.env['UPDATE_SEEDS'] ?? 12);
 
@@ -18,7 +18,7 @@ function contended(rival: Client, key: string): (n?: number) => Promise<number> 
 }
 
 test.serial('a repeated update is replayed, whatever its function does the second time', (t) =>
-  new UpdateWorld().run(async (world) => {
+  new SdkSimulation().run(async (world) => {
     const [a, b, options] = [await world.connect(), await world.connect(), { opId: 'x'.repeat(255) }];
     const { version, receipt } = await a.update('k', contended(b, 'k'), options);
     t.false(receipt.replayed);
@@ -39,7 +39,7 @@ test.serial('a repeated update is replayed, whatever its function does the secon
 );
 
 test.serial('a function that throws or changes nothing leaves the opId usable', (t) =>
-  new UpdateWorld().run(async (world) => {
+  new SdkSimulation().run(async (world) => {
     const [db, options] = [await world.connect(), { opId: 'x' }];
     await t.throwsAsync(
       db.update('k', () => Promise.reject(new Error('no')), options),
@@ -51,7 +51,7 @@ test.serial('a function that throws or changes nothing leaves the opId usable', 
 );
 
 test.serial('an opId belongs to one key and one kind of write', (t) =>
-  new UpdateWorld().run(async (world) => {
+  new SdkSimulation().run(async (world) => {
     const db = await world.connect();
     await db.put('k', 1, { opId: 'put' });
     await db.update('k', increment, { opId: 'update' });
@@ -66,7 +66,7 @@ test.serial('an opId belongs to one key and one kind of write', (t) =>
 );
 
 test.serial('the names stored for an opId never change between SDK versions', (t) =>
-  new UpdateWorld().run(async (world) => {
+  new SdkSimulation().run(async (world) => {
     const db = await world.connect();
     await db.update('k', increment, { opId: 'x' });
     const hash = createHmac('sha256', 'fulcrum-update').update('x').digest('base64url');
@@ -76,7 +76,7 @@ test.serial('the names stored for an opId never change between SDK versions', (t
 );
 
 test.serial('a collection replays the value of the first call through its schema', (t) =>
-  new UpdateWorld().run(async (world) => {
+  new SdkSimulation().run(async (world) => {
     const counts = (await world.connect()).collection('c/', z.string().transform(Number));
     for (const replayed of [false, true]) {
       t.like(await counts.update('k', (n) => String(increment(n)), { opId: 'x' }), {
@@ -90,7 +90,7 @@ test.serial('a collection replays the value of the first call through its schema
 
 for (const recovery of ['retry', 'resolve'] as const) {
   test.serial(`after a client crash at any message, ${recovery} finds the right outcome`, (t) =>
-    new UpdateWorld().run(async (world) => {
+    new SdkSimulation().run(async (world) => {
       const db = await world.connect();
       for (let step = 0, finished = false; !finished; step += 1) {
         const [key, opId] = [`k${step}`, `op${step}`];
@@ -113,7 +113,7 @@ for (const recovery of ['retry', 'resolve'] as const) {
   );
 }
 
-async function injectFaults(world: UpdateWorld): Promise<void> {
+async function injectFaults(world: SdkSimulation): Promise<void> {
   const { cluster, random } = world;
   for (let round = 0; round < 8; round += 1) {
     await world.sleep(random.around(100));
@@ -121,7 +121,7 @@ async function injectFaults(world: UpdateWorld): Promise<void> {
     if (random.chance(0.6)) node!.crash();
     else cluster.network.cut(`${node!.name}>${peer!.name}`, random.chance(0.5));
     await world.sleep(random.around(150));
-    cluster.network.mendAll();
+    cluster.network.healAll();
     if (!node!.running) node!.start();
   }
 }
@@ -129,7 +129,7 @@ async function injectFaults(world: UpdateWorld): Promise<void> {
 for (let seed = 1; seed <= SEEDS; seed += 1) {
   const policy = (['PC/EC', 'PC/EL', 'PA/EC', 'PA/EL'] as const)[seed % 4];
   test.serial(`seed ${seed}, ${policy}: under faults, updates apply at most once and every answer is true`, (t) =>
-    new UpdateWorld(seed, policy).run(async (world) => {
+    new SdkSimulation(seed, policy).run(async (world) => {
       const { random, cluster } = world;
       const lossy = (): number => (random.chance(0.03) ? Infinity : random.around(random.chance(0.05) ? 200 : 1));
       const clients = await Promise.all([1, 2, 3].map(() => world.connect(lossy, { attemptTimeoutMs: 150 })));

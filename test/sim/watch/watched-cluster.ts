@@ -1,6 +1,6 @@
 /** Runs the real SDK, with change streams, against simulated nodes on simulated time. */
 import { setImmediate } from 'node:timers/promises';
-import { hmacCursorSeal } from '../../../src/adapters/system/cursor-seal.js';
+import { hmacCursorSeal } from '../../../src/adapters/system/cursor-signing.js';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
 import { settingsOf } from '../../../src/client/calls/settings.js';
@@ -59,7 +59,7 @@ export class WatchedCluster {
   }
 
   heal(): void {
-    this.sim.network.mendAll();
+    this.sim.network.healAll();
     for (const node of this.sim.nodes) node.start();
   }
 

@@ -1,7 +1,7 @@
 /** A gRPC client for one node's Admin service (proto/admin.proto). */
 import { Client, connectivityState, type ClientReadableStream, type ServiceError } from '@grpc/grpc-js';
 import { FulcrumError } from '../../../core/errors.js';
-import type { MemberChange } from '../../../core/members/layout.js';
+import type { MemberChange } from '../../../core/members/rebalance-plan.js';
 import type { Policy } from '../../../core/policy.js';
 import type { ValueEncoding } from '../../../core/register/state.js';
 import type {
@@ -20,10 +20,10 @@ import type { ValueCodec } from '../../../ports/value-codec.js';
 import { answeredError, fromGrpc } from '../grpc-errors.js';
 import { CLIENT_OPTIONS } from '../grpc-options.js';
 import { ADMIN_SERVICE } from '../grpc-services.js';
-import { diallingWith } from '../tls.js';
+import { createDialer } from '../tls.js';
 
 /** Methods whose outcome is unknown if the response is lost. */
-const NOT_FOR_CERTAIN: readonly Method[] = ['Conflicts', 'ChangeMembers', 'ChangeUser'];
+const INDEFINITE_METHODS: readonly Method[] = ['Conflicts', 'ChangeMembers', 'ChangeUser'];
 
 /** Failed calls reject with a FulcrumError. */
 export class AdminClient implements AdminCalls {
@@ -34,7 +34,7 @@ export class AdminClient implements AdminCalls {
 
   /** Connects on the first call. `codec` decodes conflict values. Without `credentials` the connection is plaintext. */
   constructor(address: string, codec: ValueCodec, credentials?: Credentials) {
-    const { credentials: channel, options } = diallingWith(credentials)(address);
+    const { credentials: channel, options } = createDialer(credentials)(address);
     this.#address = address;
     this.#codec = codec;
     this.#dial = () => new Client(address, channel, { ...CLIENT_OPTIONS, ...options });
@@ -113,7 +113,7 @@ export class AdminClient implements AdminCalls {
     return new Promise((resolve, reject) => {
       const answered = (error: ServiceError | null, reply: T | undefined): void => {
         if (error === null) resolve(reply as T);
-        else reject(this.#errorOf(error, !NOT_FOR_CERTAIN.includes(method)));
+        else reject(this.#errorOf(error, !INDEFINITE_METHODS.includes(method)));
       };
       const deserialize = responseDeserialize as (bytes: Buffer) => T;
       const options = { deadline: Date.now() + timeoutMs };

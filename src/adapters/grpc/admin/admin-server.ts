@@ -1,15 +1,15 @@
 /** Implements the Admin service of proto/admin.proto. */
 import type { sendUnaryData, ServerUnaryCall, ServerWritableStream, UntypedHandleCall } from '@grpc/grpc-js';
 import type { MemberStats, NodeStats } from '../../../core/live/node-stats.js';
-import type { Standing } from '../../../core/members/standing.js';
+import type { MemberStatus } from '../../../core/members/member-status.js';
 import { isPolicy, POLICIES } from '../../../core/policy.js';
-import { CROWDED_NOTICE } from '../../../core/live/watchers.js';
+import { WATCHER_LIMIT_MESSAGE } from '../../../core/live/watchers.js';
 import { formatVersion } from '../../../core/register/version.js';
 import type { Conflict, ConflictSide } from '../../../core/repair/conflict-ledger.js';
 import type { AdminService, LiveSource } from '../../../ports/admin.js';
 import type { Hello } from '../../../ports/pipe.js';
 import { encodeRecord } from '../../disk/record-codec.js';
-import type { Editions } from '../../../core/wire-version.js';
+import type { ClusterVersions } from '../../../core/wire-version.js';
 import { refusal } from '../grpc-errors.js';
 import { changeMembersHandler } from './member-server.js';
 
@@ -29,16 +29,16 @@ interface ConflictsRequest {
   readonly limit: number;
 }
 
-export interface AdminParts {
+export interface AdminHandlerDeps {
   readonly admin: AdminService;
   /** The source of the node's per-second statistics. */
   readonly live: LiveSource;
   readonly hello: () => Hello;
-  readonly editions: () => Editions;
+  readonly editions: () => ClusterVersions;
 }
 
 /** A handler for each method, by name. */
-export function adminHandlers({ admin, live, hello, editions }: AdminParts): Record<string, UntypedHandleCall> {
+export function adminHandlers({ admin, live, hello, editions }: AdminHandlerDeps): Record<string, UntypedHandleCall> {
   const status = (_call: ServerUnaryCall<object, object>, answer: sendUnaryData<object>): void => {
     answer(null, { ...statusMessage(hello(), admin.stats()), ...editions() });
   };
@@ -103,7 +103,7 @@ function watchHandler(live: LiveSource) {
       onSample: (sample) => call.write(sample),
       onEnd: (notice) => (notice === undefined ? call.end() : call.emit('error', refusal('OVERLOADED', notice))),
     });
-    if (end === undefined) call.emit('error', refusal('OVERLOADED', CROWDED_NOTICE));
+    if (end === undefined) call.emit('error', refusal('OVERLOADED', WATCHER_LIMIT_MESSAGE));
     else call.on('cancelled', end);
   };
 }
@@ -128,7 +128,7 @@ function statusMessage({ cluster, process, replicas, nodes }: Hello, stats: Node
   };
 }
 
-function membersMessage(standing: Standing, { epoch, layout, lost, moved }: MemberStats): object {
+function membersMessage(standing: MemberStatus, { epoch, layout, lost, moved }: MemberStats): object {
   const { move, ...rest } = layout;
   return { ...standing, epoch, ...rest, next: move?.to, isSettling: move?.isSettling, lost, moved };
 }

@@ -3,9 +3,9 @@ import { Client, type ServiceError } from '@grpc/grpc-js';
 import { FulcrumError } from '../../../core/errors.js';
 import type { ChaosState, ClockFault, DiskFault } from '../../../ports/chaos.js';
 import type { Credentials } from '../../../ports/tls.js';
-import { fromGrpc, saidBy } from '../grpc-errors.js';
+import { fromGrpc, describeGrpcError } from '../grpc-errors.js';
 import { CHAOS_SERVICE } from '../grpc-services.js';
-import { diallingWith } from '../tls.js';
+import { createDialer } from '../tls.js';
 
 const CALL_TIMEOUT_MS = 5_000;
 
@@ -17,7 +17,7 @@ function call(
   credentials: Credentials | undefined,
 ): Promise<ChaosState> {
   const { path, requestSerialize, responseDeserialize } = CHAOS_SERVICE[method]!;
-  const { credentials: channel, options } = diallingWith(credentials)(address);
+  const { credentials: channel, options } = createDialer(credentials)(address);
   const client = new Client(address, channel, options);
   return new Promise<ChaosState>((resolve, reject) => {
     client.makeUnaryRequest(
@@ -39,7 +39,7 @@ function refusedBy(address: string, error: ServiceError): FulcrumError {
   const { code } = fromGrpc(error, address, false);
   const retryable = code !== 'INVALID_ARGUMENT';
   return new FulcrumError(
-    { code, message: `${address}: ${saidBy(error)}`, definite: !retryable, retryable },
+    { code, message: `${address}: ${describeGrpcError(error)}`, definite: !retryable, retryable },
     { cause: error },
   );
 }

@@ -1,10 +1,10 @@
 /** Subscribes to live statistics from every node and reconnects after failures. */
-import { clusterLive, type ClusterLive } from '../../../core/live/cluster-live.js';
+import { clusterLive, type ClusterLive } from '../../../core/live/cluster-stats.js';
 import { LIVE_PERIOD_MS, RECONNECT_BACKOFF_MAX_MS } from '../../../core/defaults.js';
 import type { LiveSample } from '../../../core/live/live-sample.js';
 import type { Clock, Timer } from '../../../ports/clock.js';
 import type { Credentials } from '../../../ports/tls.js';
-import { diallingWith, type Dialling } from '../tls.js';
+import { createDialer, type Dialer } from '../tls.js';
 import { watchNode, type NodeWatcher } from './node-watch.js';
 
 export interface ClusterWatchOptions {
@@ -20,7 +20,7 @@ const SILENT_AFTER_MS = 2.5 * LIVE_PERIOD_MS;
 
 class Subscription {
   readonly #clock: Clock;
-  readonly #dialling: Dialling;
+  readonly #dialling: Dialer;
   #end: (() => void) | undefined;
   #retry: Timer | undefined;
   #heard: { readonly sample: LiveSample; readonly atMs: number } | undefined;
@@ -29,7 +29,7 @@ class Subscription {
     readonly address: string,
     readonly node: string | undefined,
     clock: Clock,
-    dialling: Dialling,
+    dialling: Dialer,
   ) {
     this.#clock = clock;
     this.#dialling = dialling;
@@ -71,7 +71,7 @@ export class ClusterWatch {
 
   /** Subscribes immediately. A node counts as silent until its first sample arrives. */
   constructor({ nodes, clock, credentials }: ClusterWatchOptions) {
-    const dialling = diallingWith(credentials);
+    const dialling = createDialer(credentials);
     this.#subscriptions = nodes.map(({ address, id }) => new Subscription(address, id, clock, dialling));
   }
 

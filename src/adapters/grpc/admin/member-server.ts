@@ -3,7 +3,7 @@ import type { sendUnaryData, ServerUnaryCall } from '@grpc/grpc-js';
 import { parseAddress } from '../../../core/cluster-file/address.js';
 import { NAME_PATTERN } from '../../../core/cluster-file/schema.js';
 import type { ErrorDetails } from '../../../core/errors.js';
-import type { MemberAddress, MemberChange } from '../../../core/members/layout.js';
+import type { MemberAddress, MemberChange } from '../../../core/members/rebalance-plan.js';
 import type { AdminService, RefusedChange } from '../../../ports/admin.js';
 import { failure, refusal } from '../grpc-errors.js';
 

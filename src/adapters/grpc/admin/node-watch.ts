@@ -4,7 +4,7 @@ import type { FulcrumError } from '../../../core/errors.js';
 import type { LiveSample } from '../../../core/live/live-sample.js';
 import { fromGrpc } from '../grpc-errors.js';
 import { ADMIN_SERVICE } from '../grpc-services.js';
-import { PLAIN, type Dialling } from '../tls.js';
+import { PLAIN, type Dialer } from '../tls.js';
 
 export interface NodeWatcher {
   onSample(sample: LiveSample): void;
@@ -13,7 +13,7 @@ export interface NodeWatcher {
 }
 
 /** Returns a function that cancels the subscription and its callbacks. The open stream keeps the process alive. */
-export function watchNode(address: string, watcher: NodeWatcher, dialling: Dialling = PLAIN): () => void {
+export function watchNode(address: string, watcher: NodeWatcher, dialling: Dialer = PLAIN): () => void {
   const { path, requestSerialize, responseDeserialize } = ADMIN_SERVICE['Watch']!;
   const { credentials: channel, options } = dialling(address);
   const client = new Client(address, channel, options);

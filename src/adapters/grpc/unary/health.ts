@@ -10,7 +10,7 @@ const SERVICE = 'grpc.health.v1.Health';
 const METHODS = ['Check', 'Watch', 'List'] as const;
 
 /** The service definition and handlers captured from the health library. Handler names are lowercase. */
-interface Made {
+interface LoadedHealth {
   readonly health: HealthImplementation;
   readonly service: Readonly<Record<string, MethodDefinition<unknown, unknown>>>;
   readonly handlers: Readonly<Record<string, (call: Call, answer?: Answer) => void>>;
@@ -25,15 +25,15 @@ type Answer = (error: object | null, message?: unknown) => void;
 
 export class Health {
   #isServing = false;
-  #making: Promise<Made> | undefined;
-  #made: Made | undefined;
+  #making: Promise<LoadedHealth> | undefined;
+  #made: LoadedHealth | undefined;
 
   /** @param services - the service names to report on; '' means the whole server */
   constructor(private readonly services: readonly string[]) {}
 
   setServing(isServing: boolean): void {
     this.#isServing = isServing;
-    if (this.#made !== undefined) this.#tell(this.#made.health);
+    if (this.#made !== undefined) this.#publishStatus(this.#made.health);
   }
 
   addToServer(server: Pick<Server, 'addService'>): void {
@@ -70,17 +70,17 @@ export class Health {
     return (call: Call, answer?: Answer) => void handle(call, answer);
   }
 
-  async #make(): Promise<Made> {
+  async #make(): Promise<LoadedHealth> {
     const { HealthImplementation, service } = await import('grpc-health-check');
     const health = new HealthImplementation();
-    const added: Made['handlers'][] = [];
-    health.addToServer({ addService: (_: unknown, handlers: Made['handlers']) => added.push(handlers) });
-    this.#tell(health);
-    this.#made = { health, service: service as unknown as Made['service'], handlers: added[0]! };
+    const added: LoadedHealth['handlers'][] = [];
+    health.addToServer({ addService: (_: unknown, handlers: LoadedHealth['handlers']) => added.push(handlers) });
+    this.#publishStatus(health);
+    this.#made = { health, service: service as unknown as LoadedHealth['service'], handlers: added[0]! };
     return this.#made;
   }
 
-  #tell(health: HealthImplementation): void {
+  #publishStatus(health: HealthImplementation): void {
     for (const name of this.services) health.setStatus(name, this.#isServing ? 'SERVING' : 'NOT_SERVING');
   }
 }

@@ -1,14 +1,14 @@
 /** Converts the JSON encoding of the unary API to and from the stored encoding, which every SDK version reads. */
 import { isUtf8 } from 'node:buffer';
-import { invalidArgument, messageOf, withoutStop } from '../../../core/errors.js';
-import { fromJson, JsonRoom, parseJson, toJson } from '../../../core/json-value.js';
+import { invalidArgument, messageOf, withoutFinalPeriod } from '../../../core/errors.js';
+import { fromJson, JsonSizeBudget, parseJson, toJson } from '../../../core/json-value.js';
 import type { EncodedValue } from '../../../ports/value-codec.js';
 import { CodecError } from '../../wire/codec-error.js';
 import { MsgpackValueCodec } from '../../wire/value-codec.js';
 
 /** Keeps a reply below the 4 MiB that gRPC clients accept by default. */
 const JSON_BYTES_MAX = 4_000_000;
-/** JsonRoom only estimates the length. It stops the conversion of a value that is far too large. */
+/** JsonSizeBudget only estimates the length. It stops the conversion of a value that is far too large. */
 const ESTIMATE_MAX = 8 * 1024 * 1024;
 
 const codec = new MsgpackValueCodec();
@@ -19,7 +19,7 @@ export function storedFromJson(json: Uint8Array): EncodedValue {
   try {
     return codec.encode(fromJson(parseJson(new TextDecoder().decode(json))));
   } catch (cause) {
-    throw new CodecError(`the JSON value cannot be stored: ${withoutStop(messageOf(cause))}`, { cause });
+    throw new CodecError(`the JSON value cannot be stored: ${withoutFinalPeriod(messageOf(cause))}`, { cause });
   }
 }
 
@@ -31,7 +31,7 @@ export function jsonFromStored(stored: Uint8Array): Uint8Array {
   } catch (cause) {
     throw unconvertible(`is not valid MessagePack (${messageOf(cause)})`);
   }
-  const json = Buffer.from(JSON.stringify(toJson(value, new JsonRoom(ESTIMATE_MAX))));
+  const json = Buffer.from(JSON.stringify(toJson(value, new JsonSizeBudget(ESTIMATE_MAX))));
   if (json.length > JSON_BYTES_MAX) throw unconvertible(`is ${json.length} bytes as JSON (maximum: ${JSON_BYTES_MAX})`);
   return json;
 }

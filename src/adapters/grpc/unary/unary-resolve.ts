@@ -14,16 +14,16 @@ export interface UnaryResolve {
   readonly timeoutMs: number;
 }
 
-export interface ResolveLook {
+export interface ResolveLookup {
   readonly request: MutateRequest;
   /** Whether the write was last-writer-wins, in which case it may exist on only one replica. */
   readonly isLatency: boolean;
 }
 
 /** The next step after a lookup: another lookup, a response or an error. */
-type Looked = ResolveLook | { readonly message: object } | { readonly error: ErrorReply };
+type LookupResult = ResolveLookup | { readonly message: object } | { readonly error: ErrorReply };
 
-export function lookOf(message: UnaryResolve, mint: (key: string) => Ballot): ResolveLook {
+export function lookupOf(message: UnaryResolve, mint: (key: string) => Ballot): ResolveLookup {
   const { operationId, operationName } = message;
   if ((operationId === '') === (operationName === '')) {
     throw new CodecError('set exactly one of operation_id and operation_name');
@@ -43,7 +43,7 @@ export function lookOf(message: UnaryResolve, mint: (key: string) => Ballot): Re
  * Decides the next step from a lookup's reply. Ruling out a last-writer-wins write requires all replicas, because any
  * one of them may hold it.
  */
-export function afterLook({ request, isLatency }: ResolveLook, reply: Reply): Looked {
+export function afterLookup({ request, isLatency }: ResolveLookup, reply: Reply): LookupResult {
   if (reply.kind === 'mutated') return { message: { outcome: 'APPLIED', receipt: receiptMessage(reply) } };
   const isLast = !isLatency || request.level === 'ALL';
   if (reply.kind !== 'error') return { message: UNKNOWN };

@@ -13,13 +13,13 @@ import { requestProblem, type Reply, type Request, type ValueReply } from '../..
 import type { Caller, Kv } from '../../../ports/kv.js';
 import { CLIENT_HEADER, callerOf } from '../client-identity.js';
 import { CodecError } from '../../wire/codec-error.js';
-import { replyBytes } from '../../wire/frame-parts.js';
+import { replyBytes } from '../../wire/frame-splitting.js';
 import { messageProblem } from './message-check.js';
 import { frameRefusal, statusOf, type CallStatus } from '../grpc-errors.js';
-import type { Guard } from '../guard.js';
+import type { AuthGuard } from '../auth-guard.js';
 import { textFieldsOf } from '../grpc-services.js';
-import type { Turns } from '../turns.js';
-import { LET_GO, type UnreadReplies } from '../reply-queue.js';
+import type { FairScheduler } from '../fair-scheduler.js';
+import { REPLY_DROPPED, type UnreadReplies } from '../reply-queue.js';
 import {
   acceptsJson,
   deleteRequest,
@@ -36,7 +36,7 @@ import {
   type UnaryList,
   type UnaryPut,
 } from './unary-messages.js';
-import { afterLook, lookOf, type ResolveLook, type UnaryResolve } from './unary-resolve.js';
+import { afterLookup, lookupOf, type ResolveLookup, type UnaryResolve } from './unary-resolve.js';
 
 /** Replaces an unparsable request so that the handler can return the reason. */
 interface Malformed {
@@ -51,23 +51,23 @@ type UnaryCall = ServerUnaryCall<AnyMessage | Malformed, object>;
 /** Sends a response. `bytes` counts against the unread reply budget until the call ends. */
 type Answer = (error: CallStatus | null, message?: object, bytes?: number) => void;
 
-type CarryOut<R> = (what: R, caller: Caller, answer: Answer) => void;
+type Executor<R> = (what: R, caller: Caller, answer: Answer) => void;
 
 interface UnaryServerOptions {
   readonly kv: Kv;
   readonly policy: () => Policy;
   readonly mint: (key: string) => Ballot;
-  readonly turns: Turns;
+  readonly turns: FairScheduler;
   readonly unread: UnreadReplies;
-  readonly guard: Guard;
+  readonly guard: AuthGuard;
 }
 
 export class UnaryServer {
   readonly #kv: Kv;
   readonly #minter: Minter;
-  readonly #turns: Turns;
+  readonly #turns: FairScheduler;
   readonly #unread: UnreadReplies;
-  readonly #guard: Guard;
+  readonly #guard: AuthGuard;
 
   constructor({ kv, policy, mint, turns, unread, guard }: UnaryServerOptions) {
     this.#guard = guard;
@@ -88,7 +88,7 @@ export class UnaryServer {
   }
 
   #handler(toRequest: (message: AnyMessage) => Request): UntypedHandleCall {
-    const execute: CarryOut<Request> = (request, caller, answer) => this.#execute(request, caller, answer);
+    const execute: Executor<Request> = (request, caller, answer) => this.#execute(request, caller, answer);
     return this.#handle((message, deadline) => withDeadline(toRequest(message), deadline), execute);
   }
 
@@ -100,14 +100,14 @@ export class UnaryServer {
   }
 
   #resolve(): UntypedHandleCall {
-    const toLook = (message: AnyMessage, deadline: Date | number): ResolveLook => {
-      const { request, isLatency } = lookOf(message, (key) => this.#minter.mint(key));
+    const toLook = (message: AnyMessage, deadline: Date | number): ResolveLookup => {
+      const { request, isLatency } = lookupOf(message, (key) => this.#minter.mint(key));
       return { request: withDeadline(request, deadline), isLatency };
     };
-    return this.#handle(toLook, (look, caller, answer) => this.#look(look, caller, answer));
+    return this.#handle(toLook, (look, caller, answer) => this.#lookup(look, caller, answer));
   }
 
-  #handle<R>(toWork: (message: AnyMessage, deadline: Date | number) => R, carryOut: CarryOut<R>): UntypedHandleCall {
+  #handle<R>(toWork: (message: AnyMessage, deadline: Date | number) => R, carryOut: Executor<R>): UntypedHandleCall {
     const handle = (call: UnaryCall, caller: Caller, answer: Answer): void => {
       try {
         if (isMalformed(call.request)) throw new CodecError(call.request.malformed);
@@ -131,7 +131,7 @@ export class UnaryServer {
   #counted(call: UnaryCall, { connection }: Caller, answer: sendUnaryData<object>): Answer {
     return (error, message, bytes = 0) => {
       if (bytes > 0 && !call.cancelled) {
-        if (!this.#unread.hasRoomFor(connection)) return answer(statusOf({ kind: 'error', error: LET_GO }, ''));
+        if (!this.#unread.hasRoomFor(connection)) return answer(statusOf({ kind: 'error', error: REPLY_DROPPED }, ''));
         this.#unread.count(connection, bytes);
         // grpc-js emits `cancelled` whenever a call ends, even successfully.
         call.once('cancelled', () => this.#unread.count(connection, -bytes));
@@ -153,10 +153,10 @@ export class UnaryServer {
     this.#kv.execute(request, done, caller);
   }
 
-  #look(look: ResolveLook, caller: Caller, answer: Answer): void {
+  #lookup(look: ResolveLookup, caller: Caller, answer: Answer): void {
     const done = (reply: Reply): void => {
-      const looked = afterLook(look, reply);
-      if ('request' in looked) this.#look(looked, caller, answer);
+      const looked = afterLookup(look, reply);
+      if ('request' in looked) this.#lookup(looked, caller, answer);
       else if ('error' in looked) answer(statusOf(looked.error, ''));
       else answer(null, looked.message);
     };

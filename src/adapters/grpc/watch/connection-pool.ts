@@ -1,6 +1,6 @@
 /** The HTTP/2 connections that carry change streams. */
-import { DialledSession } from '../dialled-session.js';
-import type { Dialling } from '../tls.js';
+import { GrpcClientSession } from '../client-session.js';
+import type { Dialer } from '../tls.js';
 
 /** Below the server's limit of concurrent streams, past which HTTP/2 queues a stream without any error. */
 const STREAMS_MAX = 500;
@@ -8,7 +8,7 @@ const STREAMS_MAX = 500;
 const LINGER_MS = 1_500;
 
 interface Connection {
-  readonly session: DialledSession;
+  readonly session: GrpcClientSession;
   readonly address: string;
   /** The node that last answered, or until then the node that is wanted. Behind a load balancer they may differ. */
   node: string | undefined;
@@ -18,7 +18,7 @@ interface Connection {
 export class ConnectionPool {
   readonly #connections = new Set<Connection>();
 
-  constructor(private readonly dialling: Dialling) {}
+  constructor(private readonly dialling: Dialer) {}
 
   /** Reserves one stream on a connection to `node` at `address`. */
   acquire(address: string, node: string | undefined): Connection {
@@ -29,7 +29,7 @@ export class ConnectionPool {
       return connection;
     }
     const connection = {
-      session: new DialledSession(address, this.dialling(address)),
+      session: new GrpcClientSession(address, this.dialling(address)),
       address,
       node,
       streams: 1,

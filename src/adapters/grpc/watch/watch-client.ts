@@ -1,27 +1,27 @@
 /** Streams key changes from nodes through the Watch call of proto/kv.proto. */
 import { messageOf } from '../../../core/errors.js';
-import { nodeOfLog, type LogPlace } from '../../../core/watch/coverage.js';
+import { nodeOfLog, type ChangeLogPosition } from '../../../core/watch/gap-detection.js';
 import { WIRE_VERSION_MAX } from '../../../core/wire-version.js';
 import type { ChangedRange, ChangeListener, ChangePage, ChangeTransport } from '../../../ports/changes.js';
 import type { Credentials } from '../../../ports/tls.js';
 import { CodecError } from '../../wire/codec-error.js';
 import { fromGrpc } from '../grpc-errors.js';
 import { KV_SERVICE } from '../grpc-services.js';
-import { NO_LONGER_USER } from '../guard.js';
-import { diallingWith } from '../tls.js';
+import { NO_LONGER_USER } from '../auth-guard.js';
+import { createDialer } from '../tls.js';
 import { ConnectionPool } from './connection-pool.js';
 
 export class GrpcChangeTransport implements ChangeTransport {
   readonly #pool: ConnectionPool;
 
   constructor(credentials?: Credentials) {
-    this.#pool = new ConnectionPool(diallingWith(credentials));
+    this.#pool = new ConnectionPool(createDialer(credentials));
   }
 
   follow(
     address: string,
     range: ChangedRange,
-    since: LogPlace | undefined,
+    since: ChangeLogPosition | undefined,
     listener: ChangeListener,
     node?: string,
   ): () => void {

@@ -1,11 +1,11 @@
 /** Serves the Watch call of proto/kv.proto, which streams changes to the keys that the caller may read. */
 import type { ServerWritableStream, UntypedHandleCall } from '@grpc/grpc-js';
 import { KEY_WATCHERS_MAX } from '../../../core/defaults.js';
-import { ALL_RIGHTS, readableParts, type Grants } from '../../../core/rights.js';
+import { ALL_RIGHTS, readableParts, type Grants } from '../../../core/permissions.js';
 import { rangeProblem } from '../../../core/scan/key-range.js';
 import type { ChangedRange, ChangePage, ChangeSource, Following } from '../../../ports/changes.js';
 import { refusal, type CallStatus } from '../grpc-errors.js';
-import { NO_LONGER_USER, type Guard } from '../guard.js';
+import { NO_LONGER_USER, type AuthGuard } from '../auth-guard.js';
 
 interface KeyWatchMessage extends ChangedRange {
   /** ID of the log to resume from. Empty to receive only new changes. */
@@ -20,7 +20,7 @@ const USERS_NOT_LOADED = 'This node has not loaded the list of users yet. Retry 
 const FORBIDDEN = 'This user may not read any key in the watched range. Grant read access, or watch another range';
 
 /** Creates the Watch handler. A change to the user's permissions ends the stream so that the client resubscribes. */
-export function watchHandler(changes: ChangeSource, guard: Guard): UntypedHandleCall {
+export function watchHandler(changes: ChangeSource, guard: AuthGuard): UntypedHandleCall {
   let watchers = 0;
   const handle = (call: WatchCall): void => {
     const who = guard.identify(call);

@@ -5,10 +5,10 @@ import type { ReceiptShape } from '../../../core/receipt.js';
 import type { ErrorReply, ListReply, MutateReply, Reply, ValueReply } from '../../../core/request.js';
 import { NO_VERSION, versionOf, type Version } from '../../../core/register/version.js';
 import { readBallots, writeBallots } from './ballot-column.js';
-import { readByteArrays, writeByteArrays } from './run-columns.js';
+import { readByteArrays, writeByteArrays } from './variable-length-columns.js';
 import { CodecError } from '../codec-error.js';
 import { Dictionary } from './dictionary.js';
-import { readErrors, writeErrors, readLists, writeLists, readReceipts, writeReceipts } from './reply-parts.js';
+import { readErrors, writeErrors, readLists, writeLists, readReceipts, writeReceipts } from './reply-fields.js';
 import type { FrameReader } from '../frame-reader.js';
 import type { FrameWriter } from '../frame-writer.js';
 import {

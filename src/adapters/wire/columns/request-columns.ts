@@ -12,7 +12,7 @@ import {
 import type { GetRequest, MutateRequest, Request } from '../../../core/request.js';
 import type { Version } from '../../../core/register/version.js';
 import { readBallots, writeBallots } from './ballot-column.js';
-import { readByteArrays, writeByteArrays, readTexts, writeTexts } from './run-columns.js';
+import { readByteArrays, writeByteArrays, readTexts, writeTexts } from './variable-length-columns.js';
 import { CodecError } from '../codec-error.js';
 import type { FrameReader } from '../frame-reader.js';
 import type { FrameWriter } from '../frame-writer.js';

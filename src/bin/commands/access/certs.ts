@@ -6,11 +6,11 @@ import { CertificateFolder } from '../../../adapters/cluster-file/certificate-fo
 import { readClusterFile, writeClusterFile } from '../../../adapters/cluster-file/cluster-file.js';
 import { hostOf } from '../../../core/cluster-file/address.js';
 import type { Topology } from '../../../core/cluster-file/topology.js';
-import { ROOT } from '../../../core/rights.js';
+import { ROOT } from '../../../core/permissions.js';
 import { invalidArgument } from '../../../core/errors.js';
 import { addCluster, wholeNumber, type ClusterOptions } from '../../arguments.js';
 import { clusterPath } from '../../../adapters/cluster-file/cluster-path.js';
-import { FOLDER_DEFAULT } from '../../cluster/located-cluster.js';
+import { FOLDER_DEFAULT } from '../../cluster/locate-cluster.js';
 import { example, perform } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 
@@ -24,29 +24,33 @@ interface CreateOptions extends CertsOptions {
 
 const DAYS_DEFAULT = 365;
 const DAYS_MAX = 3_650;
-const LATER = `
+const HELP_DETAILS = `
 Certificates are written to certs/ next to the cluster file, which is updated to
 use them. Each machine needs ca.pem and the certificates and keys of its own
 node and clients. Never copy ca.key to a node. Nodes reload renewed certificates
 automatically.`;
 
 export function setup(command: Command): void {
-  const create = part(command, 'create', 'create a CA, a certificate for each node and a root client certificate');
+  const create = subcommand(
+    command,
+    'create',
+    'create a CA, a certificate for each node and a root client certificate',
+  );
   create
     .option('--for <host,…>', 'host of each node, in order (default: from the cluster file)', (text) =>
       text.split(',').map((host) => host.trim()),
     )
     .action(perform(createAll));
-  part(command, 'client <name>', 'create a client certificate for a user').action(perform(addClient));
-  part(command, 'renew', 'renew all certificates with their existing keys; no restart is needed').action(
+  subcommand(command, 'client <name>', 'create a client certificate for a user').action(perform(addClient));
+  subcommand(command, 'renew', 'renew all certificates with their existing keys; no restart is needed').action(
     perform(renew),
   );
   command
-    .addHelpText('after', LATER)
+    .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('certs create --for 10.0.0.1,10.0.0.2,10.0.0.3', 'certs client ada', 'certs renew'));
 }
 
-function part(command: Command, line: string, about: string): Command {
+function subcommand(command: Command, line: string, about: string): Command {
   const days = wholeNumber(1, DAYS_MAX);
   return addCluster(command.command(line).description(about)).option(
     '--days <number>',

@@ -1,14 +1,14 @@
 import type { Command } from 'commander';
-import type { Grants } from '../../../core/rights.js';
+import type { Grants } from '../../../core/permissions.js';
 import { addNodes, type NodesOptions } from '../../arguments.js';
-import { withAdmin } from '../../cluster/connected.js';
+import { withAdmin } from '../../cluster/with-connection.js';
 import { example, perform } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { textTable } from '../../terminal/text-table.js';
 
 type AddOptions = NodesOptions & Partial<Grants>;
 
-const LATER = `
+const HELP_DETAILS = `
 A local cluster needs no authentication until you add the first user. From then
 on every client must authenticate, even after the last user is removed, until
 you run "user open". Anyone who can read cluster.secret has root access.`;
@@ -17,7 +17,7 @@ const OPEN = 'Anyone who can reach a node has full access.';
 const EXPOSED = 'Only root has access.';
 
 export function setup(command: Command): void {
-  const add = part(command, 'add <name>', 'add a user and print its token, which is shown only once');
+  const add = subcommand(command, 'add <name>', 'add a user and print its token, which is shown only once');
   for (const [right, what] of [
     ['read', 'allow reading keys with this prefix'],
     ['write', 'allow writing and deleting keys with this prefix'],
@@ -26,16 +26,16 @@ export function setup(command: Command): void {
     add.option(`--${right} <prefix>`, `${what} (repeatable; "" means all keys)`, collect);
   }
   add.action(perform(addUser));
-  part(command, 'list', 'list users and their permissions').action(perform(list));
-  part(command, 'remove <name>', 'remove a user and close its open streams').action(perform(remove));
-  part(command, 'rotate <name>', "revoke a user's token and print a new one").action(perform(rotate));
-  part(command, 'open', 'turn authentication off; all users must be removed first').action(perform(open));
+  subcommand(command, 'list', 'list users and their permissions').action(perform(list));
+  subcommand(command, 'remove <name>', 'remove a user and close its open streams').action(perform(remove));
+  subcommand(command, 'rotate <name>', "revoke a user's token and print a new one").action(perform(rotate));
+  subcommand(command, 'open', 'turn authentication off; all users must be removed first').action(perform(open));
   command
-    .addHelpText('after', LATER)
+    .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('user add ada --read shop/ --write shop/carts/', 'user list', 'user remove ada'));
 }
 
-function part(command: Command, line: string, about: string): Command {
+function subcommand(command: Command, line: string, about: string): Command {
   return addNodes(command.command(line).description(about));
 }
 

@@ -3,18 +3,18 @@ import type { Command } from 'commander';
 import { backupOf, readBackup } from '../../../adapters/backup/backup-files.js';
 import { filesIn, manifestIn, saveBackup } from '../../../adapters/backup/backup-folder.js';
 import { MANIFEST_FILE, unpackManifest, type Manifest } from '../../../adapters/backup/manifest.js';
-import type { BackupEntry, BackupFile } from '../../../adapters/backup/parts.js';
+import type { BackupEntry, BackupFile } from '../../../adapters/backup/part-files.js';
 import { RateLimit } from '../../../adapters/backup/rate-limit.js';
 import { RecordReader } from '../../../adapters/backup/record-reader.js';
 import { fromTar, toTar } from '../../../adapters/backup/tar.js';
 import { AdminClient } from '../../../adapters/grpc/admin/admin-client.js';
 import { MsgpackValueCodec } from '../../../adapters/wire/value-codec.js';
 import { FulcrumError, invalidArgument } from '../../../core/errors.js';
-import { USERS_KEY } from '../../../core/rights.js';
+import { USERS_KEY } from '../../../core/permissions.js';
 import type { Client } from '../../../index.js';
 import { addNodes, oneOf, parseBytes, type NodesOptions } from '../../arguments.js';
-import { BULK_TIMEOUTS, withClient } from '../../cluster/connected.js';
-import { locateNodes } from '../../cluster/located-cluster.js';
+import { BULK_TIMEOUTS, withClient } from '../../cluster/with-connection.js';
+import { locateNodes } from '../../cluster/locate-cluster.js';
 import { example, perform } from '../../program.js';
 import { EXIT, type ExitCode } from '../../terminal/exit-codes.js';
 import type { Output } from '../../terminal/output.js';
@@ -30,7 +30,7 @@ interface BackupOptions extends NodesOptions {
 /** How long to wait for a slow node's key listing. That node may hold the only copy of a write at level ONE. */
 const STRAGGLER_GRACE_MS = 5_000;
 
-const WHAT = `
+const HELP_DETAILS = `
 A backup contains the users and every write acknowledged before it started. If a
 node is unreachable, the command warns you, and only writes acknowledged by a
 majority are guaranteed. Backing up to the same folder again writes only the
@@ -46,7 +46,7 @@ export function setup(command: Command): void {
       oneOf(['QUORUM', 'ALL']),
     )
     .option('--verify', 'check an existing backup and list its damaged or missing files')
-    .addHelpText('after', WHAT)
+    .addHelpText('after', HELP_DETAILS)
     .addHelpText(
       'after',
       example(
@@ -111,7 +111,7 @@ async function save(client: Client, to: string, options: BackupOptions, progress
     const listing = client.listKeys({ graceMs: STRAGGLER_GRACE_MS, onMissing });
     const read = entriesOf(listing, reader, new RateLimit(options.rate), progress);
     const entries = options.level === 'ALL' ? fromAllNodes(read, missing) : read;
-    const noted = new NotedFiles(backupOf({ cluster, entries, clock: () => reader.clock, missing }));
+    const noted = new ManifestCapture(backupOf({ cluster, entries, clock: () => reader.clock, missing }));
     if (to === '-') await pipeline(toTar(noted.files()), process.stdout, { end: false });
     const written = to === '-' ? undefined : await saveBackup(to, noted.files());
     const manifest = noted.manifest!;
@@ -122,7 +122,7 @@ async function save(client: Client, to: string, options: BackupOptions, progress
 }
 
 /** Passes backup files through and captures the manifest. */
-class NotedFiles {
+class ManifestCapture {
   manifest: Manifest | undefined;
 
   constructor(private readonly from: AsyncIterable<BackupFile>) {}
@@ -188,7 +188,7 @@ export function warnOfMissing({ missing = [] }: Manifest, output: Output): void 
 
 async function verify(folder: string, output: Output): Promise<ExitCode> {
   const since = performance.now();
-  const total = folder === '-' ? undefined : (await manifestThere(folder)).keys;
+  const total = folder === '-' ? undefined : (await requireManifest(folder)).keys;
   const progress = startProgress(`verify ${folder}`, total, 'keys');
   let keys = 0;
   try {
@@ -210,7 +210,7 @@ async function verify(folder: string, output: Output): Promise<ExitCode> {
 }
 
 /** Reads the backup's manifest. Throws INVALID_ARGUMENT if the folder has no completed backup. */
-export async function manifestThere(folder: string): Promise<Manifest> {
+export async function requireManifest(folder: string): Promise<Manifest> {
   const manifest = await manifestIn(folder);
   if (manifest !== undefined) return manifest;
   throw invalidArgument(`There is no backup in ${folder}, or the backup did not finish: ${MANIFEST_FILE} is missing.`);

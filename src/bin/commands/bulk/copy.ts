@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
-import { FulcrumError, invalidArgument, withoutStop } from '../../../core/errors.js';
+import { FulcrumError, invalidArgument, withoutFinalPeriod } from '../../../core/errors.js';
 import { connect, type Client } from '../../../index.js';
 import { addNodes, type NodesOptions } from '../../arguments.js';
-import { BULK_TIMEOUTS, withClient } from '../../cluster/connected.js';
+import { BULK_TIMEOUTS, withClient } from '../../cluster/with-connection.js';
 import { compareStores } from '../../copying/comparison.js';
-import { CopyPlace } from '../../copying/copy-place.js';
+import { CopyCheckpoint } from '../../copying/copy-checkpoint.js';
 import { StoreCopy } from '../../copying/store-copy.js';
 import { example, perform } from '../../program.js';
-import { toldToStop } from '../../stop-signals.js';
+import { waitForStopSignal } from '../../stop-signals.js';
 import { EXIT, type ExitCode } from '../../terminal/exit-codes.js';
 import type { Output } from '../../terminal/output.js';
 import { describeRate, rateOf, startProgress } from '../../terminal/progress.js';
@@ -20,7 +20,7 @@ interface CopyOptions extends NodesOptions {
 
 const NAMED_MAX = 10;
 
-const WHAT = `
+const HELP_DETAILS = `
 Copies values and their TTLs while the cluster stays online, including writes
 and deletions made during the copy. If it is interrupted, run the same command
 in the same folder within three hours to resume from a checkpoint file.
@@ -32,7 +32,7 @@ export function setup(command: Command): void {
     .requiredOption('--to <address>', 'connection string of the destination')
     .option('--follow', 'keep copying new changes until interrupted')
     .option('--verify', 'compare source and destination and list the keys that differ, without copying')
-    .addHelpText('after', WHAT)
+    .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('copy --to fulcrum://db9:7401', 'copy --to fulcrum://db9:7401 --verify --json'))
     .action(perform(copy));
 }
@@ -43,7 +43,7 @@ async function copy(options: CopyOptions, output: Output): Promise<ExitCode> {
     async (from) => {
       const to = await connect({ url: options.to, ...BULK_TIMEOUTS });
       try {
-        if (isOneCluster(from, to)) {
+        if (isSameCluster(from, to)) {
           throw invalidArgument('--to points at the source cluster. Nothing was done; choose another destination');
         }
         return options.verify === true ? await verify(from, to, output) : await copyAll(from, to, options, output);
@@ -56,17 +56,17 @@ async function copy(options: CopyOptions, output: Output): Promise<ExitCode> {
 }
 
 /** Detects a copy of a cluster onto itself, which would loop forever because each write is a new change. */
-function isOneCluster({ cluster: one }: Client, { cluster: other }: Client): boolean {
+function isSameCluster({ cluster: one }: Client, { cluster: other }: Client): boolean {
   const addresses = new Set(one.nodes.map(({ address }) => address));
   return one.name === other.name && other.nodes.some(({ address }) => addresses.has(address));
 }
 
 async function copyAll(from: Client, to: Client, options: CopyOptions, output: Output): Promise<ExitCode> {
-  const place = new CopyPlace(from.cluster.name, options.to);
-  const isFurther = (await place.read()) !== undefined;
+  const place = new CopyCheckpoint(from.cluster.name, options.to);
+  const isResumed = (await place.read()) !== undefined;
   const follow = options.follow === true ? untilStopped() : undefined;
   // The total is unknown when resuming or following.
-  const total = isFurther || follow !== undefined ? undefined : await countOf(from);
+  const total = isResumed || follow !== undefined ? undefined : await countOf(from);
   const since = performance.now();
   const progress = startProgress('copy', total, 'keys');
   const work = new StoreCopy({ from, to, place, tell: ({ put, deleted }) => progress.update(put + deleted) });
@@ -81,13 +81,13 @@ async function copyAll(from: Client, to: Client, options: CopyOptions, output: O
   const { put, deleted } = work.written;
   const rate = rateOf(put + deleted, since);
   const summary = `copied ${describeRate(put + deleted, rate)}${deleted > 0 ? `; ${deleted} of them deletions` : ''}`;
-  output.result({ copied: put, deleted, continued: isFurther, ...rate }, summary);
+  output.result({ copied: put, deleted, continued: isResumed, ...rate }, summary);
   return EXIT.done;
 }
 
 function untilStopped(): AbortSignal {
   const end = new AbortController();
-  void toldToStop().then(() => end.abort());
+  void waitForStopSignal().then(() => end.abort());
   return end.signal;
 }
 
@@ -98,13 +98,13 @@ async function countOf(store: Client): Promise<number> {
 }
 
 /** Adds recovery advice to a copy error, such as an expired cursor or an unreachable destination. */
-function stopped(error: unknown, { file }: CopyPlace): unknown {
+function stopped(error: unknown, { file }: CopyCheckpoint): unknown {
   if (!(error instanceof FulcrumError)) return error;
   if (error.code === 'INVALID_ARGUMENT') {
-    const message = `${withoutStop(error.message)}. To start over, remove ${file}. Keys deleted since the checkpoint then remain in the destination; --verify lists them`;
+    const message = `${withoutFinalPeriod(error.message)}. To start over, remove ${file}. Keys deleted since the checkpoint then remain in the destination; --verify lists them`;
     return invalidArgument(message, error);
   }
-  const message = `${withoutStop(error.message)}. The copied data is kept; run the same command to resume`;
+  const message = `${withoutFinalPeriod(error.message)}. The copied data is kept; run the same command to resume`;
   return new FulcrumError({ ...error.toJSON(), message }, { cause: error });
 }
 

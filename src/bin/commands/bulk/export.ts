@@ -4,14 +4,14 @@ import type { Command } from 'commander';
 import { invalidArgument } from '../../../core/errors.js';
 import type { Client, Entry, GetResult } from '../../../index.js';
 import { addClient, type ClientFlags } from '../../arguments.js';
-import { BULK_TIMEOUTS, withClient } from '../../cluster/connected.js';
+import { BULK_TIMEOUTS, withClient } from '../../cluster/with-connection.js';
 import { formatLine } from '../../ndjson.js';
 import { example, perform } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { describeRate, rateOf, startProgress } from '../../terminal/progress.js';
 
 /** Keys per read batch: enough to keep the connections busy, but few enough that large values fit in memory. */
-const KEYS_TOGETHER = 256;
+const BATCH_KEYS = 256;
 
 export function setup(command: Command): void {
   addClient(command.argument('<file>', 'NDJSON file to write, sorted by key, or "-" for standard output'))
@@ -79,6 +79,6 @@ function resultOf(entry: Entry<GetResult>): GetResult {
 
 async function* groups(pages: AsyncIterable<readonly string[]>): AsyncGenerator<readonly string[]> {
   for await (const page of pages) {
-    for (let from = 0; from < page.length; from += KEYS_TOGETHER) yield page.slice(from, from + KEYS_TOGETHER);
+    for (let from = 0; from < page.length; from += BATCH_KEYS) yield page.slice(from, from + BATCH_KEYS);
   }
 }

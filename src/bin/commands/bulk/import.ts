@@ -1,10 +1,10 @@
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import type { Command } from 'commander';
-import { FulcrumError, invalidArgument, withoutStop } from '../../../core/errors.js';
+import { FulcrumError, invalidArgument, withoutFinalPeriod } from '../../../core/errors.js';
 import type { Client } from '../../../index.js';
 import { addClient, wholeNumber, type ClientFlags } from '../../arguments.js';
-import { BULK_TIMEOUTS, withClient } from '../../cluster/connected.js';
+import { BULK_TIMEOUTS, withClient } from '../../cluster/with-connection.js';
 import { linesOf, parseLine, type Line, type Pair } from '../../ndjson.js';
 import { example, perform } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
@@ -97,7 +97,7 @@ function usable({ number, text }: Line, skip: Skip): Pair | undefined {
     if (text === undefined) throw invalidArgument('it is not UTF-8');
     return text.trim() === '' ? undefined : parseLine(text);
   } catch (cause) {
-    const problem = `Line ${number} cannot be used: ${withoutStop((cause as Error).message)}.`;
+    const problem = `Line ${number} cannot be used: ${withoutFinalPeriod((cause as Error).message)}.`;
     const error = invalidArgument(problem, cause);
     if (skip(number, error)) return undefined;
     throw error;
@@ -121,7 +121,7 @@ function stoppedAt(error: unknown, written: number): unknown {
 
 /** Limits the writes in flight and serializes writes to the same key, so that the last line for a key wins. */
 class WriteWindow {
-  readonly #underWay = new Map<string, Promise<void>>();
+  readonly #inFlight = new Map<string, Promise<void>>();
   #failure: Error | undefined;
   #wake: (() => void) | undefined;
   written = 0;
@@ -134,11 +134,11 @@ class WriteWindow {
 
   /** Waits for capacity and starts the write. Throws if an earlier write has failed. */
   async write(line: number, pair: Pair): Promise<void> {
-    await this.#underWay.get(pair.key);
-    while (this.#underWay.size >= this.options.concurrency)
+    await this.#inFlight.get(pair.key);
+    while (this.#inFlight.size >= this.options.concurrency)
       await new Promise<void>((resolve) => (this.#wake = resolve));
     if (this.#failure !== undefined) throw this.#failure;
-    this.#underWay.set(pair.key, this.#put(line, pair));
+    this.#inFlight.set(pair.key, this.#put(line, pair));
   }
 
   /** Waits for every write and throws the first failure, if any. */
@@ -149,7 +149,7 @@ class WriteWindow {
 
   /** Waits for every write, ignoring failures. */
   async ended(): Promise<void> {
-    await Promise.all(this.#underWay.values());
+    await Promise.all(this.#inFlight.values());
   }
 
   async #put(line: number, { key, value }: Pair): Promise<void> {
@@ -161,7 +161,7 @@ class WriteWindow {
       const isSkipped = failure instanceof FulcrumError && this.skip(line, failure);
       if (!isSkipped) this.#failure ??= failure;
     } finally {
-      this.#underWay.delete(key);
+      this.#inFlight.delete(key);
       this.#wake?.();
       this.#wake = undefined;
     }
@@ -171,7 +171,7 @@ class WriteWindow {
 function at(line: number, error: unknown): Error {
   if (!(error instanceof FulcrumError)) return error as Error;
   return new FulcrumError(
-    { ...error.toJSON(), message: `Line ${line}: ${withoutStop(error.message)}.` },
+    { ...error.toJSON(), message: `Line ${line}: ${withoutFinalPeriod(error.message)}.` },
     { cause: error },
   );
 }

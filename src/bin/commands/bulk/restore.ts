@@ -4,7 +4,7 @@ import { isLocal } from '../../../../cluster/planned-topology.js';
 import { readBackup } from '../../../adapters/backup/backup-files.js';
 import { filesIn } from '../../../adapters/backup/backup-folder.js';
 import type { Manifest } from '../../../adapters/backup/manifest.js';
-import { sha256, type BackupEntry } from '../../../adapters/backup/parts.js';
+import { sha256, type BackupEntry } from '../../../adapters/backup/part-files.js';
 import { RateLimit } from '../../../adapters/backup/rate-limit.js';
 import { fromTar } from '../../../adapters/backup/tar.js';
 import { readClusterFile, writeClusterFile, type ClusterFile } from '../../../adapters/cluster-file/cluster-file.js';
@@ -12,23 +12,28 @@ import { decodeRecord } from '../../../adapters/disk/record-codec.js';
 import { nodeNamed, type NodeTopology } from '../../../core/cluster-file/topology.js';
 import { CLOCK_BOUND_MS, NODES_MAX, REPLICAS_MAX } from '../../../core/defaults.js';
 import { invalidArgument } from '../../../core/errors.js';
-import { FIRST_SEATS } from '../../../core/members/seats.js';
+import { INITIAL_MEMBERSHIP_CONFIG } from '../../../core/members/membership-config.js';
 import type { Policy } from '../../../core/policy.js';
 import type { Ballot } from '../../../core/register/ballot.js';
-import { placeName } from '../../../core/repair/merkle-tree.js';
-import { USERS_KEY } from '../../../core/rights.js';
+import { leafIndexName } from '../../../core/repair/merkle-tree.js';
+import { USERS_KEY } from '../../../core/permissions.js';
 import { Ring } from '../../../core/ring.js';
-import { floorNote, logNote, membersNote, seatsNote } from '../../../node/replica/node-memory.js';
-import type { NoteChange } from '../../../ports/store.js';
+import {
+  floorEntry,
+  walIdEntry,
+  membersEntry,
+  membershipConfigEntry,
+} from '../../../node/replica/persistent-metadata.js';
+import type { MetadataChange } from '../../../ports/store.js';
 import { addCluster, parseBytes, parsePolicy, wholeNumber, type ClusterOptions } from '../../arguments.js';
 import { clusterPath } from '../../../adapters/cluster-file/cluster-path.js';
-import { FOLDER_DEFAULT } from '../../cluster/located-cluster.js';
-import { planCluster } from '../../cluster/planned-cluster.js';
+import { FOLDER_DEFAULT } from '../../cluster/locate-cluster.js';
+import { planCluster } from '../../cluster/plan-cluster.js';
 import { RestoredNode } from '../../node-process/restored-node.js';
 import { example, perform } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { describeRate, rateOf, startProgress } from '../../terminal/progress.js';
-import { manifestThere, warnOfMissing } from './backup.js';
+import { requireManifest, warnOfMissing } from './backup.js';
 
 interface RestoreOptions extends ClusterOptions {
   readonly nodes?: number;
@@ -39,7 +44,7 @@ interface RestoreOptions extends ClusterOptions {
   readonly rate?: number;
 }
 
-const WHAT = `
+const HELP_DETAILS = `
 Creates the data folders of a new cluster of any size, with the backup's values,
 versions, TTLs and users. Run it before the cluster's first start. For several
 machines, run it on each one with the same backup and cluster file, and --id.`;
@@ -55,7 +60,7 @@ export function setup(command: Command): void {
     .option('--policy <policy>', 'PC/EC, PC/EL, PA/EC or PA/EL (default: PC/EC)', parsePolicy)
     .option('--id <node>', 'restore only this node of a multi-machine cluster')
     .option('--rate <bytes>', 'maximum bytes read per second, such as 10M', parseBytes)
-    .addHelpText('after', WHAT)
+    .addHelpText('after', HELP_DETAILS)
     .addHelpText(
       'after',
       example(
@@ -69,7 +74,7 @@ export function setup(command: Command): void {
 
 async function restore(from: string, options: RestoreOptions, output: Output): Promise<void> {
   const since = performance.now();
-  const known = from === '-' ? undefined : await manifestThere(from);
+  const known = from === '-' ? undefined : await requireManifest(from);
   const { cluster, isNew } = await clusterFor(options);
   const { nodes } = cluster.topology;
   const wanted = options.id === undefined ? nodes : [nodeNamed(cluster.topology, options.id)];
@@ -138,7 +143,7 @@ async function fill(
     // Make LevelDB's files readable by their owner only.
     process.umask(0o077);
     for (const node of wanted) nodes.push(await RestoredNode.begin(cluster, node));
-    if (from !== '-') refuseSameName(await manifestThere(from), cluster);
+    if (from !== '-') refuseSameName(await requireManifest(from), cluster);
     const files = from === '-' ? fromTar(process.stdin) : filesIn(from);
     const { manifest, problems } = await readBackup(files, async (entries) => {
       await write(entries, nodes, ring);
@@ -147,13 +152,13 @@ async function fill(
     refuseSameName(manifest, cluster);
     if (problems.length > 0)
       throw new Error(`The backup is damaged or incomplete, and nothing was restored: ${problems.join('; ')}`);
-    const notes = memoryOf(manifest, cluster, ring);
+    const notes = initialMetadata(manifest, cluster, ring);
     for (const node of nodes) {
       await node.write({ records: [], notes: notes(node.id) });
       await node.close();
     }
     if (isNew) await writeClusterFile(cluster.file, cluster.topology);
-    for (const node of nodes) await node.appear();
+    for (const node of nodes) await node.commit();
     return manifest;
   } catch (error) {
     for (const node of nodes) await node.discard();
@@ -166,11 +171,11 @@ async function write(entries: readonly BackupEntry[], nodes: readonly RestoredNo
   const records = entries.map(({ key, record }) => ({ key, record: decodeRecord(record) }));
   const users = records.find(({ key }) => key === USERS_KEY)?.record.state?.value;
   const written = nodes.map(async (node) => {
-    if (users) await node.keepUsers(new TextDecoder().decode(users));
+    if (users) await node.saveUsers(new TextDecoder().decode(users));
     const own = records.filter(({ key }) => ring.homeReplicas(key).includes(node.id));
-    const notes = own.map(({ key }): NoteChange => ({
+    const notes = own.map(({ key }): MetadataChange => ({
       space: 'place',
-      name: placeName(key),
+      name: leafIndexName(key),
       bytes: new Uint8Array(0),
     }));
     if (own.length > 0) await node.write({ records: own, notes });
@@ -183,14 +188,14 @@ async function write(entries: readonly BackupEntry[], nodes: readonly RestoredNo
  * because tombstones may have been purged (docs/protocol.md rule 17). The membership configuration records every node's
  * WAL ID (rule 18), so a node that was not restored sees a mismatch and catches up before it votes.
  */
-function memoryOf(manifest: Manifest, { topology }: ClusterFile, ring: Ring): (id: string) => NoteChange[] {
+function initialMetadata(manifest: Manifest, { topology }: ClusterFile, ring: Ring): (id: string) => MetadataChange[] {
   const time = manifest.clock + CLOCK_BOUND_MS * 1_000;
   const floor: Ballot = { time, node: 'backup', incarnation: sha256(manifest.cluster).slice(0, 16), sub: 0 };
   const logOf = (id: string): string => sha256(JSON.stringify([manifest, topology.name, id])).slice(0, 16);
   const logs = Object.fromEntries(ring.nodes.map((id) => [id, logOf(id)]));
-  const seats = { ...FIRST_SEATS, epoch: FIRST_SEATS.epoch + 1, logs };
+  const seats = { ...INITIAL_MEMBERSHIP_CONFIG, epoch: INITIAL_MEMBERSHIP_CONFIG.epoch + 1, logs };
   const members = { nodes: ring.nodes, replicas: ring.replicas };
-  return (id) => [floorNote(floor), logNote(logs[id]!), seatsNote(seats), membersNote(members)];
+  return (id) => [floorEntry(floor), walIdEntry(logs[id]!), membershipConfigEntry(seats), membersEntry(members)];
 }
 
 function startOf({ file }: ClusterFile, { cluster, id }: RestoreOptions): string {

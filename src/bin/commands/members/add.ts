@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { readChaosFile } from '../../../../chaos/chaos-file.js';
 import { Network } from '../../../../chaos/network.js';
 import { isLocal, LOOPBACK, nextId, withNewNode } from '../../../../cluster/planned-topology.js';
-import { portsBeside } from '../../../../cluster/processes/ports.js';
+import { portsForNewNode } from '../../../../cluster/processes/ports.js';
 import { runningNode } from '../../../../cluster/processes/run-file.js';
 import { stopProcess } from '../../../../cluster/processes/signals.js';
 import { withNodesBehindProxies, withWellKnownPorts } from '../../../../cluster/proxy-ports.js';
@@ -11,20 +11,20 @@ import { folderOf, writeClusterFile, type ClusterFile } from '../../../adapters/
 import { memberAddress, nodeNamed, type NodeTopology } from '../../../core/cluster-file/topology.js';
 import { invalidArgument } from '../../../core/errors.js';
 import { addCluster, type ClusterOptions } from '../../arguments.js';
-import { locateCluster } from '../../cluster/located-cluster.js';
+import { locateCluster } from '../../cluster/locate-cluster.js';
 import { changeMembers } from '../../cluster/member-change.js';
-import { startAgain } from '../../cluster/node-control.js';
+import { startLocalNode } from '../../cluster/node-control.js';
 import { example, perform } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { memberTable } from './members.js';
 
-const LATER = `
+const HELP_DETAILS = `
 Rebalancing continues if you press Ctrl-C. To see its progress again, repeat the
 command with the node's ID.`;
 
 export function setup(command: Command): void {
   addCluster(command.argument('[node]', 'ID of the new node (default: the next in sequence, such as n4)'))
-    .addHelpText('after', LATER)
+    .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('add', 'add n4 --json'))
     .action(perform(add));
 }
@@ -40,7 +40,7 @@ async function add(id: string | undefined, options: ClusterOptions, output: Outp
 
 async function started(before: ClusterFile, id: string | undefined): Promise<NodeTopology> {
   const { cluster, node } = await planned(before, id);
-  if (runningNode(folderOf(cluster, node)) === undefined) await startAgain(cluster, node, 'listening');
+  if (runningNode(folderOf(cluster, node)) === undefined) await startLocalNode(cluster, node, 'listening');
   return node;
 }
 
@@ -63,7 +63,7 @@ async function planned(
 ): Promise<{ readonly cluster: ClusterFile; readonly node: NodeTopology }> {
   const known = topology.nodes.find((node) => node.id === id);
   if (known !== undefined) return { cluster: { file, topology }, node: known };
-  const grown = withNewNode(topology, await portsBeside(withWellKnownPorts(topology).nodes, LOOPBACK), id);
+  const grown = withNewNode(topology, await portsForNewNode(withWellKnownPorts(topology).nodes, LOOPBACK), id);
   // A removed node of the same name may still be running, on ports that the new entry does not have.
   const removed = runningNode(folderOf({ file, topology }, grown.node));
   if (removed !== undefined) await stopProcess(removed);

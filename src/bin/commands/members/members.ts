@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import type { Member, Members } from '../../../index.js';
 import { addNodes, type NodesOptions } from '../../arguments.js';
-import { tellLoss } from '../../cluster/accepted-loss.js';
-import { withAdmin } from '../../cluster/connected.js';
+import { printLossPreview } from '../../cluster/data-loss-preview.js';
+import { withAdmin } from '../../cluster/with-connection.js';
 import { example, perform } from '../../program.js';
 import type { Output, Style } from '../../terminal/output.js';
 import { textTable } from '../../terminal/text-table.js';
@@ -30,7 +30,7 @@ export function setup(command: Command): void {
 async function members({ acceptLoss, ...options }: MembersOptions, output: Output): Promise<void> {
   if (typeof acceptLoss === 'string') return accept(acceptLoss.split(','), options, output);
   const known = await withAdmin(options, (admin) => admin.members());
-  if (acceptLoss) tellLoss(known, output);
+  if (acceptLoss) printLossPreview(known, output);
   else output.result(known, ...memberTable(known, output));
 }
 

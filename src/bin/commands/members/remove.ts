@@ -1,20 +1,20 @@
 /** `fulcrum remove`: decommissions a node and waits for the rebalance. */
 import type { Command } from 'commander';
 import { addNodes, type NodesOptions } from '../../arguments.js';
-import { withAdmin } from '../../cluster/connected.js';
+import { withAdmin } from '../../cluster/with-connection.js';
 import { changeMembers, recordChange } from '../../cluster/member-change.js';
 import { example, perform } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { memberTable } from './members.js';
 
-const LATER = `
+const HELP_DETAILS = `
 The node exits once its keys have moved; its data folder is kept. You can also
 remove a node that is permanently down. Rebalancing continues if you press
 Ctrl-C; repeat the command to see its progress.`;
 
 export function setup(command: Command): void {
   addNodes(command.argument('<node>', 'node ID, such as n4'))
-    .addHelpText('after', LATER)
+    .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('remove n4', 'remove n4 --json'))
     .action(perform(remove));
 }

@@ -1,15 +1,15 @@
 import { rename } from 'node:fs/promises';
 import type { Command } from 'commander';
-import { endNow } from '../../../../cluster/processes/signals.js';
+import { killAndWait } from '../../../../cluster/processes/signals.js';
 import { addNode, type ClusterOptions } from '../../arguments.js';
-import { withAdmin } from '../../cluster/connected.js';
-import { awaitNode, findNode, startAgain } from '../../cluster/node-control.js';
+import { withAdmin } from '../../cluster/with-connection.js';
+import { awaitNode, findNode, startLocalNode } from '../../cluster/node-control.js';
 import { folderOf } from '../../../adapters/cluster-file/cluster-file.js';
 import { example, perform } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { startProgress } from '../../terminal/progress.js';
 
-const LATER = `
+const HELP_DETAILS = `
 Kills the node, renames its data folder and restarts it empty. The node recovers
 its data from the other replicas before it votes again. The command is refused
 if some keys would have no majority without the node. Recovery continues if you
@@ -17,7 +17,10 @@ press Ctrl-C; repeat the command to see its progress.
 For a node on another machine, start it there with an empty data folder.`;
 
 export function setup(command: Command): void {
-  addNode(command).addHelpText('after', LATER).addHelpText('after', example('replace n3')).action(perform(replace));
+  addNode(command)
+    .addHelpText('after', HELP_DETAILS)
+    .addHelpText('after', example('replace n3'))
+    .action(perform(replace));
 }
 
 async function replace(id: string, options: ClusterOptions, output: Output): Promise<void> {
@@ -31,9 +34,9 @@ async function replace(id: string, options: ClusterOptions, output: Output): Pro
   let aside: string | null = null;
   if (isLearning) output.note(`${id} is already recovering its data; waiting for it to finish`);
   else {
-    if (run !== undefined) await endNow(run);
+    if (run !== undefined) await killAndWait(run);
     aside = await putAside(folderOf(cluster, node));
-    await startAgain(cluster, node, 'listening');
+    await startLocalNode(cluster, node, 'listening');
   }
   const progress = startProgress(`replace ${id}`, 100, '%');
   const onLearnt = (share: number): void => progress.update(Math.floor(share * 100));

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { WIRE_VERSION_MAX, WIRE_VERSION_MIN } from '../../../core/wire-version.js';
 import { addJson } from '../../arguments.js';
-import { ownRelease } from '../../own-release.js';
+import { packageVersion } from '../../package-version.js';
 import { example, perform } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 
@@ -10,7 +10,7 @@ export function setup(command: Command): void {
 }
 
 async function version(_options: object, output: Output): Promise<void> {
-  const release = ownRelease();
+  const release = packageVersion();
   output.result(
     { release, wireVersionMin: WIRE_VERSION_MIN, wireVersionMax: WIRE_VERSION_MAX },
     `fulcrum ${release}, wire versions ${WIRE_VERSION_MIN} to ${WIRE_VERSION_MAX}`,

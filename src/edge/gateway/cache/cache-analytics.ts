@@ -3,8 +3,8 @@
  * had changed when revalidated. The last figure helps operators choose `max-age`.
  */
 import { LatencyDigest } from '../../../client/resilience/latency-digest.js';
-import { SlidingSlices } from '../../../core/sliding-slices.js';
-import { isGiven, OUTCOMES, type LookupOutcome } from './cache-lookup.js';
+import { SlidingWindow } from '../../../core/sliding-window.js';
+import { isHit, OUTCOMES, type LookupOutcome } from './cache-lookup.js';
 import { HotKeys, type HotKey } from './hot-keys.js';
 
 export interface CacheLookup {
@@ -57,21 +57,21 @@ const SLICES = 60;
 const WINDOW = { windowMs: SLICE_MS * SLICES, slices: SLICES };
 const AGES_MS = [100, 300, 1_000, 3_000, 10_000, 30_000, 100_000, 300_000] as const;
 const KEYS_WATCHED = 256;
-const KEYS_TOLD = 20;
+const KEYS_REPORTED = 20;
 
 export class CacheAnalytics {
   readonly #counts = noCounts();
   readonly #slices = Array.from({ length: SLICES }, noCounts);
-  readonly #window = new SlidingSlices(WINDOW.windowMs, SLICES, (index) => {
+  readonly #window = new SlidingWindow(WINDOW.windowMs, SLICES, (index) => {
     this.#slices[index] = noCounts();
   });
-  readonly #given = new LatencyDigest(WINDOW);
-  readonly #asked = new LatencyDigest(WINDOW);
+  readonly #hitLatency = new LatencyDigest(WINDOW);
+  readonly #missLatency = new LatencyDigest(WINDOW);
   readonly #ages = [...AGES_MS, null].map((upToMs) => ({ upToMs, asked: 0, changed: 0 }));
   readonly #keys = new HotKeys(KEYS_WATCHED);
   readonly #prefixes = new HotKeys(KEYS_WATCHED);
   #bytes = 0;
-  #bytesGiven = 0;
+  #hitBytes = 0;
   #bytesSaved = 0;
 
   /** Records a lookup at monotonic time `nowMs`. */
@@ -80,12 +80,12 @@ export class CacheAnalytics {
     this.#counts[outcome] += 1;
     this.#slices[this.#window.at(nowMs)]![outcome] += 1;
     this.#bytes += bytes;
-    if (isGiven(outcome)) this.#bytesGiven += bytes;
-    if (isGiven(outcome) || outcome === 'revalidated' || outcome === 'fallback') this.#bytesSaved += bytes;
-    if (outcome !== 'failed') (isGiven(outcome) ? this.#given : this.#asked).record(tookMs, nowMs);
+    if (isHit(outcome)) this.#hitBytes += bytes;
+    if (isHit(outcome) || outcome === 'revalidated' || outcome === 'fallback') this.#bytesSaved += bytes;
+    if (outcome !== 'failed') (isHit(outcome) ? this.#hitLatency : this.#missLatency).record(tookMs, nowMs);
     this.#recordAge(lookup);
-    this.#keys.add(key, isGiven(outcome));
-    this.#prefixes.add(prefixOf(key), isGiven(outcome));
+    this.#keys.add(key, isHit(outcome));
+    this.#prefixes.add(prefixOf(key), isHit(outcome));
   }
 
   report(nowMs: number): CacheReport {
@@ -94,13 +94,13 @@ export class CacheAnalytics {
     return {
       lookups: { ...this.#counts },
       hitRatio: ratio(this.#counts.hit + this.#counts.refreshing, lookups),
-      byteHitRatio: ratio(this.#bytesGiven, this.#bytes),
+      byteHitRatio: ratio(this.#hitBytes, this.#bytes),
       bytes: this.#bytes,
       bytesSaved: this.#bytesSaved,
-      latency: { given: quantiles(this.#given, nowMs), asked: quantiles(this.#asked, nowMs) },
+      latency: { given: quantiles(this.#hitLatency, nowMs), asked: quantiles(this.#missLatency, nowMs) },
       ages: this.#ages.map((age) => ({ ...age })),
-      prefixes: this.#prefixes.top(KEYS_TOLD),
-      keys: this.#keys.top(KEYS_TOLD),
+      prefixes: this.#prefixes.top(KEYS_REPORTED),
+      keys: this.#keys.top(KEYS_REPORTED),
       timeline: this.#slices.map((_, index) => ({ ...this.#slices[(current + 1 + index) % SLICES]! })),
     };
   }

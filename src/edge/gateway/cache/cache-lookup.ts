@@ -26,20 +26,20 @@ export const OUTCOMES = [
 ] as const;
 export type LookupOutcome = (typeof OUTCOMES)[number];
 /** Outcome of a successful lookup. */
-export type GivenOutcome = Exclude<LookupOutcome, 'failed'>;
+export type ServedOutcome = Exclude<LookupOutcome, 'failed'>;
 
 /** Whether the lookup was served without waiting for the cluster. */
-export function isGiven(outcome: LookupOutcome): boolean {
+export function isHit(outcome: LookupOutcome): boolean {
   return outcome === 'hit' || outcome === 'refreshing';
 }
 
-export function lookupOutcome(source: CacheSource, wasHeld: boolean): GivenOutcome {
+export function lookupOutcome(source: CacheSource, wasHeld: boolean): ServedOutcome {
   if (source === 'cache') return 'hit';
   if (source === 'cluster') return wasHeld ? 'changed' : 'miss';
   return source;
 }
 
-const STATUS_OF: Readonly<Record<GivenOutcome, string>> = {
+const STATUS_OF: Readonly<Record<ServedOutcome, string>> = {
   hit: 'hit',
   refreshing: 'hit; detail=stale-while-revalidate',
   shared: 'fwd=miss; collapsed',
@@ -60,7 +60,7 @@ interface Ages {
 }
 
 /** Builds the Cache-Status header. `freshMs` is the cache's freshness lifetime. */
-export function cacheStatus(outcome: GivenOutcome, freshMs: number, { ageMs, heldAgeMs, ttlMs }: Ages): string {
+export function cacheStatus(outcome: ServedOutcome, freshMs: number, { ageMs, heldAgeMs, ttlMs }: Ages): string {
   const isAsked = outcome === 'revalidated' || outcome === 'changed';
   // If a fresh entry was revalidated, the request must have forced it.
   const why = isAsked ? `fwd=${heldAgeMs !== undefined && heldAgeMs <= freshMs ? 'request' : 'stale'}; ` : '';

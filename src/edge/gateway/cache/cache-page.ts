@@ -1,7 +1,7 @@
 /** Renders the edge cache dashboard: a self-refreshing HTML page without scripts or external resources. */
 import type { NearCache } from '../../../client/cache/near-cache.js';
 import { SLICE_MS, type AgeBand, type CacheReport, type Counts, type Quantiles } from './cache-analytics.js';
-import { bytesText } from '../../bytes-text.js';
+import { bytesText } from '../../format-bytes.js';
 import type { Freshness } from '../cache-directives.js';
 import type { HotKey } from './hot-keys.js';
 

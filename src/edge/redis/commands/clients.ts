@@ -1,7 +1,7 @@
 /** CLIENT subcommands. They apply only to the calling connection. */
-import { Failure, OK, type RespReply } from '../resp/reply.js';
+import { ErrorReply, OK, type RespReply } from '../resp/reply.js';
 import type { CommandCall, Command } from './command.js';
-import { track } from './news.js';
+import { track } from './pubsub.js';
 import { nameIn } from './connection.js';
 
 export const CLIENTS: readonly Command[] = [
@@ -15,7 +15,7 @@ export const CLIENTS: readonly Command[] = [
   },
 ];
 
-const PARTS: Readonly<Record<string, (call: CommandCall) => RespReply | Promise<RespReply>>> = {
+const SUBCOMMANDS: Readonly<Record<string, (call: CommandCall) => RespReply | Promise<RespReply>>> = {
   ID: ({ session }) => session.id,
   GETNAME: ({ session }) => (session.name === '' ? null : session.name),
   SETNAME: setName,
@@ -31,22 +31,22 @@ const PARTS: Readonly<Record<string, (call: CommandCall) => RespReply | Promise<
 
 function client(call: CommandCall): RespReply | Promise<RespReply> {
   const name = call.words.name(1);
-  const part = PARTS[name];
+  const part = SUBCOMMANDS[name];
   if (part !== undefined) return part(call);
-  throw new Failure(`ERR CLIENT ${name} is not supported. Use ${Object.keys(PARTS).join(', ')}.`);
+  throw new ErrorReply(`ERR CLIENT ${name} is not supported. Use ${Object.keys(SUBCOMMANDS).join(', ')}.`);
 }
 
 function setName({ words, session }: CommandCall): RespReply {
-  session.name = nameIn(words, oneMore(words.count));
+  session.name = nameIn(words, singleArgumentIndex(words.count));
   return OK;
 }
 
 function setInfo({ words, session }: CommandCall): RespReply {
-  const value = nameIn(words, oneMore(words.count - 1) + 1);
+  const value = nameIn(words, singleArgumentIndex(words.count - 1) + 1);
   const name = words.name(2);
   if (name === 'LIB-NAME') session.library = value;
   else if (name === 'LIB-VER') session.libraryVersion = value;
-  else throw new Failure(`ERR Unrecognized option '${words.text(2)}'`);
+  else throw new ErrorReply(`ERR Unrecognized option '${words.text(2)}'`);
   return OK;
 }
 
@@ -69,14 +69,14 @@ function info({ session, door }: CommandCall): RespReply {
 }
 
 function reply({ words, session }: CommandCall): RespReply {
-  const how = words.name(oneMore(words.count));
-  if (how !== 'ON' && how !== 'OFF' && how !== 'SKIP') throw new Failure('ERR syntax error');
+  const how = words.name(singleArgumentIndex(words.count));
+  if (how !== 'ON' && how !== 'OFF' && how !== 'SKIP') throw new ErrorReply('ERR syntax error');
   session.replies = how === 'ON' ? 'on' : how === 'OFF' ? 'off' : 'skip';
   return OK;
 }
 
 /** Checks that the subcommand has exactly one argument, and returns that argument's index. */
-function oneMore(count: number): number {
+function singleArgumentIndex(count: number): number {
   if (count === 3) return 2;
-  throw new Failure("ERR wrong number of arguments for 'client' command");
+  throw new ErrorReply("ERR wrong number of arguments for 'client' command");
 }

@@ -1,14 +1,14 @@
 /** Types and helpers for defining Redis commands. */
 import type { Receipt } from '../../../core/receipt.js';
-import type { Door } from '../door.js';
+import type { ServerContext } from '../server-context.js';
 import type { RespReply } from '../resp/reply.js';
-import type { Words } from '../resp/words.js';
+import type { CommandArgs } from '../resp/command-args.js';
 import type { RedisSession } from '../session.js';
 
 export interface CommandCall {
-  readonly words: Words;
+  readonly words: CommandArgs;
   readonly session: RedisSession;
-  readonly door: Door;
+  readonly door: ServerContext;
   /** Receipt of the command's cluster request, if it made one. */
   receipt: Receipt | undefined;
   /** Alternative to `receipt` for results that build their receipt lazily. */
@@ -35,17 +35,17 @@ export interface Command {
 }
 
 /** Defines a read-only command on a single key. */
-export function reading(name: string, arity: number, summary: string, run: Command['run']): Command {
+export function readCommand(name: string, arity: number, summary: string, run: Command['run']): Command {
   return { name, arity, keys: [1, 1, 1], summary, run };
 }
 
 /** Defines a write command on a single key. */
-export function writing(name: string, arity: number, summary: string, run: Command['run']): Command {
-  return { ...reading(name, arity, summary, run), isWrite: true };
+export function writeCommand(name: string, arity: number, summary: string, run: Command['run']): Command {
+  return { ...readCommand(name, arity, summary, run), isWrite: true };
 }
 
 /** Records the result's receipt on the call and returns the result. */
-export function worth<R extends { readonly receipt: Receipt }>(call: CommandCall, result: R): R {
+export function recordReceipt<R extends { readonly receipt: Receipt }>(call: CommandCall, result: R): R {
   call.receipt = result.receipt;
   return result;
 }

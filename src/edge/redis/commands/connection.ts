@@ -1,9 +1,9 @@
 /** Connection commands: handshake, authentication, PING, SELECT, WAIT, QUIT and RESET. */
-import { Fields, Failure, OK, Status, type RespReply } from '../resp/reply.js';
+import { MapReply, ErrorReply, OK, Status, type RespReply } from '../resp/reply.js';
 import { SYNTAX } from '../rules/set-options.js';
-import { NO_AUTH } from '../failures.js';
-import { countIn } from '../rules/numbers.js';
-import type { Words } from '../resp/words.js';
+import { NO_AUTH } from '../error-replies.js';
+import { parseSafeInteger } from '../rules/numbers.js';
+import type { CommandArgs } from '../resp/command-args.js';
 import type { CommandCall, Command } from './command.js';
 import { REDIS_VERSION } from './server.js';
 
@@ -55,7 +55,7 @@ export const CONNECTION: readonly Command[] = [
 
 /** In RESP2 subscriber mode, PING returns an array, as in Redis. */
 function ping({ words, session }: CommandCall): RespReply {
-  if (words.count > 2) throw new Failure("ERR wrong number of arguments for 'ping' command");
+  if (words.count > 2) throw new ErrorReply("ERR wrong number of arguments for 'ping' command");
   if (session.protocol === 2 && session.subscriptions !== undefined)
     return ['pong', words.count === 1 ? '' : words.bytes(1)];
   return words.count === 1 ? new Status('PONG') : words.bytes(1);
@@ -64,7 +64,7 @@ function ping({ words, session }: CommandCall): RespReply {
 async function hello(call: CommandCall): Promise<RespReply> {
   const { words, session } = call;
   const protocol = words.count === 1 ? session.protocol : Number(words.text(1));
-  if (protocol !== 2 && protocol !== 3) throw new Failure('NOPROTO unsupported protocol version');
+  if (protocol !== 2 && protocol !== 3) throw new ErrorReply('NOPROTO unsupported protocol version');
   let name: string | undefined;
   for (let at = 2; at < words.count;) {
     const option = words.name(at);
@@ -79,7 +79,7 @@ async function hello(call: CommandCall): Promise<RespReply> {
   if (!session.isIn) throw NO_AUTH;
   session.protocol = protocol;
   session.name = name ?? session.name;
-  return new Fields([
+  return new MapReply([
     ['server', 'fulcrum'],
     ['version', REDIS_VERSION],
     ['proto', protocol],
@@ -98,31 +98,31 @@ async function auth(call: CommandCall): Promise<RespReply> {
 }
 
 async function enter({ session, door }: CommandCall, token: string): Promise<void> {
-  session.enter(await door.admit(token));
+  session.enter(await door.authenticate(token));
 }
 
 /** Builds the `name:secret` token. Without a user name, the password is the complete token. */
-function tokenOf(words: Words, user: number, secret: number): string {
+function tokenOf(words: CommandArgs, user: number, secret: number): string {
   const name = words.text(user);
   return name === DEFAULT_USER || name === '' ? words.text(secret) : `${name}:${words.text(secret)}`;
 }
 
 /** Reads a client name, rejecting characters that would corrupt the output of CLIENT LIST. */
-export function nameIn(words: Words, at: number): string {
+export function nameIn(words: CommandArgs, at: number): string {
   const name = words.text(at);
   if (/^[!-~]*$/.test(name)) return name;
-  throw new Failure('ERR Client names cannot contain spaces, newlines or special characters.');
+  throw new ErrorReply('ERR Client names cannot contain spaces, newlines or special characters.');
 }
 
 function select({ words }: CommandCall): RespReply {
-  if (countIn(words.text(1)) === 0) return OK;
-  throw new Failure('ERR DB index is out of range: only database 0 exists. Use a key prefix instead.');
+  if (parseSafeInteger(words.text(1)) === 0) return OK;
+  throw new ErrorReply('ERR DB index is out of range: only database 0 exists. Use a key prefix instead.');
 }
 
 /** Returns the durable copies in the last write's receipt, minus one. Unlike in Redis, WAIT never blocks. */
 function wait({ words, session }: CommandCall): RespReply {
-  countIn(words.text(1));
-  countIn(words.text(2));
+  parseSafeInteger(words.text(1));
+  parseSafeInteger(words.text(2));
   return Math.max(0, (session.lastWrite?.durableCopies ?? 0) - 1);
 }
 

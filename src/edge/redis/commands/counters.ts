@@ -1,45 +1,53 @@
 /** INCR and related commands. Each takes effect exactly once, even if its write is retried. */
-import { decimalIn, decimalSum, decimalText, isOf64Bits, NOT_A_NUMBER, NOT_WHOLE, wholeIn } from '../rules/numbers.js';
+import {
+  parseDecimal,
+  decimalSum,
+  decimalText,
+  isInt64,
+  NOT_A_NUMBER,
+  NOT_AN_INTEGER,
+  parseInt64,
+} from '../rules/numbers.js';
 import { changeableBytes, WRONG_TYPE } from '../rules/stored-values.js';
-import { Failure, type RespReply } from '../resp/reply.js';
-import type { ExpiringValue } from '../store/changes.js';
-import { writing, type Command, type CommandCall } from './command.js';
+import { ErrorReply, type RespReply } from '../resp/reply.js';
+import type { ExpiringValue } from '../store/read-modify-write.js';
+import { writeCommand, type Command, type CommandCall } from './command.js';
 import { change } from './strings.js';
 
-const OVERFLOW = new Failure('ERR increment or decrement would overflow');
+const OVERFLOW = new ErrorReply('ERR increment or decrement would overflow');
 
 export const COUNTERS: readonly Command[] = [
-  writing('INCR', 2, 'Increments a value by one.', (call) => add(call, 1n)),
-  writing('DECR', 2, 'Decrements a value by one.', (call) => add(call, -1n)),
-  writing('INCRBY', 3, 'Increments a value by an integer.', (call) => add(call, amountIn(call))),
-  writing('DECRBY', 3, 'Decrements a value by an integer.', (call) => add(call, -amountIn(call))),
-  writing('INCRBYFLOAT', 3, 'Increments a value by a floating-point number.', addDecimal),
+  writeCommand('INCR', 2, 'Increments a value by one.', (call) => add(call, 1n)),
+  writeCommand('DECR', 2, 'Decrements a value by one.', (call) => add(call, -1n)),
+  writeCommand('INCRBY', 3, 'Increments a value by an integer.', (call) => add(call, amountIn(call))),
+  writeCommand('DECRBY', 3, 'Decrements a value by an integer.', (call) => add(call, -amountIn(call))),
+  writeCommand('INCRBYFLOAT', 3, 'Increments a value by a floating-point number.', addDecimal),
 ];
 
 function amountIn({ words }: CommandCall): bigint {
-  const amount = wholeIn(words.text(2));
-  if (amount === undefined) throw NOT_WHOLE;
+  const amount = parseInt64(words.text(2));
+  if (amount === undefined) throw NOT_AN_INTEGER;
   return amount;
 }
 
 function add(call: CommandCall, amount: bigint): Promise<RespReply> {
   return change(call, (held) => {
-    const before = held === null ? 0n : wholeIn(textOf(held));
-    if (before === undefined) throw NOT_WHOLE;
+    const before = held === null ? 0n : parseInt64(textOf(held));
+    if (before === undefined) throw NOT_AN_INTEGER;
     const sum = before + amount;
-    if (!isOf64Bits(sum)) throw OVERFLOW;
+    if (!isInt64(sum)) throw OVERFLOW;
     return { reply: sum, next: counted(held, sum.toString()) };
   });
 }
 
 function addDecimal(call: CommandCall): Promise<RespReply> {
-  const amount = decimalIn(call.words.text(2));
+  const amount = parseDecimal(call.words.text(2));
   if (amount === undefined) throw NOT_A_NUMBER;
   return change(call, (held) => {
-    const before = held === null ? 0 : decimalIn(textOf(held));
+    const before = held === null ? 0 : parseDecimal(textOf(held));
     if (before === undefined) throw NOT_A_NUMBER;
     const sum = decimalSum(before, amount);
-    if (!Number.isFinite(sum)) throw new Failure('ERR increment would produce NaN or Infinity');
+    if (!Number.isFinite(sum)) throw new ErrorReply('ERR increment would produce NaN or Infinity');
     const text = decimalText(sum);
     return { reply: text, next: counted(held, text) };
   });

@@ -1,7 +1,7 @@
 /** The FULCRUM extension command: sets a connection's consistency level and returns its last receipt. */
 import { isLevel, LEVELS } from '../../../core/level.js';
 import type { Receipt } from '../../../core/receipt.js';
-import { Fields, Failure, OK, type RespReply } from '../resp/reply.js';
+import { MapReply, ErrorReply, OK, type RespReply } from '../resp/reply.js';
 import type { CommandCall, Command } from './command.js';
 
 export const FULCRUM: readonly Command[] = [
@@ -20,14 +20,14 @@ function fulcrum(call: CommandCall): RespReply {
   const part = call.words.name(1);
   if (part === 'LEVEL' && call.words.count <= 3) return level(call);
   if (part === 'RECEIPT' && call.words.count === 2) return receipt(call);
-  throw new Failure(`ERR Usage: FULCRUM LEVEL ${[...LEVELS, DEFAULT].join('|')}, or FULCRUM RECEIPT.`);
+  throw new ErrorReply(`ERR Usage: FULCRUM LEVEL ${[...LEVELS, DEFAULT].join('|')}, or FULCRUM RECEIPT.`);
 }
 
 function level({ words, session }: CommandCall): RespReply {
   if (words.count === 2) return session.level ?? DEFAULT;
   const asked = words.name(2);
   if (!isLevel(asked) && asked !== DEFAULT)
-    throw new Failure(`ERR ${words.text(2)} is not a level: ${LEVELS.join(', ')} or ${DEFAULT}.`);
+    throw new ErrorReply(`ERR ${words.text(2)} is not a level: ${LEVELS.join(', ')} or ${DEFAULT}.`);
   session.level = isLevel(asked) ? asked : undefined;
   return OK;
 }
@@ -35,7 +35,7 @@ function level({ words, session }: CommandCall): RespReply {
 /** Returns the connection's last receipt, or null if it has made no cluster request. */
 function receipt({ session }: CommandCall): RespReply {
   if (session.receipt === undefined) return null;
-  return new Fields(
+  return new MapReply(
     Object.entries(session.receipt).map(([name, value]: [string, Receipt[keyof Receipt]]) => [name, told(value)]),
   );
 }

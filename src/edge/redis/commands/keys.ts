@@ -1,31 +1,31 @@
 /** Generic key commands: existence, deletion and expiry. */
 import type { GetResult } from '../../../client/results.js';
-import { conditionsIn, EXPIRY_UNITS, mayExpireAt, timeOf, type ExpiryUnit } from '../rules/expiry-rules.js';
+import { parseConditions, EXPIRY_UNITS, mayExpireAt, timeOf, type ExpiryUnit } from '../rules/expiry-rules.js';
 import { keyIn } from '../rules/key-names.js';
-import { countIn } from '../rules/numbers.js';
+import { parseSafeInteger } from '../rules/numbers.js';
 import { Status, type RespReply } from '../resp/reply.js';
-import { reading, worth, writing, type Command, type CommandCall } from './command.js';
-import { forEach } from './several-keys.js';
+import { readCommand, recordReceipt, writeCommand, type Command, type CommandCall } from './command.js';
+import { forEach } from './multi-key.js';
 import { change, readValue } from './strings.js';
 
 const NO_KEY = -2;
-const FOR_EVER = -1;
+const NO_EXPIRY = -1;
 
 export const KEYS: readonly Command[] = [
   { name: 'DEL', arity: -2, keys: [1, -1, 1], isWrite: true, summary: 'Deletes keys independently.', run: del },
   { name: 'UNLINK', arity: -2, keys: [1, -1, 1], isWrite: true, summary: 'Alias of DEL.', run: del },
   { name: 'EXISTS', arity: -2, keys: [1, -1, 1], summary: 'Counts how many of the keys exist.', run: exists },
   { name: 'TOUCH', arity: -2, keys: [1, -1, 1], summary: 'Alias of EXISTS.', run: exists },
-  reading('TYPE', 2, 'Returns string, or none if the key does not exist.', type),
+  readCommand('TYPE', 2, 'Returns string, or none if the key does not exist.', type),
   expiring('EXPIRE', 'Sets the TTL in seconds.', 'EX'),
   expiring('PEXPIRE', 'Sets the TTL in milliseconds.', 'PX'),
   expiring('EXPIREAT', 'Sets the expiry time in Unix seconds.', 'EXAT'),
   expiring('PEXPIREAT', 'Sets the expiry time in Unix milliseconds.', 'PXAT'),
-  writing('PERSIST', 2, 'Removes the TTL.', persist),
-  telling('TTL', 'Returns the remaining TTL in seconds.', (leftMs) => Math.round(leftMs / 1_000)),
-  telling('PTTL', 'Returns the remaining TTL in milliseconds.', Math.round),
-  telling('EXPIRETIME', 'Returns the expiry time in Unix seconds.', (_, atMs) => Math.round(atMs / 1_000)),
-  telling('PEXPIRETIME', 'Returns the expiry time in Unix milliseconds.', (_, atMs) => atMs),
+  writeCommand('PERSIST', 2, 'Removes the TTL.', persist),
+  ttlCommand('TTL', 'Returns the remaining TTL in seconds.', (leftMs) => Math.round(leftMs / 1_000)),
+  ttlCommand('PTTL', 'Returns the remaining TTL in milliseconds.', Math.round),
+  ttlCommand('EXPIRETIME', 'Returns the expiry time in Unix seconds.', (_, atMs) => Math.round(atMs / 1_000)),
+  ttlCommand('PEXPIRETIME', 'Returns the expiry time in Unix milliseconds.', (_, atMs) => atMs),
 ];
 
 async function del(call: CommandCall): Promise<RespReply> {
@@ -48,19 +48,19 @@ function keysOf({ words }: CommandCall): string[] {
 }
 
 async function type(call: CommandCall): Promise<RespReply> {
-  return new Status(worth(call, await readValue(call)).found ? 'string' : 'none');
+  return new Status(recordReceipt(call, await readValue(call)).found ? 'string' : 'none');
 }
 
 function expiring(name: string, summary: string, unitName: string): Command {
   const unit = EXPIRY_UNITS.get(unitName)!;
-  return writing(name, -3, summary, (call) => expire(call, unit));
+  return writeCommand(name, -3, summary, (call) => expire(call, unit));
 }
 
 function expire(call: CommandCall, unit: ExpiryUnit): Promise<RespReply> {
   const { words, door } = call;
-  const atMs = timeOf(countIn(words.text(2)), unit, door.nowMs(), words.name(0).toLowerCase());
+  const atMs = timeOf(parseSafeInteger(words.text(2)), unit, door.nowMs(), words.name(0).toLowerCase());
   const names = Array.from({ length: words.count - 3 }, (_, index) => words.name(index + 3));
-  const conditions = conditionsIn(names);
+  const conditions = parseConditions(names);
   return change(call, (held) =>
     held !== null && mayExpireAt(atMs, held.expiresAtMs, conditions)
       ? { reply: 1, next: { value: held.value, expiresAtMs: atMs } }
@@ -76,11 +76,11 @@ function persist(call: CommandCall): Promise<RespReply> {
   );
 }
 
-function telling(name: string, summary: string, tell: (leftMs: number, atMs: number) => number): Command {
+function ttlCommand(name: string, summary: string, tell: (leftMs: number, atMs: number) => number): Command {
   const run = async (call: CommandCall): Promise<RespReply> => {
-    const { found, expiresAtMs } = worth(call, await readValue(call));
+    const { found, expiresAtMs } = recordReceipt(call, await readValue(call));
     if (!found) return NO_KEY;
-    return expiresAtMs === undefined ? FOR_EVER : tell(Math.max(0, expiresAtMs - call.door.nowMs()), expiresAtMs);
+    return expiresAtMs === undefined ? NO_EXPIRY : tell(Math.max(0, expiresAtMs - call.door.nowMs()), expiresAtMs);
   };
-  return reading(name, 2, summary, run);
+  return readCommand(name, 2, summary, run);
 }

@@ -1,14 +1,14 @@
 /** SCAN, KEYS, DBSIZE and FLUSHDB. They list keys from enough nodes to cover the entire keyspace. */
 import type { ListKeysOptions } from '../../../client/scan/key-listing.js';
 import { literalPrefix, matchesGlob } from '../rules/glob.js';
-import { BYTES_MARK, bytesOfKey, latin1OfKey } from '../rules/key-names.js';
-import { countIn } from '../rules/numbers.js';
+import { BYTES_PREFIX, bytesOfKey, latin1OfKey } from '../rules/key-names.js';
+import { parseSafeInteger } from '../rules/numbers.js';
 import { SYNTAX } from '../rules/set-options.js';
-import { Failure, OK, type RespReply } from '../resp/reply.js';
-import type { Words } from '../resp/words.js';
-import type { KeyStore } from '../store/key-turns.js';
+import { ErrorReply, OK, type RespReply } from '../resp/reply.js';
+import type { CommandArgs } from '../resp/command-args.js';
+import type { KeyStore } from '../store/key-queues.js';
 import type { CommandCall, Command } from './command.js';
-import { forEach } from './several-keys.js';
+import { forEach } from './multi-key.js';
 
 const BEGINNING = '0';
 const COUNT_DEFAULT = 10;
@@ -48,14 +48,14 @@ async function scan({ words, session, door }: CommandCall): Promise<RespReply> {
   return [BEGINNING, found];
 }
 
-function scanOptionsIn(words: Words): ScanOptions {
+function scanOptionsIn(words: CommandArgs): ScanOptions {
   let [pattern, count, isEmpty] = ['*', COUNT_DEFAULT, false];
   for (let at = 2; at < words.count; at += 2) {
     if (at + 1 >= words.count) throw SYNTAX;
     const name = words.name(at);
     if (name === 'MATCH') pattern = words.bytes(at + 1).toString('latin1');
     else if (name === 'TYPE') isEmpty = words.name(at + 1) !== 'STRING';
-    else if (name === 'COUNT') count = countIn(words.text(at + 1));
+    else if (name === 'COUNT') count = parseSafeInteger(words.text(at + 1));
     else throw SYNTAX;
   }
   if (count < 1) throw SYNTAX;
@@ -68,7 +68,7 @@ async function keys({ words, session }: CommandCall): Promise<RespReply> {
   for await (const some of listed(session.store, pattern, {})) {
     for (const key of some) if (isMatch(key, pattern)) found.push(bytesOfKey(key));
     if (found.length > KEYS_MAX)
-      throw new Failure(`ERR More than ${KEYS_MAX} keys match. Use SCAN to list them in batches.`);
+      throw new ErrorReply(`ERR More than ${KEYS_MAX} keys match. Use SCAN to list them in batches.`);
   }
   return found;
 }
@@ -92,7 +92,7 @@ async function flush(call: CommandCall): Promise<RespReply> {
   for await (const some of session.store.listKeys()) {
     found.push(...some);
     if (found.length > KEYS_MAX)
-      throw new Failure(
+      throw new ErrorReply(
         `ERR There are more than ${KEYS_MAX} keys, and none was removed. Delete them in batches with SCAN and UNLINK.`,
       );
   }
@@ -117,9 +117,9 @@ async function* listed(
 ): AsyncGenerator<readonly string[], void, undefined> {
   const prefix = literalPrefix(pattern);
   // Only an ASCII prefix is spelled the same in UTF-8 keys and in escaped binary keys.
-  const isPlain = /^[!-~ ]+$/.test(prefix) && !prefix.startsWith(BYTES_MARK[0]!);
-  const isPastBytes = after !== undefined && !after.startsWith(BYTES_MARK);
-  const prefixes = isPlain ? (isPastBytes ? [prefix] : [BYTES_MARK + prefix, prefix]) : [''];
+  const isPlain = /^[!-~ ]+$/.test(prefix) && !prefix.startsWith(BYTES_PREFIX[0]!);
+  const isPastBytes = after !== undefined && !after.startsWith(BYTES_PREFIX);
+  const prefixes = isPlain ? (isPastBytes ? [prefix] : [BYTES_PREFIX + prefix, prefix]) : [''];
   const from = after === undefined ? '' : `${after}\u0000`;
   for (const one of prefixes) {
     const isWithin = after === undefined || after.startsWith(one);
@@ -128,7 +128,7 @@ async function* listed(
   }
 }
 
-function unknownCursor(cursor: string): Failure {
+function unknownCursor(cursor: string): ErrorReply {
   const why = 'it came from another endpoint, or newer scans have evicted it';
-  return new Failure(`ERR Unknown cursor ${cursor}: ${why}. Restart with SCAN 0.`);
+  return new ErrorReply(`ERR Unknown cursor ${cursor}: ${why}. Restart with SCAN 0.`);
 }

@@ -1,6 +1,6 @@
 /** Server commands: INFO, CONFIG and TIME. */
 import { matchesGlob } from '../rules/glob.js';
-import { Fields, Failure, OK, type RespReply } from '../resp/reply.js';
+import { MapReply, ErrorReply, OK, type RespReply } from '../resp/reply.js';
 import type { CommandCall, Command } from './command.js';
 
 /** The Redis version whose replies Fulcrum emulates. Clients use it for feature detection. */
@@ -64,11 +64,11 @@ function config({ words }: CommandCall): RespReply {
   // Many clients enable notifications before subscribing. They are always on, so accept the command.
   if (words.name(1) === 'SET' && words.count === 4 && words.name(2) === 'NOTIFY-KEYSPACE-EVENTS') return OK;
   if (words.name(1) !== 'GET' || words.count < 3)
-    throw new Failure(
+    throw new ErrorReply(
       'ERR Only CONFIG GET is supported. Change settings in the cluster file or with the options of `fulcrum redis`.',
     );
   const patterns = Array.from({ length: words.count - 2 }, (_, index) => words.text(index + 2).toLowerCase());
-  return new Fields(
+  return new MapReply(
     Object.entries(SETTINGS).filter(([name]) => patterns.some((pattern) => matchesGlob(pattern, name))),
   );
 }

@@ -2,43 +2,43 @@
 import { isUtf8 } from 'node:buffer';
 import { valueProblem } from '../../../core/limits.js';
 import type { GetResult } from '../../../client/results.js';
-import { EXPIRY_UNITS, expiryAsked, type NewExpiry } from '../rules/expiry-rules.js';
+import { EXPIRY_UNITS, parseExpiry, type NewExpiry } from '../rules/expiry-rules.js';
 import { keyIn } from '../rules/key-names.js';
-import { countIn } from '../rules/numbers.js';
-import { setOptionsIn, SYNTAX, type SetOptions } from '../rules/set-options.js';
+import { parseSafeInteger } from '../rules/numbers.js';
+import { parseSetOptions, SYNTAX, type SetOptions } from '../rules/set-options.js';
 import { bytesOfValue, changeableBytes, WRONG_TYPE } from '../rules/stored-values.js';
-import { Failure, OK, type RespReply } from '../resp/reply.js';
-import type { Edit, ExpiringValue, KnownValue } from '../store/changes.js';
-import type { KeyRead } from '../store/key-turns.js';
-import { reading, worth, writing, type Command, type CommandCall } from './command.js';
-import { forEach } from './several-keys.js';
+import { ErrorReply, OK, type RespReply } from '../resp/reply.js';
+import type { Edit, ExpiringValue, KnownValue } from '../store/read-modify-write.js';
+import type { KeyRead } from '../store/key-queues.js';
+import { readCommand, recordReceipt, writeCommand, type Command, type CommandCall } from './command.js';
+import { forEach } from './multi-key.js';
 
 const NO_VALUE = Buffer.alloc(0);
 const ABSENT: KnownValue = { held: null, version: 'absent' };
 
 export const STRINGS: readonly Command[] = [
-  reading('GET', 2, 'Returns the value of a key.', get),
-  writing('SET', -3, 'Stores a value, with conditions.', set),
-  writing('SETNX', 3, 'SET with NX.', setnx),
-  writing('SETEX', 4, 'SET with EX.', (call) => setFor(call, 'EX')),
-  writing('PSETEX', 4, 'SET with PX.', (call) => setFor(call, 'PX')),
-  writing('GETSET', 3, 'SET with GET.', getset),
-  writing('GETDEL', 2, 'Returns a value and deletes the key.', getdel),
-  writing('DELIFEQ', 3, 'Removes a key that has this value.', delifeq),
-  writing('GETEX', -2, 'Returns a value and sets its expiry.', getex),
+  readCommand('GET', 2, 'Returns the value of a key.', get),
+  writeCommand('SET', -3, 'Stores a value, with conditions.', set),
+  writeCommand('SETNX', 3, 'SET with NX.', setnx),
+  writeCommand('SETEX', 4, 'SET with EX.', (call) => setFor(call, 'EX')),
+  writeCommand('PSETEX', 4, 'SET with PX.', (call) => setFor(call, 'PX')),
+  writeCommand('GETSET', 3, 'SET with GET.', getset),
+  writeCommand('GETDEL', 2, 'Returns a value and deletes the key.', getdel),
+  writeCommand('DELIFEQ', 3, 'Removes a key that has this value.', delifeq),
+  writeCommand('GETEX', -2, 'Returns a value and sets its expiry.', getex),
   { name: 'MGET', arity: -2, keys: [1, -1, 1], summary: 'Reads several keys independently.', run: mget },
   { name: 'MSET', arity: -3, keys: [1, -1, 2], isWrite: true, summary: 'Writes keys independently.', run: mset },
-  writing('APPEND', 3, 'Adds to the end of a value.', append),
-  reading('STRLEN', 2, 'Returns the length of a value in bytes.', strlen),
-  reading('GETRANGE', 4, 'Returns a substring of a value.', getrange),
-  reading('SUBSTR', 4, 'Alias of GETRANGE.', getrange),
-  writing('SETRANGE', 4, 'Overwrites part of a value.', setrange),
+  writeCommand('APPEND', 3, 'Adds to the end of a value.', append),
+  readCommand('STRLEN', 2, 'Returns the length of a value in bytes.', strlen),
+  readCommand('GETRANGE', 4, 'Returns a substring of a value.', getrange),
+  readCommand('SUBSTR', 4, 'Alias of GETRANGE.', getrange),
+  writeCommand('SETRANGE', 4, 'Overwrites part of a value.', setrange),
 ];
 
 /** Applies an atomic read-modify-write to the command's first key. */
 export async function change(call: CommandCall, how: Edit, guess?: KnownValue): Promise<RespReply> {
   const { words, session } = call;
-  return worth(call, await session.turns.change(keyIn(words, 1), how, session.level, guess)).reply;
+  return recordReceipt(call, await session.turns.change(keyIn(words, 1), how, session.level, guess)).reply;
 }
 
 export function readValue({ words, session }: CommandCall): Promise<GetResult> {
@@ -60,7 +60,7 @@ function given(call: CommandCall, result: KeyRead): RespReply {
 
 function set(call: CommandCall): Promise<RespReply> {
   const { words, door } = call;
-  return store(call, words.bytes(2), setOptionsIn(words, door.nowMs()));
+  return store(call, words.bytes(2), parseSetOptions(words, door.nowMs()));
 }
 
 function store(call: CommandCall, value: Uint8Array, options: SetOptions): Promise<RespReply> {
@@ -108,7 +108,7 @@ async function setnx(call: CommandCall): Promise<RespReply> {
 
 function setFor(call: CommandCall, unit: 'EX' | 'PX'): Promise<RespReply> {
   const { words, door } = call;
-  const expiry = expiryAsked(words.text(2), EXPIRY_UNITS.get(unit)!, door.nowMs(), words.name(0).toLowerCase());
+  const expiry = parseExpiry(words.text(2), EXPIRY_UNITS.get(unit)!, door.nowMs(), words.name(0).toLowerCase());
   return store(call, words.bytes(3), { condition: undefined, get: false, expiry });
 }
 
@@ -131,7 +131,7 @@ function getex(call: CommandCall): RespReply | Promise<RespReply> {
   const name = words.name(2);
   const unit = EXPIRY_UNITS.get(name);
   if (words.count !== (unit === undefined ? 3 : 4) || (unit === undefined && name !== 'PERSIST')) throw SYNTAX;
-  const expiry = unit === undefined ? 'never' : expiryAsked(words.text(3), unit, door.nowMs(), 'getex');
+  const expiry = unit === undefined ? 'never' : parseExpiry(words.text(3), unit, door.nowMs(), 'getex');
   return change(call, (held) =>
     held === null
       ? { reply: null, next: null }
@@ -151,7 +151,7 @@ async function mget(call: CommandCall): Promise<RespReply> {
 
 async function mset(call: CommandCall): Promise<RespReply> {
   const { words, session } = call;
-  if (words.count % 2 === 0) throw new Failure("ERR wrong number of arguments for 'mset' command");
+  if (words.count % 2 === 0) throw new ErrorReply("ERR wrong number of arguments for 'mset' command");
   const places = Array.from({ length: (words.count - 1) / 2 }, (_, index) => 1 + index * 2);
   await forEach(call, places, (at) =>
     session.turns.put(keyIn(words, at), { value: words.bytes(at + 1), ttlMs: undefined }, session.level),
@@ -168,13 +168,13 @@ function append(call: CommandCall): Promise<RespReply> {
 }
 
 async function strlen(call: CommandCall): Promise<RespReply> {
-  const { found, value } = worth(call, await readValue(call));
+  const { found, value } = recordReceipt(call, await readValue(call));
   return found ? bytesOfValue(value).length : 0;
 }
 
 async function getrange(call: CommandCall): Promise<RespReply> {
-  const [from, to] = [countIn(call.words.text(2)), countIn(call.words.text(3))];
-  const { found, value } = worth(call, await readValue(call));
+  const [from, to] = [parseSafeInteger(call.words.text(2)), parseSafeInteger(call.words.text(3))];
+  const { found, value } = recordReceipt(call, await readValue(call));
   const bytes = found ? bytesOfValue(value) : NO_VALUE;
   const at = (place: number): number => (place < 0 ? Math.max(0, bytes.length + place) : place);
   return to < 0 && bytes.length + to < 0 ? NO_VALUE : bytes.subarray(at(from), at(to) + 1);
@@ -182,9 +182,9 @@ async function getrange(call: CommandCall): Promise<RespReply> {
 
 function setrange(call: CommandCall): Promise<RespReply> {
   const { words } = call;
-  const at = countIn(words.text(2));
+  const at = parseSafeInteger(words.text(2));
   const part = words.bytes(3);
-  if (at < 0) throw new Failure('ERR offset is out of range');
+  if (at < 0) throw new ErrorReply('ERR offset is out of range');
   return change(call, (held) => {
     const before = bytesToChange(held);
     if (part.length === 0) return { reply: before.length, next: held };
@@ -214,5 +214,5 @@ function changed(held: ExpiringValue | null, bytes: Buffer): ExpiringValue {
 /** Rejects an oversized value early. Otherwise it would fail all the edits that are batched with it. */
 function checkSize(bytes: { readonly length: number }): void {
   const problem = valueProblem(bytes, 'bytes');
-  if (problem !== undefined) throw new Failure(`ERR ${problem}`);
+  if (problem !== undefined) throw new ErrorReply(`ERR ${problem}`);
 }

@@ -1,12 +1,12 @@
 /** The table of supported commands, and the COMMAND introspection command. */
-import { Fields, Failure, type RespReply } from '../resp/reply.js';
+import { MapReply, ErrorReply, type RespReply } from '../resp/reply.js';
 import { CLIENTS } from './clients.js';
 import type { CommandCall, Command } from './command.js';
 import { CONNECTION } from './connection.js';
 import { COUNTERS } from './counters.js';
 import { FULCRUM } from './fulcrum.js';
 import { KEYS } from './keys.js';
-import { NEWS } from './news.js';
+import { PUBSUB } from './pubsub.js';
 import { LISTING } from './listing.js';
 import { SERVER } from './server.js';
 import { STRINGS } from './strings.js';
@@ -20,7 +20,7 @@ const GROUPS: ReadonlyMap<string, readonly Command[]> = new Map([
   ['generic', [...KEYS, ...LISTING]],
   ['connection', [...CONNECTION, ...CLIENTS]],
   ['transactions', TRANSACTIONS],
-  ['pubsub', NEWS],
+  ['pubsub', PUBSUB],
   ['server', [...SERVER, ...FULCRUM, COMMAND]],
 ]);
 
@@ -57,7 +57,7 @@ function command({ words }: CommandCall): RespReply {
     case 'DOCS':
       return documented(named);
     default:
-      throw new Failure('ERR Unsupported subcommand. Use COMMAND, or COMMAND COUNT, DOCS, INFO or LIST.');
+      throw new ErrorReply('ERR Unsupported subcommand. Use COMMAND, or COMMAND COUNT, DOCS, INFO or LIST.');
   }
 }
 
@@ -72,7 +72,7 @@ function documented(named: readonly string[]): RespReply {
     commands
       .filter(({ name }) => named.length === 0 || named.includes(name))
       .map(({ name, summary }): [string, RespReply] => {
-        const fields = new Fields([
+        const fields = new MapReply([
           ['summary', summary],
           ['since', '1.0.0'],
           ['group', group],
@@ -80,5 +80,5 @@ function documented(named: readonly string[]): RespReply {
         return [name.toLowerCase(), fields];
       }),
   );
-  return new Fields(entries);
+  return new MapReply(entries);
 }

@@ -1,8 +1,8 @@
 /** MULTI, EXEC and DISCARD, which many clients wrap around pipelines. EXEC is not atomic. */
-import { Failure, OK, type RespReply } from '../resp/reply.js';
+import { ErrorReply, OK, type RespReply } from '../resp/reply.js';
 import { Transaction } from '../transaction.js';
 import type { CommandCall, Command } from './command.js';
-import { isWeaker, REPLY_BYTES_MAX } from './several-keys.js';
+import { isWeaker, REPLY_BYTES_MAX } from './multi-key.js';
 
 export const TRANSACTIONS: readonly Command[] = [
   { name: 'MULTI', arity: 1, amidMulti: 'atOnce', summary: 'Queues commands until EXEC.', run: multi },
@@ -17,18 +17,18 @@ export const TRANSACTIONS: readonly Command[] = [
   { name: 'DISCARD', arity: 1, amidMulti: 'atOnce', summary: 'Discards the queued commands.', run: discard },
 ];
 
-const NOT_DONE = new Failure(
+const NOT_DONE = new ErrorReply(
   `ERR This command was not executed: the preceding replies exceed ${REPLY_BYTES_MAX} bytes.`,
 );
 
 function multi({ session }: CommandCall): RespReply {
-  if (session.transaction !== undefined) throw new Failure('ERR MULTI calls can not be nested');
+  if (session.transaction !== undefined) throw new ErrorReply('ERR MULTI calls can not be nested');
   session.transaction = new Transaction();
   return OK;
 }
 
 function discard({ session }: CommandCall): RespReply {
-  if (session.transaction === undefined) throw new Failure('ERR DISCARD without MULTI');
+  if (session.transaction === undefined) throw new ErrorReply('ERR DISCARD without MULTI');
   session.transaction = undefined;
   return OK;
 }
@@ -37,9 +37,9 @@ function discard({ session }: CommandCall): RespReply {
 async function exec(call: CommandCall): Promise<RespReply> {
   const { session } = call;
   const { transaction } = session;
-  if (transaction === undefined) throw new Failure('ERR EXEC without MULTI');
+  if (transaction === undefined) throw new ErrorReply('ERR EXEC without MULTI');
   session.transaction = undefined;
-  if (transaction.isSpoilt) throw new Failure('EXECABORT Transaction discarded because of previous errors.');
+  if (transaction.isSpoilt) throw new ErrorReply('EXECABORT Transaction discarded because of previous errors.');
   const replies: RespReply[] = [];
   let bytes = 0;
   for (const group of transaction.groups()) {

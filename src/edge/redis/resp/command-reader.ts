@@ -3,7 +3,7 @@
  * accumulate in a buffer that doubles in size, so parsing takes linear time however the input is split.
  */
 import { inlineWords } from './inline-command.js';
-import { Words } from './words.js';
+import { CommandArgs } from './command-args.js';
 
 /** The input is not valid RESP or exceeds a limit. The rest of the stream cannot be parsed. */
 export class ProtocolError extends Error {}
@@ -39,7 +39,7 @@ export class CommandReader {
   #from = 0;
   /** Whether the reader allocated the buffer and may therefore append to it. */
   #isOwn = false;
-  #places: number[] = [];
+  #offsets: number[] = [];
   /** Arguments remaining in the current command, or 0 between commands. */
   #left = 0;
   /** Length of the next argument, or -1 if its header has not been parsed. */
@@ -69,7 +69,7 @@ export class CommandReader {
   }
 
   /** Returns the next command, or undefined if more input is needed. Throws {@link ProtocolError}. */
-  next(): Words | undefined {
+  next(): CommandArgs | undefined {
     while (this.#left === 0) {
       if (this.#at === this.#end) return undefined;
       if (this.#buffer[this.#at] !== STAR) return this.#inline();
@@ -80,8 +80,8 @@ export class CommandReader {
       else this.#from = this.#at;
     }
     while (this.#left > 0) if (!this.#word()) return undefined;
-    const words = new Words(this.#buffer, this.#places);
-    this.#places = [];
+    const words = new CommandArgs(this.#buffer, this.#offsets);
+    this.#offsets = [];
     this.#from = this.#at;
     return words;
   }
@@ -100,7 +100,7 @@ export class CommandReader {
     }
     const end = this.#at + this.#length;
     if (end + LINE_BREAK_BYTES > this.#end) return false;
-    this.#places.push(this.#at, end);
+    this.#offsets.push(this.#at, end);
     this.#at = end + LINE_BREAK_BYTES;
     this.#length = -1;
     this.#left -= 1;
@@ -124,7 +124,7 @@ export class CommandReader {
     return isNegative ? -number : number;
   }
 
-  #inline(): Words | undefined {
+  #inline(): CommandArgs | undefined {
     for (;;) {
       const end = this.#buffer.subarray(0, this.#end).indexOf(LF, this.#at);
       if (end < 0 && this.held <= INLINE_BYTES_MAX) return undefined;
@@ -133,7 +133,7 @@ export class CommandReader {
       if (words === undefined) throw new ProtocolError('unbalanced quotes in request');
       this.#at = end + 1;
       this.#from = this.#at;
-      if (words.length > 0) return Words.of(words);
+      if (words.length > 0) return CommandArgs.of(words);
       if (this.#at === this.#end) return undefined;
       if (this.#buffer[this.#at] === STAR) return this.next();
     }
@@ -153,7 +153,7 @@ export class CommandReader {
   /** Adjusts all offsets so that the current command starts at `from`. */
   #moveTo(from: number): void {
     const by = from - this.#from;
-    for (let i = 0; i < this.#places.length; i += 1) this.#places[i]! += by;
+    for (let i = 0; i < this.#offsets.length; i += 1) this.#offsets[i]! += by;
     this.#at += by;
     this.#from = from;
   }

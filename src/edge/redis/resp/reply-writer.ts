@@ -1,5 +1,5 @@
 /** Encodes RESP replies into large buffers, so that many replies need only one socket write. */
-import { Failure, Fields, Push, Several, Status, type Protocol, type RespReply } from './reply.js';
+import { ErrorReply, MapReply, Push, MultiReply, Status, type Protocol, type RespReply } from './reply.js';
 
 const SLAB_BYTES = 64 * 1024;
 /** Space reserved for a bulk string's length prefix and line endings. */
@@ -34,13 +34,13 @@ export class ReplyWriter {
     else if (typeof reply === 'number' || typeof reply === 'bigint') this.#line(`:${reply}`);
     else if (typeof reply === 'string') this.#bulk(Buffer.from(reply));
     else if (reply instanceof Status) this.#line(`+${reply.text}`);
-    else if (reply instanceof Failure) this.#error(reply);
+    else if (reply instanceof ErrorReply) this.#error(reply);
     else this.#nested(reply, protocol);
   }
 
-  #nested(reply: Fields | Several | Push | readonly RespReply[], protocol: Protocol): void {
-    if (reply instanceof Fields) this.#fields(reply, protocol);
-    else if (reply instanceof Several) for (const one of reply.replies) this.write(one, protocol);
+  #nested(reply: MapReply | MultiReply | Push | readonly RespReply[], protocol: Protocol): void {
+    if (reply instanceof MapReply) this.#fields(reply, protocol);
+    else if (reply instanceof MultiReply) for (const one of reply.replies) this.write(one, protocol);
     else if (reply instanceof Push) this.#list(protocol === 3 ? '>' : '*', reply.parts, protocol);
     else this.#list('*', reply, protocol);
   }
@@ -50,7 +50,7 @@ export class ReplyWriter {
     for (const one of parts) this.write(one, protocol);
   }
 
-  #fields({ entries }: Fields, protocol: Protocol): void {
+  #fields({ entries }: MapReply, protocol: Protocol): void {
     this.#line(protocol === 3 ? `%${entries.length}` : `*${entries.length * 2}`);
     for (const [name, value] of entries) {
       this.write(name, protocol);
@@ -85,7 +85,7 @@ export class ReplyWriter {
   }
 
   /** Writes an error as UTF-8, because its message may contain a key. */
-  #error({ message }: Failure): void {
+  #error({ message }: ErrorReply): void {
     const bytes = Buffer.from(`-${message}\r\n`);
     this.#reserve(bytes.length);
     this.#slab.set(bytes, this.#at);

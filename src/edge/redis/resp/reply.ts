@@ -8,10 +8,10 @@ export type RespReply =
   | string
   | Uint8Array
   | Status
-  | Failure
-  | Fields
+  | ErrorReply
+  | MapReply
   | Push
-  | Several
+  | MultiReply
   | readonly RespReply[];
 
 /** A RESP simple string, such as OK. */
@@ -22,14 +22,14 @@ export class Status {
 export const OK = new Status('OK');
 
 /** A RESP error: an upper-case code and a message, on one line. */
-export class Failure extends Error {
+export class ErrorReply extends Error {
   constructor(line: string) {
     super(line.replaceAll(/[\r\n]+/g, ' '));
   }
 }
 
 /** Name-value pairs: a map in RESP3, a flat array in RESP2. */
-export class Fields {
+export class MapReply {
   constructor(readonly entries: readonly (readonly [string, RespReply])[]) {}
 }
 
@@ -39,7 +39,7 @@ export class Push {
 }
 
 /** Several top-level replies to one command, as for SUBSCRIBE. */
-export class Several {
+export class MultiReply {
   constructor(readonly replies: readonly RespReply[]) {}
 }
 

@@ -1,7 +1,7 @@
 /** Parses and evaluates Redis expiry options. Times are in Unix milliseconds. */
 import { isTtl } from '../../../core/limits.js';
-import { Failure } from '../resp/reply.js';
-import { countIn } from './numbers.js';
+import { ErrorReply } from '../resp/reply.js';
+import { parseSafeInteger } from './numbers.js';
 
 /** The expiry of a new value. `never` removes any TTL, and `keep` retains the previous value's expiry. */
 export type NewExpiry = 'never' | 'keep' | { readonly atMs: number };
@@ -21,8 +21,8 @@ export const EXPIRY_UNITS: ReadonlyMap<string, ExpiryUnit> = new Map([
 ]);
 
 /** Parses the argument of an expiry option. Throws the Redis error unless it is a positive integer. */
-export function expiryAsked(text: string, unit: ExpiryUnit, nowMs: number, command: string): { readonly atMs: number } {
-  const amount = countIn(text);
+export function parseExpiry(text: string, unit: ExpiryUnit, nowMs: number, command: string): { readonly atMs: number } {
+  const amount = parseSafeInteger(text);
   if (amount <= 0) throw invalidTime(command);
   return { atMs: timeOf(amount, unit, nowMs, command) };
 }
@@ -39,17 +39,17 @@ const EXPIRY_CONDITIONS = ['NX', 'XX', 'GT', 'LT'] as const;
 type ExpiryCondition = (typeof EXPIRY_CONDITIONS)[number];
 
 /** Parses EXPIRE conditions. Throws the Redis error for unknown or incompatible options. */
-export function conditionsIn(names: readonly string[]): ReadonlySet<ExpiryCondition> {
+export function parseConditions(names: readonly string[]): ReadonlySet<ExpiryCondition> {
   const given = new Set<ExpiryCondition>();
   for (const name of names) {
     const known = EXPIRY_CONDITIONS.find((one) => one === name);
-    if (known === undefined) throw new Failure(`ERR Unsupported option ${name}`);
+    if (known === undefined) throw new ErrorReply(`ERR Unsupported option ${name}`);
     given.add(known);
   }
   if (given.has('NX') && given.size > 1)
-    throw new Failure('ERR NX and XX, GT or LT options at the same time are not compatible');
+    throw new ErrorReply('ERR NX and XX, GT or LT options at the same time are not compatible');
   if (given.has('GT') && given.has('LT'))
-    throw new Failure('ERR GT and LT options at the same time are not compatible');
+    throw new ErrorReply('ERR GT and LT options at the same time are not compatible');
   return given;
 }
 
@@ -65,6 +65,6 @@ export function mayExpireAt(
   return !(conditions.has('LT') && atMs >= (nowAtMs ?? Infinity));
 }
 
-function invalidTime(command: string): Failure {
-  return new Failure(`ERR invalid expire time in '${command}' command`);
+function invalidTime(command: string): ErrorReply {
+  return new ErrorReply(`ERR invalid expire time in '${command}' command`);
 }

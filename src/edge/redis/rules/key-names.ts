@@ -3,38 +3,38 @@
  * start with `$bytes:` are escaped as `$bytes:` followed by one character per byte.
  */
 import { isUtf8 } from 'node:buffer';
-import { isReserved } from '../../../core/claim.js';
-import type { Words } from '../resp/words.js';
+import { isReserved } from '../../../core/idempotency-record.js';
+import type { CommandArgs } from '../resp/command-args.js';
 
-export const BYTES_MARK = '$bytes:';
+export const BYTES_PREFIX = '$bytes:';
 
-const MARK_CODE = BYTES_MARK.charCodeAt(0);
+const MARK_CODE = BYTES_PREFIX.charCodeAt(0);
 const REPLACED = '\ufffd';
 
 /** Converts the argument at `index` to a Fulcrum key. */
-export function keyIn(words: Words, index: number): string {
+export function keyIn(words: CommandArgs, index: number): string {
   const text = words.text(index);
   const isPlain = !text.includes(REPLACED) || isUtf8(words.bytes(index));
-  return isPlain && !isMarkedOff(text) ? text : BYTES_MARK + words.bytes(index).toString('latin1');
+  return isPlain && !needsEscaping(text) ? text : BYTES_PREFIX + words.bytes(index).toString('latin1');
 }
 
 /** Whether a UTF-8 key needs escaping. The first character rules out most keys cheaply. */
-function isMarkedOff(text: string): boolean {
-  return text.charCodeAt(0) <= MARK_CODE && (text.startsWith(BYTES_MARK) || isReserved(text));
+function needsEscaping(text: string): boolean {
+  return text.charCodeAt(0) <= MARK_CODE && (text.startsWith(BYTES_PREFIX) || isReserved(text));
 }
 
 /** Converts a Fulcrum key to a Redis key. */
 export function bytesOfKey(key: string): Buffer {
-  return isMarked(key) ? Buffer.from(key.slice(BYTES_MARK.length), 'latin1') : Buffer.from(key);
+  return isEscaped(key) ? Buffer.from(key.slice(BYTES_PREFIX.length), 'latin1') : Buffer.from(key);
 }
 
 /** Converts a Fulcrum key to a Redis key as a Latin-1 string, for glob matching. */
 export function latin1OfKey(key: string): string {
-  return isMarked(key) ? key.slice(BYTES_MARK.length) : Buffer.from(key).toString('latin1');
+  return isEscaped(key) ? key.slice(BYTES_PREFIX.length) : Buffer.from(key).toString('latin1');
 }
 
 /** Whether the key is escaped. An SDK key can have the prefix too, so also check that every character is a byte. */
-function isMarked(key: string): boolean {
+function isEscaped(key: string): boolean {
   // oxlint-disable-next-line no-control-regex
-  return key.startsWith(BYTES_MARK) && /^[\u0000-\u00ff]*$/.test(key);
+  return key.startsWith(BYTES_PREFIX) && /^[\u0000-\u00ff]*$/.test(key);
 }

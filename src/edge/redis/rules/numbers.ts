@@ -1,33 +1,33 @@
 /** Parses and formats 64-bit integers and floating-point numbers in Redis syntax. */
-import { Failure } from '../resp/reply.js';
+import { ErrorReply } from '../resp/reply.js';
 
-export const NOT_WHOLE = new Failure('ERR value is not an integer or out of range');
-export const NOT_A_NUMBER = new Failure('ERR value is not a valid float');
+export const NOT_AN_INTEGER = new ErrorReply('ERR value is not an integer or out of range');
+export const NOT_A_NUMBER = new ErrorReply('ERR value is not a valid float');
 
-const WHOLE = /^(0|-?[1-9]\d{0,18})$/;
+const INTEGER = /^(0|-?[1-9]\d{0,18})$/;
 const DECIMAL = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 /** Number of significant decimal digits that a double always preserves. */
 const PRECISION = 15;
 
 /** Parses a signed 64-bit integer. Returns undefined if the text is invalid or out of range. */
-export function wholeIn(text: string): bigint | undefined {
-  if (!WHOLE.test(text)) return undefined;
+export function parseInt64(text: string): bigint | undefined {
+  if (!INTEGER.test(text)) return undefined;
   const number = BigInt(text);
-  return isOf64Bits(number) ? number : undefined;
+  return isInt64(number) ? number : undefined;
 }
 
-export function isOf64Bits(number: bigint): boolean {
+export function isInt64(number: bigint): boolean {
   return BigInt.asIntN(64, number) === number;
 }
 
 /** Parses a length, time or offset. Throws the Redis error unless it is a safe integer. */
-export function countIn(text: string): number {
-  const number = Number(wholeIn(text) ?? NaN);
+export function parseSafeInteger(text: string): number {
+  const number = Number(parseInt64(text) ?? NaN);
   if (Number.isSafeInteger(number)) return number;
-  throw NOT_WHOLE;
+  throw NOT_AN_INTEGER;
 }
 
-export function decimalIn(text: string): number | undefined {
+export function parseDecimal(text: string): number | undefined {
   if (/^[+-]?inf(inity)?$/i.test(text)) return text.startsWith('-') ? -Infinity : Infinity;
   return DECIMAL.test(text) ? Number(text) : undefined;
 }

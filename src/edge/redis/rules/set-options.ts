@@ -1,7 +1,7 @@
 /** Parses the options of SET. */
-import { Failure } from '../resp/reply.js';
-import type { Words } from '../resp/words.js';
-import { EXPIRY_UNITS, expiryAsked, type ExpiryUnit, type NewExpiry } from './expiry-rules.js';
+import { ErrorReply } from '../resp/reply.js';
+import type { CommandArgs } from '../resp/command-args.js';
+import { EXPIRY_UNITS, parseExpiry, type ExpiryUnit, type NewExpiry } from './expiry-rules.js';
 
 export interface SetOptions {
   /** `absent` for NX, `present` for XX, or the expected value for IFEQ. */
@@ -13,10 +13,10 @@ export interface SetOptions {
 
 const PLAIN: SetOptions = { condition: undefined, get: false, expiry: 'never' };
 
-export const SYNTAX = new Failure('ERR syntax error');
+export const SYNTAX = new ErrorReply('ERR syntax error');
 
 /** Parses the options, resolving TTLs against the Unix time `nowMs`. Throws the Redis error if they are invalid. */
-export function setOptionsIn(words: Words, nowMs: number): SetOptions {
+export function parseSetOptions(words: CommandArgs, nowMs: number): SetOptions {
   if (words.count === 3) return PLAIN;
   let { condition, get, expiry } = PLAIN;
   let hasExpiry = false;
@@ -38,7 +38,7 @@ export function setOptionsIn(words: Words, nowMs: number): SetOptions {
   return { condition, get, expiry };
 }
 
-function expiryIn(words: Words, at: number, unit: ExpiryUnit, nowMs: number): NewExpiry {
+function expiryIn(words: CommandArgs, at: number, unit: ExpiryUnit, nowMs: number): NewExpiry {
   if (at >= words.count) throw SYNTAX;
-  return expiryAsked(words.text(at), unit, nowMs, 'set');
+  return parseExpiry(words.text(at), unit, nowMs, 'set');
 }

@@ -3,7 +3,7 @@
  * JSON used by the gateway and `fulcrum export`. Redis clients always write bytes.
  */
 import { toJson } from '../../../core/json-value.js';
-import { Failure } from '../resp/reply.js';
+import { ErrorReply } from '../resp/reply.js';
 
 /** Returns a stored value as Redis clients see it. */
 export function bytesOfValue(value: unknown): Uint8Array {
@@ -11,7 +11,7 @@ export function bytesOfValue(value: unknown): Uint8Array {
   return Buffer.from(typeof value === 'string' ? value : JSON.stringify(toJson(value)));
 }
 
-export const WRONG_TYPE = new Failure(
+export const WRONG_TYPE = new ErrorReply(
   'WRONGTYPE This key holds an object or a list that the SDK stored, which cannot be changed as bytes. Nothing was done. ' +
     'Read it with GET and replace it with SET.',
 );

@@ -4,7 +4,7 @@ import { AdminClient } from '../../../../src/adapters/grpc/admin/admin-client.js
 import type { GrpcServerOptions } from '../../../../src/adapters/grpc/grpc-server.js';
 import { MsgpackValueCodec } from '../../../../src/adapters/wire/value-codec.js';
 import type { UserService } from '../../../../src/ports/access.js';
-import { startWire } from '../../wire.js';
+import { startWire } from '../../transport-harness.js';
 
 async function connected(t: ExecutionContext, options: Partial<GrpcServerOptions> = {}) {
   const { server } = await startWire(options);

@@ -2,7 +2,7 @@ import test from 'ava';
 import { Client, credentials, type ServiceError } from '@grpc/grpc-js';
 import { ADMIN_SERVICE } from '../../../../src/adapters/grpc/grpc-services.js';
 import type { Conflict } from '../../../../src/core/repair/conflict-ledger.js';
-import { startWire, TestPipe, until, type Wire } from '../../wire.js';
+import { startWire, TestPipe, until, type Wire } from '../../transport-harness.js';
 
 /** A generic gRPC client that uses only the proto definitions. */
 class AdminCaller {

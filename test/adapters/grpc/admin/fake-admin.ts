@@ -1,5 +1,5 @@
 import type { Conflict } from '../../../../src/core/repair/conflict-ledger.js';
-import type { MemberChange } from '../../../../src/core/members/layout.js';
+import type { MemberChange } from '../../../../src/core/members/rebalance-plan.js';
 import type { Policy } from '../../../../src/core/policy.js';
 import type { NodeState, NodeStats } from '../../../../src/core/live/node-stats.js';
 import type {

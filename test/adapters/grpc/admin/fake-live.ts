@@ -1,6 +1,6 @@
 import { CounterfactualLog } from '../../../../src/core/live/counterfactual-log.js';
 import type { LiveSample } from '../../../../src/core/live/live-sample.js';
-import { RequestLog } from '../../../../src/core/live/request-log.js';
+import { RequestCounters } from '../../../../src/core/live/request-counters.js';
 import { Watchers, type LiveWatcher } from '../../../../src/core/live/watchers.js';
 
 const stale = { latencyMs: 5, stale: { versions: 2, ms: 30 }, repairs: true };
@@ -16,7 +16,7 @@ function somethingSampled(): Pick<LiveSample, 'counterfactual' | 'staleness'> {
 
 /** Returns a sample with every field populated. */
 export function sampleOf(sequence: number, fields: Partial<LiveSample> = {}): LiveSample {
-  const log = new RequestLog();
+  const log = new RequestCounters();
   const error = { code: 'UNAVAILABLE', message: 'no', definite: true, retryable: true } as const;
   log.add('get', 'QUORUM', { kind: 'error', error }, 0.001, true);
   log.add('put', 'ONE', { kind: 'keys', records: [], more: false } as never, 0.002, true);

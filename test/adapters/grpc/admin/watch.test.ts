@@ -4,7 +4,7 @@ import type { LiveSample } from '../../../../src/core/live/live-sample.js';
 import { watchNode } from '../../../../src/adapters/grpc/admin/node-watch.js';
 import { FakeLive, sampleOf } from './fake-live.js';
 import { UnreadStream } from '../unread-stream.js';
-import { startWire, until } from '../../wire.js';
+import { startWire, until } from '../../transport-harness.js';
 
 /** Removes undefined fields with a JSON round trip. */
 const asJson = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
@@ -26,9 +26,9 @@ test('a sample arrives unchanged over gRPC, including absent optional fields', a
   const live = new FakeLive();
   const { samples } = await watching(t, live);
   await until(() => live.count === 1, 'the stream was open');
-  live.tell(sampleOf(1));
+  live.broadcast(sampleOf(1));
   await until(() => samples.length === 1, 'the first sample was there');
-  live.tell(sampleOf(2, { hints: [], staleness: [{ level: 'ONE', reads: 0 }] }));
+  live.broadcast(sampleOf(2, { hints: [], staleness: [{ level: 'ONE', reads: 0 }] }));
   await until(() => samples.length === 2, 'both samples were there');
   t.deepEqual(
     asJson(samples),
@@ -77,7 +77,7 @@ test('a watcher that never reads is dropped', async (t) => {
   const large = sampleOf(1, { cluster: 'x'.repeat(1024 * 1024) });
   let told = 0;
   await until(() => {
-    live.tell(large);
+    live.broadcast(large);
     told += 1;
     return live.count === 0;
   }, 'it was dropped');

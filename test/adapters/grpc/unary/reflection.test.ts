@@ -4,7 +4,7 @@ import { credentials, makeGenericClientConstructor, status, type ServiceDefiniti
 import { loadSync } from '@grpc/proto-loader';
 import test, { type ExecutionContext } from 'ava';
 import { startCluster } from '../../../../cluster/index.js';
-import { startWire } from '../../wire.js';
+import { startWire } from '../../transport-harness.js';
 
 const PROTOS = join(dirname(createRequire(import.meta.url).resolve('@grpc/reflection')), '../proto/grpc/reflection');
 

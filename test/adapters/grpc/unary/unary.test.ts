@@ -8,7 +8,7 @@ import { formatOperationId } from '../../../../src/core/register/operation-id.js
 import type { Reply } from '../../../../src/core/request.js';
 import { formatVersion, parseVersion } from '../../../../src/core/register/version.js';
 import { RECEIPT } from '../../../core/receipts.js';
-import { RawClient, startWire, type Wire } from '../../wire.js';
+import { RawClient, startWire, type Wire } from '../../transport-harness.js';
 
 /** A dynamically generated client whose methods are called by name, as in generic gRPC tools. */
 type Stub = Record<string, (message: object, done: (error: ServiceError | null, reply: object) => void) => void>;

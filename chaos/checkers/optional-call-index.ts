@@ -1,0 +1,57 @@
+/** Finds the optional calls worth trying, by working backwards from the unmet preconditions of candidate calls. */
+import { groupBy } from './operation.js';
+import type { RegisterModel } from './register-model.js';
+import type { Precondition } from './register-states.js';
+
+export interface PoolChoice {
+  readonly pool: number;
+  readonly target: number;
+}
+
+interface SearchContext {
+  /** Returns whether the current register state satisfies a precondition. */
+  satisfied(need: Precondition): boolean;
+  /** Whether a pool has a call left that began early enough. */
+  usable(pool: number): boolean;
+}
+
+export class OptionalCallIndex {
+  readonly #all: readonly PoolChoice[];
+  readonly #absent: readonly PoolChoice[];
+  readonly #present: readonly PoolChoice[];
+  readonly #byTarget: ReadonlyMap<number, readonly PoolChoice[]>;
+
+  constructor(private readonly model: RegisterModel) {
+    this.#all = model.pools.flatMap(({ targets }, pool) => targets.map((target) => ({ pool, target })));
+    this.#absent = this.#all.filter(({ target }) => model.table.isAbsent(target));
+    this.#present = this.#all.filter(({ target }) => !model.table.isAbsent(target));
+    this.#byTarget = groupBy(this.#all, ({ target }) => target);
+  }
+
+  /** Returns the applicable optional calls that satisfy one of `needs`, directly or through further optional calls. */
+  choices(needs: readonly Precondition[], moment: SearchContext): PoolChoice[] {
+    if (this.#all.length === 0) return [];
+    const { pools } = this.model;
+    const chosen = new Set<PoolChoice>();
+    const seen = new Set<string>();
+    const wanted = needs.filter((need) => !moment.satisfied(need));
+    for (let need = wanted.pop(); need !== undefined; need = wanted.pop()) {
+      const name = `${need.test} ${need.state}`;
+      if (seen.has(name)) continue;
+      seen.add(name);
+      for (const choice of this.#leadingTo(need)) {
+        if (!moment.usable(choice.pool)) continue;
+        const own = pools[choice.pool]!.need;
+        if (moment.satisfied(own)) chosen.add(choice);
+        else wanted.push(own);
+      }
+    }
+    return [...chosen];
+  }
+
+  #leadingTo({ test, state }: Precondition): readonly PoolChoice[] {
+    if (test === 'is') return this.#byTarget.get(state) ?? [];
+    if (test === 'not') return this.#all.filter(({ target }) => target !== state);
+    return test === 'absent' ? this.#absent : this.#present;
+  }
+}

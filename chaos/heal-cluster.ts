@@ -1,0 +1,39 @@
+/** Removes all faults from a cluster. */
+import { awaitLinks } from '../cluster/processes/readiness.js';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { HEARTBEAT_MS } from '../src/core/defaults.js';
+import { retryableRefusal } from '../src/core/errors.js';
+import { credentialsOf, type ChaosTarget } from './faults/fault.js';
+import { healNode } from './faults/node-faults.js';
+
+/** Nodes reconnect within 2 s; the rest is margin for restarts and slow machines. */
+const RECONNECT_TIMEOUT_MS = 60_000;
+const NOTICE_MS = 2 * HEARTBEAT_MS;
+
+/** A cluster to heal. `network` is undefined if it has no proxies. */
+type HealTarget = Omit<ChaosTarget, 'network'> & { readonly network: ChaosTarget['network'] | undefined };
+
+/**
+ * Removes network, clock and disk faults, resumes paused nodes and starts stopped ones. Resolves once all nodes can
+ * reach each other, or throws TIMEOUT.
+ */
+export async function healAllFaults(target: HealTarget): Promise<void> {
+  const { network, processes, targets } = target;
+  await network?.remove();
+  await Promise.all(
+    targets.map(async ({ id, address }) => {
+      const state = processes.state(id);
+      if (state === 'paused') await processes.resume(id);
+      if (state === 'down') await processes.start(id);
+      else await healNode(address, credentialsOf(target));
+    }),
+  );
+  const waitOptions = { timeoutMs: RECONNECT_TIMEOUT_MS, all: true } as const;
+  if (await awaitLinks(targets, waitOptions)) {
+    // Check twice: a node may not have noticed yet that healing closed its partitioned connections.
+    await sleep(NOTICE_MS);
+    if (await awaitLinks(targets, waitOptions)) return;
+  }
+  const message = `All faults were removed, but not every node reaches every other one after ${RECONNECT_TIMEOUT_MS} ms. See \`fulcrum status\` and node.log in the data folders.`;
+  throw retryableRefusal('TIMEOUT', message);
+}

@@ -1,0 +1,111 @@
+/** Computes the matrix rows for one phase from its history, one row per side of the partition. */
+import { GUARANTEES, type Guarantee } from '../../src/core/receipt.js';
+import type { CheckResult } from '../check.js';
+import { checkLinearizability } from '../checkers/linearizability.js';
+import { byKey, isAcknowledged, isMutation, pairOperations, type Operation } from '../checkers/operation.js';
+import type { Outcome } from '../checkers/verdict.js';
+import type { HistoryEvent } from '../history.js';
+import { groupOf } from '../run/callers.js';
+import { isAnswered, latencyOf, stalenessOf } from '../run/run-metrics.js';
+import { readAges } from '../staleness.js';
+import { isOnSide, sidesOf, type Phase, type Side } from './cells.js';
+
+export interface Cell extends Phase {
+  readonly side: Side;
+  readonly calls: number;
+  /** Fraction of calls that were served, from 0 to 1. */
+  readonly availability: number;
+  /** Median latency of served calls, or null if there were none. */
+  readonly p50Ms: number | null;
+  readonly p99Ms: number | null;
+  readonly reads: number;
+  /** Fraction of reads that were stale, or null if there were no reads. */
+  readonly staleShare: number | null;
+  readonly staleMaxMs: number;
+  /** How many of this side's `writtenKeys` lost their last acknowledged write after healing. */
+  readonly lostKeys: number;
+  readonly writtenKeys: number;
+  /** Lost keys whose last write is listed in the conflict ledger. */
+  readonly listedKeys: number;
+  /** Number of receipts with each guarantee. */
+  readonly claimed: Readonly<Record<Guarantee, number>>;
+  /** The combined verdict of all checkers for the whole phase, covering both sides. */
+  readonly verdict: Outcome;
+  /** Whether this side's results were linearizable regardless of their receipts; null if no call was served. */
+  readonly looksLinearizable: boolean | null;
+}
+
+/** Returns whether the conflict ledger lists a write. `value` is in the format of `labelOf`. */
+export type IsListed = (key: string, value: string) => boolean;
+
+export function evaluateCell(
+  phase: Phase,
+  history: readonly HistoryEvent[],
+  result: CheckResult,
+  isListed: IsListed = () => false,
+): Cell[] {
+  const operations = pairOperations(history);
+  const ages = new Map(readAges(operations).map(({ read, staleMs }) => [read, staleMs]));
+  return sidesOf(phase.condition).map((side) => {
+    const own = operations.filter(({ process, final }) => !final && isOnSide(side, groupOf(process)));
+    const answered = own.filter(isAnswered);
+    const latency = latencyOf(own);
+    const { reads, staleReads, staleMaxMs } = stalenessOf(own, ages);
+    return {
+      ...phase,
+      side,
+      calls: own.length,
+      availability: own.length === 0 ? 0 : answered.length / own.length,
+      p50Ms: answered.length === 0 ? null : latency.percentileMs(50),
+      p99Ms: answered.length === 0 ? null : latency.percentileMs(99),
+      reads,
+      staleShare: reads === 0 ? null : staleReads / reads,
+      staleMaxMs,
+      ...lostOf(operations, side, isListed),
+      claimed: claimsOf(answered),
+      verdict: result.verdict,
+      looksLinearizable: answered.length === 0 ? null : looksLinearizable(operations, side),
+    };
+  });
+}
+
+function claimsOf(answered: readonly Operation[]): Record<Guarantee, number> {
+  const count = (guarantee: Guarantee): number =>
+    answered.filter(({ receipt }) => receipt?.guarantee === guarantee).length;
+  return Object.fromEntries(GUARANTEES.map((guarantee) => [guarantee, count(guarantee)])) as Record<Guarantee, number>;
+}
+
+/** Counts the keys whose final value is older than this side's last write, or was written by the other side. */
+function lostOf(
+  operations: readonly Operation[],
+  side: Side,
+  isListed: IsListed,
+): Pick<Cell, 'lostKeys' | 'writtenKeys' | 'listedKeys'> {
+  let [lostKeys, writtenKeys, listedKeys] = [0, 0, 0];
+  for (const [key, ofKey] of byKey(operations)) {
+    const last = ofKey
+      .filter((one) => isAcknowledged(one) && one.receipt?.superseded !== true && isOnSide(side, groupOf(one.process)))
+      .reduce<Operation | undefined>(
+        (latest, one) => (latest === undefined || one.endMs > latest.endMs ? one : latest),
+        undefined,
+      );
+    const final = ofKey.findLast(({ kind, outcome, final: isFinal }) => kind === 'get' && outcome === 'ok' && isFinal);
+    if (last === undefined || final === undefined) continue;
+    writtenKeys += 1;
+    const shown = ofKey.find((one) => isMutation(one) && one.value === final.value);
+    const isKept = shown !== undefined && isOnSide(side, groupOf(shown.process)) && shown.endMs >= last.startMs;
+    if (isKept) continue;
+    lostKeys += 1;
+    if (isListed(key, last.value ?? '')) listedKeys += 1;
+  }
+  return { lostKeys, writtenKeys, listedKeys };
+}
+
+/** Checks one side as if all of its receipts were linearizable, treating the other side's writes as optional. */
+function looksLinearizable(operations: readonly Operation[], side: Side): boolean {
+  const claimed = operations.map((one): Operation => {
+    const isOwn = !one.final && isOnSide(side, groupOf(one.process));
+    return { ...one, receipt: { ...one.receipt, guarantee: isOwn ? 'linearizable' : 'eventual' } };
+  });
+  return checkLinearizability(claimed).verdict === 'valid';
+}

@@ -1,0 +1,93 @@
+/**
+ * A backup part file holds compressed records in key order and is named after its SHA-256 hash. Key hashes determine
+ * the boundaries (content-defined chunking), so adding, changing or deleting a key affects only the part that contains
+ * it.
+ */
+import { createHash } from 'node:crypto';
+import { promisify } from 'node:util';
+import { constants, gunzip, gzip } from 'node:zlib';
+import { hashText } from '../../core/hash.js';
+import { ENTRY_HEAD_BYTES } from '../../core/log/entry.js';
+import { PayloadReader, PayloadWriter } from '../../core/log/payload.js';
+
+export interface BackupEntry {
+  readonly key: string;
+  /** The record in the nodes' versioned disk format (adapters/disk/record-codec). */
+  readonly record: Uint8Array;
+}
+
+/** A part file or the manifest. */
+export interface BackupFile {
+  readonly name: string;
+  readonly bytes: Uint8Array;
+}
+
+/** Average uncompressed size of a part file. */
+export const PART_BYTES = 4 * 1024 * 1024;
+/** Maximum part size as a multiple of the average, because a part must fit in memory. About 2% of parts reach it. */
+const MAX_SIZE_FACTOR = 4;
+const HASHES = 2 ** 32;
+
+const compress = promisify(gzip);
+const decompress = promisify(gunzip);
+
+export async function* cutIntoParts(
+  entries: AsyncIterable<readonly BackupEntry[]>,
+  partBytes: number,
+): AsyncGenerator<readonly BackupEntry[]> {
+  let part: BackupEntry[] = [];
+  let bytes = 0;
+  for await (const some of entries) {
+    for (const entry of some) {
+      part.push(entry);
+      bytes += sizeOf(entry);
+      // The chance of a boundary is proportional to the record's size, so parts average `partBytes` for any record
+      // size.
+      const isLast = hashText(entry.key) / HASHES < sizeOf(entry) / partBytes;
+      if (!isLast && bytes < partBytes * MAX_SIZE_FACTOR) continue;
+      yield part;
+      part = [];
+      bytes = 0;
+    }
+  }
+  if (part.length > 0) yield part;
+}
+
+export async function packPart(entries: readonly BackupEntry[]): Promise<BackupFile> {
+  const payload = new PayloadWriter();
+  payload.begin();
+  payload.count(entries.length);
+  for (const { key, record } of entries) {
+    payload.text(key);
+    payload.blob(record);
+  }
+  const bytes = await compress(payload.end().subarray(ENTRY_HEAD_BYTES), { level: constants.Z_BEST_SPEED });
+  return { name: nameOf(bytes), bytes };
+}
+
+/** Decodes a part file. Verify the file with {@link isIntact} first. */
+export async function unpackPart({ bytes }: BackupFile): Promise<readonly BackupEntry[]> {
+  const payload = new PayloadReader(await decompress(bytes));
+  return Array.from({ length: payload.count() }, () => ({ key: payload.text(), record: payload.blob()! }));
+}
+
+export function isPartName(name: string): boolean {
+  return /^[0-9a-f]{64}\.part$/.test(name);
+}
+
+/** Returns whether the file's content matches the hash in its name. */
+export function isIntact({ name, bytes }: BackupFile): boolean {
+  return nameOf(bytes) === name;
+}
+
+export function sha256(data: Uint8Array | string): string {
+  return createHash('sha256').update(data).digest('hex');
+}
+
+function nameOf(bytes: Uint8Array): string {
+  return `${sha256(bytes)}.part`;
+}
+
+function sizeOf({ key, record }: BackupEntry): number {
+  return key.length + record.length;
+}

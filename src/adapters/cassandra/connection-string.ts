@@ -1,0 +1,80 @@
+/** Parses a Cassandra connection string, such as `cassandra://ada:SECRET@10.0.0.1,10.0.0.2:9042/shop?datacenter=eu`. */
+import { readFile } from 'node:fs/promises';
+import type { ConnectionOptions } from 'node:tls';
+import { formatAddress, parseAddress } from '../../core/cluster-file/address.js';
+import {
+  decodedPart,
+  parametersOf,
+  invalidConnectionString,
+} from '../../core/cluster-file/connection-string-parsing.js';
+import type { Policy } from '../../core/policy.js';
+
+const FORM = /^cassandra:\/\/(?:([^:@/]*):([^@/]*)@)?([^@/?]+)\/([A-Za-z][A-Za-z0-9_]{0,47})\/?(?:\?(.*))?$/;
+const PARAMETERS: readonly string[] = ['datacenter', 'policy', 'tls', 'ca', 'cert', 'key', 'name'];
+const PORT = 9042;
+/** PA/EL is Cassandra's native behaviour. PC/EC runs every QUORUM write as a lightweight transaction. */
+export const KEYSPACE_POLICIES: readonly Policy[] = ['PA/EL', 'PC/EC'];
+
+export interface CassandraConnection {
+  /** Contact points, as host:port. */
+  readonly hosts: readonly string[];
+  readonly keyspace: string;
+  /** The datacenter to send requests to. If undefined, all datacenters are used. */
+  readonly datacenter: string | undefined;
+  readonly policy: Policy;
+  readonly login: { readonly username: string; readonly password: string } | undefined;
+  /** Undefined for plaintext connections. */
+  readonly tls: ConnectionOptions | undefined;
+}
+
+/** Throws INVALID_ARGUMENT for a malformed string. The error omits the string, which may contain a password. */
+export async function parseCassandraUrl(text: string): Promise<CassandraConnection> {
+  const [, user, password, hosts = '', keyspace, query] = FORM.exec(text) ?? [];
+  if (keyspace === undefined) {
+    throw invalidConnectionString(
+      'expected cassandra://NAME:PASSWORD@HOST,HOST:PORT/KEYSPACE?datacenter=NAME (NAME:PASSWORD@ is optional)',
+    );
+  }
+  const parameters = parametersOf(query, PARAMETERS);
+  const policy = (parameters.get('policy') ?? KEYSPACE_POLICIES[0]) as Policy;
+  if (!KEYSPACE_POLICIES.includes(policy))
+    throw invalidConnectionString(`Cassandra does not support policy ${policy}. Use ${KEYSPACE_POLICIES.join(' or ')}`);
+  return {
+    hosts: hosts.split(',').map(addressOf),
+    keyspace,
+    datacenter: parameters.get('datacenter') ?? undefined,
+    policy,
+    login: user === undefined ? undefined : { username: decodedPart(user), password: decodedPart(password ?? '') },
+    tls: await tlsOf(parameters),
+  };
+}
+
+function addressOf(host: string): string {
+  const address = parseAddress(host) ?? parseAddress(`${host}:${PORT}`);
+  if (address === undefined) throw invalidConnectionString(`${JSON.stringify(host)} is not a valid HOST or HOST:PORT`);
+  return formatAddress(address);
+}
+
+/**
+ * `tls=true`, `ca`, `cert`, `key` or `name` enables TLS. Server certificates must match `name`, or else the IP address.
+ */
+async function tlsOf(parameters: URLSearchParams): Promise<ConnectionOptions | undefined> {
+  const [ca, cert, key] = await Promise.all(['ca', 'cert', 'key'].map((name) => fileIn(parameters, name)));
+  const servername = parameters.get('name') ?? undefined;
+  if (parameters.get('tls') !== 'true' && (ca ?? cert ?? key ?? servername) === undefined) {
+    if (parameters.has('tls')) throw invalidConnectionString('tls must be "true" or omitted');
+    return undefined;
+  }
+  if ((cert === undefined) !== (key === undefined)) throw invalidConnectionString('cert and key must be set together');
+  return { rejectUnauthorized: true, ca, cert, key, ...(servername !== undefined && { servername }) };
+}
+
+async function fileIn(parameters: URLSearchParams, name: string): Promise<Buffer | undefined> {
+  const path = parameters.get(name);
+  if (path === null) return undefined;
+  try {
+    return await readFile(path);
+  } catch (cause) {
+    throw invalidConnectionString(`the ${name} file ${path} cannot be read (${(cause as NodeJS.ErrnoException).code})`);
+  }
+}

@@ -1,0 +1,157 @@
+/**
+ * Writes with a caller-supplied idempotency key (docs/protocol.md rule 20). The idempotency record is an ordinary
+ * register that binds the key to one operation and stores its outcome.
+ */
+import { NO_BALLOT } from '../../core/register/ballot.js';
+import {
+  idempotencyRecordKey,
+  idempotencyRecordPut,
+  parseIdempotencyRecord,
+  type IdempotencyRecord,
+  type RecordedOutcome,
+} from '../../core/idempotency-record.js';
+import { outcomeToRecord, refusalAsUnknown } from '../../core/idempotency-outcome.js';
+import type { BallotGenerator } from '../../core/register/hlc.js';
+import { isLookUp, makeOperation, type Expectation } from '../../core/register/operation.js';
+import { NO_VERSION, type Version } from '../../core/register/version.js';
+import * as refusals from '../../core/refusals.js';
+import type { ErrorReply, MutateRequest, Reply } from '../../core/request.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Receipts } from './receipts.js';
+import type { KeyRows } from './key-rows.js';
+import type { ServerClock } from './server-clock.js';
+
+interface IdempotentWriteDeps {
+  readonly rows: KeyRows;
+  readonly receipts: Receipts;
+  readonly clock: Clock;
+  readonly time: ServerClock;
+  readonly mint: BallotGenerator;
+}
+
+/** An idempotency record with its stored version. */
+interface StoredIdempotencyRecord {
+  readonly claim: IdempotencyRecord;
+  readonly version: Version;
+}
+
+const NOT_APPLIED: RecordedOutcome = {
+  applied: false,
+  existed: null,
+  version: NO_VERSION,
+  guarantee: 'quorum',
+  accepted: NO_BALLOT,
+};
+
+export class IdempotentWrite {
+  readonly #key: string;
+  readonly #deadlineMs: number;
+
+  constructor(
+    private readonly parts: IdempotentWriteDeps,
+    private readonly request: MutateRequest,
+    private readonly name: string,
+  ) {
+    this.#key = idempotencyRecordKey(name);
+    this.#deadlineMs = parts.clock.monotonicMs() + request.timeoutMs;
+  }
+
+  async run(): Promise<Reply> {
+    const { key, operation } = this.request;
+    const onlyLooks = isLookUp(operation.mutation);
+    const { id, fingerprint } = operation;
+    // A lookup of an unused idempotency key records "not applied", which blocks any later write with that key.
+    const outcome = onlyLooks ? NOT_APPLIED : null;
+    const own: IdempotencyRecord = { key, fingerprint, operation: id, shared: onlyLooks, outcome };
+    const written = await this.#put(own, 'absent');
+    if (written.kind === 'mutated') {
+      return onlyLooks ? this.#recorded(NOT_APPLIED) : this.#execute({ claim: own, version: written.version }, true);
+    }
+    if (written.kind !== 'error' || written.error.code !== 'CONDITION_FAILED') return this.#notClaimed(written);
+    const held = await this.#held();
+    if ('kind' in held) return this.#notClaimed(held);
+    const isSame = onlyLooks || held.claim.fingerprint === fingerprint;
+    if (held.claim.key !== key || !isSame) return refusals.opMismatch();
+    if (held.claim.outcome !== null) return this.#recorded(held.claim.outcome);
+    return this.#join(held);
+  }
+
+  /** Joins an operation that another caller is executing or has abandoned. */
+  async #join({ claim, version }: StoredIdempotencyRecord): Promise<Reply> {
+    if (claim.shared) return this.#execute({ claim, version }, false);
+    const shared = { ...claim, shared: true };
+    const written = await this.#put(shared, version);
+    if (written.kind === 'mutated') return this.#execute({ claim: shared, version: written.version }, false);
+    // The operation finished or another caller joined in the meantime. The retry rereads the record.
+    return this.#notClaimed(written);
+  }
+
+  async #execute({ claim, version }: StoredIdempotencyRecord, isFirst: boolean): Promise<Reply> {
+    const operation = makeOperation(claim.operation, 'consensus', this.request.operation.mutation);
+    const reply = await this.parts.rows.mutate({ ...this.request, operation, timeoutMs: this.#leftMs });
+    if (reply.kind === 'error' && reply.error.code === 'TOO_OLD') {
+      if (isFirst) return this.#mintAgain({ claim, version }, reply.error.floor ?? 0);
+      return refusals.outcomeUnknown(
+        "the operation with this idempotency key is older than the key's deduplication window",
+      );
+    }
+    const outcome = outcomeToRecord(reply);
+    if (outcome === undefined) return isFirst ? reply : refusalAsUnknown(reply);
+    // The write stands even if storing its outcome fails. The key's deduplication window also holds it for a while.
+    await this.#put({ ...claim, outcome }, version);
+    return reply;
+  }
+
+  /** Retries with a new operation ID. The compare-and-set fails if another caller has joined the old one. */
+  async #mintAgain({ claim, version }: StoredIdempotencyRecord, floor: number): Promise<Reply> {
+    const { mint, time } = this.parts;
+    const again = { ...claim, operation: mint.mint(this.request.key, time.now(), floor) };
+    const written = await this.#put(again, version);
+    if (written.kind !== 'mutated') return this.#notClaimed(written);
+    return this.#execute({ claim: again, version: written.version }, true);
+  }
+
+  async #held(): Promise<StoredIdempotencyRecord | Reply> {
+    const { rows } = this.parts;
+    const read = { kind: 'get', key: this.#key, level: 'QUORUM', allowStale: false, timeoutMs: this.#leftMs } as const;
+    const reply = await rows.get(read);
+    const claim =
+      reply.kind === 'value' && reply.value !== null
+        ? parseIdempotencyRecord(new TextDecoder().decode(reply.value))
+        : undefined;
+    return reply.kind === 'value' && claim !== undefined ? { claim, version: reply.version } : reply;
+  }
+
+  #put(claim: IdempotencyRecord, expect: Expectation): Promise<Reply> {
+    const { mint, time, rows } = this.parts;
+    const operation = makeOperation(mint.mint(this.#key, time.now()), 'consensus', idempotencyRecordPut(claim, expect));
+    const timeoutMs = this.#leftMs;
+    return rows.mutate({ kind: 'mutate', key: this.#key, level: 'QUORUM', operation, name: null, timeoutMs });
+  }
+
+  #recorded({ applied, existed, version, accepted, guarantee }: RecordedOutcome): Reply {
+    const { level, operation, timeoutMs } = this.request;
+    const receipt = this.parts.receipts.of({
+      operation: operation.mutation.kind,
+      level: level ?? 'QUORUM',
+      guarantee,
+      coordinator: '',
+      rounds: 1,
+      replayed: true,
+    });
+    const serverMicros = Math.round((timeoutMs - this.#leftMs) * 1_000);
+    const found = { version, accepted, receipt, serverMicros };
+    return applied
+      ? { kind: 'mutated', existed, ...found }
+      : refusals.conditionFailed({ existed: existed === true, ...found });
+  }
+
+  /** Reports a failure to acquire the idempotency record. This attempt did not execute the operation. */
+  #notClaimed(reply: Reply): ErrorReply {
+    return refusals.opIdNotRegistered(this.name, reply.kind === 'error' ? reply.error : undefined);
+  }
+
+  get #leftMs(): number {
+    return Math.max(1, this.#deadlineMs - this.parts.clock.monotonicMs());
+  }
+}

@@ -1,0 +1,200 @@
+/**
+ * A write through a lightweight transaction (LWT). It reads the row, computes the next state with the same rules as
+ * Fulcrum nodes, and compare-and-sets it, retrying on conflict. The state records the operation ID, so the write
+ * applies at most once.
+ */
+import { exponentialBackoffMs } from '../../core/backoff.js';
+import { isReserved } from '../../core/idempotency-record.js';
+import { CLOCK_BOUND_MS, OP_WINDOW_SIZE, OPERATION_LIFETIME_MS } from '../../core/defaults.js';
+import { FulcrumError } from '../../core/errors.js';
+import { requiredReplicas } from '../../core/level.js';
+import type { Guarantee } from '../../core/receipt.js';
+import * as refusals from '../../core/refusals.js';
+import type { Ballot, Micros } from '../../core/register/ballot.js';
+import { applyOperations, type Decided } from '../../core/register/mutation.js';
+import { isLookUp } from '../../core/register/operation.js';
+import { State } from '../../core/register/state.js';
+import type { MutateRequest, Reply } from '../../core/request.js';
+import type { Policy } from '../../core/policy.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Random } from '../../ports/random.js';
+import type { Cql } from './cql.js';
+import type { KeyIndex } from './key-index.js';
+import type { Receipts } from './receipts.js';
+import { acceptedAt, revisionOf, rowOf, secondsToKeep, stateCell, type StoredRow } from './rows.js';
+import { COMPARE_AND_SET, READ_REVISION } from './schema.js';
+import type { ServerClock } from './server-clock.js';
+import type { RequestContext } from './request-context.js';
+
+export interface LwtWriteDeps {
+  readonly cql: Cql;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly time: ServerClock;
+  readonly receipts: Receipts;
+  readonly order: Pick<KeyIndex, 'add'>;
+  readonly policy: Policy;
+}
+
+/** Bounds of the exponential retry backoff, which uses full jitter. */
+const PAUSE_MIN_MS = 5;
+const PAUSE_MAX_MS = 200;
+
+export class LwtWrite {
+  /** Set if an attempt got no response, so it may have been applied or may still be. */
+  #isOutcomeUnknown = false;
+
+  constructor(
+    private readonly parts: LwtWriteDeps,
+    private readonly request: MutateRequest,
+    private readonly work: RequestContext,
+  ) {}
+
+  async run(): Promise<Reply> {
+    try {
+      // A QUORUM read is enough for the first attempt, because the transaction checks that the row is unchanged.
+      const begun = await this.#try('QUORUM');
+      if (begun !== undefined) return begun;
+      for (let retry = 0; ; retry += 1) {
+        const reply = await this.#try('SERIAL').catch((error: unknown) => this.#unlessBusy(error));
+        if (reply !== undefined) return reply;
+        const pauseMs = exponentialBackoffMs(retry, PAUSE_MIN_MS, PAUSE_MAX_MS);
+        await this.work.pause(
+          this.parts.random.unit() * pauseMs,
+          'every attempt conflicted with another write to the key',
+        );
+      }
+    } catch (error) {
+      if (!this.#isOutcomeUnknown || !(error instanceof FulcrumError) || !error.definite) throw error;
+      return refusals.outcomeUnknown(`Cassandra did not confirm the write in time (${error.message})`);
+    }
+  }
+
+  /** Rethrows the error unless it is a timeout with time left to retry. Paxos contention causes such timeouts. */
+  #unlessBusy(error: unknown): undefined {
+    const isBusy = error instanceof FulcrumError && error.code === 'TIMEOUT' && this.work.leftMs > PAUSE_MAX_MS;
+    if (!isBusy) throw error;
+  }
+
+  /** Makes one attempt. Returns undefined if the caller should retry. */
+  async #try(level: 'QUORUM' | 'SERIAL'): Promise<Reply | undefined> {
+    const { operation, key } = this.request;
+    const row = await this.work.read(key, level);
+    const now = this.parts.time.now();
+    const { state, outcomes } = applyOperations(baseOf(row, now), [operation], {
+      ballot: { ...operation.id, time: Math.max(operation.id.time, row.accepted.time + 1), sub: 1 },
+      owner: null,
+      now,
+      windowSize: OP_WINDOW_SIZE,
+      lifetime: OPERATION_LIFETIME_MS * 1_000,
+    });
+    const [outcome] = outcomes as [(typeof outcomes)[number]];
+    // Only a SERIAL read may reject the operation, because a QUORUM read can miss a write that Paxos has decided.
+    if (level === 'QUORUM' && outcome.kind !== 'applied') return undefined;
+    if (outcome.kind === 'op-mismatch') return refusals.opMismatch();
+    if (outcome.kind === 'too-old') return this.#tooOld(outcome.floor);
+    const changes = outcome.kind === 'applied' || this.#mustRecord(row, now);
+    if (outcome.replayed || !changes) return this.#answer(outcome, row.accepted);
+    await this.#waitForServerTime(Math.max(row.accepted.time, operation.id.time));
+    const accepted = await this.#swap(row, state);
+    return accepted && this.#answer(outcome, accepted);
+  }
+
+  #tooOld(floor: Micros): Reply {
+    if (!this.#isOutcomeUnknown) return refusals.tooOld(floor);
+    return refusals.outcomeUnknown("the operation is older than the key's deduplication window");
+  }
+
+  /**
+   * Returns whether a failed condition must be stored in the row. Usually it need not be: an earlier attempt expects a
+   * revision that never returns. The exceptions are a write with an idempotency key (another client may send it), an
+   * outcome lookup (it must block the operation) and an expired value (its revision is unchanged).
+   */
+  #mustRecord({ state }: StoredRow, now: Micros): boolean {
+    const { name, operation } = this.request;
+    return name !== null || isLookUp(operation.mutation) || state?.isExpired(now) === true;
+  }
+
+  /**
+   * Waits until the server clock passes `time`. Cassandra timestamps a transaction with the server clock and keeps the
+   * highest timestamp, so the write must be later than both the row it replaces and its operation ID.
+   */
+  async #waitForServerTime(time: Micros): Promise<void> {
+    const aheadMs = (time - this.parts.time.now()) / 1_000 + 1;
+    if (aheadMs <= 0) return;
+    if (aheadMs <= CLOCK_BOUND_MS) return this.work.pause(aheadMs, "the key's timestamp is ahead of Cassandra's clock");
+    const skew = { replica: 'Cassandra', ahead: aheadMs * 1_000 };
+    throw new FulcrumError(refusals.clockSkew('the last writer of this key', skew).error);
+  }
+
+  /** Compare-and-sets the row. Returns the write's ballot, or undefined if it was rejected or got no response. */
+  async #swap(row: StoredRow, state: State): Promise<Ballot | undefined> {
+    const { work, parts, request } = this;
+    const { key, operation } = request;
+    // A strongly written value without a TTL is already in the key index. A sweep may remove an expiring one.
+    const isListed = row.state?.hasValue === true && row.state.expiresAt === 0 && !row.state.weak;
+    if (state.hasValue && !isListed && !isReserved(key)) await parts.order.add(key, 'QUORUM', work.leftMs);
+    const revision = revisionOf(operation);
+    const values = [secondsToKeep(state, parts.time.now()), stateCell(state), revision, key, row.revision];
+    try {
+      const { rows } = await work.run(COMPARE_AND_SET, values, 'QUORUM');
+      return rows[0]?.['[applied]'] === true ? await this.#acceptedAfter(row, revision) : undefined;
+    } catch (error) {
+      if (!(error instanceof FulcrumError) || error.definite) throw error;
+      // The next SERIAL read determines the outcome: the row lists the operation if it was applied.
+      this.#isOutcomeUnknown = true;
+      return undefined;
+    }
+  }
+
+  /**
+   * Reads back the write's timestamp. Returns undefined, causing a retry, if an LWW write with a future timestamp hides
+   * it.
+   */
+  async #acceptedAfter(before: StoredRow, revision: string): Promise<Ballot | undefined> {
+    const look = await this.work.run(READ_REVISION, [this.request.key], 'QUORUM').catch(() => undefined);
+    const found = rowOf(look?.rows[0]);
+    if (found.revision === revision) return found.accepted;
+    if (look !== undefined && found.revision === before.revision) return undefined;
+    // The row was overwritten or the read failed. The write is at least newer than the row it replaced.
+    return acceptedAt(before.accepted.time + 1);
+  }
+
+  async #answer({ kind, version, existed, weak, replayed }: Decided, accepted: Ballot): Promise<Reply> {
+    const { work, request, parts } = this;
+    const shortfall = work.level === 'ALL' ? await this.#replicateToAll() : undefined;
+    if (shortfall !== undefined)
+      return kind === 'applied' ? refusals.levelNotMet(shortfall, version) : refusals.unavailable(shortfall);
+    const guarantee: Guarantee = weak ? 'quorum' : 'linearizable';
+    const facts = {
+      ...work.receiptFields(request.operation.mutation.kind),
+      guarantee,
+      replayed,
+      afterLatencyWrite: weak,
+    };
+    const { serverMicros } = work;
+    const answer = { version, existed, accepted, receipt: parts.receipts.of(facts), serverMicros };
+    return kind === 'applied' ? { kind: 'mutated', ...answer } : refusals.conditionFailed(answer);
+  }
+
+  /**
+   * Propagates a majority write with a read at ALL (read repair). Returns the shortfall if a replica is unreachable.
+   */
+  async #replicateToAll(): Promise<refusals.Shortfall | undefined> {
+    const { work, parts, request } = this;
+    const { replicas } = parts.cql;
+    try {
+      await work.read(request.key, 'ALL');
+      return undefined;
+    } catch (error) {
+      const { received = requiredReplicas('QUORUM', replicas) } = error as Partial<FulcrumError>;
+      return { level: 'ALL', required: replicas, received, missing: [] };
+    }
+  }
+}
+
+/** Returns the state to apply the operation to. A missing row has no history, so it rejects old operations. */
+function baseOf({ state }: StoredRow, now: Micros): State {
+  if (state === null) return State.absent(now - 2 * OPERATION_LIFETIME_MS * 1_000);
+  return state.blind ? state.with({ blind: false }) : state;
+}

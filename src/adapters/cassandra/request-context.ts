@@ -1,0 +1,69 @@
+/** Tracks one request's deadline and the facts for its receipt. */
+import type { Micros } from '../../core/register/ballot.js';
+import { FulcrumError } from '../../core/errors.js';
+import type { Level } from '../../core/level.js';
+import type { OperationKind } from '../../core/receipt.js';
+import * as refusals from '../../core/refusals.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Cql, CqlAnswer, CqlLevel, Statement } from './cql.js';
+import { rowOf, type StoredRow } from './rows.js';
+import { READ } from './schema.js';
+import type { ServerClock } from './server-clock.js';
+
+interface RequestContextDeps {
+  readonly cql: Cql;
+  readonly clock: Clock;
+  readonly time: ServerClock;
+}
+
+export class RequestContext {
+  readonly #deadlineMs: number;
+  readonly #startedMs: number;
+  /** Number of statements executed. */
+  rounds = 0;
+  coordinator = '';
+  /** Set if the consistency level could not be met and the read fell back to one replica. */
+  isDegraded = false;
+
+  constructor(
+    private readonly parts: RequestContextDeps,
+    readonly level: Level,
+    timeoutMs: number,
+  ) {
+    this.#startedMs = parts.clock.monotonicMs();
+    this.#deadlineMs = this.#startedMs + timeoutMs;
+  }
+
+  get leftMs(): number {
+    return this.#deadlineMs - this.parts.clock.monotonicMs();
+  }
+
+  get serverMicros(): Micros {
+    return Math.round((this.parts.clock.monotonicMs() - this.#startedMs) * 1_000);
+  }
+
+  async run(statement: Statement, values: readonly unknown[], level: CqlLevel = this.level): Promise<CqlAnswer> {
+    const answer = await this.parts.cql.run(statement, values, level, Math.max(1, this.leftMs));
+    this.rounds += 1;
+    this.coordinator = answer.coordinator;
+    return answer;
+  }
+
+  async read(key: string, level: CqlLevel): Promise<StoredRow> {
+    const { rows } = await this.run(READ, [key], level);
+    this.parts.time.observe(rows[0]?.['now']);
+    return rowOf(rows[0]);
+  }
+
+  /** Sleeps for `ms`. Throws a definite TIMEOUT if that would pass the request's deadline. */
+  async pause(ms: number, why: string): Promise<void> {
+    if (ms >= this.leftMs) throw new FulcrumError(refusals.timeout(why).error);
+    await new Promise<void>((resolve) => this.parts.clock.setTimer(ms, resolve));
+  }
+
+  /** Returns the receipt fields that describe how the request was executed. */
+  receiptFields(operation: OperationKind) {
+    const { level, coordinator, rounds, isDegraded: degraded } = this;
+    return { operation, level, coordinator, rounds, degraded };
+  }
+}

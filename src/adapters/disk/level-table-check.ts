@@ -1,0 +1,105 @@
+/**
+ * Verifies the block checksums of LevelDB's tables before the database opens, which the Node binding never does. Record
+ * checksums are not enough: a flipped bit in a key or index hides the record, so the node would vote with an older one
+ * or none (docs/protocol.md rule 2). LevelDB's table/format.cc and db/version_edit.cc define the formats, which use
+ * protobuf-style varints.
+ */
+import { join } from 'node:path';
+import protobuf from 'protobufjs';
+import snappy from 'snappyjs';
+import { checksumAt, checksumOf, recordsOf } from './level-log-check.js';
+import { readIfExists } from './private-files.js';
+
+/** Tags in a LevelDB manifest record. Every other tag is followed by a single varint. */
+const COMPARATOR = 1;
+const COMPACTED_UP_TO = 5;
+const TABLE_DELETED = 6;
+const TABLE_ADDED = 7;
+
+/** A table's footer holds the handles of its two index blocks and a magic number. */
+const FOOTER_BYTES = 48;
+const MAGIC = Buffer.from('57fb808b247547db', 'hex');
+/** Block trailer: compression type (1 byte) and checksum (4). */
+const TRAILER_BYTES = 5;
+const SNAPPY = 1;
+
+/** Reads every live table in `folder` and throws if one is corrupt. */
+export async function checkTables(folder: string): Promise<void> {
+  for (const number of await tablesOf(folder)) {
+    const file = `${String(number).padStart(6, '0')}.ldb`;
+    // LevelDB reports missing tables itself, and another process may have just compacted this one away.
+    const table = await readIfExists(join(folder, file));
+    if (table !== undefined && !isIntact(table)) throw new Error(`corruption: ${file} does not match its checksums`);
+  }
+}
+
+/** Returns the table numbers in the manifest. Other table files may be partial leftovers of a crash. */
+async function tablesOf(folder: string): Promise<ReadonlySet<number>> {
+  const named = async (): Promise<string | undefined> => (await readIfExists(join(folder, 'CURRENT')))?.toString();
+  const root = await named();
+  if (root === undefined) return new Set();
+  const manifest = /^MANIFEST-\d+\n$/.test(root) ? await readIfExists(join(folder, root.trimEnd())) : undefined;
+  if (manifest !== undefined) return tablesIn(manifest);
+  // Another process is opening the store.
+  if ((await named()) !== root) return new Set();
+  throw new Error('corruption: the file CURRENT does not point to an existing manifest');
+}
+
+function tablesIn(manifest: Uint8Array): ReadonlySet<number> {
+  const tables = new Set<number>();
+  for (const record of recordsOf(manifest))
+    for (const edit = protobuf.Reader.create(record); edit.pos < edit.len;) {
+      const tag = edit.uint32();
+      if (tag === COMPARATOR) edit.bytes();
+      else edit.skip();
+      // For the following three tags, the skipped varint is the level.
+      if (tag === COMPACTED_UP_TO) edit.bytes();
+      else if (tag === TABLE_DELETED) tables.delete(edit.uint32());
+      else if (tag === TABLE_ADDED) {
+        tables.add(edit.uint32());
+        // Skip the table's size, smallest key and largest key.
+        edit.skip().bytes();
+        edit.bytes();
+      }
+    }
+  return tables;
+}
+
+function isIntact(table: Buffer): boolean {
+  if (table.length < FOOTER_BYTES || !table.subarray(-MAGIC.length).equals(MAGIC)) return false;
+  const footer = protobuf.Reader.create(table.subarray(-FOOTER_BYTES));
+  // The metaindex block (filters) and the data index block.
+  const indexes = [blockAt(table, footer), blockAt(table, footer)];
+  return indexes.every(
+    (index) => index !== undefined && blockHandlesIn(index).every((place) => blockAt(table, place) !== undefined),
+  );
+}
+
+/**
+ * Reads a block handle and returns the block followed by its compression byte, or undefined if the block is corrupt.
+ */
+function blockAt(table: Buffer, place: protobuf.Reader): Buffer | undefined {
+  const start = place.uint32();
+  const end = start + place.uint32();
+  if (end + TRAILER_BYTES > table.length) return undefined;
+  const block = table.subarray(start, end + 1);
+  return checksumOf(block) === checksumAt(table, end + 1) ? block : undefined;
+}
+
+/** Returns the block handles stored in an index block. */
+function blockHandlesIn(index: Buffer): protobuf.Reader[] {
+  const packed = index.subarray(0, -1);
+  const block = index.at(-1) === SNAPPY ? snappy.uncompress(packed) : packed;
+  // A block ends with its 4-byte restart offsets and their count.
+  const restarts = protobuf.Reader.create(block.subarray(-4)).fixed32();
+  const entries = protobuf.Reader.create(block.subarray(0, -4 * (restarts + 1)));
+  const places: protobuf.Reader[] = [];
+  while (entries.pos < entries.len) {
+    // Skip the length of the prefix shared with the previous key.
+    const keyBytes = entries.skip().uint32();
+    const valueBytes = entries.uint32();
+    const start = entries.skip(keyBytes).pos;
+    places.push(protobuf.Reader.create(block.subarray(start, entries.skip(valueBytes).pos)));
+  }
+  return places;
+}

@@ -1,0 +1,99 @@
+/**
+ * Stores write-ahead log segments as files. Files are preallocated with zeros in steps, so a synced write needs one
+ * disk operation and no file system journal entry.
+ */
+import { constants, closeSync, fdatasync, fstatSync, fsyncSync, openSync, readFileSync, write } from 'node:fs';
+import { mkdir, readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { crc32 } from 'node:zlib';
+import type { WalDisk, Segment } from '../../ports/wal-disk.js';
+import { PRIVATE_FILE, PRIVATE_FOLDER, syncFolder } from './private-files.js';
+import { writeFailure } from './store-failures.js';
+
+const STEP_BYTES = 1024 * 1024;
+const ZEROS = new Uint8Array(STEP_BYTES);
+
+/** On macOS an O_DSYNC write may still be in the drive's cache. */
+const NEEDS_FLUSH = process.platform === 'darwin';
+
+const writeBytes = promisify(write);
+
+/** `folder` is created if it is missing. */
+export async function openLogFiles(folder: string): Promise<WalDisk> {
+  await mkdir(folder, { recursive: true, mode: PRIVATE_FOLDER });
+  const names = (await readdir(folder)).filter((name) => /^\d+\.log$/.test(name));
+  const segments = names.map((name) => new SegmentFile(folder, name));
+  let last = Math.max(0, ...names.map((name) => Number.parseInt(name, 10)));
+  return {
+    segments: [...segments],
+    add: () => {
+      last += 1;
+      const segment = new SegmentFile(folder, `${String(last).padStart(3, '0')}.log`);
+      segments.push(segment);
+      return segment;
+    },
+    checksum: (bytes) => crc32(bytes),
+    close: () => {
+      for (const segment of segments) segment.close();
+    },
+  };
+}
+
+class SegmentFile implements Segment {
+  readonly #folder: string;
+  readonly #file: number;
+  /** The allocated file size in bytes. */
+  #length: number;
+  #growth: Promise<void> | undefined;
+
+  constructor(folder: string, name: string) {
+    this.#folder = folder;
+    this.#file = openSync(join(folder, name), constants.O_RDWR | constants.O_CREAT | constants.O_DSYNC, PRIVATE_FILE);
+    this.#length = fstatSync(this.#file).size;
+  }
+
+  read(): Uint8Array {
+    fsyncSync(this.#file);
+    const { buffer, byteOffset, length } = readFileSync(this.#file);
+    // `subarray` is several times slower on a Buffer than on a Uint8Array.
+    return new Uint8Array(buffer, byteOffset, length);
+  }
+
+  write(at: number, bytes: Uint8Array, done: (error: Error | null) => void): void {
+    const end = at + bytes.length;
+    if (end > this.#length) {
+      this.#grow().then(
+        () => this.write(at, bytes, done),
+        (error: unknown) => done(writeFailure(this.#folder, error)),
+      );
+      return;
+    }
+    write(this.#file, bytes, 0, bytes.length, at, (error, written) => {
+      if (error !== null) done(writeFailure(this.#folder, error));
+      else if (written < bytes.length) this.write(at + written, bytes.subarray(written), done);
+      else if (NEEDS_FLUSH) fdatasync(this.#file, (failure) => done(failure && writeFailure(this.#folder, failure)));
+      else done(null);
+    });
+    // Preallocate in the background. If that fails, the write that needs the space reports the error.
+    if (end + STEP_BYTES / 2 > this.#length) this.#grow().catch(() => undefined);
+  }
+
+  close(): void {
+    closeSync(this.#file);
+  }
+
+  #grow(): Promise<void> {
+    this.#growth ??= this.#addStep().finally(() => (this.#growth = undefined));
+    return this.#growth;
+  }
+
+  async #addStep(): Promise<void> {
+    if (this.#length === 0) await syncFolder(this.#folder);
+    for (let left = STEP_BYTES; left > 0;) {
+      const { bytesWritten } = await writeBytes(this.#file, ZEROS, 0, left, this.#length + STEP_BYTES - left);
+      left -= bytesWritten;
+    }
+    this.#length += STEP_BYTES;
+  }
+}

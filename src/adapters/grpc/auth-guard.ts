@@ -1,0 +1,85 @@
+/** Authenticates and authorizes gRPC calls, and rechecks open streams when users change. */
+import type { Metadata, sendUnaryData, UntypedHandleCall } from '@grpc/grpc-js';
+import { ALL_RIGHTS, type Right } from '../../core/permissions.js';
+import type { Access, Identity } from '../../ports/access.js';
+import { refusal, type CallStatus } from './grpc-errors.js';
+
+/** The subset of a grpc-js call that this module uses. */
+interface Call {
+  readonly metadata: Metadata;
+  getAuthContext(): { readonly sslPeerCertificate?: { readonly subject: { readonly CN?: string | string[] } } };
+  emit(event: 'error', why: CallStatus): boolean;
+  once(event: 'close' | 'cancelled' | 'finish', listener: () => void): unknown;
+}
+
+export const NO_LONGER_USER =
+  'This user may not use the cluster any more: it was removed, or has another token. What was unanswered may have been done.';
+
+const BEARER = /^bearer +/i;
+
+/** Grants every caller full access without authentication. */
+export const OPEN: Access = {
+  identify: () => ({ name: '', grants: ALL_RIGHTS }),
+  refusal: () => undefined,
+};
+
+export class AuthGuard {
+  /** Maps each open stream to the callback that closes it if its user has lost access. */
+  readonly #open = new Map<object, () => void>();
+
+  constructor(private readonly access: Access) {}
+
+  identify(call: Pick<Call, 'metadata' | 'getAuthContext'>): Identity | CallStatus {
+    const said = call.metadata.get('authorization')[0]?.toString();
+    const { CN } = call.getAuthContext().sslPeerCertificate?.subject ?? {};
+    const who = this.access.identify({
+      // A malformed authorization header must fail, not fall back to the certificate, which could be a gateway's.
+      token: said === undefined || BEARER.test(said) ? said?.replace(BEARER, '') : '',
+      certificate: typeof CN === 'string' ? CN : undefined,
+    });
+    return 'code' in who ? refusal(who.code, who.message) : who;
+  }
+
+  /** Restricts the handlers to administrators. Calls `said` for each authorized request, for auditing. */
+  forAdmins(
+    handlers: Readonly<Record<string, UntypedHandleCall>>,
+    said: (method: string, who: Identity, request: unknown) => void = () => undefined,
+  ): Record<string, UntypedHandleCall> {
+    return Object.fromEntries(
+      Object.entries(handlers).map(([method, handle]) => {
+        const guarded = (call: Call & { readonly request?: unknown }, answer?: sendUnaryData<object>): void => {
+          const who = this.identify(call);
+          const why = 'details' in who ? who : this.#lacks(who, 'admin');
+          if (why === undefined) {
+            said(method, who as Identity, call.request);
+            if (answer === undefined) this.watch(call, () => this.#recheck(call, who as Identity));
+            (handle as (call: Call, answer?: sendUnaryData<object>) => void)(call, answer);
+          } else if (answer === undefined) call.emit('error', why);
+          else answer(why);
+        };
+        return [method, guarded as UntypedHandleCall];
+      }),
+    );
+  }
+
+  /** Calls `look` after every change to the users until the stream closes. */
+  watch(call: Pick<Call, 'once'>, look: () => void): void {
+    this.#open.set(call, look);
+    for (const event of ['close', 'cancelled', 'finish'] as const) call.once(event, () => this.#open.delete(call));
+  }
+
+  /** Rechecks the permissions of all open streams. */
+  usersChanged(): void {
+    for (const look of [...this.#open.values()]) look();
+  }
+
+  #recheck(call: Call, who: Identity): void {
+    const why = this.#lacks(who, 'admin');
+    if (why !== undefined) call.emit('error', why);
+  }
+
+  #lacks(who: Identity, right: Right): CallStatus | undefined {
+    const why = this.access.refusal(who, right, '');
+    return why && refusal(why.code, why.message);
+  }
+}

@@ -1,0 +1,173 @@
+/**
+ * A minimal gRPC client on node:http2 for long-lived streams, following the "gRPC over HTTP2" specification. It avoids
+ * the per-message overhead of grpc-js, which costs more than HTTP/2 itself.
+ */
+import {
+  connect,
+  constants,
+  type ClientHttp2Session,
+  type ClientHttp2Stream,
+  type IncomingHttpHeaders,
+  type OutgoingHttpHeaders,
+} from 'node:http2';
+import { status } from '@grpc/grpc-js';
+import { setRealImmediate } from '../system/real-timers.js';
+import { CodecError } from '../wire/codec-error.js';
+import { WIRE_VERSION_HEADER } from './frame-stream.js';
+import { FLOW_CONTROL_WINDOW_BYTES, KEEPALIVE_TIME_MS, MESSAGE_BYTES_MAX } from './grpc-options.js';
+import { MessageReader, withLength } from './message-framing.js';
+import type { DialSettings } from './tls.js';
+
+/** A call's final status, with the same `code` and `details` fields as a grpc-js ServiceError. */
+class CallEnd extends Error {
+  constructor(
+    readonly code: number,
+    readonly details: string,
+  ) {
+    super(details);
+  }
+}
+
+interface GrpcClientStreamEvents {
+  /** Handles one message. Throwing a CodecError ends the stream. */
+  readonly received: (message: Buffer) => void;
+  /** Called once, with a {@link CallEnd} or what `received` threw. */
+  readonly ended: (why: unknown) => void;
+}
+
+/** One connection to a server. */
+export class GrpcClientSession {
+  readonly #session: ClientHttp2Session;
+  readonly #authority: string;
+  readonly #authorization: OutgoingHttpHeaders;
+  /** Set when the server's settings arrive. With TLS this means that it accepted the client certificate. */
+  #isUp = false;
+  #isPinged = false;
+
+  constructor(address: string, { secure, authority, authorization }: DialSettings) {
+    this.#authority = authority ?? address;
+    this.#authorization = authorization === undefined ? {} : { authorization };
+    this.#session = connect(`${secure === undefined ? 'http' : 'https'}://${address}`, {
+      ...secure,
+      settings: { enablePush: false, initialWindowSize: FLOW_CONTROL_WINDOW_BYTES },
+      // Nodes and clients enforce their own limits on data in flight.
+      maxSessionMemory: Number.MAX_SAFE_INTEGER,
+    });
+    const keepalive = setInterval(() => this.#ping(), KEEPALIVE_TIME_MS).unref();
+    this.#session.once('remoteSettings', () => {
+      this.#isUp = true;
+      this.#session.setLocalWindowSize(FLOW_CONTROL_WINDOW_BYTES);
+    });
+    // Session errors are handled on the individual streams.
+    this.#session.on('error', () => undefined);
+    this.#session.once('close', () => clearInterval(keepalive));
+  }
+
+  /** False once the connection has ended or the server has sent GOAWAY. */
+  get acceptsStreams(): boolean {
+    return !this.#session.closed && !this.#session.destroyed;
+  }
+
+  open(path: string, wireVersion: number, events: GrpcClientStreamEvents): GrpcClientStream {
+    const stream = this.#session.request({
+      [constants.HTTP2_HEADER_METHOD]: constants.HTTP2_METHOD_POST,
+      [constants.HTTP2_HEADER_PATH]: path,
+      [constants.HTTP2_HEADER_AUTHORITY]: this.#authority,
+      [constants.HTTP2_HEADER_CONTENT_TYPE]: 'application/grpc',
+      [constants.HTTP2_HEADER_TE]: 'trailers',
+      [WIRE_VERSION_HEADER]: String(wireVersion),
+      ...this.#authorization,
+    });
+    return new GrpcClientStream(stream, events, (reason) => {
+      const what = this.#isUp ? 'Connection dropped' : 'No connection established';
+      return new CallEnd(status.UNAVAILABLE, `${what}: ${reason}`);
+    });
+  }
+
+  /**
+   * Closes the session and its streams. Deferred because destroying it during a read corrupts memory
+   * (nodejs/node#65093).
+   */
+  close(): void {
+    setRealImmediate(() => this.#session.destroy());
+  }
+
+  /** Sends a keepalive ping, which is the only way to detect a host that has disappeared. */
+  #ping(): void {
+    // A destroyed session emits `close` later, so the timer can still fire.
+    if (this.#session.destroyed) return;
+    if (this.#isPinged) this.#session.destroy(new Error('a ping was not answered'));
+    else if (this.#isUp) this.#isPinged = this.#session.ping(() => (this.#isPinged = false));
+  }
+}
+
+/** One bidirectional streaming call. The `ended` handler is responsible for closing the session. */
+class GrpcClientStream {
+  readonly #stream: ClientHttp2Stream;
+  readonly #events: GrpcClientStreamEvents;
+  #hasEnded = false;
+
+  /** `lost` creates the status for a call that ends without one from the server. */
+  constructor(stream: ClientHttp2Stream, events: GrpcClientStreamEvents, lost: (reason: string) => CallEnd) {
+    this.#stream = stream;
+    this.#events = events;
+    const messages = new MessageReader(MESSAGE_BYTES_MAX, events.received);
+    stream.on('data', (chunk: Buffer) => {
+      try {
+        messages.take(chunk);
+      } catch (error) {
+        if (!(error instanceof CodecError)) throw error;
+        this.#end(error);
+      }
+    });
+    // The status is in the trailers, or in the headers of a trailers-only response.
+    for (const event of ['response', 'trailers'])
+      stream.on(event, (headers: IncomingHttpHeaders) => {
+        const end = endIn(headers);
+        if (end !== undefined) this.#end(end);
+      });
+    stream.on('error', ({ message, cause }: Error) =>
+      this.#end(lost(cause instanceof Error ? cause.message : message)),
+    );
+    stream.on('close', () => this.#end(lost('the other side closed it')));
+  }
+
+  /** Calls `taken` after the stream has sent the message. */
+  write(message: Buffer, taken: () => void): void {
+    this.#stream.write(withLength(message), taken);
+  }
+
+  /** Sends the only request of a server-streaming call. */
+  writeLast(message: Buffer): void {
+    this.#stream.end(withLength(message));
+  }
+
+  /** Cancels this call and leaves the session open. Deferred for the same reason as {@link GrpcClientSession.close}. */
+  cancel(): void {
+    setRealImmediate(() => this.#stream.close(constants.NGHTTP2_CANCEL));
+  }
+
+  #end(why: unknown): void {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    this.#events.ended(why);
+  }
+}
+
+function endIn({
+  'grpc-status': code,
+  'grpc-message': details,
+  ':status': http,
+}: IncomingHttpHeaders): CallEnd | undefined {
+  if (code !== undefined) return new CallEnd(Number(code), decoded(String(details ?? 'the server ended it')));
+  if (http === undefined || Number(http) === constants.HTTP_STATUS_OK) return undefined;
+  return new CallEnd(status.UNAVAILABLE, `expected a gRPC response, but received HTTP status ${String(http)}`);
+}
+
+function decoded(details: string): string {
+  try {
+    return decodeURIComponent(details);
+  } catch {
+    return details;
+  }
+}

@@ -1,0 +1,89 @@
+/** A connection to one server with two streams of frames, one for small values and one for large ones. */
+import { GrpcClientSession } from './client-session.js';
+import { FrameStream } from './frame-stream.js';
+import { fromGrpc } from './grpc-errors.js';
+import { CallerProof } from './peer-auth.js';
+import { PLAIN, type Dialer } from './tls.js';
+import type { FulcrumError } from '../../core/errors.js';
+import { WIRE_VERSION_MAX } from '../../core/wire-version.js';
+
+interface DialOptions {
+  /** The server's host:port. */
+  readonly address: string;
+  /** Defaults to plaintext. */
+  readonly dialling?: Dialer | undefined;
+  readonly path: string;
+  /** The highest wire version to offer. Defaults to the highest supported. */
+  readonly wireVersion?: number | undefined;
+  /** The cluster secret, for a peer link without TLS. Both sides prove that they know it before sending any frame. */
+  readonly secret?: Uint8Array | undefined;
+  /** The first frame of each stream. */
+  readonly hello: (bulk: boolean) => Buffer;
+  /** Handles one frame. Throwing closes both streams, with the error as the reason. */
+  readonly received: (frame: Buffer) => void;
+  /** Called once when the streams end, unless `close` ended them. */
+  readonly closed: (reason: FulcrumError) => void;
+}
+
+export class ClientStreams {
+  readonly #options: DialOptions;
+  readonly #session: GrpcClientSession;
+  readonly #small: FrameStream;
+  readonly #bulk: FrameStream;
+  #hasSent = false;
+  #isClosed = false;
+
+  constructor(options: DialOptions) {
+    this.#options = options;
+    const hellos = [options.hello(false), options.hello(true)] as const;
+    this.#session = new GrpcClientSession(options.address, (options.dialling ?? PLAIN)(options.address));
+    this.#small = this.#open(hellos[0]);
+    this.#bulk = this.#open(hellos[1]);
+  }
+
+  /** Bytes queued on both streams and not yet sent. */
+  get queuedBytes(): number {
+    return this.#small.queuedBytes + this.#bulk.queuedBytes;
+  }
+
+  send(frame: Buffer, bulk: boolean): void {
+    if (this.#isClosed) return;
+    this.#hasSent = true;
+    (bulk ? this.#bulk : this.#small).send(frame);
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#session.close();
+  }
+
+  #open(hello: Buffer): FrameStream {
+    const { path, secret, wireVersion = WIRE_VERSION_MAX } = this.#options;
+    let proof = secret === undefined ? undefined : new CallerProof(secret);
+    const stream = this.#session.open(path, wireVersion, {
+      received: (frame) => {
+        if (this.#isClosed) return;
+        if (proof === undefined) return this.#options.received(frame);
+        frames.send(proof.answer(frame));
+        frames.send(hello);
+        proof = undefined;
+      },
+      ended: (why) => {
+        this.#lost(why);
+      },
+    });
+    const frames = new FrameStream(stream, nothing);
+    frames.send(proof?.greeting() ?? hello);
+    return frames;
+  }
+
+  #lost(why: unknown): void {
+    if (this.#isClosed) return;
+    this.close();
+    this.#options.closed(fromGrpc(why, this.#options.address, !this.#hasSent));
+  }
+}
+
+/** No drain callback is needed, because senders poll `queuedBytes`. */
+function nothing(): void {}

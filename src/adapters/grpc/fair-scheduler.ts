@@ -1,0 +1,136 @@
+/**
+ * Shares CPU time between connections with start-time fair queueing (Goyal et al., 1996). Work runs in short slices,
+ * and the connection that has used the least time goes next. Rejected requests count too, so a client that floods the
+ * node with invalid requests delays itself.
+ */
+import type { Clock } from '../../ports/clock.js';
+
+/** Work budget per event loop iteration, after which sockets are polled for other clients' requests. */
+const ITERATION_BUDGET_MS = 4;
+/** How long one connection may run before it must yield. */
+const SLICE_MS = 1;
+
+/** gRPC overhead charged per call. The smallest unary call was measured at 0.09 ms in total. */
+const CALL_MS = 0.07;
+
+/** `sinceMs` is when the work was submitted, on the monotonic clock. */
+type Work = (sinceMs: number) => void;
+
+interface Caller {
+  /** The connection's virtual time: the scheduler's virtual time when it arrived, plus the time it has used. */
+  servedMs: number;
+  readonly waiting: { readonly work: Work; readonly sinceMs: number }[];
+}
+
+export class FairScheduler {
+  #callers = new Map<string, Caller>();
+  readonly #waiting = new Set<Caller>();
+  /** The scheduler's virtual time, taken from the last connection served. New connections start here. */
+  #virtualTimeMs = 0;
+  /** Time used in this event loop iteration. */
+  #usedMs = 0;
+  #startedMs = 0;
+  #isScheduled = false;
+
+  constructor(private readonly clock: Clock) {}
+
+  /** Whether the running work has used its time slice and should reschedule with {@link later}. */
+  get isOver(): boolean {
+    return this.clock.monotonicMs() - this.#startedMs > SLICE_MS;
+  }
+
+  /** Runs the work now if that is fair and returns true. Otherwise queues it behind the connection's earlier work. */
+  run(who: string, work: Work): boolean {
+    const caller = this.#callerNamed(who);
+    const isNext = this.#waiting.size === 0 || (caller.waiting.length === 0 && caller.servedMs <= this.#virtualTimeMs);
+    if (isNext && this.#usedMs <= ITERATION_BUDGET_MS) {
+      this.#serve(caller, work);
+      return true;
+    }
+    this.later(who, work);
+    return false;
+  }
+
+  /** Charges a connection the fixed overhead of one gRPC call. */
+  countCall(who: string): void {
+    this.#callerNamed(who).servedMs += CALL_MS;
+    this.#usedMs += CALL_MS;
+    this.#schedule();
+  }
+
+  /** Runs the work at the end of this event loop iteration. It bypasses the queue but is charged to the connection. */
+  atEnd(who: string, work: () => void): void {
+    this.clock.defer(() => this.#count(this.#callerNamed(who), work));
+  }
+
+  /**
+   * Like {@link atEnd}, but runs directly after the current socket read, which saves an event loop iteration. Use it
+   * only if all replies are ready by then, because splitting a batch costs more than it saves.
+   */
+  afterReading(who: string, work: () => void): void {
+    process.nextTick(() => this.#count(this.#callerNamed(who), work));
+  }
+
+  later(who: string, work: Work): void {
+    const caller = this.#callerNamed(who);
+    caller.waiting.push({ work, sinceMs: this.clock.monotonicMs() });
+    this.#waiting.add(caller);
+    this.#schedule();
+  }
+
+  #callerNamed(who: string): Caller {
+    let caller = this.#callers.get(who);
+    if (caller === undefined) {
+      caller = { servedMs: this.#virtualTimeMs, waiting: [] };
+      this.#callers.set(who, caller);
+    }
+    // An idle connection accumulates no credit.
+    if (caller.waiting.length === 0) caller.servedMs = Math.max(caller.servedMs, this.#virtualTimeMs);
+    return caller;
+  }
+
+  #serve(caller: Caller, work: Work, sinceMs?: number): void {
+    this.#virtualTimeMs = caller.servedMs;
+    this.#count(caller, (nowMs) => work(sinceMs ?? nowMs));
+  }
+
+  #count(caller: Caller, work: (nowMs: number) => void): void {
+    this.#startedMs = this.clock.monotonicMs();
+    try {
+      work(this.#startedMs);
+    } finally {
+      const tookMs = this.clock.monotonicMs() - this.#startedMs;
+      caller.servedMs += tookMs;
+      this.#usedMs += tookMs;
+      this.#schedule();
+    }
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.clock.defer(() => {
+      this.#isScheduled = false;
+      this.#runQueued();
+    });
+  }
+
+  #runQueued(): void {
+    this.#usedMs = 0;
+    while (this.#waiting.size > 0 && this.#usedMs <= ITERATION_BUDGET_MS) {
+      const caller = this.#next();
+      const { work, sinceMs } = caller.waiting.shift()!;
+      if (caller.waiting.length === 0) this.#waiting.delete(caller);
+      this.#serve(caller, work, sinceMs);
+    }
+    this.#usedMs = 0;
+    // Reset the accounting when the queue is empty.
+    if (this.#waiting.size === 0) this.#callers = new Map();
+  }
+
+  #next(): Caller {
+    let next: Caller | undefined;
+    for (const caller of this.#waiting) if (next === undefined || caller.servedMs < next.servedMs) next = caller;
+    return next!;
+  }
+}

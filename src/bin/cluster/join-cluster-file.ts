@@ -1,0 +1,83 @@
+/** Builds the cluster file for `fulcrum node --join` from the running cluster's membership plus the new node. */
+import { existsSync } from 'node:fs';
+import { connect as dial } from 'node:net';
+import { once } from 'node:events';
+import { dirname, join, resolve } from 'node:path';
+import { portsForNewNode } from '../../../cluster/processes/ports.js';
+import { CERTIFICATE_FILES } from '../../adapters/cluster-file/certificate-files.js';
+import { readClusterFile, writeClusterFile, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
+import { readSecret, SECRET_FILE } from '../../adapters/cluster-file/cluster-secret.js';
+import { clientCredentials } from '../../adapters/cluster-file/tls-files.js';
+import { latestReport } from '../../client/members.js';
+import { formatAddress, type HostPort } from '../../core/cluster-file/address.js';
+import { parseTopology, type NodeTopology, type Topology } from '../../core/cluster-file/topology.js';
+import { invalidArgument, messageOf, retryableRefusal, type FulcrumError } from '../../core/errors.js';
+import type { MemberReport } from '../../ports/admin.js';
+import { connectAdmin } from '../../index.js';
+
+interface JoinOptions {
+  /** Address of any existing node. */
+  readonly at: HostPort;
+  readonly id: string;
+  /** Host at which peers reach the new node. Default: the local address of a connection to the existing node. */
+  readonly host?: string | undefined;
+  readonly file: string;
+}
+
+/**
+ * Returns the cluster file from an earlier join, or writes a new one. Throws INVALID_ARGUMENT if neither the cluster
+ * secret nor certificates have been copied to this machine.
+ */
+export async function clusterFileForJoin({ at, id, host, file }: JoinOptions): Promise<ClusterFile> {
+  const path = resolve(file);
+  const before = await readClusterFile(path);
+  if (before?.topology.nodes.some((node) => node.id === id) === true) return before;
+  const tls = existsSync(join(dirname(path), CERTIFICATE_FILES.ca)) ? CERTIFICATE_FILES : undefined;
+  if (tls === undefined && (await readSecret(path)) === undefined) throw secretMissing(path);
+  const draft = { file: path, topology: { tls } as Topology };
+  const admin = await connectAdmin({ nodes: [formatAddress(at)], ...(await clientCredentials(draft)) });
+  try {
+    const { cluster: name, policy, replicas, members } = latestReport(await admin.status())!;
+    const others = othersIn(members);
+    const node = await newNode(id, host ?? (await addressTowards(at)), others);
+    return await writeClusterFile(path, parseTopology({ name, policy, replicas, tls, nodes: [...others, node] }));
+  } finally {
+    admin.close();
+  }
+}
+
+function othersIn({ addresses }: MemberReport): NodeTopology[] {
+  return Object.entries(addresses).map(([id, { address, clients, http }]) => ({
+    id,
+    address,
+    ...(clients === address ? {} : { advertise: clients }),
+    http,
+    folder: id,
+  }));
+}
+
+async function newNode(id: string, host: string, others: readonly NodeTopology[]): Promise<NodeTopology> {
+  const { grpc, http } = await portsForNewNode(others, host);
+  return { id, address: formatAddress({ host, port: grpc }), http: formatAddress({ host, port: http }), folder: id };
+}
+
+/** Returns the local IP address that this machine uses to connect to `at`. */
+async function addressTowards(at: HostPort): Promise<string> {
+  const socket = dial(at);
+  try {
+    await once(socket, 'connect');
+    return socket.localAddress!.replace(/^::ffff:/, '');
+  } catch (cause) {
+    const message = `No node answers at ${formatAddress(at)}: ${messageOf(cause)}. Nothing was started.`;
+    throw retryableRefusal('UNAVAILABLE', message, cause);
+  } finally {
+    socket.destroy();
+  }
+}
+
+function secretMissing(file: string): FulcrumError {
+  const message =
+    `Joining requires the cluster's credentials: copy ${SECRET_FILE} from another node into ${dirname(file)}, or copy ` +
+    'certificates into certs/ in that folder. Nothing was started.';
+  return invalidArgument(message);
+}

@@ -1,0 +1,78 @@
+import { relative } from 'node:path';
+import { readClusterFile, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
+import { clusterPath } from '../../adapters/cluster-file/cluster-path.js';
+import { isConnectionString, readConnectionString } from '../../adapters/cluster-file/connection-string.js';
+import { clientCredentials, nodeTls, readTls } from '../../adapters/cluster-file/tls-files.js';
+import { clientAddress } from '../../core/cluster-file/topology.js';
+import { invalidArgument } from '../../core/errors.js';
+import type { Credentials, Tls } from '../../ports/tls.js';
+import type { ClusterOptions, NodesOptions } from '../arguments.js';
+
+export const FOLDER_DEFAULT = '.fulcrum';
+
+/** Reads the cluster file at --cluster, FULCRUM_CLUSTER or .fulcrum. Throws INVALID_ARGUMENT if it is missing. */
+export async function locateCluster(options: ClusterOptions): Promise<ClusterFile> {
+  const path = clusterPath(options.cluster ?? FOLDER_DEFAULT);
+  const cluster = await readClusterFile(path);
+  if (cluster !== undefined) return cluster;
+  throw invalidArgument(
+    `There is no cluster at ${relative('', path) || path}. ` +
+      'Start one with `npx fulcrum up`, or name one with --cluster FILE or --nodes host:port,…',
+  );
+}
+
+interface Located extends Credentials {
+  /** gRPC addresses of the nodes to talk to. */
+  readonly nodes: readonly string[];
+}
+
+/** Whether the node addresses come from a cluster file rather than --nodes or FULCRUM_URL. */
+export function usesClusterFile({ nodes, cluster }: NodesOptions): boolean {
+  return nodes === undefined && (cluster !== undefined || !process.env['FULCRUM_URL']);
+}
+
+/** Resolves the command's options to node addresses and credentials for {@link connect}. */
+export async function locateNodes(options: NodesOptions): Promise<Located> {
+  const given = await credentialsFromFlags(options);
+  if (options.nodes !== undefined) return { nodes: options.nodes, ...given };
+  if (!usesClusterFile(options)) return { ...(await readConnectionString(process.env['FULCRUM_URL']!)), ...given };
+  const cluster = await locateCluster(options);
+  return { nodes: cluster.topology.nodes.map(clientAddress), ...(given ?? (await clientCredentials(cluster))) };
+}
+
+/** Like {@link locateNodes}, but FULCRUM_URL may also point to another database engine. */
+export async function locateStore(options: NodesOptions): Promise<Located | { readonly url: string }> {
+  const url = process.env['FULCRUM_URL'];
+  const isNamed = options.nodes !== undefined || options.cluster !== undefined;
+  return url && !isNamed && !isConnectionString(url) ? { url } : locateNodes(options);
+}
+
+/** Returns the first node certificate found on this machine, if any, for use as a server certificate. */
+export async function servedTls(options: NodesOptions): Promise<Tls | undefined> {
+  const path = clusterPath(options.cluster ?? FOLDER_DEFAULT);
+  const cluster = options.nodes === undefined ? await readClusterFile(path) : undefined;
+  for (const { id } of cluster?.topology.nodes ?? []) {
+    const tls = await nodeTls(cluster!, id).catch(() => undefined);
+    if (tls !== undefined) return tls;
+  }
+  return undefined;
+}
+
+/**
+ * Loads the files from --tls-ca, --tls-cert and --tls-key. Returns undefined if no TLS option is set, and throws
+ * INVALID_ARGUMENT if only some are.
+ */
+export async function credentialsFromFlags({
+  tlsCa,
+  tlsCert,
+  tlsKey,
+  tlsName,
+}: NodesOptions): Promise<Credentials | undefined> {
+  if (tlsCa !== undefined && tlsCert !== undefined && tlsKey !== undefined)
+    return { tls: await readTls({ ca: tlsCa, cert: tlsCert, key: tlsKey, name: tlsName }, process.cwd()) };
+  const given = { '--tls-ca': tlsCa, '--tls-cert': tlsCert, '--tls-key': tlsKey };
+  const missing = Object.entries(given).flatMap(([option, file]) => (file === undefined ? [option] : []));
+  if (missing.length === 3 && tlsName === undefined) return undefined;
+  const message = `TLS requires --tls-ca, --tls-cert and --tls-key together; ${missing.join(' and ')} ${missing.length === 1 ? 'is' : 'are'} missing.`;
+  throw invalidArgument(`${message} No connection was attempted.`);
+}

@@ -1,0 +1,31 @@
+/** Opens a client or admin connection for the duration of a command. */
+import { connect, connectAdmin, type Admin, type Client, type ConnectOptions } from '../../index.js';
+import type { NodesOptions } from '../arguments.js';
+import { locateNodes, locateStore } from './locate-cluster.js';
+
+/** Longer timeouts for bulk commands, which saturate the cluster and must tolerate queueing delays. */
+export const BULK_TIMEOUTS = { timeoutMs: 30_000, attemptTimeoutMs: 10_000 } as const;
+
+/** Calls `run` with a connected client and always closes the client afterwards. */
+export async function withClient<T>(
+  options: NodesOptions,
+  run: (client: Client) => Promise<T>,
+  timeouts: Pick<ConnectOptions, 'timeoutMs' | 'attemptTimeoutMs'> = {},
+): Promise<T> {
+  const client = await connect({ ...(await locateStore(options)), ...timeouts });
+  try {
+    return await run(client);
+  } finally {
+    await client.close();
+  }
+}
+
+/** Calls `run` with an admin client and always closes the client afterwards. */
+export async function withAdmin<T>(options: NodesOptions, run: (admin: Admin) => Promise<T>): Promise<T> {
+  const admin = await connectAdmin(await locateNodes(options));
+  try {
+    return await run(admin);
+  } finally {
+    admin.close();
+  }
+}

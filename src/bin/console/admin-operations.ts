@@ -1,0 +1,68 @@
+/** Implements the console's policy and conflict operations through the nodes' Admin service. */
+import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
+import { AdminClient } from '../../adapters/grpc/admin/admin-client.js';
+import { MsgpackValueCodec } from '../../adapters/wire/value-codec.js';
+import type { ConflictView } from '../../console/api.js';
+import type { Operator } from '../../console/ports.js';
+import { retryableRefusal } from '../../core/errors.js';
+import type { Credentials } from '../../ports/tls.js';
+import type { ReportedConflict, ReportedSide } from '../../ports/admin.js';
+import { policyStatusFromReport, latestPolicyStatus } from '../cluster/cluster-report.js';
+
+const ASK_TIMEOUT_MS = 1_000;
+/** Long, because changing to a stronger policy reconciles every key whose replicas differ. */
+const CHANGE_TIMEOUT_MS = 60_000;
+/** Number of conflicts requested from each node. */
+const PAGE = 1_000;
+const VALUE_SHOWN_MAX = 60;
+
+export function operatorOf(cluster: ClusterFile, credentials?: Credentials): Operator & { close(): Promise<void> } {
+  const codec = new MsgpackValueCodec();
+  const clients = cluster.topology.nodes.map(({ address }) => new AdminClient(address, codec, credentials));
+  return {
+    policy: async () => {
+      const reports = await answered(clients.map((client) => client.status(ASK_TIMEOUT_MS)));
+      const { policy, settled: isSettled } = latestPolicyStatus(reports.map(policyStatusFromReport))!;
+      return { policy, isSettled };
+    },
+    changePolicy: async (policy) => {
+      const client = await firstAnswering(clients);
+      const { phase, reason } = await client.changePolicy(policy, CHANGE_TIMEOUT_MS);
+      if (phase === 'done') return;
+      throw retryableRefusal('UNAVAILABLE', `The policy was not changed to ${policy}: ${reason}`);
+    },
+    conflicts: async (limit) => {
+      const pages = await answered(clients.map((client) => client.conflicts('', PAGE, ASK_TIMEOUT_MS)));
+      const all = new Map<string, ReportedConflict>();
+      for (const one of pages.flatMap(({ conflicts }) => conflicts))
+        all.set(`${one.key}\n${one.discarded.version}`, one);
+      const newest = [...all.values()].sort((a, b) => b.seenAtMs - a.seenAtMs).slice(0, limit);
+      return { conflicts: newest.map(viewOf), count: all.size };
+    },
+    close: async () => clients.forEach((client) => client.close()),
+  };
+}
+
+/** Returns the successful responses. Rejects with the first error if every request failed. */
+async function answered<T>(asked: readonly Promise<T>[]): Promise<[T, ...T[]]> {
+  const ended = await Promise.allSettled(asked);
+  const [first, ...rest] = ended.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
+  if (first !== undefined) return [first, ...rest];
+  throw (ended[0] as PromiseRejectedResult).reason;
+}
+
+async function firstAnswering(clients: readonly AdminClient[]): Promise<AdminClient> {
+  return Promise.any(clients.map((client) => client.status(ASK_TIMEOUT_MS).then(() => client))).catch(() => {
+    throw retryableRefusal('UNAVAILABLE', 'No node answers, so the policy was not changed.');
+  });
+}
+
+function viewOf({ key, discarded, winner, certain, heldBy, seenAtMs }: ReportedConflict): ConflictView {
+  const certainty = certain ? 'certain' : 'possible';
+  return { key, atMs: seenAtMs, certainty, lost: `${shown(discarded)} at ${heldBy.join(', ')}`, kept: shown(winner) };
+}
+
+function shown({ value, deleted, valueBytes }: ReportedSide): string {
+  const text = deleted ? 'a deletion' : value === undefined ? `${valueBytes} bytes` : JSON.stringify(value);
+  return text.length > VALUE_SHOWN_MAX ? `${text.slice(0, VALUE_SHOWN_MAX)}…` : text;
+}

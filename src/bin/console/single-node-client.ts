@@ -1,0 +1,50 @@
+/** A client pinned to one node, without failover, so that the console shows that node's own responses. */
+import type { PinnedClient } from '../../console/ports.js';
+import { permanentRefusal, type FulcrumError } from '../../core/errors.js';
+import { connect, type Client } from '../../index.js';
+import type { Credentials } from '../../ports/tls.js';
+
+/** Short, so that the console shows failures promptly. */
+const TIMEOUT_MS = 2_000;
+/** Minimum delay before reconnecting to an unreachable node. */
+const RECONNECT_MS = 500;
+
+export interface PinnedCaller extends PinnedClient {
+  close(): Promise<void>;
+}
+
+export function pinnedCaller(node: string, address: string, credentials?: Credentials): PinnedCaller {
+  let client: Promise<Client> | undefined;
+  const connected = (): Promise<Client> => {
+    client ??= connect({
+      nodes: [address],
+      ...credentials,
+      discover: false,
+      name: `console-${node}`,
+      timeoutMs: TIMEOUT_MS,
+      // Retries, circuit breaking and hedging would hide the node's actual response.
+      retryBudget: false,
+      breaker: false,
+      hedge: false,
+    }).catch((error: unknown) => {
+      setTimeout(() => (client = undefined), RECONNECT_MS).unref();
+      throw error;
+    });
+    return client;
+  };
+  return {
+    node,
+    get: async (key, options) => (await connected()).get(key, options),
+    put: async (key, value, options) => (await connected()).put(key, value, options),
+    close: async () => {
+      const open = client;
+      client = Promise.reject(closed());
+      client.catch(() => undefined);
+      await open?.then((one) => one.close()).catch(() => undefined);
+    },
+  };
+}
+
+function closed(): FulcrumError {
+  return permanentRefusal('UNAVAILABLE', 'The console has been closed. Nothing was sent.');
+}

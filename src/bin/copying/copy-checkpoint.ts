@@ -1,0 +1,36 @@
+/** The checkpoint file that lets `fulcrum copy` resume after an interruption or a crash. */
+import { createHash } from 'node:crypto';
+import { readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { resolve } from 'node:path';
+
+export class CopyCheckpoint {
+  readonly file: string;
+
+  /** Uses one file per pair of stores in the working directory, named by a hash because URLs may contain passwords. */
+  constructor(from: string, to: string) {
+    const digest = createHash('sha256')
+      .update(JSON.stringify([from, to]))
+      .digest('hex');
+    this.file = resolve(`fulcrum-copy-${digest.slice(0, 12)}.cursor`);
+  }
+
+  /** Returns the saved watch cursor, or undefined if there is no copy to resume. */
+  async read(): Promise<string | undefined> {
+    try {
+      return await readFile(this.file, 'utf8');
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+      throw error;
+    }
+  }
+
+  async write(cursor: string): Promise<void> {
+    await writeFile(`${this.file}.part`, cursor, { mode: 0o600 });
+    await rename(`${this.file}.part`, this.file);
+  }
+
+  /** Deletes the checkpoint after a completed copy. */
+  async remove(): Promise<void> {
+    await rm(this.file, { force: true });
+  }
+}

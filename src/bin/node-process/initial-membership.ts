@@ -1,0 +1,57 @@
+/** Derives a node's view of the membership from its stored metadata and the cluster file. */
+import { memberAddress, type Topology } from '../../core/cluster-file/topology.js';
+import type { ProcessId } from '../../core/register/ballot.js';
+import type { Layout } from '../../core/members/rebalance-plan.js';
+import type { Node } from '../../node/node.js';
+import type { NodeOptions } from '../../node/node-options.js';
+import type { PersistentMetadata } from '../../node/replica/persistent-metadata.js';
+import type { Hello } from '../../ports/pipe.js';
+import { unknownMember } from '../cluster/start-failure.js';
+
+export type Cluster = NodeOptions['cluster'];
+
+/**
+ * Returns the stored membership, or the cluster file's for a new node. Addresses in the file take precedence over
+ * stored ones, which may be out of date.
+ */
+export function clusterOf(
+  { nodes: listed, ...topology }: Topology,
+  { members, seats }: PersistentMetadata,
+  folder: string,
+): Cluster {
+  const { name, policy } = topology;
+  const { nodes, replicas } = seats.layout ?? members ?? { ...topology, nodes: listed.map(({ id }) => id) };
+  const known = { ...seats.layout?.addresses, ...addressesIn(listed) };
+  const unknown = nodes.find((id) => known[id] === undefined);
+  if (unknown !== undefined) throw unknownMember(unknown, folder);
+  const addresses = Object.fromEntries(nodes.map((id) => [id, known[id]!]));
+  return { name, policy, nodes, replicas, addresses };
+}
+
+/** Returns the address that this node dials for each peer, applying its `dial` overrides. */
+export function dialledBy(self: string, topology: Topology): { readonly [node: string]: string } {
+  const addresses = topology.nodes.map(({ id, address }) => [id, address] as const);
+  return { ...Object.fromEntries(addresses), ...topology.nodes.find(({ id }) => id === self)?.dial };
+}
+
+function addressesIn(nodes: Topology['nodes']): Layout['addresses'] {
+  return Object.fromEntries(nodes.map((node) => [node.id, memberAddress(node)]));
+}
+
+/** Builds the handshake message for clients: the members, their addresses and the policy. */
+export function helloOf({ layout, lost, epochs, stand, now }: Node, self: ProcessId, topology: Topology): Hello {
+  const { nodes, replicas, addresses, move } = layout;
+  const own = addressesIn(topology.nodes);
+  return {
+    cluster: topology.name,
+    process: self,
+    policy: stand.policy,
+    policyEpoch: stand.epoch,
+    clock: now(),
+    nodes: nodes.map((id) => ({ id, address: (own[id] ?? addresses[id]!).clients })),
+    replicas: Math.min(replicas, nodes.length),
+    move,
+    lost: lost(),
+    membersEpoch: epochs.config,
+  };
+}

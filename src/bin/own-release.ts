@@ -1,7 +1,0 @@
-import { createRequire } from 'node:module';
-
-/** The version of this package. */
-export function ownRelease(): string {
-  const found = createRequire(import.meta.url)('fulcrum-kv/package.json') as { version: string };
-  return found.version;
-}

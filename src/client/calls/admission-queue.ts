@@ -1,0 +1,304 @@
+/**
+ * Client-side admission control. Applies backpressure by limiting the rate and concurrency of calls and queueing the
+ * rest, and load shedding by refusing calls that cannot finish in time.
+ */
+import { LARGE_IN_FLIGHT_BYTES, LARGE_VALUE_BYTES } from '../../core/defaults.js';
+import type { FulcrumError } from '../../core/errors.js';
+import { ThroughputEstimator } from '../../core/limits/throughput-estimator.js';
+import { BacklogEstimator } from './backlog-estimator.js';
+import type { Call } from '../call.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Events } from '../events.js';
+import * as failures from '../failures.js';
+import { Throttle, type ThrottleOptions } from '../resilience/throttle.js';
+
+/** Refusals are delayed so that callers that retry in a tight loop cannot starve admitted calls of CPU time. */
+const REFUSAL_PAUSE_MS = 100;
+/** The queue's array is compacted when more than this many slots, and more than half of all slots, are empty. */
+const EMPTY_SLOTS_MAX = 1024;
+/** An overloaded queue drops its oldest call if its newest call has this many times as much time left. */
+const NEWER_WORK_FACTOR = 2;
+/** The maximum number of calls that poll for a circuit breaker to close. The others stay queued and use no CPU. */
+const BLOCKED_MAX = 256;
+
+export interface ThrottleSettings extends ThrottleOptions {
+  /** The tokens charged per byte of key and value, in addition to one token per call. */
+  readonly perByte: number;
+}
+
+export interface AdmissionOptions {
+  readonly maxInFlight: number;
+  readonly maxInFlightBytes: number;
+  readonly maxWaiting: number;
+  readonly throttle: ThrottleSettings | undefined;
+}
+
+export interface AdmissionHandler {
+  /** Called when the call is admitted and should be sent. */
+  begin(call: Call): void;
+  /** Called when the call joins the queue, where it may wait until its deadline. */
+  wait(call: Call): void;
+  /** Called when the call leaves the front of the queue. */
+  waited(call: Call): void;
+  /** Fails a call that was never admitted. */
+  rejectUnsent(call: Call, error: FulcrumError): void;
+}
+
+export class AdmissionQueue {
+  readonly #queue: CallQueue;
+  readonly #large: LargeWriteQueue;
+  readonly #throttle: Throttle | undefined;
+  /** The number of admitted calls that have not ended. */
+  inFlight = 0;
+  #inFlightBytes = 0;
+  /** The number of refused calls whose error is being delayed. */
+  #refused = 0;
+  /** The throughput estimate, kept only while calls are queued. */
+  #backlog: BacklogEstimator | undefined;
+  /** Calls that left the queue and found the circuit breakers open. */
+  readonly #blocked = new Set<Call>();
+  #admitting = false;
+  #isClosed = false;
+
+  constructor(
+    private readonly options: AdmissionOptions,
+    private readonly clock: Clock,
+    private readonly events: Events,
+    private readonly keeper: AdmissionHandler,
+  ) {
+    this.#queue = new CallQueue(options.maxWaiting);
+    this.#large = new LargeWriteQueue(options.maxWaiting);
+    if (options.throttle !== undefined) this.#throttle = new Throttle(options.throttle, clock);
+  }
+
+  /** Calls that had to wait for the throttle. */
+  throttled = 0;
+
+  /** Calls that wait for the throttle or for others to end. */
+  get waiting(): number {
+    return this.#queue.size + this.#large.line.size + (this.#throttle?.waiting ?? 0);
+  }
+
+  /** The total size of the large values in flight. */
+  get largeBytes(): number {
+    return this.#large.pace.inFlightBytes;
+  }
+
+  /** True if no call is in flight, queued for admission, or awaiting a delayed refusal. */
+  get isEmpty(): boolean {
+    return this.inFlight + this.#refused === 0 && this.#queue.isEmpty && this.#large.line.isEmpty;
+  }
+
+  enter(call: Call): void {
+    // A batch that was started before `close` may finish.
+    const continuesBatch = call.isSequel && this.inFlight > 0;
+    if (this.#isClosed && !continuesBatch) this.keeper.rejectUnsent(call, failures.clientIsClosed(call));
+    else if (this.#throttle === undefined) this.#pass(call);
+    else this.#throttled(this.#throttle, call);
+  }
+
+  /** Records that an admitted call has to wait for a circuit breaker. */
+  block(call: Call): void {
+    this.#blocked.add(call);
+  }
+
+  /** Records the end of an admitted call and admits queued calls. */
+  left(call: Call): void {
+    if (!this.#queue.isEmpty) this.#measure(call);
+    if (this.#blocked.size > 0) this.#blocked.delete(call);
+    this.inFlight -= 1;
+    this.#inFlightBytes -= call.bytes;
+    if (isLarge(call)) this.#large.pace.ended(call.bytes, this.clock.monotonicMs());
+    this.admit();
+  }
+
+  /** Refuses new calls and calls that wait for the throttle. Calls queued for admission still run. */
+  close(): void {
+    this.#isClosed = true;
+    this.#throttle?.stop(new Error('the client was closed'));
+  }
+
+  #throttled(throttle: Throttle, call: Call): void {
+    const cost = 1 + call.payloadBytes * this.options.throttle!.perByte;
+    const { burst } = throttle;
+    if (cost > burst) return this.keeper.rejectUnsent(call, failures.aboveBurst(call, cost, burst));
+    if (throttle.tryTake(cost)) return this.#pass(call);
+    this.throttled += 1;
+    if (this.events.isHeard) {
+      this.events.emit({ kind: 'throttle', operation: call.title, waiting: throttle.waiting });
+    }
+    call.phase = 'throttled';
+    const timeoutMs = Math.max(0, call.deadlineMs - this.clock.monotonicMs());
+    const options = { cost, timeoutMs, signal: call.signal ?? undefined };
+    throttle.take(options).then(
+      () => {
+        if (call.phase !== 'throttled') return;
+        if (this.#isClosed) this.keeper.rejectUnsent(call, failures.clientIsClosed(call));
+        else this.#pass(call);
+      },
+      (reason: unknown) => {
+        if (call.phase !== 'throttled') return;
+        const error = this.#isClosed ? failures.clientIsClosed(call) : failures.throttledHere(call, reason);
+        this.keeper.rejectUnsent(call, error);
+      },
+    );
+  }
+
+  #pass(call: Call): void {
+    const line = isLarge(call) ? this.#large.line : this.#queue;
+    if (line.isEmpty && this.#hasCapacityFor(call)) return this.#begin(call);
+    const refusal = isLarge(call) ? this.#large.refusal(call, false, this.clock.monotonicMs()) : undefined;
+    if (refusal !== undefined) this.#refuse(call, refusal);
+    else if (line.join(call)) this.keeper.wait(call);
+    else this.keeper.rejectUnsent(call, failures.queueIsFull(call, line.size));
+  }
+
+  #refuse(call: Call, refusal: FulcrumError): void {
+    call.phase = 'refused';
+    this.#refused += 1;
+    this.clock.setTimer(REFUSAL_PAUSE_MS, () => {
+      this.#refused -= 1;
+      this.keeper.rejectUnsent(call, refusal);
+    });
+  }
+
+  #begin(call: Call): void {
+    this.inFlight += 1;
+    call.concurrency = this.inFlight;
+    this.#inFlightBytes += call.bytes;
+    if (isLarge(call)) this.#large.pace.began(call.bytes, this.clock.monotonicMs());
+    this.keeper.begin(call);
+  }
+
+  #measure({ last, concurrency }: Call): void {
+    if (last === null || last.sentMs === 0) return;
+    this.#backlog ??= new BacklogEstimator();
+    this.#backlog.record(this.clock.monotonicMs() - last.sentMs, Math.max(concurrency, this.inFlight));
+  }
+
+  /** Starts the queued calls that fit the limits. Guards against reentry, because calls can fail synchronously. */
+  admit(): void {
+    if (this.#admitting) return;
+    this.#admitting = true;
+    this.#admitFrom(this.#queue);
+    this.#admitFrom(this.#large.line);
+    if (this.#queue.isEmpty) this.#backlog = undefined;
+    this.#admitting = false;
+  }
+
+  #admitFrom(line: CallQueue): void {
+    for (let call = line.first; call !== undefined && this.#hasCapacityFor(call); call = line.first) {
+      const decision = this.#decide(call, this.clock.monotonicMs());
+      if (decision === 'hold') return;
+      line.leave();
+      this.keeper.waited(call);
+      if (decision === 'send') this.#begin(call);
+      else this.keeper.rejectUnsent(call, decision);
+    }
+  }
+
+  /** Decides whether to send, hold or fail the call at the front of a queue. */
+  #decide(call: Call, nowMs: number): 'send' | 'hold' | FulcrumError {
+    if (nowMs >= call.deadlineMs) return failures.outOfTime(call);
+    if (this.#blocked.size >= BLOCKED_MAX) return 'hold';
+    if (isLarge(call)) return this.#large.refusal(call, true, nowMs) ?? 'send';
+    const backlog = this.#backlog;
+    const { size, lastDeadlineMs } = this.#queue;
+    if (backlog === undefined || backlog.maySend(call.deadlineMs - nowMs, this.inFlight, size)) return 'send';
+    // Under sustained overload the oldest call is always short of time, and holding it would leave the cluster idle.
+    const lastLeftMs = lastDeadlineMs - nowMs;
+    const isOverloaded = !backlog.canFinish(this.inFlight + size, lastLeftMs);
+    const hasNewerWork = lastLeftMs > NEWER_WORK_FACTOR * (call.deadlineMs - nowMs);
+    return isOverloaded && hasNewerWork ? failures.outOfTime(call) : 'hold';
+  }
+
+  /** Returns whether the call fits the in-flight limits. An idle client admits a call of any size. */
+  #hasCapacityFor(call: Call): boolean {
+    const { maxInFlight, maxInFlightBytes } = this.options;
+    if (this.inFlight === 0) return true;
+    if (isLarge(call) && !this.#large.hasRoom) return false;
+    return this.inFlight < maxInFlight && this.#inFlightBytes + call.bytes <= maxInFlightBytes;
+  }
+}
+
+/** A bounded FIFO queue of calls that wait for admission. */
+class CallQueue {
+  #calls: (Call | undefined)[] = [];
+  #head = 0;
+  /** The memory used by the queued calls. */
+  bytes = 0;
+  /** The deadline of the call that joined last. */
+  lastDeadlineMs = 0;
+
+  constructor(private readonly limit: number) {}
+
+  get isEmpty(): boolean {
+    return this.first === undefined;
+  }
+
+  get size(): number {
+    return this.isEmpty ? 0 : this.#calls.length - this.#head;
+  }
+
+  /** The call at the front of the queue, skipping calls that timed out or were aborted. */
+  get first(): Call | undefined {
+    while (this.#head < this.#calls.length && this.#calls[this.#head]!.phase === 'ended') this.leave();
+    return this.#calls[this.#head];
+  }
+
+  /** Appends the call. Returns false if the queue is full. */
+  join(call: Call): boolean {
+    if (this.size >= this.limit) return false;
+    call.phase = 'inLine';
+    call.wasQueued = true;
+    this.#calls.push(call);
+    this.lastDeadlineMs = call.deadlineMs;
+    this.bytes += call.bytes;
+    return true;
+  }
+
+  /** Removes the call at the front of the queue. */
+  leave(): void {
+    this.bytes -= this.#calls[this.#head]!.bytes;
+    this.#calls[this.#head] = undefined;
+    this.#head += 1;
+    const isMostlyEmpty = this.#head > EMPTY_SLOTS_MAX && this.#head > this.#calls.length / 2;
+    if (!isMostlyEmpty && this.#head < this.#calls.length) return;
+    this.#calls = this.#calls.slice(this.#head);
+    this.#head = 0;
+  }
+}
+
+/**
+ * A separate queue for writes of large values. A few of them saturate a cluster, and any more would time out on the
+ * nodes with an unknown outcome. They wait in the client instead, where a failure is definite. A write that cannot
+ * finish before its deadline is refused early.
+ */
+class LargeWriteQueue {
+  readonly line: CallQueue;
+  readonly pace = new ThroughputEstimator(LARGE_IN_FLIGHT_BYTES / 2);
+
+  constructor(maxWaiting: number) {
+    this.line = new CallQueue(maxWaiting);
+  }
+
+  /** Whether another large write may start. */
+  get hasRoom(): boolean {
+    return this.pace.inFlightBytes < LARGE_IN_FLIGHT_BYTES;
+  }
+
+  /** Returns an OVERLOADED error if the call cannot finish in time. `isNext` is true at the front of the queue. */
+  refusal(call: Call, isNext: boolean, nowMs: number): FulcrumError | undefined {
+    const waitingBytes = isNext ? 0 : this.line.bytes;
+    // Always allow a short queue, so that the next write is ready when one finishes.
+    if (!isNext && waitingBytes < LARGE_IN_FLIGHT_BYTES) return undefined;
+    const missingMs = nowMs + this.pace.msFor(call.bytes, waitingBytes) - call.deadlineMs;
+    return missingMs <= 0
+      ? undefined
+      : failures.largeWriteBacklog(call, this.pace.inFlightBytes + waitingBytes, missingMs);
+  }
+}
+
+export function isLarge({ payloadBytes }: Call): boolean {
+  return payloadBytes > LARGE_VALUE_BYTES;
+}

@@ -1,0 +1,55 @@
+/** Computes attempt timeouts: how long the client waits for one node before it tries another. */
+import { PIPE_BEAT_MS, RETRY_ATTEMPTS } from '../../core/defaults.js';
+import { scaledTimeoutMs } from '../../core/limits/scaled-timeout.js';
+import { earliestTimeoutMs, oldestSentMs, type Attempt, type Call } from '../call.js';
+import { isLarge } from './admission-queue.js';
+
+/** A node times out this much earlier than the client, or a tenth of the timeout earlier if that is less. */
+const ANSWER_MARGIN_MS = 50;
+
+/**
+ * Returns the timeout of a new attempt, in milliseconds. A large write gets extra time for all large values in flight.
+ * The last attempt gets all of the call's remaining time.
+ */
+export function timeoutForAttempt(call: Call, attemptTimeoutMs: number, leftMs: number, largeBytes: number): number {
+  const patienceMs = scaledTimeoutMs(attemptTimeoutMs, 1, isLarge(call) ? largeBytes : 0);
+  return call.tries < RETRY_ATTEMPTS ? patienceMs : Math.max(patienceMs, leftMs);
+}
+
+/**
+ * Extends the timeout of an attempt that is sent in a frame of many calls. The frame size is known only when sending.
+ */
+export function allowForBurst(attempt: Attempt, attemptTimeoutMs: number, calls: number): void {
+  const patienceMs = Math.min(scaledTimeoutMs(attemptTimeoutMs, calls, 0), attempt.call.deadlineMs - attempt.sentMs);
+  if (patienceMs <= attempt.patienceMs) return;
+  attempt.patienceMs = patienceMs;
+  attempt.request = { ...attempt.request, timeoutMs: timeForNode(patienceMs) };
+}
+
+/**
+ * Returns whether the attempt has timed out. An unresponsive node gets no extra time for large values or bursts. A
+ * read's timeout restarts whenever the node sends a large value, because the reply may be queued behind such values.
+ */
+export function isLate(
+  { call, carrier, sentMs, patienceMs }: Attempt,
+  attemptTimeoutMs: number,
+  nowMs: number,
+): boolean {
+  const isLast = call.tries >= RETRY_ATTEMPTS;
+  const sinceMs = call.mutates ? sentMs : Math.max(sentMs, carrier.largeMs);
+  return nowMs - sinceMs >= (carrier.isSilent && !isLast ? attemptTimeoutMs : patienceMs);
+}
+
+/** Returns when to check the call's attempts next. Attempts with an extended timeout are checked at each heartbeat. */
+export function nextCheckMs(call: Call, attemptTimeoutMs: number, nowMs: number): number {
+  const dueMs = earliestTimeoutMs(call);
+  const againMs = nowMs + PIPE_BEAT_MS;
+  return Math.min(dueMs > nowMs ? dueMs : againMs, Math.max(oldestSentMs(call) + attemptTimeoutMs, againMs));
+}
+
+/**
+ * Returns the timeout to send to the node. It is shorter than the client's, so that the node's error arrives in time.
+ */
+export function timeForNode(waitedMs: number): number {
+  return Math.max(1, Math.ceil(waitedMs - Math.min(ANSWER_MARGIN_MS, waitedMs / 10)));
+}

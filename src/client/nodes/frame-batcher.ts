@@ -1,0 +1,152 @@
+/**
+ * Batches attempts into frames. Queued attempts are sent at the end of the event loop iteration, or slightly later if
+ * many calls are in flight.
+ *
+ * A frame costs both sides as much as dozens of the calls in it. Closed-loop callers, which make a new call after each
+ * reply, split every reply frame into one request frame per node, so frames shrink to a few calls. To prevent that, a
+ * small batch waits for the outstanding replies and the calls that follow them, as in Nagle's algorithm (RFC 896). A
+ * timer bounds the wait. Calls that do not follow a reply never wait.
+ */
+import { FULL_FRAME_CALLS, LARGE_VALUE_BYTES, LINGER_FROM_CALLS } from '../../core/defaults.js';
+import { perLevel } from '../../core/level.js';
+import type { Clock, Timer } from '../../ports/clock.js';
+import type { Attempt, Call } from '../call.js';
+
+/** Queued calls are sent once they outnumber the unanswered calls by this factor. */
+const OUTNUMBER = 8;
+/** A frame with this fraction of all pending calls is sent immediately, so that node and client work in parallel. */
+const FRAME_SHARE = 1 / 3;
+/** The largest fraction of an attempt's timeout that may be spent waiting for a batch. */
+const TIME_SHARE = 0.1;
+/** The resolution of timers. Shorter waits are skipped. */
+const TIMER_LEAST_MS = 1;
+
+/** The attempts at one consistency level. Levels are separate so that fast calls never wait for slower ones. */
+interface Lane {
+  /** The number of attempts that are queued or awaiting a reply. */
+  open: number;
+  queued: number;
+  /** The latency of the most recent reply. */
+  latencyMs: number;
+}
+
+export class FrameBatcher {
+  readonly #lanes = perLevel((): Lane => ({ open: 0, queued: 0, latencyMs: 0 }));
+  /** The lanes that have queued attempts. */
+  #waiting: Lane[] = [];
+  /** One callback per connection with queued attempts. Each sends one frame. */
+  #flushes: (() => void)[] = [];
+  #queued = 0;
+  #open = 0;
+  /** Attempts that ended minus attempts that started in this event loop iteration. */
+  #answered = 0;
+  #isUrgent = false;
+  #isCheckScheduled = false;
+  #timer: Timer | undefined;
+
+  /** `mostMs` is the longest wait. With 0, attempts are sent at the end of the event loop iteration. */
+  constructor(
+    private readonly mostMs: number,
+    private readonly clock: Clock,
+  ) {}
+
+  /** The number of calls to put in a frame before starting one for another node, or 0 if the client is not busy. */
+  get frameCalls(): number {
+    const callers = this.#open + Math.max(0, this.#answered);
+    return this.mostMs === 0 || callers < LINGER_FROM_CALLS / 2 ? 0 : Math.max(FULL_FRAME_CALLS, callers / 2);
+  }
+
+  /** Whether the next call follows a reply that arrived in this event loop iteration. */
+  get isUponAnswer(): boolean {
+    return this.#answered > 0;
+  }
+
+  /** Records an attempt that is about to be queued. The caller must call `ended` later. */
+  began({ call, previous, request }: Attempt): void {
+    const lane = this.#laneOf(call);
+    if (lane.queued === 0) this.#waiting.push(lane);
+    lane.open += 1;
+    lane.queued += 1;
+    this.#open += 1;
+    this.#queued += 1;
+    this.#answered -= 1;
+    this.#isUrgent ||=
+      this.#answered < 0 ||
+      previous !== null ||
+      call.payloadBytes > LARGE_VALUE_BYTES ||
+      request.timeoutMs * TIME_SHARE < this.mostMs;
+    this.#scheduleCheck();
+  }
+
+  /** Records that an attempt was answered, lost or abandoned. */
+  ended({ call, sentMs }: Attempt, nowMs: number): void {
+    const lane = this.#laneOf(call);
+    lane.open -= 1;
+    this.#open -= 1;
+    if (sentMs > 0) lane.latencyMs = nowMs - sentMs;
+    this.#answered += 1;
+    this.#scheduleCheck();
+  }
+
+  /** Calls `flush` once, when the queued attempts should be sent. */
+  whenDue(flush: () => void): void {
+    this.#flushes.push(flush);
+  }
+
+  /**
+   * Called after an attempt is queued. Sends full frames as soon as every reply has been followed by a new call.
+   * Waiting for the end of the event loop iteration would leave the nodes idle while the client reads more replies.
+   */
+  joined(): void {
+    if (this.#answered !== 0 || this.#isUrgent || this.#open < LINGER_FROM_CALLS) return;
+    if (this.#framesHave(this.#open * FRAME_SHARE)) this.#flush();
+  }
+
+  /** Returns whether the pending frames hold at least this many calls on average. */
+  #framesHave(calls: number): boolean {
+    return this.#queued >= this.#flushes.length * calls;
+  }
+
+  /** A key listing has no level. It involves one node, so it uses the lane of ONE. */
+  #laneOf({ level }: Call): Lane {
+    const lanes = this.#lanes;
+    return level === 'QUORUM' ? lanes.QUORUM : level === 'ALL' ? lanes.ALL : lanes.ONE;
+  }
+
+  #scheduleCheck(): void {
+    if (this.#isCheckScheduled) return;
+    this.#isCheckScheduled = true;
+    this.clock.defer(this.#check);
+  }
+
+  readonly #check = (): void => {
+    this.#isCheckScheduled = false;
+    this.#answered = 0;
+    if (this.#queued === 0) return;
+    const waitMs = this.#waitMs();
+    if (waitMs < TIMER_LEAST_MS) this.#flush();
+    else this.#timer ??= this.clock.setTimer(waitMs, this.#flush);
+  };
+
+  #waitMs(): number {
+    if (this.#isUrgent || this.#framesHave(Math.min(FULL_FRAME_CALLS * 2, this.#open * FRAME_SHARE))) return 0;
+    let waitMs = this.mostMs;
+    for (const { open, queued, latencyMs } of this.#waiting) {
+      if (open < LINGER_FROM_CALLS || queued >= (open - queued) * OUTNUMBER) return 0;
+      waitMs = Math.min(waitMs, latencyMs);
+    }
+    return waitMs;
+  }
+
+  readonly #flush = (): void => {
+    const flushes = this.#flushes;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    for (const lane of this.#waiting) lane.queued = 0;
+    this.#waiting = [];
+    this.#flushes = [];
+    this.#queued = 0;
+    this.#isUrgent = false;
+    for (const flush of flushes) flush();
+  };
+}

@@ -1,0 +1,54 @@
+/** Decides when `connect` resolves or fails, based on the first connection attempt to each node. */
+import { CONNECT_TIMEOUT_MS } from '../../core/defaults.js';
+import type { Clock, Timer } from '../../ports/clock.js';
+import { unreached } from '../failures.js';
+import { describeProblems } from './node-health.js';
+import type { NodeChannel } from './node-channel.js';
+
+/** Once one node has answered, how long the others may take before calls begin without them. */
+const CONNECT_GRACE_MS = 250;
+
+export class InitialConnection {
+  #waiter: { timer: Timer; resolve: () => void; reject: (error: Error) => void } | undefined;
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly pipes: () => readonly NodeChannel[],
+  ) {}
+
+  /** Resolves when the reachable nodes are connected. Rejects with UNAVAILABLE if none is reachable. */
+  wait(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const timer = this.clock.setTimer(CONNECT_TIMEOUT_MS, () => this.#giveUp());
+      this.#waiter = { timer, resolve, reject };
+    });
+  }
+
+  /** Called whenever a connection opens or fails. */
+  check(): void {
+    if (this.#waiter === undefined) return;
+    const open = this.pipes().some((pipe) => pipe.open);
+    if (this.pipes().every((pipe) => pipe.tried)) {
+      if (open) this.#end();
+      else this.#giveUp();
+    } else if (open) {
+      this.#waiter.timer.cancel();
+      this.#waiter.timer = this.clock.setTimer(CONNECT_GRACE_MS, () => this.#end());
+    }
+  }
+
+  #end(): void {
+    this.#waiter?.timer.cancel();
+    this.#waiter?.resolve();
+    this.#waiter = undefined;
+  }
+
+  #giveUp(): void {
+    const pipes = this.pipes();
+    const message = `no node of the cluster could be reached. Start it with "fulcrum up", or check these addresses: ${describeProblems(pipes)}`;
+    const cause = pipes.find((pipe) => pipe.problem !== undefined)?.problem;
+    this.#waiter?.timer.cancel();
+    this.#waiter?.reject(unreached(message, cause));
+    this.#waiter = undefined;
+  }
+}

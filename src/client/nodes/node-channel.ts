@@ -1,0 +1,243 @@
+/** The client's channel to one node: a multiplexed stream that reconnects with backoff, and the node's health state. */
+import { exponentialBackoffMs } from '../../core/backoff.js';
+import {
+  CONNECT_TIMEOUT_MS,
+  LARGE_VALUE_BYTES,
+  PIPE_RECONNECT_MAX_MS,
+  RECONNECT_BACKOFF_MIN_MS,
+  SUSPECT_AFTER_MS,
+  TOTAL_TIMEOUT_MS,
+} from '../../core/defaults.js';
+import type { Reply } from '../../core/request.js';
+import type { Timer } from '../../ports/clock.js';
+import type { Hello, PipeReply } from '../../ports/pipe.js';
+import type { Random } from '../../ports/random.js';
+import type { Attempt, AttemptChannel } from '../call.js';
+import type { ClockExchange } from '../cluster-clock.js';
+import type { Events } from '../events.js';
+import { isAuthFailure } from '../failures.js';
+import { CircuitBreaker, type BreakerChange, type CircuitBreakerOptions } from '../resilience/circuit-breaker.js';
+import { LoadScore } from '../resilience/load-score.js';
+import type { Scored } from '../resilience/picker.js';
+import { PipeConnection, type ConnectionOwner, type ConnectionDeps } from './pipe-connection.js';
+
+export interface NodeChannelDeps extends ConnectionDeps {
+  readonly random: Random;
+  readonly events: Events;
+  readonly breaker: CircuitBreakerOptions;
+}
+
+export interface NodeEndpoint {
+  readonly id: string | undefined;
+  readonly address: string;
+  readonly fixed: boolean;
+}
+
+export interface NodeChannelOwner {
+  opened(pipe: NodeChannel, hello: Hello, exchange: ClockExchange): void;
+  changed(pipe: NodeChannel, hello: Hello): void;
+  failed(pipe: NodeChannel): void;
+  /** Called when the node stops or resumes responding on an open connection. */
+  livenessChanged(pipe: NodeChannel): void;
+  /** The node's breaker opened, closed, or became half-open. */
+  breakerChanged(pipe: NodeChannel): void;
+  timed(pipe: NodeChannel, exchange: ClockExchange): void;
+}
+
+export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
+  /** The node's ID. Undefined for a bare address until the first connection succeeds. */
+  id: string | undefined;
+  /** The address to use for the next connection attempt. */
+  address: string;
+  /** Whether a connection attempt has completed, successfully or not. */
+  tried = false;
+  /** If true, the address that the cluster advertises is ignored, because the given one may be a proxy. */
+  readonly fixed: boolean;
+  /** The error that closed the connection, or undefined while it is open. */
+  problem: Error | undefined;
+  readonly breaker: CircuitBreaker;
+  readonly load = new LoadScore();
+  heldUntilMs = -Infinity;
+  cutOffUntilMs = -Infinity;
+  largeMs = -Infinity;
+  /** True while calls for this node's primary keys fail over to other nodes. */
+  isPassedOver = false;
+  /** The state reported in the last `connection` event. */
+  isToldConnected: boolean | undefined;
+  /** When the connection was last lost. */
+  #lostMs = -Infinity;
+  #openedMs = -Infinity;
+  #seenMs = -Infinity;
+  readonly #deps: NodeChannelDeps;
+  readonly #owner: NodeChannelOwner;
+  #connection: PipeConnection | undefined;
+  #open = false;
+  #failures = 0;
+  #startedMs = 0;
+  #reopening: Timer | undefined;
+  #stopped = false;
+  /** Whether the circuit breaker is open or half-open. */
+  #isTroubled = false;
+
+  constructor(place: NodeEndpoint, parts: NodeChannelDeps, owner: NodeChannelOwner) {
+    this.id = place.id;
+    this.address = place.address;
+    this.fixed = place.fixed;
+    this.#deps = parts;
+    this.#owner = owner;
+    this.breaker = new CircuitBreaker({ ...parts.breaker, onChange: (change) => this.#onBreakerChange(change) });
+  }
+
+  get name(): string {
+    return this.id ?? this.address;
+  }
+
+  get isTroubled(): boolean {
+    return this.#isTroubled;
+  }
+
+  get open(): boolean {
+    return this.#open;
+  }
+
+  get ready(): boolean {
+    return this.#open && this.#connection!.ready;
+  }
+
+  /** The number of attempts queued for the next frame. */
+  get queued(): number {
+    return this.#connection?.queued ?? 0;
+  }
+
+  /** True if the connection is open but unresponsive. The node is then used only as a last resort. */
+  get isSilent(): boolean {
+    return this.#open && this.#connection!.isSilent;
+  }
+
+  /**
+   * Returns whether the node may soon be usable: it is only congested, or disconnected recently and may be restarting.
+   */
+  mayReturn(nowMs: number): boolean {
+    return this.#open || (!isAuthFailure(this.problem) && nowMs - this.#lostMs < TOTAL_TIMEOUT_MS);
+  }
+
+  beat(awakeMs: number): void {
+    this.#connection?.beat(awakeMs);
+  }
+
+  score(nowMs: number): number {
+    return this.load.score(nowMs);
+  }
+
+  /**
+   * Records that another node got a reply from this one, so it works as a replica even if this client cannot reach it.
+   */
+  seenAsReplica(nowMs: number): void {
+    this.#seenMs = nowMs;
+  }
+
+  /**
+   * Returns whether the node should be counted as a failed replica: its breaker is open and no receipt has named it
+   * since. A node that was named just before the breaker opened gets a grace period of SUSPECT_AFTER_MS.
+   */
+  isBroken(nowMs: number): boolean {
+    const state = this.breaker.stateAt(nowMs);
+    if (state.kind !== 'open' || nowMs >= state.untilMs || this.#seenMs >= this.#openedMs) return false;
+    return this.#seenMs < this.#openedMs - SUSPECT_AFTER_MS || nowMs >= this.#openedMs + SUSPECT_AFTER_MS;
+  }
+
+  start(): void {
+    if (this.#stopped) return;
+    this.#connection = new PipeConnection(this.#deps, this);
+    this.#startedMs = this.#deps.clock.monotonicMs();
+    this.#connection.start(this.address, this.tried ? PIPE_RECONNECT_MAX_MS : CONNECT_TIMEOUT_MS);
+  }
+
+  /** Closes the connection and stops reconnecting. */
+  stop(reason: Error): void {
+    this.#stopped = true;
+    this.#reopening?.cancel();
+    this.#connection?.close(reason);
+  }
+
+  /** Closes the current connection and reconnects after a backoff. */
+  refuse(reason: Error): void {
+    this.#connection?.close(reason);
+  }
+
+  send(attempt: Attempt): void {
+    this.#connection!.send(attempt);
+  }
+
+  forget(attempt: Attempt): void {
+    this.#connection?.forget(attempt);
+  }
+
+  opened(hello: Hello, exchange: ClockExchange): void {
+    this.tried = true;
+    this.problem = undefined;
+    this.#open = true;
+    this.#failures = 0;
+    this.breaker.heard(exchange.receivedMs);
+    this.#owner.opened(this, hello, exchange);
+  }
+
+  changed(hello: Hello): void {
+    this.#owner.changed(this, hello);
+  }
+
+  heard(batch: readonly PipeReply[]): void {
+    // Large values are sent in separate frames, so checking the first reply is enough.
+    const isLarge = isLargeValue(batch[0]?.reply);
+    if (!isLarge && !this.#isTroubled) return;
+    const nowMs = this.#deps.clock.monotonicMs();
+    if (isLarge) this.largeMs = nowMs;
+    this.breaker.heard(nowMs);
+  }
+
+  closed(reason: Error): void {
+    this.tried = true;
+    this.problem = reason;
+    if (this.#open) this.#startedMs = this.#lostMs = this.#deps.clock.monotonicMs();
+    this.#open = false;
+    if (!this.#stopped) this.#reopening = this.#deps.clock.setTimer(this.#pauseMs(), () => this.start());
+    this.#owner.failed(this);
+  }
+
+  silent(): void {
+    this.#owner.livenessChanged(this);
+  }
+
+  heardAgain(): void {
+    this.breaker.heard(this.#deps.clock.monotonicMs());
+    this.#owner.livenessChanged(this);
+  }
+
+  timed(exchange: ClockExchange): void {
+    this.#owner.timed(this, exchange);
+  }
+
+  #onBreakerChange({ from, to, atMs }: BreakerChange): void {
+    this.#isTroubled = to.kind !== 'closed';
+    if (to.kind === 'open') this.#openedMs = atMs;
+    const { events } = this.#deps;
+    if (events.isHeard) events.emit({ kind: 'breaker', node: this.name, from, to });
+    this.#owner.breakerChanged(this);
+  }
+
+  /**
+   * Returns the reconnect delay: exponential backoff with 50% jitter, so that clients do not reconnect in step. The
+   * duration of the failed connection attempt is subtracted.
+   */
+  #pauseMs(): number {
+    const bound = exponentialBackoffMs(this.#failures, RECONNECT_BACKOFF_MIN_MS, PIPE_RECONNECT_MAX_MS);
+    this.#failures = Math.min(this.#failures + 1, 16);
+    const jitter = 0.5 + this.#deps.random.unit() / 2;
+    const tookMs = this.#deps.clock.monotonicMs() - this.#startedMs;
+    return Math.max(bound * jitter - tookMs, Math.min(bound, RECONNECT_BACKOFF_MIN_MS) * jitter);
+  }
+}
+
+function isLargeValue(reply: Reply | undefined): boolean {
+  return reply?.kind === 'value' && reply.value !== null && reply.value.length > LARGE_VALUE_BYTES;
+}

@@ -1,0 +1,42 @@
+/** Node health checks for routing, and descriptions of unhealthy nodes for error messages. */
+import { withoutFinalPeriod } from '../../core/errors.js';
+import type { AttemptChannel } from '../call.js';
+import type { OpenBreakers } from '../failures.js';
+import type { NodeChannel } from './node-channel.js';
+
+/** Returns whether the node's connection and circuit breaker would accept an attempt now. */
+export function isUsable(carrier: AttemptChannel, nowMs: number): boolean {
+  return carrier.ready && carrier.breaker.isAvailable(nowMs);
+}
+
+/** Returns whether the node is usable, is responsive, and has not recently lost its quorum. */
+export function isHealthy(pipe: NodeChannel, nowMs: number): boolean {
+  return !pipe.isSilent && nowMs >= pipe.cutOffUntilMs && isUsable(pipe, nowMs);
+}
+
+export function brokenBy(
+  pipes: readonly NodeChannel[],
+  required: number,
+  received: number,
+  nowMs: number,
+): OpenBreakers {
+  const waitsMs = pipes.map((pipe) => retryAfterMs(pipe, nowMs));
+  return { broken: pipes.map(({ name }) => name), required, received, retryAfterMs: Math.min(...waitsMs) };
+}
+
+/** Returns the time until the node's breaker allows a call. `tryAcquire` has no side effect if it refuses. */
+export function retryAfterMs({ breaker }: NodeChannel, nowMs: number): number {
+  if (breaker.isAvailable(nowMs)) return 0;
+  const refused = breaker.tryAcquire(nowMs);
+  return refused.granted ? 0 : refused.retryAfterMs;
+}
+
+export function describeProblems(pipes: readonly NodeChannel[]): string {
+  return pipes.map((pipe) => `${pipe.name} (${pipe.address}): ${problemOf(pipe)}`).join('; ');
+}
+
+function problemOf(pipe: NodeChannel): string {
+  if (pipe.problem !== undefined) return withoutFinalPeriod(pipe.problem.message);
+  if (pipe.isSilent) return 'not responding';
+  return pipe.open ? 'its send queue is full' : 'not connected yet';
+}

@@ -1,0 +1,335 @@
+/** The client's pool of node connections. Discovers nodes, tracks membership and policy, and routes calls. */
+import type { Hello } from '../../ports/pipe.js';
+import { CUT_OFF_RETRY_MS } from '../../core/defaults.js';
+import type { ErrorDetails, FulcrumError } from '../../core/errors.js';
+import { majority } from '../../core/level.js';
+import type { Policy } from '../../core/policy.js';
+import { Ring } from '../../core/ring.js';
+import { Balancer, noteFailover, type BalancerOptions } from './balancer.js';
+import type { Attempt, Call, AttemptChannel } from '../call.js';
+import type { ClusterClock, ClockExchange } from '../cluster-clock.js';
+import * as failures from '../failures.js';
+import { InitialConnection } from './initial-connection.js';
+import { PipeHeartbeat } from './heartbeat.js';
+import { mergeHello } from './merge-hello.js';
+import type { NodeMetrics } from '../metrics.js';
+import { brokenBy, describeProblems, isUsable, retryAfterMs } from './node-health.js';
+import { viewOf, type ClusterView } from './cluster-view.js';
+import { NodeChannel, type NodeChannelOwner, type NodeChannelDeps, type NodeEndpoint } from './node-channel.js';
+import type { BreakerState, CircuitBreakerOptions } from '../resilience/circuit-breaker.js';
+
+export interface SeedNode {
+  /** The node's ID. If it is set, the client follows address changes that the cluster advertises. */
+  readonly id?: string | undefined;
+  /** The node's client address, as host:port. */
+  readonly address: string;
+}
+
+export interface NodesSettings extends BalancerOptions {
+  readonly given: readonly SeedNode[];
+  /** Whether to connect to advertised nodes that are not in `given`. */
+  readonly discover: boolean;
+  readonly breaker: CircuitBreakerOptions;
+}
+
+/** One node's circuit breaker as this client sees it. */
+export interface NodeBreaker {
+  readonly node: string;
+  /** The breaker's state. Its times are on the clock of `performance.now()`. */
+  readonly state: BreakerState;
+  /** Milliseconds until the breaker allows a call, or 0 if it does now. */
+  readonly retryAfterMs: number;
+}
+
+export class NodePool implements NodeChannelOwner {
+  readonly #options: NodesSettings;
+  readonly #deps: NodeChannelDeps;
+  readonly #time: ClusterClock;
+  readonly #pipes: NodeChannel[] = [];
+  readonly #byId = new Map<string, NodeChannel>();
+  readonly #balancer: Balancer;
+  readonly #heartbeat: PipeHeartbeat;
+  readonly #contact: InitialConnection;
+  /** Caches the connections of each replica set, keyed by the identity of the array that the ring returns. */
+  readonly #homes = new Map<readonly string[], readonly NodeChannel[]>();
+  /** True if any node's circuit breaker is open or half-open. */
+  #isTroubled = false;
+  /** The newest cluster description, or undefined until a node has responded. */
+  #hello: Hello | undefined;
+  #ring = new Ring({ nodes: [], replicas: 0 });
+
+  constructor(options: NodesSettings, parts: NodeChannelDeps, time: ClusterClock) {
+    this.#options = options;
+    this.#deps = parts;
+    this.#time = time;
+    this.#balancer = new Balancer(options, parts.random, parts.linger);
+    this.#contact = new InitialConnection(parts.clock, () => this.#pipes);
+    this.#heartbeat = new PipeHeartbeat(parts.clock, () => this.#pipes);
+    for (const { id, address } of options.given) this.#add({ id, address, fixed: id === undefined });
+  }
+
+  /** Resolves when the reachable nodes are connected. Rejects with UNAVAILABLE if none is reachable. */
+  connect(): Promise<void> {
+    const contact = this.#contact.wait();
+    for (const pipe of [...this.#pipes]) pipe.start();
+    this.#heartbeat.start();
+    return contact;
+  }
+
+  stop(reason: Error): void {
+    this.#heartbeat.stop();
+    for (const pipe of this.#pipes) pipe.stop(reason);
+  }
+
+  get clusterClock(): ClusterClock {
+    return this.#time;
+  }
+
+  /** The current view of the cluster. Available after `connect` has resolved. */
+  get view(): ClusterView {
+    return viewOf(this.#known(), (id) => this.#byId.get(id));
+  }
+
+  get policy(): Policy {
+    return this.#known().policy;
+  }
+
+  /** Every cluster member, with its connection if this client has one. */
+  get members(): readonly { readonly id: string; readonly pipe: NodeChannel | undefined }[] {
+    return this.#known().nodes.map(({ id }) => ({ id, pipe: this.#byId.get(id) }));
+  }
+
+  /** The hash ring that maps keys to replicas. */
+  get ring(): Ring {
+    return this.#ring;
+  }
+
+  /** A counter that increases with every membership change. */
+  get membersEpoch(): number {
+    return this.#known().membersEpoch;
+  }
+
+  /** Returns the node for the call's next attempt, or undefined if none is usable (see `refusal`). */
+  route(call: Call, nowMs: number): AttemptChannel | undefined {
+    if (call.target !== null) return isUsable(call.target, nowMs) ? call.target : undefined;
+    const homes = this.#homesOf(call);
+    if (this.#isTroubled && this.#tooFew(call, nowMs) !== undefined) return undefined;
+    const picked = this.#balancer.pick(call, homes, this.#pipes, nowMs);
+    if (call.last === null && picked !== undefined) noteFailover(this.#deps.events, homes[0], picked, nowMs);
+    return picked;
+  }
+
+  /** Returns a replica that the call has not tried, for a hedged request. */
+  routeHedge(call: Call, nowMs: number): AttemptChannel | undefined {
+    return this.#balancer.pickHome(call, this.#homesOf(call), nowMs);
+  }
+
+  /**
+   * Returns the error for a call that `route` could not place: CIRCUIT_OPEN if breakers are the cause, or UNAVAILABLE.
+   */
+  refusal(call: Call, nowMs: number): FulcrumError {
+    const broken = this.#tooFew(call, nowMs) ?? this.#blockedByBreakers(call, nowMs);
+    if (broken !== undefined) return failures.circuitOpen(call, broken);
+    const unready = this.#pipes.filter((pipe) => (call.target === null ? !pipe.ready : pipe === call.target));
+    return failures.noNodeAvailable(call, describeProblems(unready), this.#lastProblem);
+  }
+
+  /** Returns whether a node may soon be available for the call. After a long outage, calls fail fast instead. */
+  mayReturn({ target }: Call, nowMs: number): boolean {
+    return target === null && this.#pipes.some((pipe) => pipe.mayReturn(nowMs));
+  }
+
+  /** The state of each node's circuit breaker. */
+  breakers(nowMs: number): NodeBreaker[] {
+    return this.#pipes.map((pipe) => ({
+      node: pipe.name,
+      state: pipe.breaker.stateAt(nowMs),
+      retryAfterMs: retryAfterMs(pipe, nowMs),
+    }));
+  }
+
+  metrics(nowMs: number): NodeMetrics[] {
+    return this.#pipes.map((pipe) => ({
+      node: pipe.name,
+      connected: pipe.open && !pipe.isSilent,
+      silent: pipe.isSilent,
+      inFlight: pipe.load.inFlight,
+      breaker: pipe.breaker.stateAt(nowMs).kind,
+    }));
+  }
+
+  /**
+   * Deprioritizes a node for a while if its error shows that it cannot reach a majority. Returns true in that case if
+   * another replica is available, so that the call can be retried immediately.
+   */
+  noteCutOff({ call, carrier }: Attempt, { code, ...error }: ErrorDetails, nowMs: number): boolean {
+    // A node with wire version 8 omits `received` while it is shutting down.
+    const received = error.received ?? (code === 'UNAVAILABLE' ? 0 : undefined);
+    const needed = majority(this.#ring.homeReplicas(call.key).length);
+    if (failures.isAnswer(code) || received === undefined || received >= needed) return false;
+    carrier.cutOffUntilMs = nowMs + CUT_OFF_RETRY_MS;
+    this.#balancer.slowStart.refused(carrier.name, nowMs);
+    return call.target === null && this.routeHedge(call, nowMs) !== undefined;
+  }
+
+  /** Marks the replicas named in a receipt as alive. */
+  answeredBy(replicas: readonly string[], nowMs: number): void {
+    for (const id of replicas) this.#byId.get(id)?.seenAsReplica(nowMs);
+  }
+
+  opened(pipe: NodeChannel, hello: Hello, exchange: ClockExchange): void {
+    if (this.#hello !== undefined && hello.cluster !== this.#hello.cluster) {
+      pipe.refuse(new Error(`it belongs to cluster ${hello.cluster}, not to ${this.#hello.cluster}`));
+      return;
+    }
+    if (!this.#claim(pipe, hello.process.node)) return;
+    this.#time.learn(hello.process.node, exchange);
+    this.#balancer.slowStart.recordHello(hello.process, this.#deps.clock.monotonicMs());
+    this.#adopt(hello);
+    this.#emitConnection(pipe, true);
+    this.#onConnectionChange();
+  }
+
+  changed(pipe: NodeChannel, hello: Hello): void {
+    if (hello.cluster !== this.#hello?.cluster || hello.process.node !== pipe.id) return;
+    this.#adopt(hello);
+    this.#onConnectionChange();
+  }
+
+  failed(pipe: NodeChannel): void {
+    this.#emitConnection(pipe, false);
+    if (this.#isGone(pipe)) this.#remove(pipe, 'the node is no longer a member of the cluster');
+    const { problem: reason, name: node } = pipe;
+    const { events } = this.#deps;
+    if (events.isHeard && failures.isAuthFailure(reason)) events.emit({ kind: 'unauthenticated', node, reason });
+    this.#onConnectionChange();
+  }
+
+  livenessChanged(pipe: NodeChannel): void {
+    this.#emitConnection(pipe, !pipe.isSilent);
+  }
+
+  breakerChanged(): void {
+    this.#isTroubled = this.#pipes.some((pipe) => pipe.isTroubled);
+  }
+
+  timed(pipe: NodeChannel, exchange: ClockExchange): void {
+    if (pipe.id !== undefined) this.#time.learn(pipe.id, exchange);
+  }
+
+  /** Registers `pipe` under the node's ID. Returns false and closes it if that node already has an open connection. */
+  #claim(pipe: NodeChannel, id: string): boolean {
+    const holder = this.#byId.get(id);
+    if (holder !== undefined && holder !== pipe) {
+      const spare = holder.open ? pipe : holder;
+      this.#remove(spare, `another address of node ${id} is in use`);
+      if (spare === pipe) return false;
+    }
+    if (pipe.id !== undefined && pipe.id !== id) this.#byId.delete(pipe.id);
+    pipe.id = id;
+    this.#byId.set(id, pipe);
+    this.#homes.clear();
+    return true;
+  }
+
+  #adopt(hello: Hello): void {
+    const latest = mergeHello(hello, this.#hello);
+    const nodes = latest.nodes.map(({ id }) => id);
+    const known = this.#hello?.nodes.map(({ id }) => id).join(' ');
+    if (latest.membersEpoch !== this.#hello?.membersEpoch)
+      this.#ring = new Ring({ nodes, replicas: latest.replicas, move: latest.move, lost: latest.lost ?? [] });
+    const isNews = this.#hello !== undefined && (this.#hello.policy !== latest.policy || known !== nodes.join(' '));
+    this.#hello = latest;
+    this.#homes.clear();
+    const { events } = this.#deps;
+    if (isNews && events.isHeard) events.emit({ kind: 'cluster', policy: latest.policy, nodes });
+  }
+
+  /** Runs after a connection opens or fails: discovers more nodes and updates the pending `connect` call. */
+  #onConnectionChange(): void {
+    this.#discover();
+    this.#contact.check();
+  }
+
+  /** Connects to advertised nodes. Waits until every given address has been tried, to avoid duplicate connections. */
+  #discover(): void {
+    const { discover } = this.#options;
+    if (!discover || this.#hello === undefined) return;
+    if (this.#pipes.some((pipe) => pipe.id === undefined && !pipe.tried)) return;
+    for (const { id, address } of this.#hello.nodes) {
+      const known = this.#byId.get(id) ?? this.#pipes.find((pipe) => pipe.address === address);
+      if (known === undefined) this.#add({ id, address, fixed: false }).start();
+      else if (!known.fixed) known.address = address;
+    }
+  }
+
+  #add(place: NodeEndpoint): NodeChannel {
+    const pipe = new NodeChannel(place, this.#deps, this);
+    this.#pipes.push(pipe);
+    if (place.id !== undefined) this.#byId.set(place.id, pipe);
+    this.#homes.clear();
+    return pipe;
+  }
+
+  /** Returns whether the node has left the cluster. Always false if discovery is off. */
+  #isGone({ id }: NodeChannel): boolean {
+    if (id === undefined || !this.#options.discover) return false;
+    return this.#hello?.nodes.every((node) => node.id !== id) === true;
+  }
+
+  #remove(pipe: NodeChannel, reason: string): void {
+    this.#pipes.splice(this.#pipes.indexOf(pipe), 1);
+    if (pipe.id !== undefined && this.#byId.get(pipe.id) === pipe) this.#byId.delete(pipe.id);
+    pipe.stop(new Error(reason));
+    this.#homes.clear();
+    this.breakerChanged();
+  }
+
+  get #lastProblem(): Error | undefined {
+    return this.#pipes.find((pipe) => pipe.problem !== undefined)?.problem;
+  }
+
+  /** Returns the connections to the replicas of the call's key, in ring order. */
+  #homesOf(call: Call): readonly NodeChannel[] {
+    const ids = this.#ring.homeReplicas(call.key);
+    let homes = this.#homes.get(ids);
+    if (homes === undefined) {
+      homes = ids.map((id) => this.#byId.get(id)).filter((pipe) => pipe !== undefined);
+      this.#homes.set(ids, homes);
+    }
+    return homes;
+  }
+
+  /** Returns the failed replicas if the remaining ones are too few for the call, otherwise undefined. */
+  #tooFew(call: Call, nowMs: number): failures.OpenBreakers | undefined {
+    if (call.target !== null) return undefined;
+    const broken = this.#homesOf(call).filter((pipe) => pipe.isBroken(nowMs));
+    const replicas = this.#ring.homeReplicas(call.key).length;
+    const required = call.required(replicas, this.policy);
+    return broken.length === 0 || replicas - broken.length >= required
+      ? undefined
+      : brokenBy(broken, required, replicas - broken.length, nowMs);
+  }
+
+  /** After routing has failed, returns the connected nodes, which only their breakers can have excluded. */
+  #blockedByBreakers(call: Call, nowMs: number): failures.OpenBreakers | undefined {
+    const ready = this.#pipes.filter((pipe) => pipe.ready && (call.target === null || pipe === call.target));
+    return ready.length === 0 ? undefined : brokenBy(ready, 1, 0, nowMs);
+  }
+
+  #emitConnection(pipe: NodeChannel, connected: boolean): void {
+    if (pipe.isToldConnected === connected) return;
+    pipe.isToldConnected = connected;
+    const { events } = this.#deps;
+    if (!events.isHeard) return;
+    const { name: node, problem } = pipe;
+    if (connected) events.emit({ kind: 'connection', node, connected });
+    else
+      events.emit({ kind: 'connection', node, connected, reason: problem ?? new Error('the node is not responding') });
+  }
+
+  #known(): Hello {
+    if (this.#hello === undefined) throw new Error('the cluster view is not available until a node has responded');
+    return this.#hello;
+  }
+}

@@ -1,0 +1,78 @@
+/** The newest state that a session has seen of each key it has read or written. */
+import { compareBallots, isNone, type Micros } from '../../core/register/ballot.js';
+import { isCreatedAbove } from '../../core/session/seen-state.js';
+import type { MutateReply, ValueReply } from '../../core/request.js';
+import { isFound } from '../../core/request.js';
+import { hashOfKey, type KeyHash, type SeenKeyState } from '../../core/session/session-token.js';
+import { NO_VERSION, sameVersion } from '../../core/register/version.js';
+
+/**
+ * Returns whether the reply is at least as new as the session's state of the key. A missing record is as new as a
+ * deletion. A value that the session saw expire is rejected, even if a node with a slower clock still returns it.
+ */
+export function isAtLeastAsNew(standing: SeenKeyState | undefined, reply: ValueReply): boolean {
+  if (standing?.absent !== true) return reply.behind === undefined;
+  if (reply.behind !== undefined) return isNone(reply.accepted);
+  if (!isFound(reply)) return true;
+  const { accepted, version } = standing;
+  return sameVersion(version, NO_VERSION)
+    ? isCreatedAbove(reply.version, accepted)
+    : !sameVersion(reply.version, version);
+}
+
+export class SeenVersions {
+  readonly all: Map<KeyHash, SeenKeyState>;
+
+  constructor(known: ReadonlyMap<KeyHash, SeenKeyState>) {
+    this.all = new Map(known);
+  }
+
+  get size(): number {
+    return this.all.size;
+  }
+
+  /** The highest timestamp that the session has seen, or 0 if it tracks no keys. */
+  get newest(): Micros {
+    let newest = 0;
+    for (const { accepted } of this.all.values()) newest = Math.max(newest, accepted.time);
+    return newest;
+  }
+
+  of(key: string): SeenKeyState | undefined {
+    return this.all.get(hashOfKey(key));
+  }
+
+  forget(key: string): void {
+    this.all.delete(hashOfKey(key));
+  }
+
+  /** Records the reply to a successful session read. */
+  sawValue(key: string, reply: ValueReply): void {
+    this.#raise(key, { accepted: reply.accepted, version: reply.version, absent: !isFound(reply) });
+  }
+
+  /**
+   * Records an acknowledged write. A superseded write is ignored, because readers never see it. A write that reached
+   * every replica needs no tracking. Returns false if the write's ballot is below one that the session has seen, which
+   * means it will be overwritten although the replicas that accepted it do not know that yet.
+   */
+  wrote(key: string, isDelete: boolean, reply: MutateReply, replicas: number): boolean {
+    const { accepted, version, receipt } = reply;
+    if (receipt.superseded) return true;
+    const known = this.of(key);
+    if (known !== undefined && compareBallots(accepted, known.accepted) < 0) return false;
+    if (receipt.level === 'ALL' && !receipt.degraded && receipt.acks >= replicas) this.forget(key);
+    else this.#raise(key, { accepted, version, absent: isDelete });
+    return true;
+  }
+
+  #raise(key: string, standing: SeenKeyState): void {
+    if (isNone(standing.accepted)) return;
+    const hash = hashOfKey(key);
+    const known = this.all.get(hash);
+    const order = known === undefined ? 1 : compareBallots(standing.accepted, known.accepted);
+    if (order > 0) this.all.set(hash, standing);
+    // With equal ballots, either the value has expired or both operations were accepted in one batch.
+    else if (order === 0) this.all.set(hash, standing.absent ? { ...known!, absent: true } : standing);
+  }
+}

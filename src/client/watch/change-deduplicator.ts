@@ -1,0 +1,82 @@
+/** Reads changed keys and drops duplicate or outdated states, so that a watch delivers each key's versions in order. */
+import { compareBallots, isNone, NO_BALLOT, type Ballot } from '../../core/register/ballot.js';
+import type { KeyChange } from '../../core/watch/change-history.js';
+import { FulcrumError } from '../../core/errors.js';
+import type { GetResult } from '../results.js';
+import type { SharedReads } from './shared-reads.js';
+
+/** The last delivered state is kept for at least this many keys. Other keys may be delivered twice. */
+const TRACKED_KEYS = 20_000;
+
+interface DeliveredState {
+  readonly accepted: Ballot;
+  readonly version: string | undefined;
+}
+
+/**
+ * `news`: to be delivered. `known`: already delivered. `early`: a majority answered, and has not accepted the change.
+ * `failed`: no majority answered, which says nothing about the change.
+ */
+export type ReadOutcome =
+  | { readonly kind: 'news'; readonly result: GetResult }
+  | { readonly kind: 'known' | 'early' | 'failed' };
+
+const KNOWN: ReadOutcome = { kind: 'known' };
+const EARLY: ReadOutcome = { kind: 'early' };
+const FAILED: ReadOutcome = { kind: 'failed' };
+
+export class ChangeDeduplicator {
+  #recent = new Map<string, DeliveredState>();
+  #earlier = new Map<string, DeliveredState>();
+
+  constructor(private readonly reads: SharedReads) {}
+
+  /** Returns whether the last delivered state of the key already includes this change. */
+  shows({ key, accepted }: KeyChange): boolean {
+    const told = this.#of(key);
+    return told !== undefined && compareBallots(told.accepted, accepted) >= 0;
+  }
+
+  /**
+   * Reads a key. Rejects if a retry cannot help.
+   *
+   * @param change - the ballot that the read must reflect; none for a snapshot
+   * @param isLast - accept an older state. A write that never reached a majority can hide an acknowledged one in a
+   * node's log, and a purged deletion has no ballot.
+   */
+  async look(key: string, change: Ballot, isLast = false): Promise<ReadOutcome> {
+    try {
+      const { result, accepted } = await this.reads.read(key, isNone(change));
+      const isBehind = compareBallots(accepted, change) < 0;
+      if (result.receipt.degraded && (isBehind || isNone(change))) return FAILED;
+      if (isBehind && !isLast) return EARLY;
+      if (isBehind && !result.found) return { kind: 'news', result };
+      return this.#isNews(key, accepted, result.version) ? { kind: 'news', result } : KNOWN;
+    } catch (error) {
+      if (!(error instanceof FulcrumError)) throw error;
+      // The user lost read permission after the node reported the change.
+      if (error.code === 'PERMISSION_DENIED') return KNOWN;
+      if (error.retryable) return FAILED;
+      throw error;
+    }
+  }
+
+  #isNews(key: string, accepted: Ballot, version: string | undefined): boolean {
+    const told = this.#of(key);
+    const order = compareBallots(accepted, told?.accepted ?? NO_BALLOT);
+    if (order > 0 || told === undefined) this.#keep(key, { accepted, version });
+    return told === undefined || (order >= 0 && told.version !== version);
+  }
+
+  #of(key: string): DeliveredState | undefined {
+    return this.#recent.get(key) ?? this.#earlier.get(key);
+  }
+
+  #keep(key: string, told: DeliveredState): void {
+    if (this.#recent.size >= TRACKED_KEYS) {
+      this.#earlier = this.#recent;
+      this.#recent = new Map();
+    }
+    this.#recent.set(key, told);
+  }
+}

@@ -1,0 +1,212 @@
+/** Keeps a change stream open to every node, reconnecting after failures and following membership changes. */
+import type { KeyChange } from '../../core/watch/change-history.js';
+import { GapDetector, isLogOf, meetsMajorities, type ChangeLogPositions } from '../../core/watch/gap-detection.js';
+import type { ChangedRange, ChangeListener, ChangePage, ChangeTransport } from '../../ports/changes.js';
+import type { Clock, Timer } from '../../ports/clock.js';
+import { FulcrumError, permanentRefusal } from '../../core/errors.js';
+import type { NodePool } from '../nodes/node-pool.js';
+import { IsolationProbe } from './isolation-probe.js';
+import type { SharedReads } from './shared-reads.js';
+import { StreamRoutes } from './stream-routes.js';
+
+/** The interval for checking membership and reopening failed streams. */
+const POLL_MS = 500;
+
+interface Stream {
+  end: () => void;
+  /** True once the node has reported the stream's starting position. */
+  isOpen: boolean;
+}
+
+interface ChangeStreamsDeps {
+  readonly transport: ChangeTransport;
+  readonly clock: Clock;
+  readonly nodes: Pick<NodePool, 'members' | 'ring'>;
+  readonly reads: Pick<SharedReads, 'read'>;
+}
+
+interface ChangeStreamsEvents {
+  /** Reports changed keys. The list is empty if a node only reported its position. */
+  changed(changes: readonly KeyChange[]): void;
+  /** Called when enough streams are open that no later change can be missed. */
+  begun(): void;
+  /** Called when changes may have been missed and cannot be replayed. */
+  broken(): void;
+  /** Access is denied, or too few nodes of a working cluster are reachable. Repeats until that ends, or `stop()`. */
+  refused(reason: Error): void;
+}
+
+export class ChangeStreams {
+  readonly #deps: ChangeStreamsDeps;
+  readonly #range: ChangedRange;
+  readonly #events: ChangeStreamsEvents;
+  readonly #streams = new Map<string, Stream>();
+  #coverage: GapDetector;
+  #isBegun = false;
+  #timer: Timer | undefined;
+  readonly #routes = new StreamRoutes();
+  #probe: IsolationProbe | undefined;
+  #lastError: Error | undefined;
+  /** Whether the open streams include a node of every majority. */
+  #isConnected = false;
+  #heardAtMs: number | undefined;
+
+  /** @param known - the change log positions to resume from */
+  constructor(
+    parts: ChangeStreamsDeps,
+    range: ChangedRange,
+    known: ChangeLogPositions | undefined,
+    events: ChangeStreamsEvents,
+  ) {
+    this.#deps = parts;
+    this.#range = range;
+    this.#events = events;
+    this.#coverage = new GapDetector(known);
+  }
+
+  /** The position in each node's change log up to which all changes have been reported. */
+  get places(): ChangeLogPositions {
+    return this.#coverage.places;
+  }
+
+  /** Wall-clock time of the last message received while enough streams were open. */
+  get heardAtMs(): number | undefined {
+    return this.#heardAtMs;
+  }
+
+  /** Whether all changes made before the streams were opened have been reported. */
+  get hasToldAll(): boolean {
+    return this.#isBegun && this.#coverage.isRead(this.#deps.nodes.ring.callersHomes);
+  }
+
+  /** Opens the missing streams at their last positions, and schedules the next check. */
+  start(): void {
+    this.#timer?.cancel();
+    this.#timer = this.#deps.clock.setTimer(POLL_MS, () => this.start());
+    const { members } = this.#deps.nodes;
+    for (const node of [...this.#streams.keys()]) if (members.every(({ id }) => id !== node)) this.#leave(node);
+    const nowMs = this.#deps.clock.monotonicMs();
+    // A first attempt at a connected node counts as reachable, however long a busy process takes to open the stream.
+    const unreachable = members
+      .filter(({ id, pipe }) => !this.#isOpen(id) && (pipe?.open !== true || this.#routes.hasFailed(id)))
+      .map(({ id }) => id);
+    const hasTooFew = unreachable.length > 0 && !this.#meetsMajorities((node) => !unreachable.includes(node));
+    for (const member of members) {
+      if (this.#streams.has(member.id)) continue;
+      const address = this.#routes.addressOf(member, members, hasTooFew, nowMs);
+      if (address !== undefined) this.#follow(member.id, address);
+    }
+    this.#checkCoverage();
+    if (hasTooFew) this.#checkIsolation(unreachable, nowMs);
+    else this.#probe = undefined;
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    for (const node of [...this.#streams.keys()]) this.#leave(node);
+  }
+
+  /** Discards the stored positions and restarts at the current end of each change log. */
+  restart(): void {
+    this.stop();
+    this.#coverage = new GapDetector();
+    this.#isBegun = false;
+    this.start();
+  }
+
+  #isOpen(node: string): boolean {
+    return this.#streams.get(node)?.isOpen === true;
+  }
+
+  #meetsMajorities(has: (node: string) => boolean): boolean {
+    return meetsMajorities(this.#deps.nodes.ring.callersHomes, has);
+  }
+
+  #checkIsolation(unreachable: readonly string[], nowMs: number): void {
+    this.#probe ??= new IsolationProbe(this.#deps.reads, this.#range.from, nowMs);
+    void this.#probe.poll(unreachable, nowMs);
+    if (!this.#probe.isIsolated) return;
+    const message =
+      `changes cannot be watched: this client cannot stream from ${unreachable.join(', ')} and would miss writes. ` +
+      'Make those nodes reachable (connect without `discover: false`, or through `fulcrum balance`), or watch through ' +
+      'the gateway. Then resume from the last cursor';
+    this.#events.refused(permanentRefusal('UNAVAILABLE', message, this.#lastError));
+  }
+
+  #noteHeard(): void {
+    this.#isConnected ||= this.#meetsMajorities((node) => this.#isOpen(node));
+    if (this.#isConnected) this.#heardAtMs = this.#deps.clock.physicalMicros() / 1_000;
+  }
+
+  #follow(node: string, address: string): void {
+    const stream: Stream = { end: () => undefined, isOpen: false };
+    this.#streams.set(node, stream);
+    this.#coverage.asks(node);
+    const isCurrent = (): boolean => this.#streams.get(node) === stream;
+    const listener: ChangeListener = {
+      page: (page) => {
+        if (!isCurrent()) return;
+        if (stream.isOpen) return this.#onPage(node, page);
+        // A load balancer chose another node. The next poll tries again.
+        if (!isLogOf(page, node)) return this.#failed(node);
+        stream.isOpen = true;
+        this.#routes.opened(node, address);
+        this.#opened(node, page);
+      },
+      ended: (reason) => {
+        if (!isCurrent()) return;
+        this.#lastError = reason;
+        if (stream.isOpen) this.#leave(node);
+        else this.#failed(node);
+        if (isPermanent(reason)) this.#events.refused(reason);
+      },
+    };
+    stream.end = this.#deps.transport.follow(address, this.#range, this.#coverage.placeOf(node), listener, node);
+  }
+
+  #failed(node: string): void {
+    this.#routes.failed(node, this.#deps.clock.monotonicMs());
+    this.#leave(node);
+  }
+
+  #leave(node: string): void {
+    this.#isConnected = false;
+    const stream = this.#streams.get(node);
+    this.#streams.delete(node);
+    stream?.end();
+  }
+
+  #opened(node: string, { log, position, end }: ChangePage): void {
+    // This node's log has a gap that the other logs must cover. Reopen their streams to learn their current ends.
+    if (this.#coverage.opened(node, { log, position }, end)) {
+      for (const other of [...this.#streams.keys()]) if (other !== node) this.#leave(other);
+      this.start();
+    } else this.#checkCoverage();
+    this.#noteHeard();
+    // Notify the watcher, because an idle node sends nothing more until its next heartbeat.
+    this.#events.changed([]);
+  }
+
+  #onPage(node: string, { changes, position }: ChangePage): void {
+    this.#coverage.reached(node, position);
+    this.#noteHeard();
+    this.#events.changed(changes);
+    if (!this.#coverage.isComplete) this.#checkCoverage();
+  }
+
+  #checkCoverage(): void {
+    const verdict = this.#coverage.judge(this.#deps.nodes.ring.callersHomes);
+    if (verdict === 'broken') this.#events.broken();
+    else if (verdict === 'whole' && !this.#isBegun) {
+      this.#isBegun = true;
+      this.#events.begun();
+    }
+  }
+}
+
+/** Whether reopening the stream would fail in the same way. */
+function isPermanent(reason: Error): boolean {
+  return (
+    reason instanceof FulcrumError && ['INVALID_ARGUMENT', 'UNAUTHENTICATED', 'PERMISSION_DENIED'].includes(reason.code)
+  );
+}

@@ -1,0 +1,165 @@
+/**
+ * Builds the cluster view by polling nodes, processes and proxies. Polling also detects faults that were injected or
+ * removed by another console or by the CLI.
+ */
+import type { Policy } from '../core/policy.js';
+import type { ConflictView, ConsoleView, LinkView, NodeView } from './api.js';
+import { FaultTimeline, type SeenFault } from './fault-timeline.js';
+import { LinkFaultSummary } from './link-fault-summary.js';
+import type { ConsoleClock, ConsoleCluster, LinkFault, NodeObservation, PolicyStatus } from './ports.js';
+
+const CONFLICTS_SHOWN = 20;
+
+/** Operator actions that this console has in progress. */
+export interface PendingActions {
+  /** Nodes that are being started. */
+  readonly starting: ReadonlySet<string>;
+  readonly policyWanted: Policy | undefined;
+  /** The nodes that the operator last isolated. The page draws them apart for as long as the partition lasts. */
+  readonly drawn: readonly string[];
+}
+
+type View = Pick<
+  ConsoleView,
+  'cluster' | 'nodes' | 'links' | 'sides' | 'apart' | 'faults' | 'conflicts' | 'conflictCount'
+>;
+
+export class ClusterMonitor {
+  readonly #ids: readonly string[];
+  readonly #timeline: FaultTimeline;
+  readonly #nodes = new LatestResult<readonly NodeObservation[]>([]);
+  readonly #linkFaults = new LatestResult<readonly LinkFault[]>([]);
+  readonly #nodeFaults = new LatestResult<ReadonlyMap<string, string>>(new Map());
+  readonly #policy = new LatestResult<PolicyStatus | undefined>(undefined);
+  readonly #ledger = new LatestResult<{ readonly conflicts: readonly ConflictView[]; readonly count: number }>({
+    conflicts: [],
+    count: 0,
+  });
+
+  constructor(
+    private readonly cluster: ConsoleCluster,
+    clock: ConsoleClock,
+    private readonly underWay: PendingActions,
+  ) {
+    this.#ids = cluster.nodes.map(({ id }) => id);
+    this.#timeline = new FaultTimeline(clock);
+  }
+
+  /** Polls the fast-changing state: nodes and links. */
+  async pollNodesAndLinks(): Promise<void> {
+    const { observer, links } = this.cluster;
+    await Promise.all([
+      this.#nodes.ask(() => observer.observe()),
+      ...(links === undefined ? [] : [this.#linkFaults.ask(() => links.observe())]),
+    ]);
+    this.#timeline.observe(this.#faults());
+  }
+
+  /** Polls the slow-changing state: policy, conflict ledger, and clock and disk faults. */
+  async pollDetails(): Promise<void> {
+    const { operator } = this.cluster;
+    const before = this.#policy.value?.policy;
+    await Promise.all([
+      this.#policy.ask(() => operator.policy()),
+      this.#ledger.ask(() => operator.conflicts(CONFLICTS_SHOWN)),
+      this.#nodeFaults.ask(() => this.#pollNodeFaults()),
+    ]);
+    const after = this.#policy.value?.policy;
+    const isExternalChange = before !== undefined && after !== before && this.underWay.policyWanted === undefined;
+    // Mark a policy change made outside this console on the charts, even if it has already settled.
+    this.#timeline.observe([...this.#faults(), ...(isExternalChange ? [policyChange(after!)] : [])]);
+  }
+
+  view(): View {
+    const { name, replicas, nodes, links } = this.cluster;
+    const pictured = new LinkFaultSummary(this.#ids, this.#linkFaults.value);
+    return {
+      cluster: {
+        name,
+        replicas,
+        policy: this.#policy.value?.policy ?? 'PC/EC',
+        settling: this.#isSettling,
+        canCut: links !== undefined,
+      },
+      nodes: nodes.map((node) => this.#nodeView(node, pictured)),
+      links: this.#ids.flatMap((a, index) => this.#ids.slice(index + 1).map((b) => this.#linkView(a, b, pictured))),
+      sides: pictured.sides,
+      apart: pictured.apart(this.underWay.drawn),
+      faults: this.#timeline.view(),
+      conflicts: this.#ledger.value.conflicts,
+      conflictCount: this.#ledger.value.count,
+    };
+  }
+
+  get #isSettling(): boolean {
+    return this.underWay.policyWanted !== undefined || this.#policy.value?.isSettled === false;
+  }
+
+  #faults(): SeenFault[] {
+    const fault = (label: string): SeenFault => ({ kind: 'fault', label });
+    const { policyWanted } = this.underWay;
+    const processes = this.#nodes.value.filter(({ state }) => state === 'down' || state === 'paused');
+    return [
+      ...new LinkFaultSummary(this.#ids, this.#linkFaults.value).labels().map(fault),
+      ...processes.map(({ id, state }) => fault(`${id} ${state}`)),
+      // A drifting clock changes the label on every poll, so `about` provides a stable identity.
+      ...[...this.#nodeFaults.value].map(([id, text]) => ({ ...fault(`${id}: ${text}`), about: `inside ${id}` })),
+      ...(this.#isSettling ? [policyChange(policyWanted ?? this.#policy.value!.policy)] : []),
+    ];
+  }
+
+  /** Fetches clock and disk faults, skipping nodes that are known to be unresponsive. */
+  async #pollNodeFaults(): Promise<ReadonlyMap<string, string>> {
+    const away = this.#nodes.value
+      .filter(({ state }) => ['down', 'paused', 'silent'].includes(state))
+      .map(({ id }) => id);
+    const said = await Promise.all(
+      this.#ids
+        .filter((id) => !away.includes(id))
+        .map(async (id) => [id, await this.cluster.observer.inside(id).catch(() => undefined)] as const),
+    );
+    return new Map(said.flatMap(([id, text]) => (text === undefined ? [] : [[id, text] as const])));
+  }
+
+  #nodeView({ id, address }: { readonly id: string; readonly address: string }, links: LinkFaultSummary): NodeView {
+    const seen = this.#nodes.value.find((node) => node.id === id);
+    const isAway = seen === undefined || seen.state === 'down' || seen.state === 'silent';
+    const state = isAway && this.underWay.starting.has(id) ? 'starting' : (seen?.state ?? 'silent');
+    const inside = this.#nodeFaults.value.get(id);
+    return { id, address, pid: seen?.pid ?? null, state, reason: seen?.reason, slowMs: links.slowMsOf(id), inside };
+  }
+
+  #linkView(a: string, b: string, links: LinkFaultSummary): LinkView {
+    const fault = links.between(a, b);
+    const seen = (from: string, to: string) =>
+      this.#nodes.value.find(({ id }) => id === from)?.peers.find((peer) => peer.id === to);
+    const [there, back] = [seen(a, b), seen(b, a)];
+    const isHeard = there?.reachable === true && back?.reachable === true;
+    const state = fault?.isCut === true ? 'cut' : fault !== undefined ? 'hurt' : isHeard ? 'up' : 'lost';
+    return { a, b, state, roundTripMs: there?.roundTripMs ?? back?.roundTripMs, fault: fault?.text };
+  }
+}
+
+function policyChange(policy: Policy): SeenFault {
+  return { kind: 'policy', label: `policy → ${policy}` };
+}
+
+/** Holds the latest result of a repeated query whose calls may overlap. */
+class LatestResult<T> {
+  #asked = 0;
+  #shown = 0;
+
+  constructor(public value: T) {}
+
+  /** Runs the query. Keeps the previous value if the query fails or a later call has already finished. */
+  async ask(question: () => Promise<T>): Promise<void> {
+    const turn = (this.#asked += 1);
+    const answer = await question().then(
+      (value) => ({ value }),
+      () => undefined,
+    );
+    if (answer === undefined || turn < this.#shown) return;
+    this.#shown = turn;
+    this.value = answer.value;
+  }
+}

@@ -1,0 +1,55 @@
+/** Streams updates to a limited number of pages as server-sent events, and disconnects pages that fall behind. */
+import type { ServerResponse } from 'node:http';
+import type { ConsoleView, EventName, SecondView } from './api.js';
+import type { Console } from './console.js';
+
+export const PAGES_MAX = 16;
+/** Maximum number of unsent bytes per page. */
+const BACKLOG_BYTES_MAX = 2 * 1024 * 1024;
+const CLOSE_GRACE_MS = 5_000;
+
+export class EventStreams {
+  readonly #responses = new Set<ServerResponse>();
+
+  /** `present` returns the console to which new pages subscribe. */
+  constructor(private readonly present: () => Console) {}
+
+  /** Starts an event stream. Returns false, without writing a response, if the page limit is reached. */
+  add(response: ServerResponse, headers: Readonly<Record<string, string>>): boolean {
+    if (this.#responses.size >= PAGES_MAX) return false;
+    this.#responses.add(response);
+    response.writeHead(200, { ...headers, 'content-type': 'text/event-stream; charset=utf-8' });
+    const send = (name: EventName, data: unknown): void => this.#send(response, name, data);
+    const shown = this.present();
+    const leave = shown.listen({
+      view: (view: ConsoleView) => send('view', view),
+      second: (second: SecondView) => send('seconds', [second]),
+    });
+    response.on('close', () => {
+      this.#responses.delete(response);
+      leave();
+    });
+    send('view', shown.view());
+    send('seconds', shown.history());
+    return true;
+  }
+
+  close(): void {
+    for (const response of this.#responses) response.destroy();
+  }
+
+  #send(response: ServerResponse, name: EventName, data: unknown): void {
+    if (response.destroyed || response.writableEnded) return;
+    if (response.writableLength > BACKLOG_BYTES_MAX) {
+      const text = 'This page did not keep up with updates and was disconnected. Reload it.';
+      response.end(event('notice', { text }));
+      // A client that has stopped reading would otherwise hold the connection open indefinitely.
+      return void setTimeout(() => response.destroy(), CLOSE_GRACE_MS).unref();
+    }
+    response.write(event(name, data));
+  }
+}
+
+function event(name: EventName, data: unknown): string {
+  return `event: ${name}\ndata: ${JSON.stringify(data)}\n\n`;
+}

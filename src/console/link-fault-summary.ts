@@ -1,0 +1,98 @@
+/** Derives the sides of a partition, and readable fault labels, from the faults on individual links. */
+import type { LinkFault } from './ports.js';
+
+export class LinkFaultSummary {
+  /** Groups of directly or indirectly connected nodes, in node order. */
+  readonly sides: readonly (readonly string[])[];
+
+  constructor(
+    private readonly nodes: readonly string[],
+    private readonly faults: readonly LinkFault[],
+  ) {
+    this.sides = this.#sides();
+  }
+
+  /** Describes the faults on the link between two nodes. Returns undefined if there are none. */
+  between(a: string, b: string): { readonly isCut: boolean; readonly text: string } | undefined {
+    const [there, back] = [this.#along(a, b), this.#along(b, a)];
+    const isCut = [...there, ...back].some((fault) => fault.isCut);
+    // A cut hides the link's other faults, such as latency.
+    const said = (faults: readonly LinkFault[]): string =>
+      [...new Set(faults.filter((one) => one.isCut || !isCut).map(({ text }) => text))].join(', ');
+    const [one, other] = [said(there), said(back)];
+    if (one === '' && other === '') return undefined;
+    if (one === other) return { isCut, text: one };
+    const ways = [one && `${a} > ${b} ${one}`, other && `${b} > ${a} ${other}`];
+    return { isCut, text: ways.filter((way) => way !== '').join(', ') };
+  }
+
+  /** Returns the injected latency that all links of the node share in both directions. */
+  slowMsOf(node: string): number {
+    const others = this.nodes.filter((other) => other !== node);
+    const ways = others.flatMap((other) => [this.#along(node, other), this.#along(other, node)]);
+    return ways.length === 0 ? 0 : Math.min(...ways.map((way) => Math.max(0, ...way.map(({ slowMs }) => slowMs))));
+  }
+
+  /** Returns the nodes to draw as isolated: `drawn` if it matches the partition, otherwise all but the largest side. */
+  apart(drawn: readonly string[]): readonly string[] {
+    if (this.sides.length < 2) return [];
+    const isWhole = this.sides.every((side) => new Set(side.map((node) => drawn.includes(node))).size === 1);
+    if (isWhole && drawn.length > 0 && drawn.length < this.nodes.length) return drawn;
+    const most = Math.max(...this.sides.map((side) => side.length));
+    const rest = this.sides.findLast((side) => side.length === most);
+    return this.sides.filter((side) => side !== rest).flat();
+  }
+
+  /** Returns a label for the partition (`n1 | n2 n3`), then one for each group of other links with the same fault. */
+  labels(): string[] {
+    const parties = [...new Set([...this.nodes, ...this.faults.flatMap(({ from, to }) => [from, to])])];
+    const byText = new Map<string, (readonly [string, string])[]>();
+    for (const [index, a] of parties.entries()) {
+      for (const b of parties.slice(index + 1)) {
+        const fault = this.between(a, b);
+        if (fault === undefined || (fault.isCut && this.#isAcross(a, b))) continue;
+        byText.set(fault.text, [...(byText.get(fault.text) ?? []), [a, b]]);
+      }
+    }
+    const partition = this.sides.length < 2 ? [] : [this.sides.map((side) => side.join(' ')).join(' | ')];
+    return [...partition, ...[...byText].map(([text, links]) => this.#label(text, links))];
+  }
+
+  #label(text: string, links: readonly (readonly [string, string])[]): string {
+    // The text of a one-way fault already names its endpoints.
+    if (text.includes('>')) return text;
+    const node = this.nodes.find((one) => links.every((link) => link.includes(one)));
+    if (links.length > 1 && links.length === this.nodes.length - 1 && node !== undefined) return `${node} ${text}`;
+    const isAll = links.length > 1 && links.length === (this.nodes.length * (this.nodes.length - 1)) / 2;
+    return `${isAll ? 'every link' : links.map(([a, b]) => `${a}—${b}`).join(', ')} ${text}`;
+  }
+
+  #along(from: string, to: string): readonly LinkFault[] {
+    return this.faults.filter((fault) => fault.from === from && fault.to === to);
+  }
+
+  #isAcross(a: string, b: string): boolean {
+    const sideOf = (node: string) => this.sides.find((side) => side.includes(node));
+    return this.nodes.includes(a) && this.nodes.includes(b) && sideOf(a) !== sideOf(b);
+  }
+
+  #sides(): string[][] {
+    const isCut = (from: string, to: string): boolean => this.#along(from, to).some((fault) => fault.isCut);
+    const sides: string[][] = [];
+    const left = new Set(this.nodes);
+    for (const first of this.nodes) {
+      if (!left.delete(first)) continue;
+      const side = [first];
+      // Breadth-first search: `side` grows during the iteration.
+      for (const one of side) {
+        for (const other of left) {
+          if (isCut(one, other) && isCut(other, one)) continue;
+          left.delete(other);
+          side.push(other);
+        }
+      }
+      sides.push(this.nodes.filter((node) => side.includes(node)));
+    }
+    return sides;
+  }
+}

@@ -1,0 +1,49 @@
+/** Page header: a one-line health summary and the heal button. */
+import type { ConsoleView, NodeView } from '../api.js';
+import { byId, setText, set } from './dom.js';
+
+export class HealthSummary {
+  readonly #where = byId('where');
+  readonly #health = byId('health');
+  readonly #heal = byId('heal', HTMLButtonElement);
+  #isConnected = false;
+
+  show(view: ConsoleView): void {
+    const { cluster, nodes } = view;
+    setText(this.#where, `${cluster.name} · ${nodes.length} nodes · ${cluster.replicas} replicas per key`);
+    this.#say(problemOf(view));
+    set(this.#heal, { hidden: faultsNow(view).length === 0 });
+  }
+
+  connected(isConnected: boolean): void {
+    this.#isConnected = isConnected;
+    if (!isConnected) this.#say(undefined);
+  }
+
+  #say(problem: string | undefined): void {
+    setText(this.#health, this.#isConnected ? (problem ?? 'Healthy') : 'Disconnected from the console. Reconnecting …');
+    set(this.#health, { class: `health ${this.#isConnected && problem === undefined ? 'good' : 'bad'}` });
+  }
+}
+
+/** Summarizes the current problems, injected faults first. Returns undefined if the cluster is healthy. */
+function problemOf(view: ConsoleView): string | undefined {
+  const { nodes, links, sides } = view;
+  const partition = sides.length > 1 ? sides.map((side) => side.join(' ')).join(' | ') : undefined;
+  // During a partition, unready nodes and lost links are expected, so they are not listed.
+  const isInTrouble = ({ state }: NodeView): boolean =>
+    ['silent', 'starting', 'learning', 'joining'].includes(state) || (state === 'not-ready' && partition === undefined);
+  const isUp = (id: string): boolean => nodes.some((node) => node.id === id && node.state === 'up');
+  const lost = links.filter(({ a, b, state }) => state === 'lost' && isUp(a) && isUp(b));
+  const parts = [
+    ...faultsNow(view).map((label) => (label === partition ? `Partition: ${label}` : label)),
+    ...nodes.filter(isInTrouble).map(({ id, state }) => `${id} is ${state.replace('-', ' ')}`),
+    ...(partition === undefined ? lost.map(({ a, b }) => `${a}—${b} cannot reach each other`) : []),
+  ];
+  if (parts.length === 0) return undefined;
+  return parts.slice(0, 3).join(' · ') + (parts.length > 3 ? ` and ${parts.length - 3} more` : '');
+}
+
+function faultsNow({ faults }: ConsoleView): string[] {
+  return faults.filter(({ kind, toMs }) => kind === 'fault' && toMs === undefined).map(({ label }) => label);
+}

@@ -1,0 +1,69 @@
+/** Tracks the tour's changes to the cluster, so that they can be undone after any step. */
+import { permanentRefusal } from '../../core/errors.js';
+import type { Policy } from '../../core/policy.js';
+import type { SavedPolicy } from '../ports.js';
+import type { TourCluster } from './step-types.js';
+
+export class TourUndo {
+  /** Wrapper around the cluster that records the changes made by the steps. */
+  readonly stage: TourCluster;
+  #isCut = false;
+  #policy: { readonly before: Policy; readonly now: Policy } | undefined;
+  #isOver = false;
+
+  constructor(
+    private readonly cluster: TourCluster,
+    private readonly note: SavedPolicy,
+  ) {
+    this.stage = {
+      nodes: cluster.nodes,
+      clock: cluster.clock,
+      caller: (node) => this.#unlessOver().caller(node),
+      isolate: async (apart) => {
+        const here = this.#unlessOver();
+        this.#isCut = true;
+        await here.isolate(apart);
+      },
+      heal: async () => {
+        await this.#unlessOver().heal();
+        this.#isCut = false;
+      },
+      changePolicy: (policy) => this.#changePolicy(policy),
+      operator: {
+        policy: () => this.#unlessOver().operator.policy(),
+        conflicts: (limit) => this.#unlessOver().operator.conflicts(limit),
+      },
+    };
+  }
+
+  /** Aborts the running step by making its next cluster call throw. */
+  abort(): void {
+    this.#isOver = true;
+  }
+
+  /** Undoes the tour's changes, but keeps a policy that an operator set meanwhile. Safe to retry after a failure. */
+  async undo(): Promise<void> {
+    if (this.#isCut) await this.cluster.heal();
+    this.#isCut = false;
+    if (this.#policy === undefined) return;
+    const { before, now } = this.#policy;
+    const { policy } = await this.cluster.operator.policy();
+    if (policy === now && policy !== before) await this.cluster.changePolicy(before);
+    await this.note.clear();
+    this.#policy = undefined;
+  }
+
+  async #changePolicy(policy: Policy): Promise<void> {
+    const cluster = this.#unlessOver();
+    const before = this.#policy?.before ?? (await cluster.operator.policy()).policy;
+    // Save the original policy first, in case the process exits right after the change.
+    await this.note.write(before);
+    this.#policy = { before, now: policy };
+    await cluster.changePolicy(policy);
+  }
+
+  #unlessOver(): TourCluster {
+    if (!this.#isOver) return this.cluster;
+    throw permanentRefusal('UNAVAILABLE', 'The tour was closed.');
+  }
+}

@@ -1,0 +1,89 @@
+/**
+ * Idempotency records (docs/protocol.md rule 20). A record binds a caller's idempotency key to one operation and its
+ * outcome for 24 hours, so that any process can retry the write safely.
+ */
+import { IDEMPOTENCY_LIFETIME_MS } from './defaults.js';
+import { isIncarnation, isNone, isWellFormed, type Ballot } from './register/ballot.js';
+import { GUARANTEES, type Guarantee } from './receipt.js';
+import type { Expectation, Mutation } from './register/operation.js';
+import type { Version } from './register/version.js';
+
+/** Keys with this prefix are reserved for the cluster's metadata; clients may not use them. */
+export const RESERVED_PREFIX = '\u0000';
+const CLAIM_PREFIX = `${RESERVED_PREFIX}claim/`;
+
+const OPERATION_NAME_LENGTH_MAX = 255;
+
+export interface RecordedOutcome {
+  /** False if the write's condition failed. */
+  readonly applied: boolean;
+  /** Whether the key had a value before the write; null if unknown. */
+  readonly existed: boolean | null;
+  readonly version: Version;
+  /** The guarantee of the original reply. A replayed reply never reports a stronger one. */
+  readonly guarantee: Guarantee;
+  /** The ballot under which the write was accepted. */
+  readonly accepted: Ballot;
+}
+
+export interface IdempotencyRecord {
+  readonly key: string;
+  readonly fingerprint: number;
+  /** The operation id that every attempt with this idempotency key uses. */
+  readonly operation: Ballot;
+  /** True once a second process has registered to run the operation, after which `operation` must not change. */
+  readonly shared: boolean;
+  readonly outcome: RecordedOutcome | null;
+}
+
+export function idempotencyRecordKey(name: string): string {
+  return CLAIM_PREFIX + name;
+}
+
+export function isReserved(key: string): boolean {
+  return key.startsWith(RESERVED_PREFIX);
+}
+
+/** Returns an error message if the idempotency key is invalid. */
+export function idempotencyKeyProblem(name: string): string | undefined {
+  if (name.length === 0 || name.length > OPERATION_NAME_LENGTH_MAX) {
+    return `an operation id is 1 to ${OPERATION_NAME_LENGTH_MAX} characters; this one is ${name.length}`;
+  }
+  return name.isWellFormed()
+    ? undefined
+    : 'an operation id must be valid Unicode: this one holds half of a surrogate pair';
+}
+
+/** Builds the conditional put that stores an idempotency record. */
+export function idempotencyRecordPut(claim: IdempotencyRecord, expect: Expectation): Mutation {
+  const value = new TextEncoder().encode(formatIdempotencyRecord(claim));
+  return { kind: 'put', value, encoding: 'bytes', ttlMs: IDEMPOTENCY_LIFETIME_MS, expect };
+}
+
+/** Serializes an idempotency record. JSON is used because records are few and should be readable in exports. */
+export function formatIdempotencyRecord(claim: IdempotencyRecord): string {
+  return JSON.stringify(claim);
+}
+
+/** Returns undefined if the text is not a valid idempotency record. */
+export function parseIdempotencyRecord(text: string): IdempotencyRecord | undefined {
+  let claim: Partial<IdempotencyRecord> | null;
+  try {
+    claim = JSON.parse(text) as Partial<IdempotencyRecord> | null;
+  } catch {
+    return undefined;
+  }
+  if (typeof claim !== 'object' || claim === null) return undefined;
+  const { key, fingerprint, operation, shared, outcome } = claim;
+  if (typeof key !== 'string' || typeof fingerprint !== 'number' || typeof shared !== 'boolean') return undefined;
+  if (typeof operation !== 'object' || (operation as Ballot | null) === null || !isWellFormed(operation))
+    return undefined;
+  if (outcome === undefined || (outcome !== null && !isOutcome(outcome))) return undefined;
+  return { key, fingerprint, operation, shared, outcome };
+}
+
+function isOutcome(outcome: Partial<RecordedOutcome>): boolean {
+  const { version, guarantee, accepted } = outcome;
+  const isSound = isIncarnation(version?.incarnation) && GUARANTEES.includes(guarantee as Guarantee);
+  return isSound && accepted !== undefined && (isNone(accepted) || isWellFormed(accepted));
+}

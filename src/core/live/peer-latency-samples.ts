@@ -1,0 +1,106 @@
+/**
+ * Recent message delays between nodes, for this node's reads and all nodes' writes. The staleness model draws random
+ * samples from them.
+ */
+import { BoundedStaleness, type Delay, type Draw } from './bounded-staleness.js';
+
+export interface NodeDelay extends Delay {
+  readonly node: string;
+}
+
+/** The delay of one write at each replica. */
+export interface TimedWrite {
+  /** The number of acknowledgements that the write waited for. */
+  readonly required: number;
+  readonly delays: readonly NodeDelay[];
+}
+
+/** Samples kept per pair of nodes. */
+const DELAYS_KEPT = 128;
+const DRAWS = 400;
+/**
+ * How long a staleness model is cached per writer and replica set. Building one takes milliseconds, and at ten samples
+ * per second most of its inputs have been replaced after this time.
+ */
+const MODEL_LIFETIME_MS = 10_000;
+const MODELS_MAX = 64;
+
+/** A ring buffer of the latest samples. */
+class Ring<T> {
+  readonly #items: T[] = [];
+  #added = 0;
+
+  add(item: T): void {
+    this.#items[this.#added % DELAYS_KEPT] = item;
+    this.#added += 1;
+  }
+
+  /** Returns a random sample. The buffer must not be empty. */
+  draw(unit: () => number): T {
+    return this.#items[Math.floor(unit() * this.#items.length)]!;
+  }
+}
+
+class Delays {
+  readonly required = new Ring<number>();
+  readonly #nodes = new Map<string, Ring<Delay>>();
+
+  add(delays: readonly NodeDelay[]): void {
+    for (const { node, there, back } of delays) {
+      let ring = this.#nodes.get(node);
+      if (ring === undefined) this.#nodes.set(node, (ring = new Ring()));
+      ring.add({ there, back });
+    }
+  }
+
+  /** Returns each node's samples, or undefined if any node has none. */
+  of(nodes: readonly string[]): readonly Ring<Delay>[] | undefined {
+    const rings = nodes.map((node) => this.#nodes.get(node)).filter((ring) => ring !== undefined);
+    return rings.length === nodes.length ? rings : undefined;
+  }
+}
+
+export class PeerLatencySamples {
+  readonly #reads = new Delays();
+  readonly #writes = new Map<string, Delays>();
+  readonly #models = new Map<string, { readonly model: BoundedStaleness; readonly madeAtMs: number }>();
+
+  constructor(private readonly unit: () => number) {}
+
+  addRead(delays: readonly NodeDelay[]): void {
+    this.#reads.add(delays);
+  }
+
+  /** @param writer - the id of the write's coordinator */
+  addWrite(writer: string, { required, delays }: TimedWrite): void {
+    let writes = this.#writes.get(writer);
+    if (writes === undefined) this.#writes.set(writer, (writes = new Delays()));
+    writes.required.add(required);
+    writes.add(delays);
+  }
+
+  /** Returns the staleness model for reads at `homes[0]` of writes by `writer`, or undefined without enough samples. */
+  model(writer: string, homes: readonly string[], nowMs: number): BoundedStaleness | undefined {
+    const name = [writer, ...homes].join(' ');
+    const known = this.#models.get(name);
+    if (known !== undefined && nowMs - known.madeAtMs < MODEL_LIFETIME_MS) return known.model;
+    const draws = this.#draws(writer, homes);
+    if (draws === undefined) return undefined;
+    if (this.#models.size >= MODELS_MAX) this.#models.clear();
+    const model = new BoundedStaleness(draws);
+    this.#models.set(name, { model, madeAtMs: nowMs });
+    return model;
+  }
+
+  #draws(writer: string, homes: readonly string[]): Draw[] | undefined {
+    const written = this.#writes.get(writer);
+    const [writes, reads] = [written?.of(homes), this.#reads.of(homes)];
+    if (written === undefined || writes === undefined || reads === undefined) return undefined;
+    const { unit } = this;
+    return Array.from({ length: DRAWS }, () => ({
+      required: written.required.draw(unit),
+      writes: writes.map((ring) => ring.draw(unit)),
+      reads: reads.map((ring) => ring.draw(unit)),
+    }));
+  }
+}

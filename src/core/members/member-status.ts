@@ -1,0 +1,51 @@
+/**
+ * A node's phase on the way to voting (docs/protocol.md rules 2 and 18):
+ *
+ * - `asking`: checking its WAL position with its peers.
+ * - `catching up`: fetching the writes that it missed.
+ * - `in doubt`: it may have lost data, and waits for enough voters to recover from.
+ * - `learning`: recovering its data from the voters.
+ * - `voting`: fully in service.
+ */
+export type MemberPhase = 'asking' | 'catching up' | 'in doubt' | 'learning' | 'voting';
+
+export interface MemberStatus {
+  readonly phase: MemberPhase;
+  /** A human-readable reason why the node does not vote; empty for a voter. */
+  readonly reason: string;
+  /** Catch-up progress, from 0 to 1. */
+  readonly learnt: number;
+}
+
+/** The details used to explain why a node does not vote yet. */
+interface StatusDetails {
+  /** Nodes that have not answered yet. */
+  readonly silent: readonly string[];
+  /** The evidence that the node may have lost data. */
+  readonly doubt: string;
+  /** The number of peers compared so far, including a fraction for the running comparison. */
+  readonly compared: number;
+  readonly peers: number;
+}
+
+export function memberStatusOf(phase: MemberPhase, obstacle: StatusDetails): MemberStatus {
+  const learnt = phase === 'voting' ? 1 : Math.min(1, obstacle.compared / Math.max(1, obstacle.peers));
+  return { phase, reason: reasonOf(phase, obstacle, learnt), learnt };
+}
+
+/** Explains why a node in this phase does not vote. Returns '' for a voter. */
+function reasonOf(phase: MemberPhase, { silent, doubt }: StatusDetails, learnt: number): string {
+  const names = silent.join(', ');
+  switch (phase) {
+    case 'voting':
+      return '';
+    case 'asking':
+      return `it is checking its write-ahead log position with ${names || 'its peers'}`;
+    case 'catching up':
+      return 'it is catching up on missed writes';
+    case 'in doubt':
+      return `it may have lost data (${doubt}), and too few voters are available to recover from; unreachable: ${names || 'none'}`;
+    case 'learning':
+      return `it may have lost data (${doubt}) and is recovering from its peers: ${Math.floor(learnt * 100)} % compared`;
+  }
+}

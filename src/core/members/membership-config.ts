@@ -1,0 +1,134 @@
+/**
+ * The membership configuration and its transitions (docs/protocol.md rule 18). A voter is identified by its node id and
+ * WAL id. The configuration is stored as JSON, so its property names are part of the disk format.
+ */
+import {
+  withNextPhase,
+  withStepCancelled,
+  withCopyRestarted,
+  withChange,
+  withRemovalFirst,
+  type Layout,
+  type LayoutChange,
+} from './rebalance-plan.js';
+
+export interface VoterId {
+  readonly node: string;
+  /** The id of the node's WAL. */
+  readonly log: string;
+}
+
+export interface MembershipConfig {
+  /** Increases with every change; the highest epoch wins. Peer requests and replies are valid in one epoch only. */
+  readonly epoch: number;
+  /** The node that is recovering from possible data loss and cannot vote yet, if any. */
+  readonly learner: VoterId | null;
+  /** The current WAL id of each node whose original WAL was replaced. */
+  readonly logs: Readonly<{ [node: string]: string }>;
+  /** Null until the first change to the nodes or the replication factor. */
+  readonly layout: Layout | null;
+}
+
+/** The membership configuration of a new cluster. */
+export const INITIAL_MEMBERSHIP_CONFIG: MembershipConfig = { epoch: 1, learner: null, logs: {}, layout: null };
+
+/** The placeholder WAL id of a node whose data was declared lost. */
+const LOST_WAL_ID = '0'.repeat(16);
+
+/** Returns the nodes that were declared lost and have not recovered since. */
+export function lostIn({ logs }: MembershipConfig): readonly string[] {
+  return Object.keys(logs).filter((node) => logs[node] === LOST_WAL_ID);
+}
+
+/**
+ * Declares the data of the `lost` nodes gone (rule 18i). They recover from the survivors like nodes with new disks.
+ *
+ * @param kept - the node that handles the request, which is trusted even if it may have lost data
+ * @param jump - a large random epoch increment, so that the result differs from any concurrent declaration and exceeds
+ * any epoch that the lost nodes reached
+ */
+export function withoutLost(
+  seats: MembershipConfig,
+  lost: readonly string[],
+  kept: VoterId,
+  jump: number,
+): MembershipConfig {
+  const logs = { ...seats.logs, [kept.node]: kept.log, ...Object.fromEntries(lost.map((node) => [node, LOST_WAL_ID])) };
+  const layout = seats.layout && withStepCancelled(seats.layout);
+  return { epoch: seats.epoch + jump, learner: null, logs, layout };
+}
+
+/** Makes a node the learner. Returns undefined if another node is the learner or this one stores no keys. */
+export function withLearner(seats: MembershipConfig, learner: VoterId): MembershipConfig | undefined {
+  // Ignore a duplicate or delayed request. A node that loses data again comes back with a new WAL id.
+  if (isLearning(seats, learner) || isRecoveredVoter(seats, learner)) return seats;
+  if (seats.learner !== null && seats.learner.node !== learner.node) return undefined;
+  if (seats.layout !== null && !keepsKeys(seats.layout, learner.node)) return undefined;
+  // Recovery takes priority: the rebalance is suspended until the learner votes.
+  const layout = seats.layout && withStepCancelled(seats.layout);
+  return { ...seats, epoch: seats.epoch + 1, learner, layout };
+}
+
+/** Whether the node stores keys now or will after the pending changes. */
+function keepsKeys({ nodes, move, goal }: Layout, node: string): boolean {
+  return [nodes, move?.to.nodes, goal?.nodes].some((those) => those?.includes(node) === true);
+}
+
+/** Promotes the learner to voter. Returns undefined if this WAL belongs to neither the learner nor a voter. */
+export function withVoter(seats: MembershipConfig, { node, log }: VoterId): MembershipConfig | undefined {
+  if (isLearning(seats, { node, log }))
+    return { ...seats, epoch: seats.epoch + 1, learner: null, logs: { ...seats.logs, [node]: log } };
+  if (seats.logs[node] !== log) return undefined;
+  return hasStaleLearnerEntry(seats, { node, log }) ? { ...seats, epoch: seats.epoch + 1, learner: null } : seats;
+}
+
+/** Whether a delayed request from an earlier process made this voter a learner by mistake. Rule 18f undoes that. */
+export function hasStaleLearnerEntry({ learner, logs }: MembershipConfig, { node, log }: VoterId): boolean {
+  return learner?.node === node && learner.log !== log && logs[node] === log;
+}
+
+/** Whether the node has finished recovery and votes with this replacement WAL. */
+export function isRecoveredVoter({ logs }: MembershipConfig, { node, log }: VoterId): boolean {
+  return logs[node] === log;
+}
+
+export function isLearning({ learner }: MembershipConfig, { node, log }: VoterId): boolean {
+  return learner?.node === node && learner.log === log;
+}
+
+/**
+ * Returns the configuration with a membership change requested, or an error message.
+ *
+ * @param layout - the initial layout, used if the membership has never changed
+ * @param answers - whether a node is currently responsive
+ */
+export function withMembers(
+  seats: MembershipConfig,
+  layout: Layout,
+  change: LayoutChange,
+  answers: (node: string) => boolean,
+): MembershipConfig | string {
+  const [present, lost] = [seats.layout ?? layout, lostIn(seats)];
+  const asked = withChange(present, change, lost);
+  if (typeof asked === 'string') return asked;
+  const going = change.kind === 'remove' ? change.node : undefined;
+  // A learner blocks rebalancing and other recoveries, so clear it when it is removed. If it is alive and still stores
+  // keys, it asks to be the learner again.
+  const learner = seats.learner?.node === going ? null : seats.learner;
+  const next = going === undefined || learner !== null || answers(going) ? asked : withRemovalFirst(asked, going, lost);
+  if (next === present && learner === seats.learner) return seats;
+  return { ...seats, epoch: seats.epoch + 1, learner, layout: next };
+}
+
+/** Starts the next rebalance phase. Returns undefined if none is pending or a learner is recovering. */
+export function withNextStep(seats: MembershipConfig): MembershipConfig | undefined {
+  const { layout, learner } = seats;
+  if (layout === null || learner !== null || (layout.goal === null && layout.move === null)) return undefined;
+  return { ...seats, epoch: seats.epoch + 1, layout: withNextPhase(layout) };
+}
+
+/** Restores the votes of outgoing replicas. Returns undefined if none has stopped voting. */
+export function withVotesRestored(seats: MembershipConfig): MembershipConfig | undefined {
+  if (seats.layout?.move?.isSettling !== true) return undefined;
+  return { ...seats, epoch: seats.epoch + 1, layout: withCopyRestarted(seats.layout) };
+}

@@ -1,0 +1,167 @@
+/**
+ * Plans a rebalance for a join, a decommission or a new replication factor (docs/protocol.md rule 18). Each step
+ * changes one replica per key. New replicas first copy data in bulk; then outgoing replicas stop voting while the new
+ * ones catch up.
+ */
+import { NODES_MAX, REPLICAS_DEFAULT, REPLICAS_MAX } from '../defaults.js';
+import { majority } from '../level.js';
+import { Ring, type Membership, type Move } from '../ring.js';
+
+/** A node's addresses, each as host:port. */
+export interface MemberAddress {
+  /** The gRPC address that peers use. */
+  readonly address: string;
+  /** The gRPC address that clients use. */
+  readonly clients: string;
+  /** The node's HTTP server. */
+  readonly http: string;
+}
+
+export interface Layout extends Membership {
+  /** The addresses of all nodes, including joining and leaving ones. */
+  readonly addresses: Readonly<{ [node: string]: MemberAddress }>;
+  /** The target membership; null if no change is pending. */
+  readonly goal: Membership | null;
+  readonly move: Move | null;
+}
+
+export type LayoutChange =
+  | { readonly kind: 'add'; readonly node: string; readonly at: MemberAddress }
+  | { readonly kind: 'remove'; readonly node: string }
+  | { readonly kind: 'replicas'; readonly replicas: number };
+
+/** Declares these nodes' data permanently lost, so that keys continue from the surviving replicas (rule 18i). */
+export interface AcceptedLoss {
+  readonly kind: 'accept-loss';
+  readonly lost: readonly string[];
+}
+
+export type MemberChange = LayoutChange | AcceptedLoss;
+
+/**
+ * Returns the layout with `change` applied to its target membership, or an error message. Idempotent.
+ *
+ * @param lost - nodes declared lost, which cannot vote
+ */
+export function withChange(layout: Layout, change: LayoutChange, lost: readonly string[] = []): Layout | string {
+  const wanted = layout.goal ?? layout;
+  const goal = goalOf(wanted, change);
+  if (typeof goal === 'string') return goal;
+  const addresses = change.kind === 'add' ? { ...layout.addresses, [change.node]: change.at } : layout.addresses;
+  if (isSame(goal, wanted)) return isSame(addresses, layout.addresses) ? layout : { ...layout, addresses };
+  const problem = problemOnTheWay(layout, goal, lost);
+  const present = isMovingTowards(layout, goal) ? layout : withStepCancelled(layout);
+  return problem ?? withGoal({ ...present, addresses }, goal);
+}
+
+/**
+ * Whether a running rebalance step leads towards `goal`. Any other step is cancelled, as it may wait for a dead node.
+ */
+function isMovingTowards({ nodes, replicas, move }: Layout, goal: Membership): boolean {
+  if (move === null) return false;
+  const { to } = move;
+  const node = [...nodes, ...to.nodes].find((one) => nodes.includes(one) !== to.nodes.includes(one));
+  if (node !== undefined) return goal.nodes.includes(node) === to.nodes.includes(node);
+  return Math.sign(goal.replicas - replicas) === to.replicas - replicas;
+}
+
+/**
+ * Makes removing an unresponsive node the next step, because any other step would wait for that node. Returns the
+ * layout unchanged if a key would lose its majority.
+ */
+export function withRemovalFirst(layout: Layout, node: string, lost: readonly string[]): Layout {
+  const { nodes, replicas, goal, move } = layout;
+  if (goal === null || !nodes.includes(node)) return layout;
+  const next = move?.to ?? nextOf(layout, goal);
+  const to = { nodes: nodes.filter((one) => one !== node), replicas };
+  if (next?.nodes.includes(node) === false || to.nodes.length === 0) return layout;
+  const problem = problemOnTheWay(layout, to, lost) ?? problemOnTheWay(to, goal, lost);
+  return problem === undefined ? withGoal({ ...layout, move: { to, isSettling: false } }, goal) : layout;
+}
+
+/** Advances the rebalance by one phase: start copying, start settling, or finish the step. */
+export function withNextPhase(layout: Layout): Layout {
+  const { move, goal } = layout;
+  if (move === null) {
+    const to = goal === null ? undefined : nextOf(layout, goal);
+    return to === undefined ? withGoal(layout, null) : { ...layout, move: { to, isSettling: false } };
+  }
+  if (!move.isSettling) return { ...layout, move: { ...move, isSettling: true } };
+  return withGoal({ ...layout, ...move.to, move: null }, goal);
+}
+
+/** Cancels the running step, so outgoing replicas keep their keys (rule 18f). The target stays and is retried later. */
+export function withStepCancelled(layout: Layout): Layout {
+  return { ...layout, move: null };
+}
+
+/** Returns the running step to its copy phase. Data that was already copied is kept. */
+export function withCopyRestarted(layout: Layout): Layout {
+  return { ...layout, move: layout.move && { ...layout.move, isSettling: false } };
+}
+
+function goalOf({ nodes, replicas }: Membership, change: LayoutChange): Membership | string {
+  switch (change.kind) {
+    case 'add': {
+      if (nodes.includes(change.node)) return { nodes, replicas };
+      if (nodes.length >= NODES_MAX) return `a cluster has at most ${NODES_MAX} nodes: remove one first`;
+      // In a fully replicated cluster, a new node also raises the replication factor, up to the default.
+      const isWhole = nodes.length === replicas && replicas < REPLICAS_DEFAULT;
+      return { nodes: [...nodes, change.node], replicas: isWhole ? replicas + 1 : replicas };
+    }
+    case 'remove':
+      if (nodes.length === 1 && nodes.includes(change.node)) return `${change.node} is the last node of the cluster`;
+      return { nodes: nodes.filter((node) => node !== change.node), replicas };
+    case 'replicas':
+      if (change.replicas > REPLICAS_MAX) return `a key has at most ${REPLICAS_MAX} replicas`;
+      if (change.replicas <= nodes.length) return { nodes, replicas: change.replicas };
+      return `${change.replicas} replicas of each key need as many nodes, and there are ${nodes.length}: add one first`;
+  }
+}
+
+/** Sets the target membership, or clears it if reached, and drops the addresses of removed nodes. */
+function withGoal(layout: Layout, goal: Membership | null): Layout {
+  const isReached = goal === null || nextOf(layout, goal) === undefined;
+  const present = [...layout.nodes, ...(layout.move?.to.nodes ?? []), ...(goal?.nodes ?? [])];
+  const addresses = Object.fromEntries(Object.entries(layout.addresses).filter(([node]) => present.includes(node)));
+  return { ...layout, addresses, goal: isReached ? null : goal };
+}
+
+/** Returns the membership one node or one replica closer to `goal`, or undefined if `goal` is reached. */
+function nextOf({ nodes, replicas }: Membership, goal: Membership): Membership | undefined {
+  const coming = goal.nodes.find((node) => !nodes.includes(node));
+  if (coming !== undefined) {
+    const isWhole = nodes.length === replicas && goal.replicas > replicas;
+    return { nodes: [...nodes, coming], replicas: isWhole ? replicas + 1 : replicas };
+  }
+  const going = nodes.find((node) => !goal.nodes.includes(node));
+  if (going !== undefined) return { nodes: nodes.filter((node) => node !== going), replicas };
+  if (replicas === goal.replicas) return undefined;
+  return { nodes, replicas: replicas + Math.sign(goal.replicas - replicas) };
+}
+
+/** Returns an error message if any step towards `goal` would leave a key without a majority of voters (rule 18b). */
+function problemOnTheWay(layout: Membership, goal: Membership, lost: readonly string[]): string | undefined {
+  let from = layout;
+  for (let to = nextOf(from, goal); to !== undefined; to = nextOf(from, goal)) {
+    const { arcs, nodes } = new Ring({ ...from, lost, move: { to, isSettling: true } });
+    const hasVoters = arcs.every(
+      ({ homes }) => homes.filter((home) => nodes.includes(home)).length >= majority(homes.length),
+    );
+    if (!hasVoters) return withoutMajority(from, to);
+    from = to;
+  }
+  return undefined;
+}
+
+function withoutMajority({ nodes, replicas }: Membership, to: Membership): string {
+  const copies = Math.min(nodes.length, replicas);
+  return (
+    `on the way from ${nodes.length} to ${to.nodes.length} nodes some keys would have no majority, since each has ` +
+    `${copies} ${copies === 1 ? 'replica' : 'replicas'}: moving a replica requires a replication factor of at least 3`
+  );
+}
+
+function isSame(one: object, other: object): boolean {
+  return JSON.stringify(one) === JSON.stringify(other);
+}

@@ -1,0 +1,22 @@
+/**
+ * A position in a node's write-ahead log (docs/protocol.md rule 2). If a peer has seen a higher position than the node
+ * finds on disk at startup, the node has lost promises and must not vote.
+ */
+export interface WalPosition {
+  /** The random id of the WAL. */
+  readonly log: string;
+  /** Every entry up to this one is synced. */
+  readonly position: number;
+}
+
+/** A peer's WAL position, and the incarnation that reported it. */
+export interface ReportedWalPosition extends WalPosition {
+  readonly incarnation: string;
+}
+
+/** Compares the WAL found at startup with the position that `peer` last saw. Returns a message if data was lost. */
+export function dataLossEvidence(found: WalPosition, peer: string, heard: WalPosition): string | undefined {
+  if (found.log !== heard.log) return `node ${peer} last saw it with a different disk`;
+  if (found.position >= heard.position) return undefined;
+  return `its log ended at entry ${found.position} when it started, and node ${peer} had heard of entry ${heard.position}`;
+}

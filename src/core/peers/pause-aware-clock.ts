@@ -1,0 +1,23 @@
+/**
+ * A clock that excludes time during which this process was paused (SIGSTOP, garbage collection, a busy core). The
+ * failure detector uses it so that a local pause does not make every peer look silent.
+ */
+export class PauseAwareClock {
+  #awakeMs = 0;
+  #tickedAtMs: number | undefined;
+
+  /** @param stepMaxMs - the most that the clock advances between two ticks */
+  constructor(private readonly stepMaxMs: number) {}
+
+  /** Advances the clock. Call at least every `stepMaxMs`. */
+  tick(nowMs: number): void {
+    this.#awakeMs = this.at(nowMs);
+    this.#tickedAtMs = nowMs;
+  }
+
+  /** Returns the elapsed milliseconds, excluding pauses. */
+  at(nowMs: number): number {
+    const sinceMs = nowMs - (this.#tickedAtMs ?? nowMs);
+    return this.#awakeMs + Math.min(Math.max(0, sinceMs), this.stepMaxMs);
+  }
+}

@@ -1,0 +1,86 @@
+/**
+ * Counts the replies to a last-writer-wins (LWW) write (docs/protocol.md rule 11). The write skips the prepare round,
+ * uses the operation id as its ballot, and completes once enough replicas have synced it.
+ */
+import { compareBallots, sameBallot, type Ballot } from './ballot.js';
+import { countBits } from '../level.js';
+import type { ReplyOrSilence } from './peer-message.js';
+
+export type LwwStep =
+  | { readonly do: 'finish' }
+  /** Too many replicas have promised a higher ballot: retry the same operation on the slow path. */
+  | { readonly do: 'prepare' }
+  | { readonly do: 'fail' };
+
+export class LwwWrite {
+  #accepted = 0;
+  /** A bitmask of the replicas that hold a newer write. They count towards the level. */
+  #superseded = 0;
+  #refused = 0;
+  /** A bitmask of the replicas that rejected the write because of overload, a stale epoch or clock skew. */
+  #declined = 0;
+  /** A bitmask of the replicas that did not reply and may have the write. */
+  #silent = 0;
+  #finished = false;
+
+  constructor(
+    private readonly replicas: readonly string[],
+    private readonly ballot: Ballot,
+    private readonly required: number,
+  ) {}
+
+  get acceptedMask(): number {
+    return this.#accepted;
+  }
+
+  get acknowledgedMask(): number {
+    return this.#accepted | this.#superseded;
+  }
+
+  /** Some replica already held a newer write, so this one may never be read. */
+  get superseded(): boolean {
+    return this.#superseded !== 0;
+  }
+
+  /**
+   * Whether any replica may have the write. Always true once it was sent to a peer: a rejected message may have been a
+   * duplicate, and a hint may deliver it later.
+   */
+  get mayHaveApplied(): boolean {
+    return this.replicas.length > 1 || (this.#accepted | this.#silent | this.#unanswered) !== 0;
+  }
+
+  get #unanswered(): number {
+    const answered = this.#accepted | this.#superseded | this.#refused | this.#declined | this.#silent;
+    return (2 ** this.replicas.length - 1) & ~answered;
+  }
+
+  onReply(from: string, reply: ReplyOrSilence): LwwStep | undefined {
+    const index = this.replicas.indexOf(from);
+    if (index < 0 || this.#finished) return undefined;
+    const bit = 2 ** index;
+    if (reply.kind === 'accepted' || this.#isHeldBy(reply)) this.#accepted |= bit;
+    else if (reply.kind === 'nack' && compareBallots(reply.accepted, this.ballot) > 0) this.#superseded |= bit;
+    else if (reply.kind === 'nack') this.#refused |= bit;
+    else if (reply.kind === 'unreachable') this.#silent |= bit;
+    else this.#declined |= bit;
+    return this.#decide();
+  }
+
+  /** Whether the replica already accepted this write and rejects a duplicate only because of a later promise. */
+  #isHeldBy(reply: ReplyOrSilence): boolean {
+    return reply.kind === 'nack' && sameBallot(reply.accepted, this.ballot);
+  }
+
+  #decide(): LwwStep | undefined {
+    if (countBits(this.acknowledgedMask) >= this.required) return this.#end({ do: 'finish' });
+    if (this.replicas.length - countBits(this.#refused | this.#declined | this.#silent) >= this.required)
+      return undefined;
+    return this.#end({ do: this.#refused !== 0 ? 'prepare' : 'fail' });
+  }
+
+  #end(step: LwwStep): LwwStep {
+    this.#finished = true;
+    return step;
+  }
+}

@@ -1,0 +1,46 @@
+/** Merges peers' records into a replica that missed writes or lost data (docs/protocol.md rules 2d and 18d). */
+import { compareBallots, isNone, sameBallot, type Ballot, type Micros } from './ballot.js';
+import { atFloor, type ReplicaRecord } from './register.js';
+import type { State } from './state.js';
+
+/** A peer's record without its promised ballot. */
+export interface TransferredRecord {
+  readonly accepted: Ballot;
+  /** Null if and only if nothing was accepted. */
+  readonly state: State | null;
+  readonly maxOpTime: Micros;
+}
+
+/** Applies a peer's record as a normal accept (rule 2d). The local WAL is intact, so local promises still hold. */
+export function mergeForCatchUp(
+  before: ReplicaRecord,
+  { accepted, state, maxOpTime }: TransferredRecord,
+  floor: Ballot,
+): ReplicaRecord {
+  const record = atFloor(before, floor);
+  const latest = Math.max(record.maxOpTime, maxOpTime);
+  const isAllowed = compareBallots(accepted, isNone(record.accepted) ? floor : record.accepted) > 0;
+  const isNewer = state !== null && isAllowed && compareBallots(accepted, record.promised) >= 0;
+  if (isNewer) return { promised: accepted, accepted, state, maxOpTime: latest };
+  return latest === record.maxOpTime ? record : { ...record, maxOpTime: latest };
+}
+
+/**
+ * Replaces a learner's record with the one that the voters agreed on, unless the learner's is newer (rule 18d). The
+ * learner's old promises are discarded.
+ */
+export function mergeForLearner(
+  before: ReplicaRecord,
+  { accepted, state, maxOpTime }: TransferredRecord,
+  floor: Ballot,
+): ReplicaRecord {
+  const latest = Math.max(before.maxOpTime, maxOpTime);
+  const isOwnKept = compareBallots(before.accepted, isNone(accepted) ? floor : accepted) > 0;
+  const kept = isOwnKept ? before : { accepted, state };
+  return atFloor({ promised: kept.accepted, accepted: kept.accepted, state: kept.state, maxOpTime: latest }, floor);
+}
+
+/** Whether the record has a promise or a `maxOpTime` beyond its accepted state. Merkle trees show neither. */
+export function isAhead({ promised, accepted, state, maxOpTime }: ReplicaRecord): boolean {
+  return !sameBallot(promised, accepted) || maxOpTime > (state?.opTimeMax ?? 0);
+}

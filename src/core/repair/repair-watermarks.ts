@@ -1,0 +1,66 @@
+/**
+ * Per-peer repair watermarks: every local write up to a peer's watermark has reached that peer or been replaced there.
+ * Conflict detection uses them to avoid reporting keys that were simply overwritten while this node was down.
+ *
+ * A complete anti-entropy comparison advances the watermark to just below its `youngFrom`. An older write that arrives
+ * later was not compared, so it lowers the watermark again.
+ */
+import type { Micros } from '../register/ballot.js';
+
+export class RepairWatermarks {
+  readonly #marks: Map<string, Micros>;
+  readonly #comparing = new Map<string, Micros>();
+  #highest: Micros;
+
+  /** @param marks - the persisted watermarks, by peer id */
+  constructor(marks: Readonly<Record<string, Micros>> = {}) {
+    this.#marks = new Map(Object.entries(marks));
+    this.#highest = Math.max(0, ...this.#marks.values());
+  }
+
+  /** Records the start of a comparison that may skip ballots at or after `youngFrom`. */
+  comparisonBegins(peer: string, youngFrom: Micros): void {
+    this.#comparing.set(peer, youngFrom - 1);
+    this.#highest = Math.max(this.#highest, youngFrom - 1);
+  }
+
+  /** Advances the peer's watermark if the comparison repaired every difference (`complete`). */
+  comparisonEnds(peer: string, complete: boolean): void {
+    const mark = this.#comparing.get(peer);
+    this.#comparing.delete(peer);
+    if (complete && mark !== undefined) this.#marks.set(peer, Math.max(mark, this.#marks.get(peer) ?? 0));
+  }
+
+  /**
+   * Lowers the watermarks below a newly accepted ballot, except for the peer `from` that sent it as a repair. Returns
+   * true if they changed; the caller must then persist them in the same batch as the record.
+   */
+  accepted(time: Micros, from: string | null): boolean {
+    if (time > this.#highest) return false;
+    const lowered = lower(this.#marks, time - 1, from);
+    lower(this.#comparing, time - 1, from);
+    return lowered;
+  }
+
+  /** Returns the lowest watermark among a key's other replicas; 0 if one of them was never compared. */
+  until(homes: readonly string[], self: string): Micros {
+    let until = Infinity;
+    for (const home of homes) if (home !== self) until = Math.min(until, this.#marks.get(home) ?? 0);
+    return until;
+  }
+
+  /** Returns the watermarks in their stored form. */
+  toJSON(): Record<string, Micros> {
+    return Object.fromEntries(this.#marks);
+  }
+}
+
+function lower(marks: Map<string, Micros>, to: Micros, except: string | null): boolean {
+  let changed = false;
+  for (const [peer, mark] of marks) {
+    if (peer === except || mark <= to) continue;
+    marks.set(peer, to);
+    changed = true;
+  }
+  return changed;
+}

@@ -1,0 +1,35 @@
+/**
+ * Tombstone garbage collection (docs/protocol.md rule 17). A tombstone is purged once all replicas hold it and the
+ * grace period has passed. Purging raises the node's ballot floor, so that a delayed write cannot resurrect the key.
+ */
+import { BALLOT_SUB_MAX, isNone, maxBallot, sameBallot, type Ballot, type Micros } from '../register/ballot.js';
+import { highest, type ReplicaRecord } from '../register/register.js';
+import type { Inspection } from './repair-message.js';
+
+export function inspect({ promised, accepted, state, maxOpTime }: ReplicaRecord): Inspection {
+  return { promised, accepted, isTombstone: state?.hasValue === false, maxOpTime };
+}
+
+/** Returns the ballot to purge if all `count` replicas hold the same tombstone and it is older than `before`. */
+export function collectable(replicas: readonly Inspection[], count: number, before: Micros): Ballot | undefined {
+  const [first] = replicas;
+  if (first === undefined || replicas.length < count) return undefined;
+  const agree = replicas.every((one) => sameBallot(one.accepted, first.accepted) && isRemovable(one, before));
+  return agree ? first.accepted : undefined;
+}
+
+/**
+ * Returns the ballot floor to persist when purging this tombstone, or undefined if the record has changed or is not yet
+ * eligible.
+ */
+export function collect(record: ReplicaRecord, accepted: Ballot, before: Micros): Ballot | undefined {
+  if (!sameBallot(record.accepted, accepted) || !isRemovable(inspect(record), before)) return undefined;
+  const top = highest(record);
+  // The floor must also cover operation times, or an old retry could be applied again (scenario D12).
+  return record.maxOpTime > top.time ? { ...top, time: record.maxOpTime, sub: BALLOT_SUB_MAX } : top;
+}
+
+function isRemovable({ promised, accepted, isTombstone, maxOpTime }: Inspection, before: Micros): boolean {
+  const top = maxBallot(promised, accepted);
+  return (isTombstone || isNone(accepted)) && !isNone(top) && top.time < before && maxOpTime < before;
+}

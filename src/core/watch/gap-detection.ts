@@ -1,0 +1,155 @@
+/**
+ * Tracks a watcher's position in each node's change log, and detects whether it may have missed a write.
+ *
+ * A write acknowledged by a majority appears in those nodes' logs, so a watcher misses nothing while its gap-free logs
+ * intersect every majority. A log with a gap (after a restart or eviction) counts again once the other logs have been
+ * read past the time of the gap.
+ */
+import { majority } from '../level.js';
+
+/** A position in one node's change log. */
+export interface ChangeLogPosition {
+  /** The change log's id, which changes when the node restarts. */
+  readonly log: string;
+  readonly position: number;
+}
+
+/** Returns the id of a process's change log. */
+export function logOf(node: string, incarnation: string): string {
+  return `${node}/${incarnation}`;
+}
+
+/** Whether the log belongs to this node. One address, such as a load balancer's, may lead to several nodes. */
+export function isLogOf({ log }: ChangeLogPosition, node: string): boolean {
+  return log.startsWith(logOf(node, ''));
+}
+
+export function nodeOfLog({ log }: ChangeLogPosition): string {
+  return log.slice(0, log.lastIndexOf('/'));
+}
+
+export type ChangeLogPositions = ReadonlyMap<string, ChangeLogPosition>;
+
+class FollowedLog {
+  /** The position up to which changes were received; undefined before the first subscription. */
+  place: ChangeLogPosition | undefined;
+  /** The logical time (`#opening`) at which the log was last resumed after a gap. */
+  brokenAt = 0;
+  /** Whether no change up to `place` is missing. */
+  isCovered = false;
+  /** The logical time of the latest subscription, and (`end`) the end position that the node then reported. */
+  askedAt = 0;
+  end = 0;
+  /** All changes that the log held at this logical time have been received. */
+  readUntil = 0;
+}
+
+export class GapDetector {
+  readonly #logs = new Map<string, FollowedLog>();
+  #opening = 0;
+  #hasBegun: boolean;
+
+  /** @param known - the positions to resume from; omit to watch only future changes */
+  constructor(known?: ChangeLogPositions) {
+    this.#hasBegun = known !== undefined;
+    for (const [node, place] of known ?? []) Object.assign(this.#log(node), { place, isCovered: true });
+  }
+
+  /** Returns the position at which to resume a node's log, or undefined to start at its end. */
+  placeOf(node: string): ChangeLogPosition | undefined {
+    return this.#logs.get(node)?.place;
+  }
+
+  /** Records that a subscription request is about to be sent to the node. */
+  asks(node: string): void {
+    this.#opening += 1;
+    this.#log(node).askedAt = this.#opening;
+  }
+
+  /**
+   * Records that a node's stream starts at `place` and its log currently ends at `end`. Returns true if this leaves a
+   * gap; the caller must then request the other logs' end positions again.
+   */
+  opened(node: string, place: ChangeLogPosition, end: number): boolean {
+    const log = this.#log(node);
+    const isBreak = log.place?.log !== place.log || log.place.position !== place.position;
+    log.end = end;
+    log.place = place;
+    if (isBreak) {
+      log.isCovered = !this.#hasBegun;
+      this.#opening += 1;
+      log.brokenAt = this.#opening;
+    }
+    this.#noteRead(log);
+    return isBreak && this.#hasBegun;
+  }
+
+  /** Records that the node's changes up to `position` have been received. */
+  reached(node: string, position: number): void {
+    const log = this.#log(node);
+    log.place = { log: log.place!.log, position };
+    this.#noteRead(log);
+  }
+
+  /**
+   * Returns `whole` if no majority-acknowledged write can be missed, `waiting` if too few nodes have responded to
+   * start, or `broken` if writes may have been missed and the watcher must rescan.
+   */
+  judge(homeSets: readonly (readonly string[])[]): 'whole' | 'waiting' | 'broken' {
+    this.#closeGaps(homeSets);
+    const isWhole = meetsMajorities(homeSets, (node) => this.#logs.get(node)?.isCovered === true);
+    if (!isWhole) return this.#hasBegun ? 'broken' : 'waiting';
+    this.#hasBegun = true;
+    return 'whole';
+  }
+
+  /** Whether the watch has started and no log has an uncovered gap. */
+  get isComplete(): boolean {
+    return this.#hasBegun && [...this.#logs.values()].every(({ isCovered }) => isCovered);
+  }
+
+  /**
+   * Whether the watcher has received every write that a majority had acknowledged when it subscribed. One log from
+   * every majority is enough, so a node that is down does not delay this.
+   */
+  isRead(homeSets: readonly (readonly string[])[]): boolean {
+    return meetsMajorities(homeSets, (node) => {
+      const { isCovered, askedAt, readUntil } = this.#logs.get(node) ?? UNKNOWN;
+      return isCovered && readUntil > 0 && readUntil === askedAt;
+    });
+  }
+
+  /** The positions from which a later watcher can resume. */
+  get places(): ChangeLogPositions {
+    const covered = [...this.#logs].filter(([, { isCovered }]) => isCovered);
+    return new Map(covered.map(([node, { place }]) => [node, place!]));
+  }
+
+  /** Marks a log as covered once the other logs have been read past its gap. */
+  #closeGaps(homeSets: readonly (readonly string[])[]): void {
+    for (const [node, log] of this.#logs) {
+      if (log.isCovered || log.place === undefined) continue;
+      log.isCovered = meetsMajorities(homeSets, (other) => {
+        const { isCovered, readUntil } = this.#logs.get(other) ?? UNKNOWN;
+        return other !== node && isCovered && readUntil > log.brokenAt;
+      });
+    }
+  }
+
+  #noteRead(log: FollowedLog): void {
+    if (log.place!.position >= log.end) log.readUntil = log.askedAt;
+  }
+
+  #log(node: string): FollowedLog {
+    let log = this.#logs.get(node);
+    if (log === undefined) this.#logs.set(node, (log = new FollowedLog()));
+    return log;
+  }
+}
+
+const UNKNOWN = new FollowedLog();
+
+/** Whether the nodes that match `has` intersect every majority of every replica set. */
+export function meetsMajorities(homeSets: readonly (readonly string[])[], has: (node: string) => boolean): boolean {
+  return homeSets.every((homes) => homes.filter((home) => !has(home)).length < majority(homes.length));
+}

@@ -1,0 +1,60 @@
+/** Converts errors to HTTP problem details (RFC 9457), including the fields of FulcrumError. */
+import { FulcrumError, type ErrorCode } from '../../core/errors.js';
+import { TooLarge, type GatewayResponse } from './exchange.js';
+
+/**
+ * HTTP status by error code. TIMEOUT and OUTCOME_UNKNOWN share 504 and differ in `definite`. LEVEL_NOT_MET is a 503
+ * although the write was applied. A 5xx without `definite: true` is safe to retry only with the same Idempotency-Key.
+ */
+const STATUSES: Readonly<Record<ErrorCode, number>> = {
+  INVALID_ARGUMENT: 400,
+  UNAUTHENTICATED: 401,
+  PERMISSION_DENIED: 403,
+  NOT_FOUND: 404,
+  CONDITION_FAILED: 412,
+  OP_MISMATCH: 422,
+  THROTTLED: 429,
+  ABORTED: 499,
+  LEVEL_NOT_MET: 503,
+  UNAVAILABLE: 503,
+  OVERLOADED: 503,
+  CIRCUIT_OPEN: 503,
+  CLOCK_SKEW: 503,
+  STALE_EPOCH: 503,
+  TOO_OLD: 503,
+  TIMEOUT: 504,
+  OUTCOME_UNKNOWN: 504,
+};
+
+/** Minimum Retry-After of 429 and 503 responses. */
+const RETRY_AFTER_SECONDS = 1;
+
+/** Authentication challenge: Basic for browsers, Bearer for other clients. */
+export const AUTH_CHALLENGE = { 'www-authenticate': 'Basic realm="fulcrum", Bearer' };
+
+export function problemOf(error: unknown): GatewayResponse {
+  if (error instanceof TooLarge) return problem(413, error.message, { code: 'INVALID_ARGUMENT', definite: true });
+  if (!(error instanceof FulcrumError)) {
+    return problem(500, 'Internal gateway error. See the gateway log.', { code: 'FAILED', definite: false });
+  }
+  const status = STATUSES[error.code];
+  const { message, ...details } = error.toJSON();
+  const isUnknown = error.code === 'UNAUTHENTICATED';
+  if (isUnknown) return problem(status, message, details, AUTH_CHALLENGE);
+  const isToWait = status === 429 || status === 503;
+  const seconds = Math.max(RETRY_AFTER_SECONDS, Math.ceil((error.retryAfterMs ?? 0) / 1_000));
+  return problem(status, message, details, isToWait ? { 'retry-after': String(seconds) } : {});
+}
+
+export function problem(
+  status: number,
+  detail: string,
+  more: object = {},
+  headers: Readonly<Record<string, string>> = {},
+): GatewayResponse {
+  return {
+    status,
+    headers: { 'content-type': 'application/problem+json', 'cache-control': 'no-store', ...headers },
+    body: `${JSON.stringify({ type: 'about:blank', status, detail, ...more })}\n`,
+  };
+}

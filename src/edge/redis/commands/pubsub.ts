@@ -1,0 +1,140 @@
+/** Pub/sub commands for keyspace notifications, and CLIENT TRACKING for client-side caches. */
+import type { RedisSession } from '../session.js';
+import { INVALIDATE, Subscriptions } from '../pubsub/subscriptions.js';
+import { Tracking, type Invalidate } from '../pubsub/tracking.js';
+import { ErrorReply, OK, Push, MultiReply, type RespReply } from '../resp/reply.js';
+import { keyIn } from '../rules/key-names.js';
+import type { CommandArgs } from '../resp/command-args.js';
+import type { CommandCall, Command } from './command.js';
+
+const CHANNELS_MAX = 10_000;
+
+export const PUBSUB: readonly Command[] = [
+  {
+    name: 'SUBSCRIBE',
+    arity: -2,
+    isAlone: true,
+    amidMulti: 'refused',
+    summary: 'Subscribes to keyspace notification channels.',
+    run: (call) => begin(call, 'subscribe'),
+  },
+  {
+    name: 'PSUBSCRIBE',
+    arity: -2,
+    isAlone: true,
+    amidMulti: 'refused',
+    summary: 'Subscribes to channels that match patterns.',
+    run: (call) => begin(call, 'psubscribe'),
+  },
+  {
+    name: 'UNSUBSCRIBE',
+    arity: -1,
+    amidMulti: 'refused',
+    summary: 'Unsubscribes from channels.',
+    run: (call) => end(call, 'unsubscribe'),
+  },
+  {
+    name: 'PUNSUBSCRIBE',
+    arity: -1,
+    amidMulti: 'refused',
+    summary: 'Unsubscribes from patterns.',
+    run: (call) => end(call, 'punsubscribe'),
+  },
+];
+
+/** Subscribes, and replies only once the change feed is active, so that no later write is missed. */
+async function begin({ words, session }: CommandCall, how: 'subscribe' | 'psubscribe'): Promise<RespReply> {
+  const names = textsFrom(words, 1);
+  const unknown = names.find((name) => how === 'subscribe' && !Subscriptions.isChannel(name));
+  if (unknown !== undefined)
+    throw new ErrorReply(
+      `ERR Cannot subscribe to '${unknown}': PUBLISH is not supported. For key changes, use __keyspace@0__:KEY.`,
+    );
+  const subscriptions = session.subscriptions ?? subscribed(session);
+  if (subscriptions.count + names.length > CHANNELS_MAX)
+    throw new ErrorReply('ERR too many channels for one connection');
+  const present = how === 'subscribe' ? subscriptions.channels : subscriptions.patterns;
+  await session.hearing;
+  return new MultiReply(
+    names.map((name) => {
+      present.add(name);
+      return new Push([how, Buffer.from(name, 'latin1'), subscriptions.count]);
+    }),
+  );
+}
+
+function end({ words, session }: CommandCall, how: 'unsubscribe' | 'punsubscribe'): RespReply {
+  const { subscriptions } = session;
+  const present = how === 'unsubscribe' ? subscriptions?.channels : subscriptions?.patterns;
+  const names = words.count > 1 ? textsFrom(words, 1) : [...(present ?? [])];
+  const replies = names.map((name) => {
+    present?.delete(name);
+    return new Push([how, Buffer.from(name, 'latin1'), subscriptions?.count ?? 0]);
+  });
+  if (subscriptions?.count === 0) session.unsubscribe();
+  return new MultiReply(replies.length > 0 ? replies : [new Push([how, null, subscriptions?.count ?? 0])]);
+}
+
+function subscribed(session: RedisSession): Subscriptions {
+  const told = (text: string): Uint8Array => Buffer.from(text, 'latin1');
+  const subscriptions = new Subscriptions((channel, payload, pattern) => {
+    const found = pattern === undefined ? ['message'] : ['pmessage', told(pattern)];
+    session.tell(new Push([...found, told(channel), told(payload)]));
+  });
+  session.subscribe(subscriptions);
+  return subscriptions;
+}
+
+/** CLIENT TRACKING ON|OFF [REDIRECT id] [BCAST] [PREFIX prefix …] */
+export async function track({ words, session, door }: CommandCall): Promise<RespReply> {
+  const how = words.count > 2 ? words.name(2) : '';
+  if (how === 'OFF') {
+    session.untrack();
+    return OK;
+  }
+  if (how !== 'ON') throw new ErrorReply('ERR syntax error');
+  const { redirect, prefixes } = trackingIn(words);
+  const other = redirect === undefined ? undefined : door.sessions.get(redirect);
+  if (redirect !== undefined && other === undefined)
+    throw new ErrorReply('ERR The client ID you want redirect to does not exist');
+  if (other === undefined && session.protocol === 2)
+    throw new ErrorReply(
+      'ERR RESP2 tracking needs a second connection: use CLIENT TRACKING ON REDIRECT id, or switch with HELLO 3.',
+    );
+  session.track(new Tracking(other === undefined ? pushedTo(session) : publishedTo(other), prefixes));
+  await session.hearing;
+  return OK;
+}
+
+function trackingIn(words: CommandArgs): { readonly redirect?: number; readonly prefixes?: readonly string[] } {
+  let redirect: number | undefined;
+  let isBroadcast = false;
+  const prefixes: string[] = [];
+  for (let at = 3; at < words.count; at += 1) {
+    const option = words.name(at);
+    if (option === 'BCAST') isBroadcast = true;
+    else if (option === 'REDIRECT' && at + 1 < words.count) redirect = Number(words.text((at += 1)));
+    else if (option === 'PREFIX' && at + 1 < words.count) prefixes.push(keyIn(words, (at += 1)));
+    else throw new ErrorReply(`ERR CLIENT TRACKING supports REDIRECT, BCAST and PREFIX, not ${option}`);
+  }
+  if (prefixes.length > 0 && !isBroadcast) throw new ErrorReply('ERR PREFIX option requires BCAST mode to be enabled');
+  return {
+    ...(redirect === undefined || redirect === 0 ? {} : { redirect }),
+    ...(isBroadcast ? { prefixes: prefixes.length > 0 ? prefixes : [''] } : {}),
+  };
+}
+
+function pushedTo(session: RedisSession): Invalidate {
+  return (keys) => session.tell(new Push(['invalidate', keys]));
+}
+
+/** Sends invalidations to the REDIRECT connection, if it has subscribed to the invalidation channel. */
+function publishedTo(session: RedisSession): Invalidate {
+  return (keys) => {
+    if (session.subscriptions?.channels.has(INVALIDATE) === true) session.tell(new Push(['message', INVALIDATE, keys]));
+  };
+}
+
+function textsFrom(words: CommandArgs, first: number): string[] {
+  return Array.from({ length: words.count - first }, (_, index) => words.bytes(index + first).toString('latin1'));
+}

@@ -1,0 +1,29 @@
+/** Converts Fulcrum errors to Redis errors: a prefix that clients recognize, followed by the message. */
+import { FulcrumError, messageOf, type ErrorCode } from '../../core/errors.js';
+import { ErrorReply } from './resp/reply.js';
+
+/** Redis error prefixes by error code. An unlisted code is used as its own prefix. */
+const WORDS: Partial<Readonly<Record<ErrorCode, string>>> = {
+  INVALID_ARGUMENT: 'ERR',
+  UNAUTHENTICATED: 'NOAUTH',
+  PERMISSION_DENIED: 'NOPERM',
+  UNAVAILABLE: 'TRYAGAIN',
+  TIMEOUT: 'TRYAGAIN',
+  CONDITION_FAILED: 'TRYAGAIN',
+  TOO_OLD: 'TRYAGAIN',
+  THROTTLED: 'TRYAGAIN',
+  OVERLOADED: 'TRYAGAIN',
+  CIRCUIT_OPEN: 'TRYAGAIN',
+  CLOCK_SKEW: 'TRYAGAIN',
+  STALE_EPOCH: 'TRYAGAIN',
+};
+
+export const NO_AUTH = new ErrorReply(
+  'NOAUTH Authentication required: AUTH NAME SECRET, with the token printed by `fulcrum user add`.',
+);
+
+export function replyFailure(error: unknown): ErrorReply {
+  if (error instanceof ErrorReply) return error;
+  if (!(error instanceof FulcrumError)) return new ErrorReply(`ERR ${messageOf(error)}`);
+  return new ErrorReply(`${WORDS[error.code] ?? error.code} ${error.message}`);
+}

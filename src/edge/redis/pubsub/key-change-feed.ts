@@ -1,0 +1,57 @@
+/** Feed of key changes, shared by all connections of one user. It is open only while it has listeners. */
+import type { Client } from '../../../client/client.js';
+import type { KeyListener } from '../../../client/watch/key-listener.js';
+
+interface Following {
+  /** Resolves once the feed is active. */
+  readonly begun: Promise<void>;
+  readonly stop: () => void;
+}
+
+export class KeyChangeFeed {
+  readonly #listeners = new Set<KeyListener>();
+  #following: Following | undefined;
+
+  constructor(private readonly store: Pick<Client, 'followKeys'>) {}
+
+  /** Resolves once the nodes report all changes. After that, listeners get `missed` only for real gaps. */
+  get begun(): Promise<void> {
+    return this.#following?.begun ?? Promise.resolve();
+  }
+
+  /** Adds a listener and returns a function that removes it. */
+  listen(listener: KeyListener): () => void {
+    this.#following ??= this.#follow();
+    this.#listeners.add(listener);
+    return () => {
+      if (!this.#listeners.delete(listener) || this.#listeners.size > 0) return;
+      this.#following?.stop();
+      this.#following = undefined;
+    };
+  }
+
+  #follow(): Following {
+    let begin: (() => void) | undefined;
+    let fail: (reason: Error) => void;
+    const begun = new Promise<void>((resolve, reject) => {
+      begin = resolve;
+      fail = reject;
+    });
+    begun.catch(() => undefined);
+    const stop = this.store.followKeys({
+      changed: (changes) => {
+        for (const one of this.#listeners) one.changed(changes);
+      },
+      missed: () => {
+        if (begin === undefined) for (const one of this.#listeners) one.missed();
+        begin?.();
+        begin = undefined;
+      },
+      failed: (reason) => {
+        fail(reason);
+        for (const one of this.#listeners) one.failed?.(reason);
+      },
+    });
+    return { begun, stop };
+  }
+}

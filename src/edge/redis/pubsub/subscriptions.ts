@@ -1,0 +1,59 @@
+/**
+ * Keyspace notifications. `__keyspace@0__:KEY` carries the event name, and `__keyevent@0__:EVENT` carries the key. The
+ * only events are `set` and `del`; expiry is reported as `del`.
+ */
+import type { KeyListener } from '../../../client/watch/key-listener.js';
+import { compareBallots, type Ballot } from '../../../core/register/ballot.js';
+import type { KeyChange } from '../../../core/watch/change-history.js';
+import { matchesGlob } from '../rules/glob.js';
+import { latin1OfKey } from '../rules/key-names.js';
+
+const KEYSPACE = '__keyspace@0__:';
+const KEYEVENT = '__keyevent@0__:';
+/** The channel on which RESP2 clients receive cache invalidations. */
+export const INVALIDATE = '__redis__:invalidate';
+/** Number of keys tracked for deduplication, which is needed because every replica reports each change. */
+const RECENT_MAX = 10_000;
+
+/** Delivers a message. `pattern` is set only for pattern subscriptions. Strings hold bytes as Latin-1. */
+type Message = (channel: string, payload: string, pattern: string | undefined) => void;
+
+export class Subscriptions implements Pick<KeyListener, 'changed'> {
+  readonly channels = new Set<string>();
+  readonly patterns = new Set<string>();
+  readonly #recent = new Map<string, Ballot>();
+
+  constructor(private readonly tell: Message) {}
+
+  /** Whether Fulcrum can publish on this channel. */
+  static isChannel(name: string): boolean {
+    return [KEYSPACE, KEYEVENT, INVALIDATE].some((one) => name.startsWith(one));
+  }
+
+  get count(): number {
+    return this.channels.size + this.patterns.size;
+  }
+
+  changed(changes: readonly KeyChange[]): void {
+    for (const change of changes) {
+      if (!this.#isNewChange(change)) continue;
+      const [key, event] = [latin1OfKey(change.key), change.deleted ? 'del' : 'set'];
+      this.#publish(KEYSPACE + key, event);
+      this.#publish(KEYEVENT + event, key);
+    }
+  }
+
+  #publish(channel: string, payload: string): void {
+    if (this.channels.has(channel)) this.tell(channel, payload, undefined);
+    for (const pattern of this.patterns) if (matchesGlob(pattern, channel)) this.tell(channel, payload, pattern);
+  }
+
+  #isNewChange({ key, accepted }: KeyChange): boolean {
+    const known = this.#recent.get(key);
+    if (known !== undefined && compareBallots(accepted, known) <= 0) return false;
+    this.#recent.delete(key);
+    this.#recent.set(key, accepted);
+    if (this.#recent.size > RECENT_MAX) this.#recent.delete(this.#recent.keys().next().value!);
+    return true;
+  }
+}

@@ -1,0 +1,82 @@
+/** State shared by all connections of a Redis endpoint: SDK clients, scan cursors and statistics. */
+import type { Client } from '../../client/client.js';
+import { FulcrumError } from '../../core/errors.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Random } from '../../ports/random.js';
+import type { UserClients } from '../gateway/user-clients.js';
+import { KeyChangeFeed } from './pubsub/key-change-feed.js';
+import { ErrorReply } from './resp/reply.js';
+import { ScanCursors } from './scan-cursors.js';
+import type { UserEntry, RedisSession } from './session.js';
+import { KeyQueues, type KeyStore } from './store/key-queues.js';
+
+export interface ServerDeps {
+  /** Client for anonymous connections, or undefined if authentication is required. The caller must close it. */
+  readonly client: KeyStore | undefined;
+  readonly users: Pick<UserClients, 'use'>;
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Version of the package. */
+  readonly version: string;
+}
+
+export class ServerContext {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly version: string;
+  readonly places: ScanCursors;
+  readonly sessions = new Map<number, RedisSession>();
+  readonly startedMs: number;
+  port = 0;
+  commands = 0;
+  connections = 0;
+  readonly #users: Pick<UserClients, 'use'>;
+  readonly #anonymous: UserEntry | undefined;
+  /** Key queues and change feed per SDK client, shared by all connections of the same user. */
+  readonly #shared = new WeakMap<KeyStore, Pick<UserEntry, 'turns' | 'news'>>();
+
+  constructor({ client, users, clock, random, version }: ServerDeps) {
+    this.clock = clock;
+    this.random = random;
+    this.version = version;
+    this.places = new ScanCursors(random);
+    this.startedMs = clock.monotonicMs();
+    this.#users = users;
+    this.#anonymous = client && this.#entry(client, undefined, () => undefined);
+  }
+
+  /** The anonymous user, or undefined if authentication is required. */
+  get anybody(): UserEntry | undefined {
+    return this.#anonymous;
+  }
+
+  /** Authenticates a token. Throws WRONGPASS if it is invalid. */
+  async authenticate(token: string): Promise<UserEntry> {
+    try {
+      return await new Promise<UserEntry>((resolve, reject) => {
+        const stay = (client: Client): Promise<void> =>
+          new Promise((leave) => resolve(this.#entry(client, token.split(':', 1)[0], leave)));
+        this.#users.use(token, stay).catch(reject);
+      });
+    } catch (error) {
+      if (!(error instanceof FulcrumError) || !['UNAUTHENTICATED', 'INVALID_ARGUMENT'].includes(error.code))
+        throw error;
+      throw new ErrorReply(`WRONGPASS invalid username-password pair or user is disabled. ${error.message}`);
+    }
+  }
+
+  /** The wall clock in milliseconds. */
+  nowMs(): number {
+    return Math.floor(this.clock.physicalMicros() / 1_000);
+  }
+
+  #entry(store: KeyStore, user: string | undefined, leave: () => void): UserEntry {
+    const { clock, random } = this;
+    const shared = this.#shared.get(store) ?? {
+      turns: new KeyQueues({ store, clock, random }),
+      news: new KeyChangeFeed(store),
+    };
+    this.#shared.set(store, shared);
+    return { store, ...shared, user, leave };
+  }
+}

@@ -1,0 +1,215 @@
+/**
+ * Per-key queues that apply a user's commands in arrival order. Adjacent commands of the same kind form a batch: reads
+ * share one result, only the last SET is sent, and read-modify-write edits are combined into one write. This keeps the
+ * number of cluster requests for a hot key low.
+ */
+import type { Client } from '../../../client/client.js';
+import type { GetResult, MutateResult } from '../../../client/results.js';
+import type { Level } from '../../../core/level.js';
+import { defaultLevel, isConsensus } from '../../../core/policy.js';
+import type { Clock } from '../../../ports/clock.js';
+import type { Random } from '../../../ports/random.js';
+import { RecentKeys } from './recent-keys.js';
+import { resolveUnknownOutcome } from './unknown-outcomes.js';
+import { retryTransient } from './transient-retry.js';
+import { applyChanges, type EditResult, type Edit, type KnownValue, type WaitingEdit } from './read-modify-write.js';
+
+/** The part of the SDK client that the Redis endpoint uses. */
+export type KeyStore = Pick<
+  Client,
+  | 'own'
+  | 'atHand'
+  | 'get'
+  | 'put'
+  | 'delete'
+  | 'compareAndSet'
+  | 'resolve'
+  | 'listKeys'
+  | 'followKeys'
+  | 'cluster'
+  | 'nearCache'
+>;
+
+interface QueueDeps {
+  readonly store: KeyStore;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+/** A consistency level, or undefined for the client's default. */
+type RequestedLevel = Level | undefined;
+
+interface Put {
+  readonly value: Uint8Array;
+  readonly ttlMs: number | undefined;
+}
+
+/** Result of a GET. */
+export type KeyRead = Pick<GetResult, 'found' | 'value' | 'receipt'>;
+
+/** Result of a SET. */
+type Written = Pick<MutateResult, 'receipt'>;
+
+class KeyBatch {
+  /** The batch's result. Its type depends on `kind`. */
+  done!: Promise<unknown>;
+  /** Whether more commands of the same kind and level may join the batch. */
+  isOpen = true;
+  /** The value that a `put` batch writes. */
+  put: Put | undefined;
+  /** The edits that a `change` batch applies. */
+  waiting: WaitingEdit[] = NO_EDITS;
+
+  constructor(
+    readonly kind: 'read' | 'put' | 'delete' | 'change',
+    readonly level: RequestedLevel,
+  ) {}
+
+  isFor(kind: KeyBatch['kind'], level: RequestedLevel): boolean {
+    return this.isOpen && this.kind === kind && this.level === level;
+  }
+}
+
+const NO_EDITS: WaitingEdit[] = [];
+
+export class KeyQueues {
+  /** The last batch in each key's queue. */
+  readonly #last = new Map<string, KeyBatch>();
+  /** Recently written keys whose write may not have reached the in-process node yet. */
+  readonly #remoteWrites: RecentKeys;
+  /** Read batches started in this event loop iteration. They are sent when it ends. */
+  #unsent: KeyBatch[] = [];
+
+  constructor(private readonly parts: QueueDeps) {
+    this.#remoteWrites = new RecentKeys(parts.clock);
+  }
+
+  read(key: string, level: RequestedLevel): Promise<GetResult> {
+    const before = this.#last.get(key);
+    if (before?.isFor('read', level) === true) return before.done as Promise<GetResult>;
+    const turn = new KeyBatch('read', level);
+    return this.#enqueue(key, turn, before, () => {
+      this.#closeWhenSent(turn);
+      return retryTransient(this.parts.clock, () => this.#read(key, level));
+    });
+  }
+
+  /** Reads synchronously from the near cache or the in-process node. Returns undefined if `read` is needed instead. */
+  held(key: string, level: RequestedLevel): KeyRead | undefined {
+    if (this.#last.has(key) || this.#remoteWrites.has(key)) return undefined;
+    const { store } = this.parts;
+    return (level === undefined ? store.nearCache?.fresh(key) : undefined) ?? store.atHand(key, level);
+  }
+
+  put(key: string, put: Put, level: RequestedLevel): Promise<Written> {
+    const before = this.#last.get(key);
+    if (before?.isFor('put', level) === true) {
+      before.put = put;
+      return before.done as Promise<Written>;
+    }
+    const turn = new KeyBatch('put', level);
+    turn.put = put;
+    return this.#enqueue(key, turn, before, () => {
+      turn.isOpen = false;
+      return this.#put(key, turn.put!, level).catch((error: unknown) => this.#putAgain(key, turn.put!, level, error));
+    });
+  }
+
+  /** Deletes a key. A last-writer-wins delete cannot report `existed`, so it is preceded by a read. */
+  delete(key: string, level: RequestedLevel): Promise<MutateResult> {
+    const turn = new KeyBatch('delete', level);
+    turn.isOpen = false;
+    return this.#enqueue(key, turn, this.#last.get(key), () =>
+      retryTransient(this.parts.clock, () => this.#delete(key, level)),
+    );
+  }
+
+  /**
+   * Queues a read-modify-write. It needs consensus under every policy, so the level is at least QUORUM. `guess` is the
+   * key's likely current value; a correct guess saves a read.
+   */
+  change(key: string, change: Edit, asked: RequestedLevel, guess?: KnownValue): Promise<EditResult> {
+    const level = asked === 'ALL' ? 'ALL' : 'QUORUM';
+    return new Promise((resolve, reject) => {
+      const before = this.#last.get(key);
+      const one = { change, resolve, reject };
+      if (before?.isFor('change', level) === true) {
+        before.waiting.push(one);
+        return;
+      }
+      const turn = new KeyBatch('change', level);
+      turn.waiting = [one];
+      void this.#enqueue(key, turn, before, async (): Promise<KnownValue | undefined> => {
+        turn.isOpen = false;
+        const left = before?.kind === 'change' ? ((await before.done) as KnownValue | undefined) : undefined;
+        return applyChanges(this.parts, { key, level, waiting: turn.waiting, known: left ?? guess });
+      });
+    });
+  }
+
+  /** Appends a batch to the key's queue, starting it immediately if the queue is empty. */
+  #enqueue<T>(key: string, turn: KeyBatch, before: KeyBatch | undefined, begin: () => Promise<T>): Promise<T> {
+    this.#last.set(key, turn);
+    const done = before === undefined ? begin() : before.done.then(begin, begin);
+    turn.done = done;
+    const leave = (result: unknown): void => {
+      if (this.#last.get(key) === turn) this.#last.delete(key);
+      if (turn.kind !== 'read') this.#trackRemoteWrite(key, result as Partial<Written> | undefined);
+    };
+    done.then(leave, leave);
+    return done;
+  }
+
+  /** Records writes that bypassed the in-process node, because a local read at ONE could miss them. */
+  #trackRemoteWrite(key: string, written: Partial<Written> | undefined): void {
+    const { own } = this.parts.store;
+    if (own === undefined) return;
+    const { coordinator, replicas } = written?.receipt ?? {};
+    if (coordinator === own || replicas?.includes(own) === true) this.#remoteWrites.delete(key);
+    else this.#remoteWrites.add(key);
+  }
+
+  #levelToRead(key: string, asked: RequestedLevel): RequestedLevel {
+    return this.#remoteWrites.has(key) && asked !== 'ALL' ? 'QUORUM' : asked;
+  }
+
+  #read(key: string, asked: RequestedLevel): Promise<GetResult> {
+    const { store } = this.parts;
+    const level = this.#levelToRead(key, asked);
+    // An explicit level bypasses the near cache.
+    if (level === undefined && store.nearCache !== undefined) return store.nearCache.get(key);
+    return store.get(key, { level });
+  }
+
+  #put(key: string, { value, ttlMs }: Put, level: RequestedLevel): Promise<Written> {
+    const { store, clock } = this.parts;
+    return retryTransient(clock, () => store.put(key, value, ttlMs === undefined ? { level } : { level, ttlMs }));
+  }
+
+  /** Retries a put only if it was definitely not applied. A duplicate could overwrite a later write. */
+  async #putAgain(key: string, put: Put, level: RequestedLevel, error: unknown): Promise<Written> {
+    const found = await resolveUnknownOutcome(this.parts, key, error);
+    return found?.receipt === undefined ? this.#put(key, put, level) : { receipt: found.receipt };
+  }
+
+  async #delete(key: string, level: RequestedLevel): Promise<MutateResult> {
+    const { store } = this.parts;
+    const { policy } = store.cluster;
+    const isLooking = isConsensus(policy, level ?? defaultLevel(policy));
+    const found = isLooking ? undefined : (await store.get(key, { level: this.#levelToRead(key, level) })).found;
+    const result = await store.delete(key, { level });
+    return found === undefined || result.existed !== undefined ? result : { ...result, existed: found };
+  }
+
+  /**
+   * Closes a read batch at the end of this event loop iteration, when its request is sent. A read that joined after
+   * that could receive a stale result.
+   */
+  #closeWhenSent(turn: KeyBatch): void {
+    if (this.#unsent.push(turn) > 1) return;
+    this.parts.clock.defer(() => {
+      for (const one of this.#unsent) one.isOpen = false;
+      this.#unsent = [];
+    });
+  }
+}

@@ -1,0 +1,169 @@
+/**
+ * Atomic read-modify-write: reads a key, applies edits, writes with compare-and-set, and retries on conflict. A write
+ * with an unknown outcome is resolved before any retry, so each edit takes effect exactly once.
+ */
+import type { Client } from '../../../client/client.js';
+import { TOTAL_TIMEOUT_MS } from '../../../core/defaults.js';
+import { FulcrumError, retryableRefusal, type ErrorCode } from '../../../core/errors.js';
+import type { Level } from '../../../core/level.js';
+import type { Receipt } from '../../../core/receipt.js';
+import type { Clock } from '../../../ports/clock.js';
+import type { Random } from '../../../ports/random.js';
+import type { RespReply } from '../resp/reply.js';
+import { resolveUnknownOutcome, backOff, type FoundWrite } from './unknown-outcomes.js';
+import { retryTransient } from './transient-retry.js';
+
+/** A decoded value and its expiry time in Unix milliseconds. */
+export interface ExpiringValue {
+  readonly value: unknown;
+  readonly expiresAtMs: number | undefined;
+}
+
+/** Computes a command's reply and the next value (null if absent). Returning `held` as `next` skips the write. */
+export type Edit = (
+  held: ExpiringValue | null,
+  nowMs: number,
+) => { readonly reply: RespReply; readonly next: ExpiringValue | null };
+
+export interface EditResult {
+  readonly reply: RespReply;
+  readonly receipt: Receipt;
+}
+
+export interface WaitingEdit {
+  readonly change: Edit;
+  readonly resolve: (answered: EditResult) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** A key's last known value and version. */
+export interface KnownValue {
+  readonly held: ExpiringValue | null;
+  readonly version: string;
+}
+
+interface EditDeps {
+  readonly store: Pick<Client, 'get' | 'delete' | 'compareAndSet' | 'resolve'>;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+interface ChangePlan {
+  readonly key: string;
+  readonly level: Exclude<Level, 'ONE'>;
+  readonly waiting: readonly WaitingEdit[];
+  /** The expected current value. If it is correct, no read is needed. */
+  readonly known: KnownValue | undefined;
+}
+
+/** Errors after which nothing was written and the edits are retried. */
+const RETRY_CODES: readonly ErrorCode[] = ['CONDITION_FAILED', 'TOO_OLD'];
+
+/** Applies the edits and settles their promises. Resolves to the resulting value, or undefined on failure. */
+export async function applyChanges(parts: EditDeps, plan: ChangePlan): Promise<KnownValue | undefined> {
+  try {
+    return await new ReadModifyWrite(parts, plan).run();
+  } catch (error) {
+    for (const { reject } of plan.waiting) reject(error);
+    return undefined;
+  }
+}
+
+class ReadModifyWrite {
+  readonly #deadlineMs: number;
+
+  constructor(
+    private readonly parts: EditDeps,
+    private readonly plan: ChangePlan,
+  ) {
+    this.#deadlineMs = parts.clock.monotonicMs() + TOTAL_TIMEOUT_MS;
+  }
+
+  async run(): Promise<KnownValue | undefined> {
+    const known = this.plan.known && (await this.#try(this.plan.known));
+    if (known !== undefined) return known;
+    for (let attempt = 0; ; attempt += 1) {
+      const { found, value, expiresAtMs, version, receipt } = await this.#read();
+      const held = found ? { value, expiresAtMs } : null;
+      const standing = { held, version: found && version !== undefined ? version : 'absent' };
+      const done = await this.#try(standing, receipt);
+      if (done !== undefined) return done;
+      await backOff(this.parts, attempt);
+    }
+  }
+
+  /** Makes one attempt. Returns undefined on a conflict, or if nothing changed and no read confirmed the value. */
+  async #try(standing: KnownValue, read?: Receipt): Promise<KnownValue | undefined> {
+    const nowMs = this.#nowMs();
+    const { answers, held } = applied(this.plan.waiting, standing.held, nowMs);
+    const isUnchanged = held === standing.held;
+    if (isUnchanged && read === undefined) return undefined;
+    const written = isUnchanged ? { version: standing.version, receipt: read } : await this.#write(standing, held);
+    if (written === undefined) return undefined;
+    this.plan.waiting.forEach(({ resolve, reject }, index) => {
+      const answer = answers[index]!;
+      if (answer instanceof Error) reject(answer);
+      else resolve({ reply: answer.reply, receipt: written.receipt! });
+    });
+    // A deleted key has a version, but the next compare-and-set must expect `absent`.
+    return { held, version: held === null ? 'absent' : written.version! };
+  }
+
+  #read(): ReturnType<Client['get']> {
+    const { store, clock } = this.parts;
+    const { key, level } = this.plan;
+    return retryTransient(clock, () => store.get(key, { level, timeoutMs: this.#leftMs() }));
+  }
+
+  /** Writes with compare-and-set. Returns undefined if the write was not applied. */
+  async #write(
+    { held: before, version: expect }: KnownValue,
+    next: ExpiringValue | null,
+  ): Promise<FoundWrite | undefined> {
+    const { store, clock } = this.parts;
+    const { key, level } = this.plan;
+    try {
+      return await retryTransient(clock, () => {
+        const terms = { expect, level, timeoutMs: this.#leftMs() };
+        if (next === null) return store.delete(key, terms);
+        if (before !== null && next.expiresAtMs === before.expiresAtMs)
+          return store.compareAndSet(key, next.value, { ...terms, keepExpiry: true });
+        const ttlMs = next.expiresAtMs === undefined ? undefined : Math.max(1, next.expiresAtMs - this.#nowMs());
+        return store.compareAndSet(key, next.value, { ...terms, ttlMs });
+      });
+    } catch (error) {
+      if (error instanceof FulcrumError && RETRY_CODES.includes(error.code)) return undefined;
+      return resolveUnknownOutcome(this.parts, key, error);
+    }
+  }
+
+  #leftMs(): number {
+    const leftMs = this.#deadlineMs - this.parts.clock.monotonicMs();
+    if (leftMs > 0) return leftMs;
+    const message = `the update of ${JSON.stringify(this.plan.key)} timed out. Nothing was written; try it again`;
+    throw retryableRefusal('TIMEOUT', message);
+  }
+
+  #nowMs(): number {
+    return Math.floor(this.parts.clock.physicalMicros() / 1_000);
+  }
+}
+
+/** Applies the edits in order. An edit that throws leaves the value unchanged. */
+function applied(
+  waiting: readonly WaitingEdit[],
+  first: ExpiringValue | null,
+  nowMs: number,
+): { readonly answers: readonly ({ readonly reply: RespReply } | Error)[]; readonly held: ExpiringValue | null } {
+  let held = first;
+  const answers = waiting.map(({ change }) => {
+    try {
+      const { reply, next } = change(held, nowMs);
+      held = next !== null && next.expiresAtMs !== undefined && next.expiresAtMs <= nowMs ? null : next;
+      return { reply };
+    } catch (error) {
+      return error as Error;
+    }
+  });
+  return { answers, held };
+}

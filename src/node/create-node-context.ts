@@ -1,0 +1,45 @@
+/** Builds the context that all modules of a node share. */
+import { ATTEMPT_TIMEOUT_MS, CLOCK_BOUND_MS } from '../core/defaults.js';
+import { scaledTimeoutMs } from '../core/limits/scaled-timeout.js';
+import { ReceiptShapes } from '../core/receipt.js';
+import { BallotGenerator } from '../core/register/hlc.js';
+import type { Ring } from '../core/ring.js';
+import type { NodeOptions } from './node-options.js';
+import type { PeerWalPositions } from './peers/peer-wal-positions.js';
+import { PeerLinks } from './peers/peer-links.js';
+import { peerPositionsEntry } from './replica/persistent-metadata.js';
+import { Replica } from './replica/replica.js';
+import type { Admission } from './requests/load-shedding.js';
+import { KeyQueue } from './requests/key-queue.js';
+import { OwnerWriteBatch } from './requests/owner-write-batch.js';
+import { RequestBatcher } from './requests/request-batch.js';
+import { CallsInProgress, type CoordinatorContext } from './requests/coordinator-context.js';
+
+export function createNodeContext(
+  options: NodeOptions,
+  heard: PeerWalPositions,
+  ring: Ring,
+  admission: Admission,
+): CoordinatorContext {
+  const { self, clock, random, memory } = options;
+  const { stand, floor, seats } = memory;
+  const { addresses } = seats.layout ?? options.cluster;
+  const tools: CoordinatorContext = {
+    self,
+    clock,
+    random,
+    log: options.log,
+    replica: new Replica({ ...options, floor, besides: () => peerPositionsEntry(heard) }),
+    ring,
+    links: new PeerLinks({ ...options, self: self.node, heard, addresses }),
+    queue: new KeyQueue(),
+    calls: new CallsInProgress(clock),
+    mint: new BallotGenerator(self, CLOCK_BOUND_MS * 1_000, () => random.hex64()),
+    shapes: new ReceiptShapes(stand.policy, self.node, stand.settled),
+    patienceMs: () => scaledTimeoutMs(ATTEMPT_TIMEOUT_MS, admission.requests, admission.bytes),
+    counters: { ownerRounds: 0, slowRounds: 0 },
+    ownerWrites: new RequestBatcher((_, bulk) => new OwnerWriteBatch(tools, bulk)),
+    timed: () => undefined,
+  };
+  return tools;
+}

@@ -1,0 +1,131 @@
+/**
+ * Transport for clients in the node's own process, without serialization or sockets. As on a network stream, replies
+ * are batched per event loop iteration.
+ */
+import type { Micros } from '../core/register/ballot.js';
+import { FulcrumError } from '../core/errors.js';
+import type { Reply, ValueReply } from '../core/request.js';
+import type { Access, Identity } from '../ports/access.js';
+import type { Clock } from '../ports/clock.js';
+import type { Caller, Kv } from '../ports/kv.js';
+import type { Hello, Pipe, PipeEvents, PipeReply, PipeRequest } from '../ports/pipe.js';
+
+interface InProcessDeps {
+  readonly kv: Kv;
+  readonly access: Access;
+  readonly hello: () => Hello;
+  /** The node's clock. */
+  readonly now: () => Micros;
+  readonly clock: Clock;
+}
+
+export class InProcessTransport {
+  readonly #parts: InProcessDeps;
+  readonly #open = new Set<InProcessPipe>();
+
+  constructor(parts: InProcessDeps) {
+    this.#parts = parts;
+  }
+
+  /** Opens a stream for the client called `name`. Throws if authentication fails. */
+  open(name: string, token: string | undefined, events: PipeEvents): InProcessPipe {
+    const who = this.#parts.access.identify({ token, certificate: undefined });
+    if ('code' in who) throw new FulcrumError(who);
+    const pipe = new InProcessPipe(this.#parts, { client: name, connection: name, who }, events, () =>
+      this.#open.delete(pipe),
+    );
+    this.#open.add(pipe);
+    return pipe;
+  }
+
+  /** Sends the node's updated `Hello` to every client. */
+  announce(): void {
+    for (const pipe of this.#open) pipe.announce();
+  }
+
+  /** Closes the streams whose credentials are no longer valid. */
+  usersChanged(): void {
+    for (const pipe of [...this.#open]) pipe.look();
+  }
+
+  stop(): void {
+    for (const pipe of [...this.#open]) pipe.end(new Error('the node has stopped'));
+  }
+}
+
+export class InProcessPipe implements Pipe {
+  /** Always 0, because requests go directly to the node. */
+  readonly queuedBytes = 0;
+  readonly #parts: InProcessDeps;
+  readonly #caller: Caller & { readonly who: Identity };
+  readonly #events: PipeEvents;
+  readonly #forget: () => void;
+  #replies: PipeReply[] = [];
+  #isClosed = false;
+
+  constructor(
+    parts: InProcessDeps,
+    caller: Caller & { readonly who: Identity },
+    events: PipeEvents,
+    forget: () => void,
+  ) {
+    this.#parts = parts;
+    this.#caller = caller;
+    this.#events = events;
+    this.#forget = forget;
+    this.#later(() => events.opened(parts.hello()));
+  }
+
+  /** Executes the requests. The client has already validated their keys and values. */
+  send(batch: readonly PipeRequest[]): void {
+    for (const { id, request } of batch)
+      this.#parts.kv.execute(request, (reply) => this.#reply(id, reply), this.#caller);
+  }
+
+  /** Reads a key at ONE synchronously. Returns undefined if the read needs the normal request path. */
+  atHand(key: string): ValueReply | undefined {
+    if (this.#isClosed) return undefined;
+    const request = { kind: 'get', key, level: 'ONE', allowStale: false, timeoutMs: 1 } as const;
+    return this.#parts.kv.tryLocalRead?.(request, this.#caller);
+  }
+
+  echo(batch: readonly { readonly id: number }[]): void {
+    this.#later(() => this.#events.echoed(batch.map(({ id }) => id)));
+  }
+
+  announce(): void {
+    this.#events.changed(this.#parts.hello());
+  }
+
+  look(): void {
+    const { who } = this.#caller;
+    if (who.grants === undefined) this.end(new FulcrumError(this.#parts.access.refusal(who, 'read', '')!));
+  }
+
+  /** Closes the stream and reports the reason to the client. */
+  end(reason: Error): void {
+    if (this.#isClosed) return;
+    this.close();
+    this.#events.closed(reason);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#forget();
+  }
+
+  #reply(id: number, reply: Reply): void {
+    if (this.#replies.push({ id, reply }) > 1) return;
+    this.#later(() => {
+      const replies = this.#replies;
+      this.#replies = [];
+      this.#events.replied(replies, this.#parts.now());
+    });
+  }
+
+  #later(run: () => void): void {
+    this.#parts.clock.defer(() => {
+      if (!this.#isClosed) run();
+    });
+  }
+}

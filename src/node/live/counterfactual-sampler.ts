@@ -1,0 +1,145 @@
+/**
+ * Samples the requests that this node coordinates and measures the latency and staleness that each other consistency
+ * level would have produced. Sampling never changes or delays the reply.
+ */
+import { AcknowledgedWrites, type AcknowledgedWrite } from '../../core/live/acknowledged-writes.js';
+import { delayOf } from '../../core/live/bounded-staleness.js';
+import { CounterfactualLog } from '../../core/live/counterfactual-log.js';
+import type { ActualAnswer } from '../../core/live/counterfactual-read.js';
+import type { WriteObservation } from '../../core/live/counterfactual-tally.js';
+import type { NodeDelay, TimedWrite } from '../../core/live/peer-latency-samples.js';
+import { LEVELS, requiredReplicas, type Level } from '../../core/level.js';
+import type { Reply, ValueReply } from '../../core/request.js';
+import { Sampler, samplesPerSecond } from '../../core/live/sampler.js';
+import type { PendingRequest } from '../requests/pending-request.js';
+import { SampledRead } from './sampled-read.js';
+import { SampledWrite, type WriteToTime } from '../requests/sampled-write.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+
+interface SamplerDeps {
+  readonly tools: CoordinatorContext;
+  /** Fraction of requests to sample, 0 to 1. 0 disables sampling. */
+  readonly share: number;
+  /** Called for each sampled read with its level and whether it returned stale data. */
+  readonly onChecked: (level: Level, isStale: boolean) => void;
+}
+
+type AnsweredRead = Pick<PendingRequest, 'key' | 'homes' | 'level' | 'startedMs'>;
+
+/** Recent writes that this node acknowledged as coordinator. */
+export interface Acknowledged {
+  /** Acknowledged writes of the requested key. */
+  readonly writes: readonly AcknowledgedWrite[];
+  /** Replica latencies of the most recent sampled write, of any key. */
+  readonly timed: TimedWrite | null;
+}
+
+export class CounterfactualSampler {
+  readonly log: CounterfactualLog;
+  readonly #deps: SamplerDeps;
+  /** Uses up to 5 MB, so it is allocated only if sampling is enabled. */
+  readonly #acknowledged: AcknowledgedWrites | undefined;
+  readonly #reads: Sampler;
+  readonly #writes: Sampler;
+  readonly #readsInFlight = new Set<SampledRead>();
+  readonly #writesInFlight = new Set<SampledWrite>();
+  #timed: TimedWrite | null = null;
+
+  constructor(parts: SamplerDeps) {
+    const unit = (): number => parts.tools.random.unit();
+    this.#deps = parts;
+    this.#acknowledged = parts.share > 0 ? new AcknowledgedWrites() : undefined;
+    this.log = new CounterfactualLog(unit);
+    const perSecondMax = (): number => samplesPerSecond(parts.tools.ring.nodes.length);
+    this.#reads = new Sampler(parts.share, perSecondMax, unit);
+    this.#writes = new Sampler(parts.share, perSecondMax, unit);
+  }
+
+  /** Called after this node replies to a client request, received directly or forwarded by a peer. */
+  answered(pending: PendingRequest, reply: Reply): void {
+    if (this.#deps.share === 0) return;
+    if (pending.request.kind === 'get') {
+      if (this.#reads.takes()) this.#sample(pending, reply);
+    } else if (reply.kind === 'mutated')
+      this.#acknowledged?.add(pending.key, reply.version, this.#deps.tools.clock.physicalMicros());
+  }
+
+  glanced(key: string, homes: readonly string[], reply: ValueReply): void {
+    if (this.#deps.share === 0 || !this.#reads.takes()) return;
+    this.#sample({ key, homes, level: 'ONE', startedMs: this.#deps.tools.clock.monotonicMs() }, reply);
+  }
+
+  /** Starts timing a write that is about to be sent to the replicas. Returns undefined if it is not sampled. */
+  timed(write: WriteToTime): SampledWrite | undefined {
+    if (this.#deps.share === 0 || !this.#writes.takes()) return undefined;
+    const sampled = new SampledWrite(write, this.#deps.tools.clock, this.#onWritten);
+    this.#writesInFlight.add(sampled);
+    return sampled;
+  }
+
+  acknowledgedOf(key: string): Acknowledged {
+    return { writes: this.#acknowledged?.of(key) ?? [], timed: this.#timed };
+  }
+
+  /** Called once a second to update the samplers and finish samples that have timed out. */
+  second(): void {
+    this.#reads.second();
+    this.#writes.second();
+    for (const read of this.#readsInFlight) if (read.isLate) this.#onRead(read);
+    for (const write of this.#writesInFlight) if (write.isLate) this.#onWritten(write);
+  }
+
+  #sample(answered: AnsweredRead, reply: Reply): void {
+    const { tools } = this.#deps;
+    const { key, homes } = answered;
+    const acknowledged = this.#acknowledged?.of(key) ?? [];
+    const onTimed = this.log.addTimed.bind(this.log);
+    const sample = { key, homes, actual: this.#actual(answered, reply), acknowledged, onTimed };
+    const read = new SampledRead(tools, sample, this.#onRead);
+    this.#readsInFlight.add(read);
+    read.start();
+  }
+
+  #actual({ level, startedMs }: AnsweredRead, reply: Reply): ActualAnswer | undefined {
+    if (reply.kind !== 'value') return undefined;
+    const { clock } = this.#deps.tools;
+    const { version, value, accepted } = reply;
+    const begunAt = clock.physicalMicros() - Math.round((clock.monotonicMs() - startedMs) * 1_000);
+    return { level, begunAt, held: { accepted, version, weak: false, isAbsent: value === null } };
+  }
+
+  readonly #onRead = (sampled: SampledRead): void => {
+    if (!this.#readsInFlight.delete(sampled)) return;
+    const observation = sampled.read.observe();
+    const { actual } = observation;
+    if (actual !== undefined) this.#deps.onChecked(actual.level, actual.isStale);
+    const arrivals = new Map(sampled.read.arrivals.map(({ node, latencyMs }) => [node, latencyMs]));
+    const nodes = observation.replicas.map(({ node }) => node);
+    this.log.addRead(observation, this.#delays(nodes, arrivals), this.#deps.tools.clock.monotonicMs());
+  };
+
+  readonly #onWritten = (sampled: SampledWrite): void => {
+    if (!this.#writesInFlight.delete(sampled)) return;
+    const { homes, required } = sampled.write;
+    const times = [...sampled.arrivals.values()].sort((a, b) => a - b);
+    const reached = LEVELS.map((level) => [level, times[requiredReplicas(level, homes.length) - 1]]);
+    const { self, clock } = this.#deps.tools;
+    this.log.addWrite(Object.fromEntries(reached) as WriteObservation, clock.monotonicMs());
+    const delays = this.#delays(homes, sampled.arrivals);
+    if (delays === undefined) return;
+    this.#timed = { required, delays };
+    this.log.addTimed(self.node, this.#timed);
+  };
+
+  /** Returns each replica's delay, this node first, or undefined if the local replica did not reply. */
+  #delays(homes: readonly string[], arrivals: ReadonlyMap<string, number>): NodeDelay[] | undefined {
+    const { self, links } = this.#deps.tools;
+    if (!arrivals.has(self.node)) return undefined;
+    const others = homes.filter((id) => id !== self.node);
+    return [self.node, ...others].map((node) => {
+      const totalMs = arrivals.get(node);
+      if (totalMs === undefined) return { node, there: Infinity, back: 0 };
+      return { node, ...delayOf(totalMs, node === self.node ? 0 : (links.clocks.measured(node)?.roundTripMs ?? 0)) };
+    });
+  }
+}

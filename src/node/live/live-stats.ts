@@ -1,0 +1,168 @@
+/** Live statistics of a node: counters for metrics, and one sample per second for subscribers. */
+import { LIVE_PERIOD_MS } from '../../core/defaults.js';
+import type { Level } from '../../core/level.js';
+import type { LiveSample } from '../../core/live/live-sample.js';
+import type { LiveStats, NodeState, RequestStats } from '../../core/live/node-stats.js';
+import { RequestCounters } from '../../core/live/request-counters.js';
+import { Watchers, type LiveWatcher } from '../../core/live/watchers.js';
+import { defaultLevel } from '../../core/policy.js';
+import { USERS_KEY } from '../../core/permissions.js';
+import type { GetRequest, MutateRequest, Reply, ValueReply } from '../../core/request.js';
+import type { LiveSource } from '../../ports/admin.js';
+import type { Timer } from '../../ports/clock.js';
+import { CounterfactualSampler } from './counterfactual-sampler.js';
+import { operationKind, type PendingRequest } from '../requests/pending-request.js';
+import type { Origin } from '../requests/request-check.js';
+import type { SampledWrite, WriteToTime } from '../requests/sampled-write.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+
+interface LiveStatsDeps {
+  /** Cluster name. */
+  readonly cluster: string;
+  readonly tools: CoordinatorContext;
+  /** Fraction of requests to sample, 0 to 1. */
+  readonly share: number;
+  readonly state: () => NodeState;
+}
+
+export class LiveStatsCollector implements LiveSource {
+  readonly #deps: LiveStatsDeps;
+  readonly #requests = new RequestCounters();
+  readonly #watchers = new Watchers();
+  readonly #counterfactuals: CounterfactualSampler;
+  #timer: Timer | undefined;
+  #startedMs = 0;
+  #sequence = 0;
+  #conflictsBefore = 0;
+
+  constructor(parts: LiveStatsDeps) {
+    const { tools, share } = parts;
+    this.#deps = parts;
+    this.#counterfactuals = new CounterfactualSampler({
+      tools,
+      share,
+      onChecked: (level, isStale) => {
+        this.#requests.checked(level, isStale);
+      },
+    });
+  }
+
+  start(): void {
+    this.#startedMs = this.#deps.tools.clock.monotonicMs();
+    this.#awaitSecond();
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#watchers.end();
+  }
+
+  /** Number of client requests answered so far. */
+  get calls(): number {
+    return this.#requests.calls;
+  }
+
+  /** Records a completed request. */
+  answered(pending: PendingRequest, reply: Reply): void {
+    const { operation, level, startedMs, homes } = pending;
+    const { origin } = pending.source;
+    if (isInternalUserRequest(pending.request, origin)) return;
+    const { clock, self } = this.#deps.tools;
+    this.#requests.add(operation, level, reply, (clock.monotonicMs() - startedMs) / 1_000, origin === 'client');
+    // A forwarded request is sampled by the node that coordinated it.
+    if (origin !== 'self' && homes.includes(self.node)) this.#counterfactuals.answered(pending, reply);
+  }
+
+  /** Records a read at ONE that the local fast path served. */
+  glanced(key: string, homes: readonly string[], reply: ValueReply): void {
+    this.#requests.add('get', 'ONE', reply, 0, true);
+    this.#counterfactuals.glanced(key, homes, reply);
+  }
+
+  /** Records a request that was rejected before it was executed. */
+  refused(request: GetRequest | MutateRequest, level: Level, reply: Reply, origin: Origin): void {
+    if (isInternalUserRequest(request, origin)) return;
+    this.#requests.add(operationKind(request), level, reply, 0, origin === 'client');
+  }
+
+  timed(write: WriteToTime): SampledWrite | undefined {
+    return this.#counterfactuals.timed(write);
+  }
+
+  acknowledgedOf(key: string): ReturnType<CounterfactualSampler['acknowledgedOf']> {
+    return this.#counterfactuals.acknowledgedOf(key);
+  }
+
+  /** Subscribes to the samples. Returns an unsubscribe function, or undefined if there are too many subscribers. */
+  watch(watcher: LiveWatcher): (() => void) | undefined {
+    return this.#watchers.watch(watcher);
+  }
+
+  stats(): { readonly requests: readonly RequestStats[]; readonly live: LiveStats } {
+    const { log } = this.#counterfactuals;
+    const { share, tools } = this.#deps;
+    return {
+      requests: this.#requests.stats(),
+      live: {
+        share,
+        counterfactual: log.totals,
+        staleness: log.sample(share, tools.clock.monotonicMs()).staleness,
+        watchers: this.#watchers.count,
+        watchersDropped: this.#watchers.dropped,
+      },
+    };
+  }
+
+  #awaitSecond(): void {
+    const { clock } = this.#deps.tools;
+    const sinceMs = clock.monotonicMs();
+    this.#timer = clock.setTimer(LIVE_PERIOD_MS, () => {
+      const seconds = (clock.monotonicMs() - sinceMs) / 1_000;
+      this.#awaitSecond();
+      this.#endSecond(seconds);
+    });
+  }
+
+  #endSecond(seconds: number): void {
+    const state = this.#deps.state();
+    this.#sequence += 1;
+    this.#counterfactuals.second();
+    if (this.#watchers.count > 0) this.#watchers.broadcast(this.#sample(seconds, state));
+    this.#requests.next();
+    this.#conflictsBefore = state.repair.conflicts;
+  }
+
+  #sample(seconds: number, { ready, inFlightRequests, stand, peers, repair }: NodeState): LiveSample {
+    const { cluster, share, tools } = this.#deps;
+    const { clock, self } = tools;
+    const { comparing, progress, comparisons, mended, hintsDelivered, conflicts, conflictsKept } = repair;
+    const nowMs = clock.monotonicMs();
+    return {
+      cluster,
+      node: self.node,
+      incarnation: self.incarnation,
+      sequence: this.#sequence,
+      atMs: Math.floor(clock.physicalMicros() / 1_000),
+      seconds,
+      uptimeSeconds: (nowMs - this.#startedMs) / 1_000,
+      ready,
+      inFlightRequests,
+      policy: { ...stand, defaultLevel: defaultLevel(stand.policy) },
+      levels: this.#requests.second(seconds),
+      ...this.#counterfactuals.log.sample(share, nowMs),
+      links: peers.map(({ id, verdict, phi, heardMsAgo, roundTripMs, clockOffsetMs, queuedBytes }) => {
+        return { peer: id, state: verdict, phi, heardMsAgo, roundTripMs, clockOffsetMs, queuedBytes };
+      }),
+      hints: peers
+        .filter(({ hints }) => hints > 0)
+        .map(({ id, hints, hintBytes }) => ({ target: id, kept: hints, keptBytes: hintBytes })),
+      repair: { comparing, progress, comparisons, mended, hintsDelivered },
+      conflicts: { kept: conflictsKept, recorded: conflicts, recordedNow: conflicts - this.#conflictsBefore },
+    };
+  }
+}
+
+/** Whether the request is a node's internal access to the user list, which is not counted as traffic. */
+function isInternalUserRequest({ key }: GetRequest | MutateRequest, origin: Origin): boolean {
+  return origin !== 'client' && key === USERS_KEY;
+}

@@ -1,0 +1,198 @@
+/**
+ * A store with a write-ahead log (WAL): a batch is durable after one synced append. Changes stay in memory until a
+ * checkpoint flushes them to the backing store (LevelDB).
+ */
+import { closedFailure } from '../../core/errors.js';
+import { PayloadWriter } from '../../core/log/payload.js';
+import type { Micros } from '../../core/register/ballot.js';
+import type { ReplicaRecord } from '../../core/register/register.js';
+import { NO_KEYS, type KeyPage, type KeyRange } from '../../core/scan/key-range.js';
+import type { Clock } from '../../ports/clock.js';
+import type { RecordCodec } from '../../ports/codecs.js';
+import type {
+  Done,
+  Expiry,
+  LoggedStore,
+  MetadataEntry,
+  MetadataSpace,
+  RecordPage,
+  Store,
+  StoreBatch,
+} from '../../ports/store.js';
+import { writeBatch } from './batch-codec.js';
+import { Checkpoints } from './checkpoints.js';
+import type { PendingChanges, Slices } from './pending-changes.js';
+import type { WriteAheadLog } from './write-ahead-log.js';
+
+export interface WalStoreDeps {
+  /** The backing store. It must apply writes one at a time, in order. */
+  readonly store: Store;
+  readonly log: WriteAheadLog;
+  readonly pending: PendingChanges;
+  readonly codec: RecordCodec;
+  readonly clock: Clock;
+  /** Called with each batch once it is durable. */
+  readonly took?: ((batch: StoreBatch) => void) | undefined;
+}
+
+type Written = (error: Error | null) => void;
+
+interface Write {
+  readonly batch: StoreBatch;
+  readonly done: Written;
+}
+
+const NO_RECORDS: RecordPage = { entries: [], more: false };
+
+export class WalStore implements LoggedStore {
+  readonly #deps: WalStoreDeps;
+  readonly #payload = new PayloadWriter();
+  readonly #checkpoints: Checkpoints;
+  readonly #waiting: Write[] = [];
+  #isWriting = false;
+  #failure: Error | undefined;
+  #closing: Promise<void> | undefined;
+  /** Set while the store is closing. Called after each write or checkpoint. */
+  #onEnd: (() => void) | undefined;
+
+  constructor(parts: WalStoreDeps) {
+    this.#deps = parts;
+    this.#checkpoints = new Checkpoints({ ...parts, onEnd: (error) => this.#checkpointEnded(error) });
+    this.#checkpoints.changed();
+  }
+
+  /** False if the WAL had a torn or truncated end at startup, so entries may have been lost. */
+  get isWhole(): boolean {
+    return !this.#deps.log.wasTorn;
+  }
+
+  get position(): number {
+    return this.#deps.log.durable;
+  }
+
+  write(batch: StoreBatch, done: Written): void {
+    if (this.#closing !== undefined) return this.#deps.clock.defer(() => done(closedFailure()));
+    this.#waiting.push({ batch, done });
+    this.#writeNext();
+  }
+
+  read(keys: readonly string[], done: Done<readonly (ReplicaRecord | undefined)[]>): void {
+    const { store, pending } = this.#deps;
+    const changed = keys.map((key) => pending.record(key));
+    const others = keys.filter((_, index) => changed[index] === undefined);
+    store.read(others, (error, found) => {
+      if (error !== null) return done(error, []);
+      let next = 0;
+      done(
+        null,
+        changed.map((record) => (record === undefined ? found[next++] : this.#copyOf(record))),
+      );
+    });
+  }
+
+  list(range: KeyRange, limit: number, done: Done<KeyPage>): void {
+    const { store, pending } = this.#deps;
+    this.#afterFlush(pending.unlisted(), done, NO_KEYS, () => store.list(range, limit, done));
+  }
+
+  scan(after: string, limit: number, done: Done<RecordPage>): void {
+    const { store, pending } = this.#deps;
+    this.#afterFlush(pending.unlisted(), done, NO_RECORDS, () => {
+      const newest = pending.pinnedLookup();
+      store.scan(after, limit, (error, { entries, more }) => {
+        done(error, { entries: entries.map(({ key, record }) => ({ key, record: newest(key) ?? record })), more });
+      });
+    });
+  }
+
+  notes(
+    space: MetadataSpace,
+    prefix: string,
+    after: string,
+    limit: number,
+    done: Done<readonly MetadataEntry[]>,
+  ): void {
+    const { store, pending } = this.#deps;
+    this.#afterFlush(pending.notesOf(space), done, [], () => store.notes(space, prefix, after, limit, done));
+  }
+
+  expiring(after: Expiry | null, until: Micros, limit: number, done: Done<readonly Expiry[]>): void {
+    const { store, pending } = this.#deps;
+    this.#afterFlush(pending.expiringBy(until), done, [], () => store.expiring(after, until, limit, done));
+  }
+
+  forgetExpiries(expiries: readonly Expiry[], done: Written): void {
+    this.#deps.store.forgetExpiries(expiries, done);
+  }
+
+  /** Finishes queued writes and takes a final checkpoint, so the next start has nothing to replay. */
+  close(): Promise<void> {
+    this.#closing ??= new Promise<void>((resolve) => {
+      this.#onEnd = () => {
+        if (this.#isWriting || this.#waiting.length > 0) return;
+        if (this.#failure !== undefined || !this.#deps.log.isAhead) resolve();
+        else if (!this.#checkpoints.isRunning) this.#checkpoints.begin();
+      };
+      this.#onEnd();
+    }).then(() => {
+      this.#checkpoints.stop();
+      this.#deps.log.close();
+      return this.#deps.store.close();
+    });
+    return this.#closing;
+  }
+
+  #writeNext(): void {
+    if (this.#isWriting || (this.#failure === undefined && !this.#deps.log.hasRoom)) return;
+    const next = this.#waiting.shift();
+    if (next === undefined) return;
+    this.#isWriting = true;
+    this.#append(next.batch, (error) => {
+      this.#isWriting = false;
+      if (error === null) {
+        this.#deps.pending.add(next.batch);
+        this.#deps.took?.(next.batch);
+        this.#checkpoints.changed();
+      }
+      next.done(error);
+      this.#writeNext();
+      this.#onEnd?.();
+    });
+  }
+
+  #append(batch: StoreBatch, done: Written): void {
+    const { log, codec, clock } = this.#deps;
+    try {
+      if (this.#failure !== undefined) throw this.#failure;
+      this.#payload.begin();
+      writeBatch(this.#payload, batch, codec);
+    } catch (error) {
+      return clock.defer(() => done(error instanceof Error ? error : new Error(String(error))));
+    }
+    log.append(this.#payload.end(), (error) => {
+      // Fail all later writes too, because they would follow a partially written entry.
+      if (error !== null) this.#failure = error;
+      done(error);
+    });
+  }
+
+  #checkpointEnded(error: Error | null): void {
+    this.#failure ??= error ?? undefined;
+    this.#writeNext();
+    this.#onEnd?.();
+  }
+
+  /** Flushes these changes to the backing store, then calls `ask`. */
+  #afterFlush<T>(slices: Slices, done: Done<T>, nothing: T, ask: () => void): void {
+    this.#checkpoints.flush(slices, (error) => {
+      if (error === null) ask();
+      else done(error, nothing);
+    });
+  }
+
+  /** Copies a pending record, so that a reader cannot mutate data that has yet to be flushed. */
+  #copyOf(record: ReplicaRecord | null): ReplicaRecord | undefined {
+    const { codec } = this.#deps;
+    return record === null ? undefined : codec.decode(codec.encode(record));
+  }
+}

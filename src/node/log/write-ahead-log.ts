@@ -1,0 +1,146 @@
+/** The segment files of the write-ahead log (WAL). A segment is reused once a checkpoint covers all its entries. */
+import { entriesIn, isTorn, sealEntry, contiguousEntriesAfter } from '../../core/log/entry.js';
+import type { WalDisk, Segment } from '../../ports/wal-disk.js';
+
+/** Segment size. An entry may extend past it; the next entry then starts another segment. */
+export const SEGMENT_BYTES = 32 * 1024 * 1024;
+/** Number of full segments that triggers a checkpoint. The same number may be filled while the checkpoint runs. */
+const FULL_SEGMENTS = 2;
+const SEGMENTS_MAX = FULL_SEGMENTS * 2;
+
+interface FullSegment {
+  readonly segment: Segment;
+  /** Position of the segment's last entry, or 0 if the segment is empty. */
+  readonly last: number;
+}
+
+/** The WAL position up to which all changes are in the backing store. */
+export interface Checkpoint {
+  /** The WAL's random ID. */
+  readonly id: string;
+  readonly position: number;
+}
+
+export class WriteAheadLog {
+  readonly id: string;
+  /** Whether the WAL ended in a partial entry or a truncated file at startup. Further entries may have been lost. */
+  readonly wasTorn: boolean;
+  readonly #disk: WalDisk;
+  readonly #segmentBytes: number;
+  readonly #full: FullSegment[];
+  #free: Segment[] = [];
+  #current: Segment;
+  #at: number;
+  #durable: number;
+  #released = 0;
+
+  private constructor(
+    disk: WalDisk,
+    id: string,
+    segmentBytes: number,
+    held: FullSegment[],
+    at: number,
+    wasTorn: boolean,
+  ) {
+    this.id = id;
+    this.wasTorn = wasTorn;
+    this.#disk = disk;
+    this.#segmentBytes = segmentBytes;
+    this.#full = held;
+    const newest = held.pop();
+    this.#current = newest?.segment ?? disk.add();
+    this.#durable = newest?.last ?? 0;
+    this.#at = at;
+  }
+
+  /**
+   * Opens the WAL and returns it with the payloads of the entries after the checkpoint. Throws if an acknowledged entry
+   * is missing.
+   */
+  static open(
+    disk: WalDisk,
+    { id, position }: Checkpoint,
+    segmentBytes = SEGMENT_BYTES,
+  ): [WriteAheadLog, Uint8Array[]] {
+    const found = disk.segments.map((segment) => {
+      const bytes = segment.read();
+      const entries = entriesIn(bytes, id, disk.checksum);
+      const last = entries.reduce((newest, entry) => (entry.position > newest.position ? entry : newest), NO_ENTRY);
+      return {
+        segment,
+        bytes,
+        last: last.position,
+        end: last.end,
+        newer: entries.filter((entry) => entry.position >= position),
+      };
+    });
+    found.sort((a, b) => a.last - b.last);
+    const newer = contiguousEntriesAfter(
+      found.flatMap((one) => one.newer),
+      position,
+    );
+    const newest = found.at(-1);
+    const { last = 0, end = 0 } = newest ?? {};
+    // If the newest segment is full, a torn entry could be at the start of any other segment.
+    const wasTorn = found.some((one) =>
+      one === newest
+        ? isTorn(one.bytes, end, id, last + 1, disk.checksum)
+        : end >= segmentBytes && isTorn(one.bytes, 0, id, last + 1, disk.checksum),
+    );
+    const held = found.map(({ segment, last }) => ({ segment, last }));
+    const log = new WriteAheadLog(disk, id, segmentBytes, held, end, wasTorn);
+    log.release(position);
+    return [log, newer.map(({ payload }) => payload)];
+  }
+
+  /** The position up to which every entry is synced. */
+  get durable(): number {
+    return this.#durable;
+  }
+
+  /** Whether the WAL has entries after the last checkpoint. */
+  get isAhead(): boolean {
+    return this.#durable > this.#released;
+  }
+
+  get isLong(): boolean {
+    return this.#full.length >= FULL_SEGMENTS;
+  }
+
+  /** False if all segments are full, so the next append must wait for {@link release}. */
+  get hasRoom(): boolean {
+    return this.#at < this.#segmentBytes || this.#free.length > 0 || this.#full.length + 1 < SEGMENTS_MAX;
+  }
+
+  /**
+   * Appends an entry and calls `done` once it is synced. `entry` must start with space for the header. Only one append
+   * may be in flight.
+   */
+  append(entry: Uint8Array, done: (error: Error | null) => void): void {
+    if (this.#at >= this.#segmentBytes) {
+      this.#full.push({ segment: this.#current, last: this.#durable });
+      this.#current = this.#free.pop() ?? this.#disk.add();
+      this.#at = 0;
+    }
+    const position = this.#durable + 1;
+    sealEntry(entry, this.id, position, this.#disk.checksum);
+    this.#current.write(this.#at, entry, (error) => {
+      if (error !== null) return done(error);
+      this.#at += entry.length;
+      this.#durable = position;
+      done(null);
+    });
+  }
+
+  /** Frees the segments that end at or before `position`. Their changes must be synced in the backing store. */
+  release(position: number): void {
+    this.#released = position;
+    while (this.#full.length > 0 && this.#full[0]!.last <= position) this.#free.push(this.#full.shift()!.segment);
+  }
+
+  close(): void {
+    this.#disk.close();
+  }
+}
+
+const NO_ENTRY = { position: 0, end: 0 };

@@ -1,0 +1,136 @@
+/**
+ * This node's durable copy of the membership configuration: which nodes vote and which store each key. A configuration
+ * with a higher epoch replaces the current one (docs/protocol.md rule 18a).
+ */
+import {
+  hasStaleLearnerEntry,
+  lostIn,
+  type VoterId,
+  type MembershipConfig,
+} from '../../core/members/membership-config.js';
+import { isVoterOrLeaving, keeps, type Arc, type Ring } from '../../core/ring.js';
+import type { PeerWalPositions } from '../peers/peer-wal-positions.js';
+import { membershipConfigEntry } from '../replica/persistent-metadata.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+
+export interface LocalMembershipDeps {
+  readonly tools: CoordinatorContext;
+  readonly ring: Ring;
+  readonly heard: PeerWalPositions;
+  /** Called when the current or planned placement of keys changes. */
+  readonly onLayout: () => void;
+}
+
+export class LocalMembership {
+  readonly #deps: LocalMembershipDeps;
+  #seats: MembershipConfig;
+  /** The newest configuration received. It takes effect once it is durable. */
+  #newest: MembershipConfig;
+
+  constructor(parts: LocalMembershipDeps, seats: MembershipConfig) {
+    this.#deps = parts;
+    this.#seats = seats;
+    this.#newest = seats;
+  }
+
+  get now(): MembershipConfig {
+    return this.#seats;
+  }
+
+  /** Whether this node has been removed from the cluster. */
+  get isRemoved(): boolean {
+    const { layout } = this.#seats;
+    return layout !== null && layout.addresses[this.#deps.tools.self.node] === undefined;
+  }
+
+  /** Whether an operator has declared this node's data lost. */
+  get isLost(): boolean {
+    return lostIn(this.#seats).includes(this.#deps.tools.self.node);
+  }
+
+  /** Whether this node is a replica of any range. A joining node is not, so no quorum has depended on it yet. */
+  get hasKeys(): boolean {
+    const { ring, tools } = this.#deps;
+    return ring.homeSets.some((homes) => homes.includes(tools.self.node));
+  }
+
+  /**
+   * Whether this node must catch up on the range before it votes. A range that it is still copying can wait for the
+   * rebalancer. A range in the settling step cannot, because the node may have reported it complete before a restart.
+   */
+  mustCatchUpOn(arc: Arc): boolean {
+    const { node } = this.#deps.tools.self;
+    const isCopied = this.#seats.learner === null && this.#deps.ring.isCopying;
+    return isCopied ? isVoterOrLeaving(arc, node) : keeps(arc, node);
+  }
+
+  /** Whether the configuration wrongly lists this voter as a learner, because of a request sent before a restart. */
+  isMistakenFor(seat: VoterId): boolean {
+    return hasStaleLearnerEntry(this.#seats, seat);
+  }
+
+  mayVote(peer: string): boolean {
+    return this.#seats.learner?.node !== peer && this.#deps.tools.links.doubt(peer) === undefined;
+  }
+
+  /**
+   * Adopts a configuration if it is newer than the current one.
+   * @param isWritten - False skips persisting it, for use while the node may not yet write to its WAL.
+   * @param done - Called once this or a newer configuration is in effect, with whether this one was new.
+   */
+  adopt(seats: MembershipConfig, isWritten: boolean, done: (isNew: boolean) => void): void {
+    const { tools, heard } = this.#deps;
+    const use = (): void => {
+      const isNew = seats.epoch > this.#seats.epoch;
+      if (isNew) this.#use(seats);
+      done(isNew);
+    };
+    if (seats.epoch > this.#newest.epoch) {
+      this.#newest = seats;
+      heard.expect(this.#logsIn(seats));
+    }
+    if (!isWritten || seats.epoch <= this.#seats.epoch) return use();
+    this.write();
+    tools.replica.whenWritten(use);
+  }
+
+  /** Persists the newest configuration received. Writing the current one could overwrite a newer one in flight. */
+  write(): void {
+    this.#deps.tools.replica.note(membershipConfigEntry(this.#newest));
+  }
+
+  #use(seats: MembershipConfig): void {
+    const { tools, ring, heard, onLayout } = this.#deps;
+    const { layout } = seats;
+    const lost = lostIn(seats);
+    const lostBefore = lostIn(this.#seats);
+    const given = lost.filter((node) => !lostBefore.includes(node));
+    const isMoved = layout !== null && JSON.stringify(layout) !== JSON.stringify(this.#seats.layout);
+    const isOther = isMoved || lost.join() !== lostBefore.join();
+    const firstNew = this.#seats.epoch + 1;
+    this.#seats = seats;
+    if (given.length > 0) tools.log.warn({ lost: given }, 'An operator has declared the data of these nodes lost');
+    if (isOther) ring.setMembership({ nodes: ring.nodes, replicas: ring.replicas, ...layout, lost });
+    if (isMoved) tools.links.know(layout.addresses);
+    tools.links.newEpoch();
+    for (const [peer, log] of this.#logsIn(seats)) heard.replaced(peer, log, firstNew);
+    for (const peer of this.#peersIn(seats)) if (!this.mayVote(peer)) tools.links.votes(peer, false);
+    if (isOther) onLayout();
+  }
+
+  /** Returns all other members, including those waiting to join: they are not on the ring, but can also lose a disk. */
+  #peersIn({ layout }: MembershipConfig): string[] {
+    const { tools, ring } = this.#deps;
+    return (layout === null ? ring.members : Object.keys(layout.addresses)).filter((node) => node !== tools.self.node);
+  }
+
+  /** Returns the WAL ID of each peer whose original WAL has been or is being replaced. */
+  #logsIn(seats: MembershipConfig): Map<string, string> {
+    const logs = new Map<string, string>();
+    for (const peer of this.#peersIn(seats)) {
+      const log = seats.learner?.node === peer ? seats.learner.log : seats.logs[peer];
+      if (log !== undefined) logs.set(peer, log);
+    }
+    return logs;
+  }
+}

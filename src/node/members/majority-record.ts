@@ -1,0 +1,64 @@
+/** Finds the record of a key that a majority of its voters agrees on (docs/protocol.md rule 18c). */
+import { majority } from '../../core/level.js';
+import { isNone, sameBallot } from '../../core/register/ballot.js';
+import type { TransferredRecord } from '../../core/register/replica-catch-up.js';
+import type { Inspection } from '../../core/repair/repair-message.js';
+import type { Ring } from '../../core/ring.js';
+import { requestFromPeer } from '../repair/peer-request.js';
+import { forEachLimited } from '../repair/for-each-limited.js';
+import type { KeyRepair } from '../repair/key-repair.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+
+export interface MajorityRecordDeps {
+  readonly tools: CoordinatorContext;
+  readonly ring: Ring;
+  readonly mender: KeyRepair;
+  /** Returns the membership epoch. Replies from other epochs are ignored. */
+  readonly epoch: () => number;
+}
+
+const ROUNDS_MAX = 3;
+
+/**
+ * Passes the key's record to `done` once a majority of replicas, including this one, has accepted it and has no higher
+ * promise. Runs an identity round if necessary. Passes undefined if agreement cannot be reached yet.
+ */
+export function majorityRecord(
+  parts: MajorityRecordDeps,
+  key: string,
+  done: (record: TransferredRecord | undefined) => void,
+  rounds = ROUNDS_MAX,
+): void {
+  const { tools, ring, mender, epoch } = parts;
+  const homes = ring.homeReplicas(key);
+  tools.replica.durable(key, ({ promised, accepted, state, maxOpTime }) => {
+    const others = homes.filter((home) => home !== tools.self.node && tools.links.canSend(home));
+    const agreeing: Inspection[] = [];
+    // A missing record cannot count as settled. The identity round writes a tombstone, which can.
+    const isSettledHere = !isNone(accepted) && sameBallot(promised, accepted);
+    let isDone = false;
+    const judge = (haveAllAnswered: boolean): void => {
+      const isSettled = isSettledHere && agreeing.length + 1 >= majority(homes.length);
+      if (isDone || (!isSettled && !haveAllAnswered)) return;
+      isDone = true;
+      if (isSettled)
+        return done({ accepted, state, maxOpTime: Math.max(maxOpTime, ...agreeing.map((one) => one.maxOpTime)) });
+      if (rounds === 0) return done(undefined);
+      const began = epoch();
+      mender.settled(key, undefined, (record) => {
+        // Use the round's result without checking again: the replicas of a busy key may already differ.
+        if (record !== undefined && epoch() === began) done(record);
+        else majorityRecord(parts, key, done, rounds - 1);
+      });
+    };
+    const inspect = (peer: string, next: () => void): void =>
+      requestFromPeer(tools, peer, { kind: 'inspect', key }, 'inspected', (found) => {
+        const isSame = found?.epoch === epoch() && sameBallot(found.accepted, accepted);
+        if (isSame && sameBallot(found.promised, accepted)) agreeing.push(found);
+        // Check after every reply, so that a replica with a hung disk cannot delay the majority.
+        judge(false);
+        next();
+      });
+    forEachLimited(isSettledHere ? others : [], Infinity, inspect, () => judge(true));
+  });
+}

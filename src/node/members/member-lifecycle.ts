@@ -1,0 +1,339 @@
+/**
+ * The state machine that decides when this node may vote (docs/protocol.md rules 2 and 18). At startup the node checks
+ * its write-ahead log (WAL) against the positions that its peers have recorded, and catches up with them. If the WAL
+ * was replaced or may have lost entries, the node rejoins as a learner and votes again only after it has fetched the
+ * records that a majority agrees on.
+ */
+import { majority } from '../../core/level.js';
+import type { WalPosition } from '../../core/members/wal-position.js';
+import {
+  isLearning,
+  isRecoveredVoter,
+  withLearner,
+  withVoter,
+  type VoterId,
+  type MembershipConfig,
+} from '../../core/members/membership-config.js';
+import { memberStatusOf, type MemberPhase, type MemberStatus } from '../../core/members/member-status.js';
+import type { RepairReply, RepairRequest } from '../../core/repair/repair-message.js';
+import { isVoterOrLeaving, type Arc } from '../../core/ring.js';
+import type { Timer } from '../../ports/clock.js';
+import { requestFromPeer } from '../repair/peer-request.js';
+import { dataLossEntry, walIdEntry, membersEntry, type PersistentMetadata } from '../replica/persistent-metadata.js';
+import { LocalMembership, type LocalMembershipDeps } from './local-membership.js';
+import type { Learner } from './learner.js';
+import type { MembershipRegister } from './membership-register.js';
+import { PeerRoundRobin } from './round-robin.js';
+import { PeerWalReports } from './peer-wal-reports.js';
+
+export interface MemberLifecycleDeps extends LocalMembershipDeps {
+  readonly memory: PersistentMetadata;
+  /** This node's WAL position at startup. */
+  readonly position: number;
+  /** Whether the local startup checks found no sign of lost data. */
+  readonly isWhole: boolean;
+  readonly learner: Learner;
+  readonly register: MembershipRegister;
+  /** Called when this node becomes a voter. */
+  readonly onVote: () => void;
+  /** Called when the membership configuration changes, and when this node becomes a voter. */
+  readonly onSeats: () => void;
+  /** Called once this node is decommissioned and a majority of the remaining nodes knows it. */
+  readonly onRemoved: () => void;
+  /** Called if this node is found to have lost data after it became a voter. The node must restart. */
+  readonly onDoubt: (doubt: string) => void;
+}
+
+type Asked<K> = Extract<RepairRequest, { readonly kind: K }>;
+type Answer = (reply: RepairReply) => void;
+
+/** Interval for retrying peers and advancing the state machine. */
+const POLL_MS = 100;
+
+export class MemberLifecycle {
+  readonly #deps: MemberLifecycleDeps;
+  /** Whether this node may trust its own disk if a peer does not respond (docs/protocol.md rule 2e). */
+  readonly #isTrusted: boolean;
+  readonly #reports: PeerWalReports;
+  /** Peers that this node has finished synchronizing with in the current phase. */
+  readonly #learnt = new Set<string>();
+  readonly #membership: LocalMembership;
+  #log: string;
+  #phase: MemberPhase = 'asking';
+  #doubt = '';
+  #isBusy = false;
+  readonly #roundRobin = new PeerRoundRobin();
+  /** Whether this process, as a learner, has finished synchronizing with enough voters. */
+  #hasLearnt = false;
+  #timer: Timer | undefined;
+  #stopped = false;
+
+  constructor(parts: MemberLifecycleDeps) {
+    this.#deps = parts;
+    const { memory, isWhole, tools } = parts;
+    this.#isTrusted = isWhole && memory.members !== undefined;
+    this.#membership = new LocalMembership(parts, memory.seats);
+    this.#reports = new PeerWalReports(parts);
+    this.#log = memory.log ?? tools.random.hex64();
+  }
+
+  /** Starts the state machine. Calls `begin` once the node may open its peer links. */
+  start(begin: () => void): void {
+    const { tools, memory } = this.#deps;
+    this.#reports.begin();
+    // Persist a new WAL ID before any peer sees it, so that it survives a crash.
+    if (memory.log === undefined) tools.replica.note(walIdEntry(this.#log));
+    tools.replica.whenWritten(() => {
+      if (this.#stopped) return;
+      begin();
+      this.#poll();
+    });
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#timer?.cancel();
+  }
+
+  get seats(): MembershipConfig {
+    return this.#membership.now;
+  }
+
+  get standing(): MemberStatus {
+    const compared = this.#learnt.size + (this.#isBusy ? this.#deps.learner.progress : 0);
+    const peers = this.#deps.ring.nodes.length - 1;
+    return memberStatusOf(this.#phase, { silent: this.#reports.silent, doubt: this.#doubt, compared, peers });
+  }
+
+  get learnt(): number {
+    return this.#deps.learner.learnt;
+  }
+
+  get votes(): boolean {
+    return this.#phase === 'voting';
+  }
+
+  /** This node's WAL ID, and its WAL position at startup. */
+  get log(): WalPosition {
+    return { log: this.#log, position: this.#deps.position };
+  }
+
+  /** Restarts the status exchange with a peer that has just connected. */
+  linkUp(peer: string): void {
+    this.linkDown(peer);
+    this.#poll();
+  }
+
+  /** Discards the report of a disconnected peer, because it may become outdated. */
+  linkDown(peer: string): void {
+    this.#reports.lost(peer);
+  }
+
+  /** Repeats the status exchange with a peer whose membership configuration may have changed. */
+  askAgain(peer: string): void {
+    if (this.#reports.markUninformed(peer)) this.#poll();
+  }
+
+  /** Handles a peer's voting status and membership configuration. Replies after adopting the configuration. */
+  onPeerStatus(from: string, { seats, votes }: Asked<'seats'>, done: Answer): void {
+    this.adopt(seats, () => {
+      const { links } = this.#deps.tools;
+      // A process never stops voting, so `votes: false` from a known voter is an outdated message.
+      if (votes) links.votes(from, this.#membership.mayVote(from));
+      done({ kind: 'seats', seats: this.seats, votes: this.votes, doubt: links.doubt(from) ?? '' });
+    });
+  }
+
+  /** Handles a peer's request to become a learner or, once it has caught up, a voter. */
+  exchange({ seat, hasLearnt }: Asked<'exchange'>, done: Answer): void {
+    if (!this.votes) return done({ kind: 'declined', reason: `this node does not vote: ${this.standing.reason}` });
+    const step = (seats: MembershipConfig): MembershipConfig | undefined =>
+      hasLearnt ? withVoter(seats, seat) : withLearner(seats, seat);
+    this.#deps.register.change(this.seats, step, (seats) => {
+      if (seats === undefined)
+        return done({ kind: 'declined', reason: 'the membership configuration cannot be changed at the moment' });
+      this.adopt(seats, () => done({ kind: 'seats', seats: this.seats, votes: this.votes, doubt: '' }));
+    });
+  }
+
+  get seat(): VoterId {
+    return { node: this.#deps.tools.self.node, log: this.#log };
+  }
+
+  get #isSeated(): boolean {
+    return isRecoveredVoter(this.seats, this.seat);
+  }
+
+  /**
+   * Leaves once a majority of the remaining nodes has the new configuration. Until then, quorums may need this node.
+   */
+  #leave(): void {
+    const { ring, onRemoved } = this.#deps;
+    if (ring.nodes.filter((node) => this.#reports.knows(node)).length >= majority(ring.nodes.length)) onRemoved();
+  }
+
+  /** Advances the state machine, and polls until this node votes and all connected peers know its status. */
+  #poll(): void {
+    if (this.#stopped) return;
+    const { untold } = this.#reports;
+    const isSettled = this.votes && !this.#membership.isMistakenFor(this.seat);
+    for (const peer of untold) this.#exchangeStatus(peer);
+    if (!isSettled && !this.#isBusy) this.#advance();
+    this.#timer?.cancel();
+    if (!isSettled || untold.length > 0) this.#timer = this.#deps.tools.clock.setTimer(POLL_MS, () => this.#poll());
+  }
+
+  #exchangeStatus(peer: string): void {
+    const [{ tools }, { seats, votes }] = [this.#deps, this];
+    requestFromPeer(tools, peer, { kind: 'seats', seats, votes }, 'seats', (reply) => {
+      if (reply === undefined || this.#stopped) return;
+      this.adopt(reply.seats, () => {
+        // Ignore a reply from an older epoch. The next poll queries the peer again.
+        if (reply.seats.epoch !== this.seats.epoch) return;
+        this.#reports.recordReport(peer, reply, seats === this.seats && votes === this.votes);
+        if (reply.votes) tools.links.votes(peer, this.#membership.mayVote(peer));
+        if (this.#membership.isRemoved) return this.#leave();
+        if (!this.votes && !this.#isBusy) this.#advance();
+        else if (this.votes && reply.doubt !== '') this.#deps.onDoubt(reply.doubt);
+      });
+    });
+  }
+
+  #advance(): void {
+    switch (this.#phase) {
+      case 'asking':
+        return this.#verifyWal();
+      case 'catching up':
+        return this.#learn(false);
+      case 'in doubt':
+        // If an operator has accepted the loss, the node votes with the data it has (docs/protocol.md rule 18i).
+        return this.#isSeated ? this.#vote() : this.#askForExchange(false);
+      case 'learning':
+        if (isLearning(this.seats, this.seat)) return this.#learn(true);
+        // The disk may be an old copy, taken while the node was a learner. Unless this process did the catch-up, check
+        // the WAL with the peers again.
+        if (this.#isSeated) return this.#hasLearnt ? this.#vote() : this.#enter('asking');
+        // A delayed request from an earlier process of this node registered a different WAL as the learner.
+        return this.#enter('in doubt', this.#doubt);
+      case 'voting':
+        return this.#askForExchange(true);
+    }
+  }
+
+  /** Decides from the peers' reports whether this node's WAL can be trusted (docs/protocol.md rules 2c to 2e). */
+  #verifyWal(): void {
+    const { tools, memory, ring } = this.#deps;
+    const { silent, voters, isWaiting, spoken } = this.#reports;
+    const doubt = (this.#isSeated ? undefined : memory.doubt) ?? this.#reports.doubt;
+    if (isLearning(this.seats, this.seat))
+      return this.#enter('learning', memory.doubt ?? 'it restarted before recovery had finished');
+    if (doubt !== undefined) return this.#replaceWalId(doubt);
+    if ((this.seats.logs[tools.self.node] ?? this.#log) !== this.#log)
+      return this.#replaceWalId('the cluster has a different write-ahead log registered for it');
+    if (!this.#membership.hasKeys && spoken.length > 0) return this.#enter('catching up');
+    if (isWaiting) return;
+    if (silent.length > 0) {
+      if (ring.hasMajorities(this.seat.node, voters))
+        return this.#replaceWalId(`${silent.join(', ')} did not respond to verify its write-ahead log`);
+      if (!this.#isTrusted) return;
+      tools.log.warn({ silent }, 'Some peers did not respond to verify the write-ahead log; trusting the local disk');
+    }
+    this.#enter('catching up');
+  }
+
+  /** Synchronizes with the next peer that has reported. A learner (`isExchange`) uses only voters. */
+  #learn(isExchange: boolean): void {
+    const { tools, learner, ring } = this.#deps;
+    const { silent, voters, isWaiting, spoken } = this.#reports;
+    const isMissed = silent.some((peer) => !this.#learnt.has(peer));
+    if (!isExchange && isMissed && this.#membership.hasKeys && (isWaiting || !this.#isTrusted)) return;
+    const speaking = (isExchange ? voters : spoken).filter((peer) => tools.links.isUp(peer));
+    if (isExchange && ring.hasMajorities(this.seat.node, [...this.#learnt])) return this.#askForExchange(true);
+    const next = this.#roundRobin.next(speaking.filter((peer) => !this.#learnt.has(peer)));
+    if (next === undefined) return isExchange ? undefined : this.#vote();
+    this.#isBusy = true;
+    const phase = this.#phase;
+    const isMeant = (arc: Arc): boolean => isVoterOrLeaving(arc, next) && this.#membership.mustCatchUpOn(arc);
+    learner.learn({ peer: next, isMeant, until: isExchange ? 'settled' : 'latest' }, (whole) => {
+      this.#isBusy = false;
+      if (this.#stopped || this.#phase !== phase || !whole) return;
+      this.#learnt.add(next);
+      this.#advance();
+    });
+  }
+
+  #vote(): void {
+    const { tools, ring, onVote, onSeats } = this.#deps;
+    this.#isBusy = true;
+    tools.replica.note(membersEntry({ nodes: ring.nodes, replicas: ring.replicas }));
+    tools.replica.note(dataLossEntry(undefined));
+    this.#membership.write();
+    tools.replica.whenWritten(() => {
+      this.#isBusy = false;
+      if (this.#stopped) return;
+      this.#enter('voting');
+      onVote();
+      onSeats();
+      this.#poll();
+    });
+  }
+
+  /** Switches to a new WAL ID, which invalidates promises made under the old one (docs/protocol.md rule 2c). */
+  #replaceWalId(doubt: string): void {
+    const { tools } = this.#deps;
+    this.#log = tools.random.hex64();
+    this.#isBusy = true;
+    tools.log.warn({ doubt }, 'This node may have lost data; it will recover from its peers before it votes');
+    tools.replica.note(walIdEntry(this.#log));
+    tools.replica.note(dataLossEntry(doubt));
+    tools.replica.whenWritten(() => {
+      this.#isBusy = false;
+      this.#enter('in doubt', doubt);
+      this.#poll();
+    });
+  }
+
+  #askForExchange(hasLearnt: boolean): void {
+    const { tools } = this.#deps;
+    const voter = this.#roundRobin.next(this.#reports.voters.filter((peer) => tools.links.isUp(peer)));
+    if (voter === undefined) return;
+    this.#isBusy = true;
+    this.#hasLearnt = hasLearnt;
+    requestFromPeer(tools, voter, { kind: 'exchange', seat: this.seat, hasLearnt }, 'seats', (reply) => {
+      this.#isBusy = false;
+      if (reply === undefined || this.#stopped) return;
+      this.adopt(reply.seats, () => {
+        if (this.#phase === 'in doubt' && isLearning(this.seats, this.seat)) this.#enter('learning', this.#doubt);
+        else if (this.#phase === 'learning' && this.#isSeated && !this.#isBusy) this.#vote();
+      });
+    });
+  }
+
+  #enter(phase: MemberPhase, doubt = ''): void {
+    this.#phase = phase;
+    this.#doubt = doubt;
+    this.#learnt.clear();
+    this.#reports.statusChanged();
+    this.#deps.tools.log.info({ phase, epoch: this.seats.epoch }, `This node is ${phase}`);
+  }
+
+  /** Whether the WAL must still be checked against the peers' reports. Nothing may be appended until then. */
+  #needsWalCheck(seats: MembershipConfig): boolean {
+    if (this.#phase === 'asking') return true;
+    // An earlier process finished catching up and may have voted, so this disk is an outdated copy.
+    return this.#phase === 'learning' && !this.#hasLearnt && isRecoveredVoter(seats, this.seat);
+  }
+
+  /** Adopts a membership configuration. Calls `done` once that or a newer one is in effect. */
+  adopt(seats: MembershipConfig, done: () => void = () => undefined): void {
+    this.#membership.adopt(seats, !this.#needsWalCheck(seats), (isNew) => {
+      if (isNew) {
+        this.#reports.begin();
+        this.#poll();
+        this.#deps.onSeats();
+        if (this.votes && this.#membership.isLost) this.#deps.onDoubt('an operator declared its data lost');
+      }
+      done();
+    });
+  }
+}

@@ -1,0 +1,125 @@
+/**
+ * Handles membership and catch-up requests from peers. Most other repair requests are declined until this node votes.
+ */
+import { SLOW_START_MS } from '../../core/defaults.js';
+import { inspect } from '../../core/repair/tombstone-gc.js';
+import type { TransferredRecord } from '../../core/register/replica-catch-up.js';
+import type { MemberRequest, RepairReply, RepairRequest } from '../../core/repair/repair-message.js';
+import type { MerkleIndex } from '../repair/merkle-index.js';
+import type { TransferThrottle } from '../repair/transfer-throttle.js';
+import type { MemberLifecycle } from './member-lifecycle.js';
+import type { Rebalancer } from './rebalancer.js';
+import { majorityRecord, type MajorityRecordDeps } from './majority-record.js';
+
+interface MembershipHandlerDeps extends MajorityRecordDeps {
+  readonly trees: MerkleIndex;
+  readonly members: MemberLifecycle;
+  readonly mover: Rebalancer;
+  readonly givingWay: TransferThrottle;
+  /** Handles all background requests that are not about membership. */
+  readonly others: (request: Exclude<RepairRequest, MemberRequest>, done: Done) => void;
+}
+
+type Done = (reply: RepairReply) => void;
+
+/** Merkle tree requests are served before this node votes, because all nodes may be starting at the same time. */
+const MERKLE_REQUESTS: readonly RepairRequest['kind'][] = ['roots', 'children', 'leaves'];
+
+/** Maximum time that copying is postponed per rebalance step, so that a crash-looping node cannot block it forever. */
+const POSTPONE_MS_MAX = 2 * SLOW_START_MS;
+
+export class MembershipHandler {
+  /** Monotonic time at which this node's slow start ends. */
+  #coldUntilMs = Infinity;
+  #postponed: { readonly epoch: number; readonly untilMs: number } | undefined;
+
+  constructor(private readonly parts: MembershipHandlerDeps) {}
+
+  /** Begins this node's slow start. Called when the node becomes a voter. */
+  onVoting(): void {
+    this.#coldUntilMs = this.parts.tools.clock.monotonicMs() + SLOW_START_MS;
+  }
+
+  answer(from: string, request: RepairRequest, done: Done): void {
+    if (this.#isPostponed(from, request))
+      done({ kind: 'declined', reason: 'copying is postponed while a restarted node warms up' });
+    else if (this.#mayThrottle(from, request)) this.parts.givingWay.run(() => this.#answer(from, request, done));
+    else this.#answer(from, request, done);
+  }
+
+  /**
+   * Whether to postpone a bulk copy. A busy node declines copies while any node is in slow start, so that clients do
+   * not bear both costs together. Keys keep all their voters during a copy, and the learner retries.
+   */
+  #isPostponed(from: string, request: RepairRequest): boolean {
+    const { ring, tools, givingWay, epoch } = this.parts;
+    if (!ring.isCopying || !tools.links.isVoter(from)) return false;
+    const groups = request.kind === 'roots' ? request.groups : request.kind === 'leaves' ? [request.group] : [];
+    if (!groups.some((group) => this.#learns(from, group)) || !this.#isAnyCold || !givingWay.isBusy) return false;
+    const nowMs = tools.clock.monotonicMs();
+    if (this.#postponed?.epoch !== epoch()) this.#postponed = { epoch: epoch(), untilMs: nowMs + POSTPONE_MS_MAX };
+    return nowMs < this.#postponed.untilMs;
+  }
+
+  /**
+   * Whether this node or a node of the target layout is in slow start. Leaving nodes are ignored, so that a
+   * crash-looping node cannot delay its own decommission.
+   */
+  get #isAnyCold(): boolean {
+    const { members, tools } = this.parts;
+    const { links, clock } = tools;
+    if (clock.monotonicMs() < this.#coldUntilMs) return true;
+    return members.seats.layout?.move?.to.nodes.some((node) => links.isUp(node) && links.isCold(node)) === true;
+  }
+
+  #learns(node: string, group: string): boolean {
+    return this.parts.ring.arcs.some((arc) => arc.group === group && arc.learners.includes(node));
+  }
+
+  /**
+   * Whether the request may be throttled, which applies only to transfers to a learner. Repair and catch-up after a
+   * restart run at full speed, because a missing voter or stale replica costs clients more than the transfer does.
+   */
+  #mayThrottle(from: string, request: RepairRequest): boolean {
+    const { ring, members } = this.parts;
+    if (request.kind !== 'leaves' && request.kind !== 'record') return false;
+    if (members.seats.learner?.node === from) return true;
+    return this.#learns(from, request.kind === 'record' ? ring.arcOf(request.key).group : request.group);
+  }
+
+  #answer(from: string, request: RepairRequest, done: Done): void {
+    const { members, mover, trees, tools, others } = this.parts;
+    switch (request.kind) {
+      case 'seats':
+        return members.onPeerStatus(from, request, done);
+      case 'exchange':
+        return members.exchange(request, done);
+      case 'moved':
+        return done(mover.answer(request.epoch));
+      case 'ahead':
+        if (request.epoch !== members.seats.epoch)
+          return done({ kind: 'declined', reason: `this node is at membership epoch ${members.seats.epoch}` });
+        return done({ kind: 'ahead', ...trees.ahead(request.after), floor: tools.replica.floor });
+      case 'record':
+        if (!request.settled) return tools.replica.durable(request.key, replyWithRecord(done));
+        if (members.votes) return majorityRecord(this.parts, request.key, replyWithRecord(done));
+        return done({ kind: 'declined', reason: members.standing.reason });
+      case 'inspect':
+        if (!members.votes) return done({ kind: 'declined', reason: members.standing.reason });
+        return tools.replica.durable(request.key, (record) =>
+          done({ kind: 'inspected', ...inspect(record), epoch: members.seats.epoch }),
+        );
+      default:
+        if (members.votes || MERKLE_REQUESTS.includes(request.kind)) others(request, done);
+        else done({ kind: 'declined', reason: members.standing.reason });
+    }
+  }
+}
+
+function replyWithRecord(done: Done): (record: TransferredRecord | undefined) => void {
+  return (record) => {
+    if (record === undefined) return done({ kind: 'declined', reason: 'the voters do not agree on this key yet' });
+    const { accepted, state, maxOpTime } = record;
+    done({ kind: 'record', accepted, state, maxOpTime });
+  };
+}

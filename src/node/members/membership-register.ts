@@ -1,0 +1,76 @@
+/** Changes the membership configuration by compare-and-set on a reserved key (docs/protocol.md rule 18). */
+import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
+import type { ErrorDetails } from '../../core/errors.js';
+import { MEMBERSHIP_KEY } from '../../core/ring.js';
+import type { MembershipConfig } from '../../core/members/membership-config.js';
+import { makeOperation, type Expectation } from '../../core/register/operation.js';
+import type { Micros } from '../../core/register/ballot.js';
+import type { GetRequest } from '../../core/request.js';
+import type { Kv } from '../../ports/kv.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+
+type Changed = (seats: MembershipConfig | undefined, error?: ErrorDetails) => void;
+
+/** Has the same fields, in the same order, as a decoded request. Another shape would deoptimize the hot path in V8. */
+const READ: GetRequest = {
+  kind: 'get',
+  key: MEMBERSHIP_KEY,
+  level: 'QUORUM',
+  allowStale: false,
+  known: undefined,
+  after: undefined,
+  timeoutMs: TOTAL_TIMEOUT_MS,
+};
+
+export class MembershipRegister {
+  readonly #tools: CoordinatorContext;
+  readonly #execute: Kv['execute'];
+  readonly #adopt: (seats: MembershipConfig) => void;
+
+  /** `execute` runs an internal request. `adopt` switches this node to a newer configuration. */
+  constructor(tools: CoordinatorContext, execute: Kv['execute'], adopt: (seats: MembershipConfig) => void) {
+    this.#tools = tools;
+    this.#execute = execute;
+    this.#adopt = adopt;
+  }
+
+  /**
+   * Reads the latest configuration, applies `step` and writes the result.
+   * @param known - The configuration that this node is using.
+   * @param step - Returns the next configuration, or undefined to decline the change.
+   * @param done - Receives the resulting configuration, or undefined (and any write error) if none was confirmed.
+   */
+  change(
+    known: MembershipConfig,
+    step: (seats: MembershipConfig) => MembershipConfig | undefined,
+    done: Changed,
+  ): void {
+    this.#execute(READ, (reply) => {
+      if (reply.kind !== 'value' || reply.receipt.degraded) return done(undefined);
+      const written =
+        reply.value === null ? known : (JSON.parse(new TextDecoder().decode(reply.value)) as MembershipConfig);
+      const seats = written.epoch > known.epoch ? written : known;
+      const next = step(seats);
+      // The writer of the stored configuration may have crashed before announcing it. Adopt it, or the same step would
+      // be requested and declined forever.
+      if (next === undefined && seats !== known) this.#adopt(seats);
+      if (next === undefined || next === seats) done(next);
+      else this.#write(next, reply.value === null ? 'absent' : reply.version, done);
+    });
+  }
+
+  /** Writes the configuration. After TOO_OLD, which a fast clock can cause, retries once with a time over `above`. */
+  #write(seats: MembershipConfig, expect: Expectation, done: Changed, above?: Micros): void {
+    const { mint, clock } = this.#tools;
+    const value = new TextEncoder().encode(JSON.stringify(seats));
+    const mutation = { kind: 'put', value, encoding: 'bytes', ttlMs: 0, expect } as const;
+    const operation = makeOperation(mint.mint(MEMBERSHIP_KEY, clock.physicalMicros(), above), 'consensus', mutation);
+    const { key, level, timeoutMs } = READ;
+    this.#execute({ kind: 'mutate', key, level, operation, name: null, above: undefined, timeoutMs }, (reply) => {
+      const error = reply.kind === 'error' ? reply.error : undefined;
+      const floor = error?.code === 'TOO_OLD' ? error.floor : undefined;
+      if (floor !== undefined && above === undefined) this.#write(seats, expect, done, floor);
+      else done(reply.kind === 'mutated' ? seats : undefined, error);
+    });
+  }
+}

@@ -1,0 +1,111 @@
+/**
+ * Tracks each peer's report on this node's write-ahead log (WAL), and which peers know this node's current status
+ * (docs/protocol.md rule 2).
+ */
+import type { Ring } from '../../core/ring.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+
+interface PeerWalReportsDeps {
+  readonly tools: CoordinatorContext;
+  readonly ring: Ring;
+}
+
+/** How long to wait for a peer's report (W in docs/protocol.md rule 2e). */
+const REPORT_TIMEOUT_MS = 2_000;
+
+export class PeerWalReports {
+  readonly #deps: PeerWalReportsDeps;
+  /** Each peer's latest report in this epoch: evidence that this node lost data, or '' if the peer has none. */
+  readonly #reports = new Map<string, string>();
+  /** Peers that know this node's current status. */
+  readonly #informed = new Set<string>();
+  /** Start of the wait for reports. A disconnect resets it, so a recently seen peer gets the full timeout. */
+  #silentSinceMs = 0;
+
+  constructor(parts: PeerWalReportsDeps) {
+    this.#deps = parts;
+  }
+
+  /** Discards all reports, so that the status exchange is repeated with every peer. */
+  begin(): void {
+    this.#informed.clear();
+    this.#reports.clear();
+    this.#wait();
+  }
+
+  /** Discards the report of a disconnected peer. */
+  lost(peer: string): void {
+    this.#informed.delete(peer);
+    this.#reports.delete(peer);
+    this.#wait();
+  }
+
+  recordReport(
+    peer: string,
+    { doubt, votes }: { readonly doubt: string; readonly votes: boolean },
+    isTold: boolean,
+  ): void {
+    const { ring, tools } = this.#deps;
+    this.#reports.set(peer, doubt);
+    // A new voter notifies only nodes on the ring, so a node that is waiting to join must keep polling.
+    if (isTold && (votes || ring.isMember(tools.self.node))) this.#informed.add(peer);
+  }
+
+  /** Marks all peers as needing an update, because this node's status changed. */
+  statusChanged(): void {
+    this.#informed.clear();
+  }
+
+  /** Marks one peer as needing an update. Returns false if it was already marked. */
+  markUninformed(peer: string): boolean {
+    return this.#informed.delete(peer);
+  }
+
+  /** Whether the peer has the same membership configuration and knows this node's status. */
+  knows(peer: string): boolean {
+    return this.#informed.has(peer);
+  }
+
+  /** Connected peers that do not know this node's current status yet. */
+  get untold(): string[] {
+    const { links } = this.#deps.tools;
+    return this.#peers.filter((peer) => !this.#informed.has(peer) && links.isUp(peer));
+  }
+
+  get spoken(): string[] {
+    return [...this.#reports.keys()];
+  }
+
+  get silent(): string[] {
+    return this.#peers.filter((peer) => !this.#reports.has(peer));
+  }
+
+  /** Voters that have sent a report. */
+  get voters(): string[] {
+    const { links } = this.#deps.tools;
+    return this.#peers.filter((peer) => this.#reports.has(peer) && links.isVoter(peer));
+  }
+
+  /** A peer's evidence that this node lost data, or undefined if none has been reported. */
+  get doubt(): string | undefined {
+    return [...this.#reports.values()].find((word) => word !== '');
+  }
+
+  /** Whether a report is still missing and the timeout has not passed. */
+  get isWaiting(): boolean {
+    return this.silent.length > 0 && this.#nowMs - this.#silentSinceMs < REPORT_TIMEOUT_MS;
+  }
+
+  get #peers(): string[] {
+    const { ring, tools } = this.#deps;
+    return ring.othersThan(tools.self.node);
+  }
+
+  get #nowMs(): number {
+    return this.#deps.tools.clock.monotonicMs();
+  }
+
+  #wait(): void {
+    this.#silentSinceMs = this.#nowMs;
+  }
+}

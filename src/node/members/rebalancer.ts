@@ -1,0 +1,246 @@
+/**
+ * Runs this node's share of a rebalance after a join, a decommission or a change of the replication factor
+ * (docs/protocol.md rule 18). The node fetches the ranges that it gains, and makes the voters agree on ranges that lose
+ * a replica. When all nodes have finished, the first reachable node commits the next step.
+ */
+import { majority } from '../../core/level.js';
+import {
+  lostIn,
+  withNextStep,
+  withVotesRestored,
+  type MembershipConfig,
+} from '../../core/members/membership-config.js';
+import type { RepairReply } from '../../core/repair/repair-message.js';
+import { isLeaving, type Arc, type Ring } from '../../core/ring.js';
+import type { Timer } from '../../ports/clock.js';
+import { requestFromPeer } from '../repair/peer-request.js';
+import { forEachLimited } from '../repair/for-each-limited.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import type { Learner, SyncTask } from './learner.js';
+import type { MembershipRegister } from './membership-register.js';
+import { PeerRoundRobin } from './round-robin.js';
+
+interface RebalancerDeps {
+  readonly tools: CoordinatorContext;
+  readonly ring: Ring;
+  readonly learner: Learner;
+  readonly register: MembershipRegister;
+  readonly members: {
+    readonly seats: MembershipConfig;
+    readonly votes: boolean;
+    adopt(seats: MembershipConfig): void;
+    askAgain(peer: string): void;
+  };
+}
+
+/** Polling interval during a rebalance. */
+const POLL_MS = 100;
+/** How often a joining or leaving node checks whether it is still a member. */
+const MEMBERSHIP_POLL_MS = 500;
+
+export class Rebalancer {
+  readonly #deps: RebalancerDeps;
+  /** Membership epoch of the current rebalance step. */
+  #epoch = 0;
+  /** Peers that this node has finished synchronizing with in the current step. */
+  readonly #learnt = new Set<string>();
+  readonly #turns = new PeerRoundRobin();
+  #askedMs = -Infinity;
+  #isLearning = false;
+  #isAsking = false;
+  #isChanging = false;
+  #timer: Timer | undefined;
+  #isStopped = false;
+
+  constructor(parts: RebalancerDeps) {
+    this.#deps = parts;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  /** Advances the rebalance, and keeps polling while one is running or planned. */
+  poll(): void {
+    const { members, tools } = this.#deps;
+    this.#timer?.cancel();
+    const { layout, epoch } = members.seats;
+    if (this.#isStopped || layout === null || (layout.goal === null && layout.move === null)) return;
+    if (epoch !== this.#epoch) this.#begin(epoch);
+    if (members.votes) {
+      this.#learn();
+      this.#lead();
+    }
+    if (![layout, layout.goal ?? layout].every(({ nodes }) => nodes.includes(tools.self.node))) this.#pollMembership();
+    this.#timer = tools.clock.setTimer(POLL_MS, () => this.poll());
+  }
+
+  /** Reports this node's progress in the rebalance step with the given epoch. */
+  answer(epoch: number): RepairReply {
+    if (epoch === this.#deps.members.seats.epoch && epoch === this.#epoch)
+      return { kind: 'moved', permille: this.#permille };
+    return { kind: 'declined', reason: 'this node is at a different membership epoch' };
+  }
+
+  /** This node's progress in the current rebalance step, 0 to 1. */
+  get moved(): number {
+    return this.#permille / 1_000;
+  }
+
+  /** Polls peers for the configuration. Peers do not notify a removed node, so it would otherwise never shut down. */
+  #pollMembership(): void {
+    const { members, ring, tools } = this.#deps;
+    const nowMs = tools.clock.monotonicMs();
+    if (nowMs - this.#askedMs < MEMBERSHIP_POLL_MS) return;
+    this.#askedMs = nowMs;
+    for (const peer of ring.othersThan(tools.self.node)) members.askAgain(peer);
+  }
+
+  #begin(epoch: number): void {
+    this.#epoch = epoch;
+    this.#learnt.clear();
+  }
+
+  /** Key ranges that this node still has to synchronize in the current step. */
+  get #remainingRanges(): Arc[] {
+    const { ring, members, tools } = this.#deps;
+    if (members.seats.layout?.move == null) return [];
+    const { node } = tools.self;
+    return ring.arcs.filter((arc) => {
+      const heard = arc.homes.filter((home) => home === node || this.#learnt.has(home)).length;
+      return this.#hasWorkFor(arc) && heard < this.#needed(arc);
+    });
+  }
+
+  /**
+   * Whether this node has work for the range: it gains the range, loses it, or votes on it while another replica is
+   * dropped without a replacement.
+   */
+  #hasWorkFor(arc: Arc): boolean {
+    const { ring, members, tools } = this.#deps;
+    const { homes, learners } = arc;
+    const { node } = tools.self;
+    if (learners.includes(node) || isLeaving(arc, node)) return true;
+    const isSettling = members.seats.layout?.move?.isSettling === true;
+    return isSettling && learners.length === 0 && homes.includes(node) && homes.some((home) => !ring.isMember(home));
+  }
+
+  /** Number of replicas to synchronize with: one to copy or hand off a range, a majority to settle it. */
+  #needed(arc: Arc): number {
+    const { members, tools } = this.#deps;
+    if (members.seats.layout?.move?.isSettling !== true || isLeaving(arc, tools.self.node)) return 1;
+    return majority(arc.homes.length);
+  }
+
+  get #permille(): number {
+    const { ring, learner } = this.#deps;
+    const all = ring.arcs.filter((arc) => this.#hasWorkFor(arc)).length;
+    const left = this.#remainingRanges.length;
+    if (left === 0) return 1_000;
+    return Math.min(999, Math.floor((1_000 * (all - left)) / all + (this.#isLearning ? learner.progress * 500 : 0)));
+  }
+
+  #learn(): void {
+    const { learner, members, tools } = this.#deps;
+    const left = this.#remainingRanges;
+    const { node } = tools.self;
+    if (this.#isLearning) return;
+    const homes = new Set(left.flatMap((arc) => arc.homes));
+    const isAsked = (home: string): boolean => home !== node && !this.#learnt.has(home) && tools.links.reachable(home);
+    const peer = this.#turns.next([...homes].filter(isAsked));
+    if (peer === undefined) return;
+    this.#isLearning = true;
+    const epoch = this.#epoch;
+    const lessons = this.#syncTasksFor(peer);
+    const next = (): void => {
+      const lesson = lessons.shift();
+      if (lesson !== undefined) {
+        learner.learn(lesson, (isWhole) => {
+          if (isWhole) next();
+          else this.#isLearning = false;
+        });
+        return;
+      }
+      this.#isLearning = false;
+      if (epoch !== members.seats.epoch) return;
+      this.#learnt.add(peer);
+      this.poll();
+    };
+    next();
+  }
+
+  #syncTasksFor(peer: string): SyncTask[] {
+    const { node } = this.#deps.tools.self;
+    const isShared = (arc: Arc): boolean => arc.homes.includes(peer) && this.#hasWorkFor(arc);
+    const isSettling = this.#deps.members.seats.layout?.move?.isSettling === true;
+    return [
+      {
+        peer,
+        until: isSettling ? 'settled' : 'copied',
+        isMeant: (arc) => isShared(arc) && arc.learners.includes(node),
+      },
+      { peer, until: 'agreed', isMeant: (arc) => isShared(arc) && arc.homes.includes(node) },
+      { peer, until: 'given', isMeant: (arc) => isShared(arc) && isLeaving(arc, node) },
+    ];
+  }
+
+  /**
+   * On the first reachable node, polls all participants and commits the next step once they are done. If one is
+   * unreachable, restores the outgoing replica's vote, because its ranges would otherwise lack a quorum.
+   */
+  #lead(): void {
+    const { ring, tools } = this.#deps;
+    if (ring.nodes.find((node) => this.#isReachable(node)) !== tools.self.node) return;
+    const epoch = this.#epoch;
+    const nodes = this.#involved;
+    if (!nodes.every((node) => this.#isReachable(node))) return this.#change(epoch, withVotesRestored);
+    if (this.#isAsking) return;
+    this.#isAsking = true;
+    this.#askAll(nodes, (areDone) => {
+      this.#isAsking = false;
+      if (areDone) this.#change(epoch, withNextStep);
+    });
+  }
+
+  #change(epoch: number, step: (seats: MembershipConfig) => MembershipConfig | undefined): void {
+    const { members, register } = this.#deps;
+    if (this.#isChanging || epoch !== members.seats.epoch || step(members.seats) === undefined) return;
+    this.#isChanging = true;
+    const next = (seats: MembershipConfig): MembershipConfig | undefined =>
+      seats.epoch === epoch ? step(seats) : seats;
+    register.change(members.seats, next, (seats) => {
+      this.#isChanging = false;
+      if (seats !== undefined && !this.#isStopped) members.adopt(seats);
+    });
+  }
+
+  #isReachable(node: string): boolean {
+    const { self, links } = this.#deps.tools;
+    return node === self.node || links.reachable(node);
+  }
+
+  /** The nodes that must finish this step. Excludes lost nodes, and leaving nodes that are unreachable. */
+  get #involved(): string[] {
+    const { ring, members } = this.#deps;
+    const { move } = members.seats.layout!;
+    const lost = lostIn(members.seats);
+    if (move === null) return [];
+    const staying = move.to.nodes.filter((node) => !lost.includes(node));
+    return [...staying, ...ring.nodes.filter((node) => !move.to.nodes.includes(node) && this.#isReachable(node))];
+  }
+
+  /** Checks that all these nodes are done. Earlier replies are not reused, because a node may have crashed since. */
+  #askAll(nodes: readonly string[], done: (areDone: boolean) => void): void {
+    const { tools } = this.#deps;
+    if (nodes.includes(tools.self.node) && this.#permille < 1_000) return done(false);
+    let areDone = true;
+    const ask = (node: string, next: () => void): void =>
+      requestFromPeer(tools, node, { kind: 'moved', epoch: this.#epoch }, 'moved', (reply) => {
+        areDone &&= reply?.permille === 1_000;
+        next();
+      });
+    const others = nodes.filter((node) => node !== tools.self.node);
+    forEachLimited(others, Infinity, ask, () => done(areDone));
+  }
+}

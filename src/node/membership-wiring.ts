@@ -1,0 +1,79 @@
+/** Wires up the membership and rebalance components, and routes background requests from peers to them. */
+import type { Kv } from '../ports/kv.js';
+import { Learner } from './members/learner.js';
+import { MembershipHandler } from './members/membership-handler.js';
+import { MemberChanges } from './members/member-changes.js';
+import { MemberLifecycle, type MemberLifecycleDeps } from './members/member-lifecycle.js';
+import { Rebalancer } from './members/rebalancer.js';
+import { MembershipRegister } from './members/membership-register.js';
+import type { NodeOptions } from './node-options.js';
+import type { PeerService } from './peers/peer-service.js';
+import type { BackgroundTasks } from './repair/background-tasks.js';
+
+interface MembershipWiringDeps extends Omit<MemberLifecycleDeps, 'learner' | 'register' | 'onSeats' | 'onLayout'> {
+  readonly background: BackgroundTasks;
+  /** The cluster's initial configuration. */
+  readonly cluster: NodeOptions['cluster'];
+  /** Executes an internal request. */
+  readonly execute: Kv['execute'];
+  /** Called when the membership configuration changes, and when this node becomes a voter. */
+  readonly onSeats: () => void;
+}
+
+export interface MembershipComponents {
+  readonly members: MemberLifecycle;
+  readonly mover: Rebalancer;
+  readonly changes: MemberChanges;
+  /** Handlers for peer requests and link events. */
+  readonly service: Pick<PeerService, 'members' | 'background'>;
+}
+
+export function wireMembership(parts: MembershipWiringDeps): MembershipComponents {
+  const { tools, ring, background, execute } = parts;
+  const { trees, mender, givingWay } = background;
+  const learner = new Learner({ tools, ring, trees, mender, givingWay, epoch: () => members.seats.epoch });
+  const register = new MembershipRegister(tools, execute, (seats) => members.adopt(seats));
+  const members: MemberLifecycle = new MemberLifecycle({
+    ...parts,
+    learner,
+    register,
+    onVote: () => {
+      answers.onVoting();
+      parts.onVote();
+    },
+    onSeats: () => {
+      learner.forgetEarlier();
+      mover.poll();
+      parts.onSeats();
+    },
+    onLayout: () => trees.onLayoutChanged(),
+  });
+  const mover = new Rebalancer({ tools, ring, learner, register, members });
+  const answers = new MembershipHandler({
+    tools,
+    ring,
+    trees,
+    mender,
+    members,
+    mover,
+    givingWay,
+    epoch: () => members.seats.epoch,
+    others: (request, done) => background.answer(request, done),
+  });
+  return {
+    members,
+    mover,
+    changes: new MemberChanges({ tools, cluster: parts.cluster, members, register }),
+    service: {
+      members,
+      background: {
+        linkUp: (peer) => background.linkUp(peer),
+        otherEpoch: (peer) => {
+          background.otherEpoch(peer);
+          members.askAgain(peer);
+        },
+        answer: (...asked) => answers.answer(...asked),
+      },
+    },
+  };
+}

@@ -1,0 +1,72 @@
+/** Tracks in-flight frames by ID until every target has replied or is unreachable. */
+import { OPERATION_LIFETIME_MS } from '../../core/defaults.js';
+import type { AnswerFrame, PendingReplies, PendingFrameAcks } from './pending-replies.js';
+
+type Awaited = PendingReplies | PendingFrameAcks;
+
+/** Cleared on removal, because the outgrown hash tables of a long-lived Map keep their values alive in V8. */
+interface Slot {
+  awaited: Awaited | undefined;
+}
+
+export class InFlightFrames {
+  readonly #sent = new Map<number, Slot>();
+  #last = 0;
+  /** ID of the last frame sent before the current membership epoch. */
+  #lastBefore = 0;
+
+  /** Registers a sent frame. `lost` lists the targets that are already unreachable. */
+  add(id: number, awaited: Awaited, lost: readonly string[]): void {
+    this.#last = id;
+    this.#sent.set(id, { awaited });
+    for (const target of lost) awaited.lost(target);
+    if (awaited.isDone) this.#drop(id);
+  }
+
+  answered(peer: string, frame: AnswerFrame): void {
+    const awaited = this.#sent.get(frame.to)?.awaited;
+    awaited?.deliver(peer, frame);
+    if (awaited?.isDone === true) this.#drop(frame.to);
+  }
+
+  /** Fails all outstanding messages to this peer as unreachable. */
+  lost(peer: string): void {
+    for (const [id, awaited] of this.#all()) {
+      awaited.lost(peer);
+      if (awaited.isDone) this.#drop(id);
+    }
+  }
+
+  /** Fails the outstanding vote requests of the previous membership epoch (docs/protocol.md rule 18a). */
+  newEpoch(): void {
+    this.#lastBefore = this.#last;
+    for (const [id, awaited] of this.#all()) {
+      if (!awaited.isVote) continue;
+      this.#drop(id);
+      awaited.refuse({ kind: 'refused', code: 'STALE_EPOCH' });
+    }
+  }
+
+  /** Whether the frame was sent in the current membership epoch. */
+  isOfEpoch(id: number): boolean {
+    return id > this.#lastBefore;
+  }
+
+  /** Drops frames older than the operation lifetime, which no attempt may exceed (docs/protocol.md rule 14). */
+  dropExpired(nowMs: number): void {
+    for (const [id, { sentMs }] of this.#all()) {
+      if (nowMs - sentMs < OPERATION_LIFETIME_MS) break;
+      this.#drop(id);
+    }
+  }
+
+  *#all(): Generator<[id: number, awaited: Awaited]> {
+    for (const [id, { awaited }] of this.#sent) yield [id, awaited!];
+  }
+
+  #drop(id: number): void {
+    const slot = this.#sent.get(id);
+    if (slot !== undefined) slot.awaited = undefined;
+    this.#sent.delete(id);
+  }
+}

@@ -1,0 +1,85 @@
+/** Batches the replies to a peer's request frame into as few frames as possible. */
+import { LARGE_VALUE_BYTES } from '../../core/defaults.js';
+import type { Clock } from '../../ports/clock.js';
+import type { ReplyFrame } from '../../ports/peers.js';
+import type { PeerAnswer, ReplySink } from './pending-replies.js';
+
+interface Answer {
+  readonly index: number;
+  readonly reply: PeerAnswer;
+}
+
+/**
+ * Sends the collected replies at the end of each event loop iteration, or immediately when the last one is ready. If
+ * all replies are `accepted`, or all are `same`, one small frame covers them.
+ */
+export class ReplyBatcher implements ReplySink {
+  #accepted: number[] = [];
+  #same: number[] = [];
+  #others: Answer[] = [];
+  #left: number;
+  #armed = false;
+
+  constructor(
+    private readonly to: number,
+    private readonly size: number,
+    private readonly respond: (frame: ReplyFrame) => void,
+    private readonly clock: Clock,
+  ) {
+    this.#left = size;
+  }
+
+  onReply(index: number, _from: string, reply: PeerAnswer): void {
+    if (reply.kind === 'accepted') this.#accepted.push(index);
+    else if (reply.kind === 'same') this.#same.push(index);
+    else this.#others.push({ index, reply });
+    this.#left -= 1;
+    if (this.#left === 0) this.#flush();
+    else if (!this.#armed) {
+      this.#armed = true;
+      this.clock.defer(() => {
+        this.#armed = false;
+        this.#flush();
+      });
+    }
+  }
+
+  #flush(): void {
+    this.#uniform('accepted', this.#accepted);
+    this.#uniform('same', this.#same);
+    const others = this.#others;
+    this.#accepted = [];
+    this.#same = [];
+    this.#others = [];
+    for (const bulk of [false, true])
+      this.#various(
+        bulk,
+        others.filter(({ reply }) => isBulk(reply) === bulk),
+      );
+  }
+
+  #uniform(reply: 'accepted' | 'same', indexes: readonly number[]): void {
+    if (indexes.length === 0) return;
+    const all = indexes.length === this.size;
+    this.respond({ kind: 'uniform', to: this.to, bulk: false, indexes: all ? null : indexes, reply });
+  }
+
+  /** Sends replies that have individual content. A request frame has one message kind, so one reply frame kind fits. */
+  #various(bulk: boolean, answers: readonly Answer[]): void {
+    const kind = answers[0]?.reply.kind;
+    if (kind === undefined) return;
+    this.respond({
+      kind: kind === 'forwarded' || kind === 'repaired' ? kind : 'replies',
+      to: this.to,
+      bulk,
+      indexes: answers.map(({ index }) => index),
+      replies: answers.map(({ reply }) => ('reply' in reply ? reply.reply : reply)),
+    } as ReplyFrame);
+  }
+}
+
+function isBulk(answer: PeerAnswer): boolean {
+  const reply = 'reply' in answer ? answer.reply : answer;
+  const bytes = reply.kind === 'value' ? reply.value?.length : 'state' in reply ? reply.state?.valueLength : 0;
+  return (bytes ?? 0) > LARGE_VALUE_BYTES;
+}

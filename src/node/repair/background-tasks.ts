@@ -1,0 +1,239 @@
+/**
+ * Creates, starts and stops a node's background tasks: anti-entropy, hinted handoff, expiry, tombstone collection, the
+ * conflict ledger and policy changes.
+ */
+import type { Ballot } from '../../core/register/ballot.js';
+import type { AcceptMessage } from '../../core/register/peer-message.js';
+import type { ReplicaRecord } from '../../core/register/register.js';
+import type { NodeState, PeerStats } from '../../core/live/node-stats.js';
+import type { PolicyState } from '../../core/policy.js';
+import type { MemberRequest, RepairReply, RepairRequest } from '../../core/repair/repair-message.js';
+import type { MerkleRequest } from '../../core/repair/merkle-forest.js';
+import type { Ring } from '../../core/ring.js';
+import { RepairWatermarks } from '../../core/repair/repair-watermarks.js';
+import type { State } from '../../core/register/state.js';
+import type { ConflictsDone } from '../../ports/admin.js';
+import type { Kv } from '../../ports/kv.js';
+import type { MetadataCodec } from '../../ports/codecs.js';
+import type { Store } from '../../ports/store.js';
+import { AntiEntropy } from './anti-entropy.js';
+import type { Acknowledged } from '../live/counterfactual-sampler.js';
+import { TransferThrottle } from './transfer-throttle.js';
+import { HintedHandoff } from './hinted-handoff.js';
+import { requestFromPeer } from './peer-request.js';
+import { ExpirySweeper } from './expiry-sweeper.js';
+import { KeyRepair } from './key-repair.js';
+import { LocalConflictLedger } from './conflict-ledger.js';
+import { watermarksEntry, type PersistentMetadata } from '../replica/persistent-metadata.js';
+import { PolicyManager } from './policy-manager.js';
+import type { RecordChange, RecordStep, RecordWatcher } from '../replica/record-watcher.js';
+import type { Hinting } from '../requests/lww-call.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import { TombstoneCollector } from './tombstone-collector.js';
+import { MerkleIndex } from './merkle-index.js';
+
+interface BackgroundDeps {
+  readonly tools: CoordinatorContext;
+  readonly ring: Ring;
+  readonly store: Store;
+  readonly codec: MetadataCodec;
+  readonly memory: PersistentMetadata;
+  /** Minimum age of a tombstone before it may be purged. */
+  readonly graceMs: number;
+  /** Returns the recent writes of a key that this node acknowledged. */
+  readonly acknowledgedOf: (key: string) => Acknowledged;
+  /** Returns the number of client requests served so far, as coordinator or replica. */
+  readonly calls: () => number;
+  /** Called when the policy changes, and when the guarantees of a stronger policy take effect. */
+  readonly onStand: (stand: PolicyState) => void;
+  /** Called if the store cannot be read. */
+  readonly onFatal: (error: Error) => void;
+  /** Executes an internal request. */
+  readonly execute: Kv['execute'];
+}
+
+export class BackgroundTasks implements RecordWatcher, Hinting {
+  readonly #deps: BackgroundDeps;
+  readonly #watermarks: RepairWatermarks;
+  readonly givingWay: TransferThrottle;
+  readonly trees: MerkleIndex;
+  readonly #hints: HintedHandoff;
+  readonly #ledger: LocalConflictLedger;
+  readonly #collector: TombstoneCollector;
+  readonly #sweeper: ExpirySweeper;
+  readonly mender: KeyRepair;
+  readonly #antiEntropy: AntiEntropy;
+  readonly policy: PolicyManager;
+  /** The tasks, in the order in which they are started and stopped. */
+  readonly #tasks: readonly { start(): void; stop(): void }[];
+
+  constructor(parts: BackgroundDeps) {
+    const { tools, ring, store, codec, memory, onStand } = parts;
+    this.#deps = parts;
+    this.#watermarks = new RepairWatermarks(memory.marks);
+    // Building the Merkle trees is urgent, because a restarted peer needs them to catch up.
+    const isUrgent = (): boolean => !ring.isCopying || !this.trees.forest.isComplete;
+    this.givingWay = new TransferThrottle(tools.clock, parts.calls, isUrgent);
+    this.trees = new MerkleIndex({ ...parts, givingWay: this.givingWay });
+    this.mender = new KeyRepair(tools, ring);
+    this.#hints = new HintedHandoff({ tools, store, codec, mender: this.mender });
+    this.#ledger = new LocalConflictLedger({ tools, store, codec });
+    this.#collector = new TombstoneCollector({ tools, ring, store, graceMs: parts.graceMs });
+    this.#sweeper = new ExpirySweeper({ tools, ring, store, execute: parts.execute });
+    const [trees, marks, mender, hints] = [this.trees, this.#watermarks, this.mender, this.#hints];
+    this.#antiEntropy = new AntiEntropy({ tools, trees, mender, ring, marks });
+    const antiEntropy = this.#antiEntropy;
+    this.policy = new PolicyManager({ tools, ring, stand: memory.stand, hints, antiEntropy, onStand });
+    this.#tasks = [this.#sweeper, antiEntropy, hints, this.#ledger, this.#collector, this.policy];
+  }
+
+  /** Starts the tasks. Called when this node becomes a voter. */
+  start(): void {
+    for (const work of this.#tasks) work.start();
+    this.trees.onVoting();
+  }
+
+  stop(): void {
+    this.givingWay.stop();
+    this.trees.stop();
+    for (const work of this.#tasks) work.stop();
+  }
+
+  /** Called synchronously on each record change, so that derived metadata is committed with the record. */
+  changed(change: RecordChange): void {
+    const { ring, tools } = this.#deps;
+    const { key, before, after } = change;
+    if (before.accepted !== after.accepted)
+      this.#ledger.changed(change, this.#watermarks.until(ring.homeReplicas(key), tools.self.node));
+    this.trees.trackAhead(key, after);
+    this.followed(change);
+  }
+
+  followed(step: RecordStep): void {
+    const { tools } = this.#deps;
+    const { before, after, from } = step;
+    this.trees.changed(step);
+    this.#collector.changed(step);
+    if (before.accepted === after.accepted) return;
+    if (this.#watermarks.accepted(after.accepted.time, from === tools.self.node ? null : from))
+      tools.replica.note(watermarksEntry(this.#watermarks));
+  }
+
+  /** Called when a last-writer-wins write arrives that is older than the local record. */
+  late(message: AcceptMessage, record: ReplicaRecord): void {
+    this.#ledger.late(message, record);
+  }
+
+  /** Called when a peer becomes both connected and a voter. */
+  linkUp(peer: string): void {
+    this.policy.exchange(peer);
+    this.#hints.drain(peer);
+    // A restarted peer runs its own comparisons, so starting one here would repair each key twice.
+    if (!this.#deps.tools.links.isCold(peer)) this.#antiEntropy.prioritize(peer);
+  }
+
+  /** Called when a peer's frame has a different epoch. */
+  otherEpoch(peer: string): void {
+    this.policy.onEpochMismatch(peer);
+  }
+
+  /** Handles a peer's background request. */
+  answer(request: Exclude<RepairRequest, MemberRequest>, done: (reply: RepairReply) => void): void {
+    switch (request.kind) {
+      case 'settle':
+        this.mender.settle(request.key, request, (settled) => {
+          done({ kind: 'settled', settled });
+        });
+        return;
+      case 'roots':
+      case 'children':
+        this.#digests(request, done);
+        return;
+      case 'leaves':
+        this.trees.keysOf(request.group, request.leaves, (keys) => {
+          done({ kind: 'keys', keys });
+        });
+        return;
+      case 'policy':
+        this.policy.hear(request.stand, (stand) => {
+          done({ kind: 'policy', stand });
+        });
+        return;
+      case 'acknowledged':
+        done({ kind: 'acknowledged', ...this.#deps.acknowledgedOf(request.key) });
+        return;
+      case 'barrier':
+        done(this.policy.barrier(request.epoch));
+        return;
+      case 'hint':
+        this.#hints.keep(request.target, request.key, request.ballot, request.state, (kept) => {
+          done({ kind: 'hinted', kept });
+        });
+        return;
+      case 'collect':
+        this.#deps.tools.replica.collect(request.key, request.accepted, request.before, (removed) => {
+          done({ kind: 'collected', removed });
+        });
+    }
+  }
+
+  /** Returns the fallback nodes for hinted handoff: the next reachable nodes on the ring after the key's replicas. */
+  fallbacks(key: string, count: number): string[] {
+    const { ring, tools } = this.#deps;
+    return ring.fallbacks(key, (node) => tools.links.reachable(node), count);
+  }
+
+  hint(keeper: string, target: string, key: string, ballot: Ballot, state: State, done: (kept: boolean) => void): void {
+    requestFromPeer(this.#deps.tools, keeper, { kind: 'hint', target, key, ballot, state }, 'hinted', (reply) => {
+      done(reply?.kept === true);
+    });
+  }
+
+  /** Purges a tombstone immediately if all replicas agree. Tests use it to check that deleted keys stay deleted. */
+  collect(key: string, done: (collected: boolean) => void): void {
+    this.#collector.collect(key, done);
+  }
+
+  conflicts(after: string, limit: number, done: ConflictsDone): void {
+    this.#ledger.list(after, limit, done);
+  }
+
+  /** Returns the hinted handoff and anti-entropy statistics for a peer. */
+  peerStats(peer: string): Pick<PeerStats, 'hints' | 'hintBytes' | 'comparedAtMs'> {
+    return { ...this.#hints.keptFor(peer), comparedAtMs: this.#antiEntropy.comparedAtMs(peer) };
+  }
+
+  /** Returns policy and repair statistics. `learnt`, the records fetched during catch-up, counts as repairs. */
+  state(learnt: number): Pick<NodeState, 'stand' | 'repair'> {
+    const { stand, settlingProgress } = this.policy;
+    const repaired = this.#antiEntropy.stats();
+    return {
+      stand: { ...stand, settlingProgress },
+      repair: {
+        ...repaired,
+        pulled: repaired.pulled + learnt,
+        mended: repaired.mended + learnt,
+        hintsDelivered: this.#hints.delivered,
+        hintsExpired: this.#hints.expired,
+        conflicts: this.#ledger.recorded,
+        conflictsKept: this.#ledger.kept,
+        tombstonesCollected: this.#collector.collected,
+      },
+    };
+  }
+
+  /** Number of expired values that the sweeper has replaced with tombstones. */
+  get expiredSwept(): number {
+    return this.#sweeper.swept;
+  }
+
+  #digests(request: MerkleRequest, done: (reply: RepairReply) => void): void {
+    const digests = this.trees.forest.answer(request);
+    if (digests === undefined)
+      done({
+        kind: 'declined',
+        reason: 'this node does not have the requested Merkle trees, or is still building them',
+      });
+    else done({ kind: 'digests', digests });
+  }
+}

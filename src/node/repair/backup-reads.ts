@@ -1,0 +1,95 @@
+/** Reads full records, including their replication metadata, for backups. It uses the normal read path. */
+import { majority, type Level } from '../../core/level.js';
+import { FulcrumError } from '../../core/errors.js';
+import type { ReceiptShape } from '../../core/receipt.js';
+import type { ErrorReply } from '../../core/request.js';
+import type { ReplicaRecord } from '../../core/register/register.js';
+import type { Ring } from '../../core/ring.js';
+import type { Kv } from '../../ports/kv.js';
+import type { RecordsDone } from '../../ports/admin.js';
+import { forEachLimited } from './for-each-limited.js';
+import * as refusals from '../../core/refusals.js';
+
+/** Maximum concurrent reads, so that a backup does not starve client requests. */
+const CONCURRENCY = 32;
+/** A reply ends once it exceeds this size. The limit leaves space for one more value in a gRPC message. */
+const BYTES_MAX = 2 * 1024 * 1024;
+/** Read timeout, long enough for the failure detector to notice a dead replica. */
+const TIMEOUT_MS = 2_000;
+
+interface FullRead {
+  /** Null if the key has no value. */
+  readonly record: ReplicaRecord | null;
+  readonly answered: readonly string[];
+}
+
+/** Reads the records of as many leading `keys` as fit in one reply. `execute` runs an internal request. */
+export function readBackupRecords(
+  execute: Kv['execute'],
+  ring: Ring,
+  keys: readonly string[],
+  done: RecordsDone,
+): void {
+  const found: (ReplicaRecord | null)[] = [];
+  const missing = new Set<string>();
+  let failure: FulcrumError | undefined;
+  let bytes = 0;
+  const read = (index: number, ended: () => void): void => {
+    // Reads already in flight still finish, so the result has no gaps.
+    if (failure !== undefined || bytes > BYTES_MAX) return ended();
+    const key = keys[index]!;
+    readFullRecord(execute, ring.homeReplicas(key).length, key, 'ALL', (whole) => {
+      if (whole instanceof FulcrumError) failure = whole;
+      else {
+        found[index] = whole.record;
+        bytes += whole.record?.state?.size ?? 0;
+        // Look up the replicas again, because a rebalance may have moved the key during the read.
+        for (const home of ring.homeReplicas(key)) if (!whole.answered.includes(home)) missing.add(home);
+      }
+      ended();
+    });
+  };
+  forEachLimited([...keys.keys()], CONCURRENCY, read, () => {
+    if (failure === undefined) done(null, found.slice(0, fitting(found)), [...missing]);
+    else done(failure, [], []);
+  });
+}
+
+/**
+ * Reads at ALL, because a write at ONE may exist on a single replica. Falls back to QUORUM, which still sees every
+ * write that a majority acknowledged. Fails without a majority, even under a PA policy.
+ */
+function readFullRecord(
+  execute: Kv['execute'],
+  replicas: number,
+  key: string,
+  level: Level,
+  done: (whole: FullRead | FulcrumError) => void,
+): void {
+  execute({ kind: 'get', key, level, allowStale: false, timeoutMs: TIMEOUT_MS, whole: true }, (reply) => {
+    if (reply.kind === 'value' && reply.receipt.replicas.length >= majority(replicas)) {
+      const { accepted, state, value } = reply;
+      const answered = reply.receipt.replicas;
+      if (value === null) return done({ record: null, answered });
+      if (state === undefined) return done(new FulcrumError(refusals.notReplica().error));
+      return done({ record: { promised: accepted, accepted, state, maxOpTime: state.opTimeMax }, answered });
+    }
+    if (level === 'ALL') return readFullRecord(execute, replicas, key, 'QUORUM', done);
+    done(new FulcrumError((reply.kind === 'value' ? tooFew(reply.receipt, replicas) : (reply as ErrorReply)).error));
+  });
+}
+
+function tooFew({ replicas: answered, missing }: ReceiptShape, replicas: number): ErrorReply {
+  return refusals.unavailable({ level: 'QUORUM', required: majority(replicas), received: answered.length, missing });
+}
+
+/** Returns how many leading records fit in one message. The first always fits. */
+function fitting(records: readonly (ReplicaRecord | null)[]): number {
+  let bytes = 0;
+  const end = records.findIndex((record) => {
+    if (bytes > BYTES_MAX) return true;
+    bytes += record?.state?.size ?? 0;
+    return false;
+  });
+  return end < 0 ? records.length : end;
+}

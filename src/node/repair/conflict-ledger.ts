@@ -1,0 +1,132 @@
+/**
+ * This node's conflict ledger: a list of acknowledged writes that lost to a concurrent write (see
+ * src/core/repair/conflicts.ts). An entry is committed in the same batch as the winning write.
+ */
+import { messageOf } from '../../core/errors.js';
+import {
+  conflictName,
+  conflictOf,
+  isOutdated,
+  mergeConflicts,
+  type Conflict,
+} from '../../core/repair/conflict-ledger.js';
+import { classifyOverwrite, type Evidence, type Held } from '../../core/repair/conflicts.js';
+import { LEDGER_SWEEP_PERIOD_MS } from '../../core/defaults.js';
+import type { AcceptMessage } from '../../core/register/peer-message.js';
+import type { ReplicaRecord } from '../../core/register/register.js';
+import type { ConflictsDone } from '../../ports/admin.js';
+import type { MetadataCodec } from '../../ports/codecs.js';
+import type { MetadataEntry, Store } from '../../ports/store.js';
+import type { RecordChange } from '../replica/record-watcher.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+import { PeriodicTask } from './periodic-task.js';
+
+interface ConflictLedgerDeps {
+  readonly tools: CoordinatorContext;
+  readonly store: Store;
+  readonly codec: MetadataCodec;
+}
+
+const PAGE = 256;
+
+export class LocalConflictLedger extends PeriodicTask<ConflictLedgerDeps> {
+  /** Number of conflicts recorded since startup. */
+  recorded = 0;
+  /** Current number of entries in the ledger. */
+  kept = 0;
+
+  protected begin(): void {
+    this.#count('');
+    this.#sweepLater();
+  }
+
+  #sweepLater(): void {
+    this.later(LEDGER_SWEEP_PERIOD_MS, () => {
+      this.#sweep('');
+      this.#sweepLater();
+    });
+  }
+
+  /** Checks whether a record change discarded a concurrent write. `settledUntil` is the key's repair watermark. */
+  changed({ key, before, after, base }: RecordChange, settledUntil: number): void {
+    if (before.state === null || after.state === null || before.accepted === after.accepted) return;
+    const evidence = { settledUntil, base: base ?? null, isLive: base !== undefined };
+    const loser = { ballot: before.accepted, state: before.state };
+    this.#judge(key, loser, { ballot: after.accepted, state: after.state }, evidence);
+  }
+
+  /** Checks an incoming last-writer-wins write that lost to the local record. */
+  late({ key, ballot, state }: AcceptMessage, { accepted, state: winner }: ReplicaRecord): void {
+    if (winner === null) return;
+    const evidence = { settledUntil: 0, base: null, isLive: true };
+    this.#judge(key, { ballot, state }, { ballot: accepted, state: winner }, evidence);
+  }
+
+  /** Lists a page of conflicts in key order after the cursor `after`. `done` also receives the next cursor. */
+  list(after: string, limit: number, done: ConflictsDone): void {
+    this.parts.store.notes('conflict', '', after, limit, (error, notes) => {
+      const conflicts = notes.map((note) => this.#unpacked(note)).filter((conflict) => conflict !== undefined);
+      done(error, conflicts, notes.length === limit ? notes.at(-1)!.name : undefined);
+    });
+  }
+
+  #judge(key: string, loser: Held, winner: Held, evidence: Evidence): void {
+    const fate = classifyOverwrite(loser, winner, evidence);
+    if (fate === 'superseded') return;
+    const { self, clock } = this.parts.tools;
+    const seen = { key, loser, winner, certain: fate === 'certain', node: self.node, now: clock.physicalMicros() };
+    this.#record(conflictOf(seen));
+  }
+
+  /**
+   * Writes the conflict immediately, so that it commits with the winning write. An existing entry for the same
+   * discarded version is merged in afterwards.
+   */
+  #record(conflict: Conflict): void {
+    const { tools, store, codec } = this.parts;
+    const name = conflictName(conflict.key, conflict.discarded.version);
+    this.recorded += 1;
+    tools.replica.note({ space: 'conflict', name, bytes: codec.packConflict(conflict) });
+    store.notes('conflict', name, '', 1, (error, [known]) => {
+      const other = error === null && known?.name === name ? this.#unpacked(known) : undefined;
+      const isOwn = other?.seenAt === conflict.seenAt;
+      if (other === undefined || isOwn) this.kept += 1;
+      if (other === undefined || isOwn) return;
+      tools.replica.note({ space: 'conflict', name, bytes: codec.packConflict(mergeConflicts(other, conflict)) });
+    });
+  }
+
+  /** Counts the entries that were stored before startup. */
+  #count(after: string): void {
+    this.parts.store.notes('conflict', '', after, PAGE, (error, notes) => {
+      if (this.isStopped || error !== null) return;
+      this.kept += notes.length;
+      if (notes.length === PAGE) this.#count(notes.at(-1)!.name);
+    });
+  }
+
+  #sweep(after: string): void {
+    const { tools, store } = this.parts;
+    store.notes('conflict', '', after, PAGE, (error, notes) => {
+      if (this.isStopped || error !== null) return;
+      const now = tools.clock.physicalMicros();
+      for (const note of notes) {
+        const conflict = this.#unpacked(note);
+        if (conflict !== undefined && !isOutdated(conflict, now)) continue;
+        tools.replica.note({ space: 'conflict', name: note.name, bytes: null });
+        this.kept -= 1;
+      }
+      if (notes.length === PAGE) this.#sweep(notes.at(-1)!.name);
+    });
+  }
+
+  #unpacked({ bytes, name }: MetadataEntry): Conflict | undefined {
+    try {
+      return this.parts.codec.unpackConflict(bytes);
+    } catch (error) {
+      const reason = messageOf(error);
+      this.parts.tools.log.error({ reason, name }, 'an entry of the conflict ledger is damaged');
+      return undefined;
+    }
+  }
+}

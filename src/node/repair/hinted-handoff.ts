@@ -1,0 +1,178 @@
+/**
+ * Hinted handoff: stores writes for unreachable replicas and delivers them when the replica is back. A hint is sent as
+ * an accept. If a promise blocks it, the replica runs an identity round seeded with the hint (docs/protocol.md rule
+ * 16).
+ */
+import { messageOf } from '../../core/errors.js';
+import type { Ballot } from '../../core/register/ballot.js';
+import { HINT_SWEEP_PERIOD_MS } from '../../core/defaults.js';
+import { HintIndex, type Hint, type StoredHint } from '../../core/repair/hints.js';
+import type { PeerStats } from '../../core/live/node-stats.js';
+import type { State } from '../../core/register/state.js';
+import type { MetadataCodec } from '../../ports/codecs.js';
+import type { MetadataChange, Store } from '../../ports/store.js';
+import { PeriodicTask } from './periodic-task.js';
+import { forEachLimited } from './for-each-limited.js';
+import type { KeyRepair } from './key-repair.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+
+interface HintedHandoffDeps {
+  readonly tools: CoordinatorContext;
+  readonly store: Store;
+  readonly codec: MetadataCodec;
+  readonly mender: KeyRepair;
+}
+
+/** Number of hints loaded per disk read at startup. */
+const PAGE = 256;
+
+export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
+  /** Numbers of hints delivered and expired since startup. */
+  delivered = 0;
+  expired = 0;
+
+  readonly #index = new HintIndex();
+  readonly #draining = new Set<string>();
+
+  protected begin(): void {
+    this.#load('');
+    this.#sweep();
+  }
+
+  /** Stores a hint. `done` receives true once it is durable, or false if the target's size limit is exceeded. */
+  keep(target: string, key: string, ballot: Ballot, state: State, done: (kept: boolean) => void): void {
+    const { clock, replica } = this.parts.tools;
+    const storedAtMs = Math.floor(clock.physicalMicros() / 1_000);
+    const bytes = this.parts.codec.packHint({ target, key, ballot, state, storedAtMs });
+    switch (this.#index.add(target, { key, ballot, bytes: bytes.length, storedAtMs })) {
+      case 'overflow':
+        replica.note(noteOf(target, key, null));
+        done(false);
+        return;
+      case 'store':
+        replica.note(noteOf(target, key, bytes));
+        break;
+      case 'known':
+    }
+    replica.whenWritten(() => {
+      done(true);
+    });
+  }
+
+  /** Delivers the hints for a node, subject to the rate limit. */
+  drain(target: string): void {
+    if (this.isStopped || this.#draining.has(target) || !this.#index.targets().includes(target)) return;
+    this.#draining.add(target);
+    this.#step(target);
+  }
+
+  /** Drops all hints for a node, after its removal or during a policy change (docs/protocol.md rule 19). */
+  forget(target: string): void {
+    for (const { key } of this.#index.forget(target)) this.parts.tools.replica.note(noteOf(target, key, null));
+  }
+
+  /** Returns the number and size of the hints stored for a node. */
+  keptFor(target: string): Pick<PeerStats, 'hints' | 'hintBytes'> {
+    const { hints, bytes } = this.#index.stats(target);
+    return { hints, hintBytes: bytes };
+  }
+
+  #step(target: string): void {
+    const { clock, links, replica } = this.parts.tools;
+    if (this.isStopped || !links.reachable(target)) {
+      this.#draining.delete(target);
+      return;
+    }
+    const { hints, waitMs } = this.#index.next(target, clock.monotonicMs());
+    let failed = false;
+    const next = (): void => {
+      if (failed || (waitMs === null && hints.length === 0)) this.#draining.delete(target);
+      else if (waitMs === null) this.#step(target);
+      else
+        clock.setTimer(waitMs, () => {
+          this.#step(target);
+        });
+    };
+    if (hints.length === 0) return next();
+    // Hints are indexed on arrival but delivered from the store, so wait until they are written.
+    replica.whenWritten(() => {
+      const deliver = (hint: Hint, done: () => void): void => {
+        this.#deliver(target, hint, (delivered) => {
+          failed ||= !delivered;
+          done();
+        });
+      };
+      forEachLimited(hints, Infinity, deliver, next);
+    });
+  }
+
+  #deliver(target: string, hint: Hint, done: (delivered: boolean) => void): void {
+    const { tools } = this.parts;
+    const ended = (delivered: boolean): void => {
+      const isGone = this.#index.ended(target, hint.key, hint.ballot, delivered ? 'delivered' : 'failed');
+      if (isGone) tools.replica.note(noteOf(target, hint.key, null));
+      if (delivered) this.delivered += 1;
+      done(delivered);
+    };
+    this.#read(target, hint, (error, kept) => {
+      if (error !== null) {
+        tools.log.warn({ error: error.message }, 'a hint cannot be read');
+        ended(false);
+      } else if (kept === undefined) ended(true);
+      else this.parts.mender.handOff(target, kept.key, kept, ended);
+    });
+  }
+
+  /** Reads a hint from the store. Passes undefined if it is missing or corrupt. */
+  #read(target: string, hint: Hint, use: (error: Error | null, kept: StoredHint | undefined) => void): void {
+    const name = noteName(target, hint.key);
+    this.parts.store.notes('hint', name, '', 1, (error, notes) => {
+      const note = notes[0];
+      use(error, note?.name === name ? this.#unpacked(note.bytes) : undefined);
+    });
+  }
+
+  #load(after: string): void {
+    this.parts.store.notes('hint', '', after, PAGE, (error, notes) => {
+      if (this.isStopped) return;
+      if (error !== null) this.parts.tools.log.warn({ error: error.message }, 'hints cannot be read');
+      for (const { bytes } of notes) {
+        const kept = this.#unpacked(bytes);
+        if (kept !== undefined) this.#index.add(kept.target, { ...kept, bytes: bytes.length });
+      }
+      if (notes.length === PAGE) this.#load(notes.at(-1)!.name);
+    });
+  }
+
+  #unpacked(bytes: Uint8Array): StoredHint | undefined {
+    try {
+      return this.parts.codec.unpackHint(bytes);
+    } catch (error) {
+      const reason = messageOf(error);
+      this.parts.tools.log.error({ reason }, 'a stored hint is damaged; anti-entropy will repair the key instead');
+      return undefined;
+    }
+  }
+
+  /** Drops expired hints and hints for removed nodes, and retries the delivery of all others. */
+  #sweep(): void {
+    const { clock, replica, ring } = this.parts.tools;
+    for (const { target, hint } of this.#index.expired(Math.floor(clock.physicalMicros() / 1_000))) {
+      replica.note(noteOf(target, hint.key, null));
+      this.expired += 1;
+    }
+    for (const target of this.#index.targets()) {
+      if (ring.isMember(target)) this.drain(target);
+      else this.forget(target);
+    }
+    this.later(HINT_SWEEP_PERIOD_MS, () => this.#sweep());
+  }
+}
+
+function noteName(target: string, key: string): string {
+  return `${target}\n${key}`;
+}
+
+function noteOf(target: string, key: string, bytes: Uint8Array | null): MetadataChange {
+  return { space: 'hint', name: noteName(target, key), bytes };
+}

@@ -1,0 +1,117 @@
+/**
+ * Repairs one key by sending the newer record to the stale replica as an accept. If a promise blocks the accept, runs
+ * an identity round: a consensus round that rewrites the current state (docs/protocol.md rules 16 and 19).
+ */
+import { compareBallots, NO_BALLOT, type Ballot } from '../../core/register/ballot.js';
+import type { Seed } from '../../core/register/adopt-state.js';
+import type { TransferredRecord } from '../../core/register/replica-catch-up.js';
+import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
+import type { Ring } from '../../core/ring.js';
+import type { State } from '../../core/register/state.js';
+import { requestFromPeer, requestFromReplica } from './peer-request.js';
+import type { PeerAnswer } from '../peers/pending-replies.js';
+import { SlowPath } from '../requests/slow-path.js';
+import { repairAccept, type CoordinatorContext } from '../requests/coordinator-context.js';
+
+export class KeyRepair {
+  /** Numbers of records sent to peers, fetched from peers, and repaired by an identity round. */
+  readonly counts = { pushed: 0, pulled: 0, settled: 0 };
+
+  constructor(
+    private readonly tools: CoordinatorContext,
+    private readonly ring: Ring,
+  ) {}
+
+  /** Sends the local record to a peer. `done` receives true if the peer ends up with that record or a newer one. */
+  push(peer: string, key: string, done: (isMended: boolean) => void): void {
+    this.tools.replica.durable(key, ({ accepted, state }) => {
+      if (state === null) {
+        done(true);
+        return;
+      }
+      const message = repairAccept(this.tools.clock, key, accepted, state);
+      requestFromReplica(this.tools, peer, message, (reply) => {
+        if (reply?.kind === 'accepted') this.counts.pushed += 1;
+        this.#settleIfBlocked(key, accepted, reply, done);
+      });
+    });
+  }
+
+  /** Hands a record off to a replica. If a promise blocks it, the replica runs an identity round seeded with it. */
+  handOff(peer: string, key: string, { ballot, state }: Seed, done: (isThere: boolean) => void): void {
+    const tools = this.tools;
+    requestFromReplica(tools, peer, repairAccept(tools.clock, key, ballot, state), (reply) => {
+      const isThere =
+        reply?.kind === 'accepted' || (reply?.kind === 'nack' && compareBallots(reply.accepted, ballot) >= 0);
+      if (isThere || reply?.kind !== 'nack') return done(isThere);
+      requestFromPeer(tools, peer, { kind: 'settle', key, ballot, state }, 'settled', (answer) => {
+        done(answer?.settled === true);
+      });
+    });
+  }
+
+  /** Fetches a peer's record. `done` receives true if this node ends up with that record or a newer one. */
+  pull(peer: string, key: string, done: (isMended: boolean) => void): void {
+    const message = { kind: 'read', key, known: NO_BALLOT } as const;
+    requestFromReplica(this.tools, peer, message, (reply) => {
+      if (reply?.kind === 'found' && reply.state !== null)
+        this.#acceptLocally(peer, key, reply.accepted, reply.state, done);
+      else done(reply?.kind === 'found');
+    });
+  }
+
+  /**
+   * Runs an identity round that includes the local record, so this node must be a replica (docs/protocol.md rule 16).
+   * With `byAll`, every replica must promise, so that the newest state on any of them reaches all (rule 19).
+   */
+  settle(key: string, seed: Seed | undefined, done: (settled: boolean) => void, byAll = false): void {
+    this.settled(key, seed, (record) => done(record !== undefined), byAll);
+  }
+
+  /** Like {@link settle}, but `done` receives the chosen record, or undefined on failure. */
+  settled(
+    key: string,
+    seed: Seed | undefined,
+    done: (record: TransferredRecord | undefined) => void,
+    byAll = false,
+  ): void {
+    const homes = this.ring.homeReplicas(key);
+    const { self, clock } = this.tools;
+    if (!homes.includes(self.node)) return done(undefined);
+    const promises = byAll ? homes.length : undefined;
+    const deadlineMs = clock.monotonicMs() + TOTAL_TIMEOUT_MS;
+    const plan = { key, homes, seed, mustHear: self.node, promises, waitForAll: true, deadlineMs };
+    new SlowPath(this.tools, plan, (proposer) => {
+      if (proposer === undefined || proposer.failure !== undefined) return done(undefined);
+      const { ballot, state } = proposer.chosen;
+      done({ accepted: ballot, state, maxOpTime: Math.max(proposer.maxOpTime, state.opTimeMax) });
+    }).start();
+  }
+
+  #acceptLocally(peer: string, key: string, ballot: Ballot, state: State, done: (isMended: boolean) => void): void {
+    const { replica, clock } = this.tools;
+    const onReply = (_: number, _from: string, reply: PeerAnswer): void => {
+      if (reply.kind === 'accepted') this.counts.pulled += 1;
+      this.#settleIfBlocked(key, ballot, reply, done, { ballot, state });
+    };
+    replica.handle(repairAccept(clock, key, ballot, state), { onReply }, 0, peer);
+  }
+
+  /** Runs an identity round if a higher promise made the replica reject the repair. */
+  #settleIfBlocked(
+    key: string,
+    ballot: Ballot,
+    reply: PeerAnswer | undefined,
+    done: (isMended: boolean) => void,
+    seed?: Seed,
+  ): void {
+    if (reply?.kind !== 'nack' || compareBallots(reply.accepted, ballot) >= 0) {
+      done(reply?.kind === 'accepted' || reply?.kind === 'nack');
+      return;
+    }
+    this.settle(key, seed, (settled) => {
+      if (settled) this.counts.settled += 1;
+      done(settled);
+    });
+  }
+}

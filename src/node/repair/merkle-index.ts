@@ -1,0 +1,196 @@
+/**
+ * Maintains this node's Merkle trees, which are built by a scan at startup and updated on every write. After a
+ * rebalance, it also deletes the keys that this node no longer replicates.
+ */
+import { isNone, type Ballot } from '../../core/register/ballot.js';
+import { isAhead } from '../../core/register/replica-catch-up.js';
+import { MerkleForest } from '../../core/repair/merkle-forest.js';
+import type { KeyBallot } from '../../core/repair/merkle-comparison.js';
+import type { Ring } from '../../core/ring.js';
+import { emptyRecord, type ReplicaRecord } from '../../core/register/register.js';
+import { compareKeys } from '../../core/scan/key-range.js';
+import type { Timer } from '../../ports/clock.js';
+import type { Store } from '../../ports/store.js';
+import { forEachLimited } from './for-each-limited.js';
+import type { TransferThrottle } from './transfer-throttle.js';
+import { LeafIndex, type LeafIndexDeps } from './leaf-index.js';
+import type { RecordStep } from '../replica/record-watcher.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+
+interface MerkleIndexDeps extends LeafIndexDeps {
+  readonly tools: CoordinatorContext;
+  readonly ring: Ring;
+  readonly store: Store;
+  readonly givingWay: TransferThrottle;
+}
+
+/** Records per page of a scan. Client requests are served between pages. */
+const SCAN_PAGE = 512;
+const AHEAD_PAGE = 10_000;
+/** Cleanup after a rebalance is not urgent, so it pauses for this multiple of the time that each page took. */
+const CLEANUP_PAUSE_FACTOR = 9;
+
+export class MerkleIndex {
+  forest: MerkleForest;
+  readonly #deps: MerkleIndexDeps;
+  readonly #index: LeafIndex;
+  /**
+   * Keys whose promise or `maxOpTime` is ahead of their accepted state. Merkle trees hash only the accepted ballot, so
+   * these keys are listed separately (docs/protocol.md rule 18h).
+   */
+  readonly #ahead = new Set<string>();
+  #stopped = false;
+  #scanned = 0;
+  /** The joined names of all replica groups, used to detect layout changes. */
+  #groups = '';
+  /** Whether the store may hold keys that this node no longer replicates. */
+  #hasForeign = false;
+  #mayDrop = false;
+  /** Timer for the next page of the cleanup. */
+  #dropping: Timer | undefined;
+
+  constructor(parts: MerkleIndexDeps) {
+    this.#deps = parts;
+    this.#index = new LeafIndex(parts);
+    this.forest = new MerkleForest(parts.tools.self.node);
+  }
+
+  get scanned(): number {
+    return this.#scanned;
+  }
+
+  /** Builds the trees for all key ranges, including empty ones. */
+  start(): void {
+    const { ring } = this.#deps;
+    this.#groups = groupsOf(ring);
+    this.forest.setArcs(ring.arcs);
+    this.#scan(this.forest, '');
+  }
+
+  /** Adapts the trees to a new layout. Rescans the store unless the replica groups are the same or can be merged. */
+  onLayoutChanged(): void {
+    const { ring, tools } = this.#deps;
+    const groups = groupsOf(ring);
+    const isSame = groups === this.#groups;
+    this.#groups = groups;
+    if (isSame) return this.forest.setArcs(ring.arcs);
+    if (this.forest.merge(ring.arcs)) {
+      this.#hasForeign = true;
+      return this.#maybeDrop();
+    }
+    const forest = new MerkleForest(tools.self.node);
+    this.forest = forest;
+    forest.setArcs(ring.arcs);
+    // Wait until earlier changes are in the store. Later changes update the new trees directly.
+    tools.replica.whenWritten(() => this.#scan(forest, ''));
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#index.stop();
+    this.#dropping?.cancel();
+  }
+
+  /** Enables the cleanup of keys that have moved to other nodes. Called when this node becomes a voter. */
+  onVoting(): void {
+    this.#mayDrop = true;
+    this.#maybeDrop();
+  }
+
+  /** Returns the next sorted page of keys whose promise or `maxOpTime` is ahead of their accepted state. */
+  ahead(after: string): { readonly keys: readonly string[]; readonly more: boolean } {
+    const left = [...this.#ahead].filter((key) => compareKeys(key, after) > 0).sort(compareKeys);
+    return { keys: left.slice(0, AHEAD_PAGE), more: left.length > AHEAD_PAGE };
+  }
+
+  /** Adds the key to, or removes it from, the set that {@link ahead} lists. */
+  trackAhead(key: string, record: ReplicaRecord): void {
+    if (isAhead(record)) this.#ahead.add(key);
+    else this.#ahead.delete(key);
+  }
+
+  /** Updates the trees and the leaf index. Called synchronously on each record change. */
+  changed({ key, before, after }: RecordStep): void {
+    // An owner-path write never adds a key to `#ahead`, so only keys already in it need checking.
+    if (this.#ahead.size > 0 && this.#ahead.has(key)) this.trackAhead(key, after);
+    if (before.accepted === after.accepted) return;
+    this.forest.wrote(key, this.#deps.ring.arcOf(key), before.accepted, after.accepted);
+    const [wasThere, isThere] = [!isNone(before.accepted), !isNone(after.accepted)];
+    if (wasThere !== isThere) this.#index.changed(key, isThere);
+  }
+
+  /** Lists the keys in these leaves with their accepted ballots. */
+  keysOf(group: string, asked: readonly number[], done: (keys: readonly KeyBallot[]) => void): void {
+    const keys: KeyBallot[] = [];
+    const tree = this.forest.isComplete ? this.forest.tree(group) : undefined;
+    const leaves = tree === undefined ? asked : asked.filter((leaf) => tree.hasKeys(leaf));
+    const found = (ofAll: readonly string[], next: () => void): void => {
+      const here = ofAll.filter((key) => this.#deps.ring.arcOf(key).group === group);
+      this.#ballotsOf(here, (key, accepted) => keys.push({ key, accepted }), next);
+    };
+    this.#index.keysOf(leaves, found, () => done(keys));
+  }
+
+  #ballotsOf(keys: readonly string[], add: (key: string, accepted: Ballot) => void, done: () => void): void {
+    const read = (key: string, isRead: () => void): void => {
+      this.#deps.tools.replica.accepted(key, (accepted) => {
+        if (!isNone(accepted)) add(key, accepted);
+        isRead();
+      });
+    };
+    forEachLimited(keys, Infinity, read, done);
+  }
+
+  #scan(forest: MerkleForest, after: string): void {
+    const { store, ring, tools } = this.#deps;
+    if (after === '') this.#index.size = 0;
+    store.scan(after, SCAN_PAGE, (error, { entries, more }) => {
+      if (this.#stopped || forest !== this.forest) return;
+      if (error !== null) return this.#deps.onFatal(error);
+      for (const { key, record } of entries) {
+        forest.scanned(key, ring.arcOf(key), record.accepted);
+        this.trackAhead(key, record);
+        this.#hasForeign ||= this.#isForeign(key);
+      }
+      this.#scanned += entries.length;
+      this.#index.size += entries.length;
+      if (!more) {
+        forest.scanEnded();
+        return this.#maybeDrop();
+      }
+      tools.clock.defer(() => this.#deps.givingWay.run(() => this.#scan(forest, entries.at(-1)!.key)));
+    });
+  }
+
+  #isForeign(key: string): boolean {
+    const { ring, tools } = this.#deps;
+    return !ring.isMoving && !ring.homeReplicas(key).includes(tools.self.node);
+  }
+
+  #maybeDrop(): void {
+    this.#dropping?.cancel();
+    if (this.#mayDrop && this.forest.isComplete) this.#dropForeign('');
+  }
+
+  /** Deletes the keys that a completed rebalance has moved to other nodes (docs/protocol.md rule 18e). */
+  #dropForeign(after: string): void {
+    const { store, tools } = this.#deps;
+    if (!this.#hasForeign || this.#stopped) return;
+    const beganMs = tools.clock.monotonicMs();
+    store.scan(after, SCAN_PAGE, (error, { entries, more }) => {
+      if (this.#stopped || error !== null) return;
+      const foreign = entries.filter(({ key }) => this.#isForeign(key));
+      const drop = ({ key }: { readonly key: string }, done: () => void): void =>
+        tools.replica.learn(key, (_, floor) => emptyRecord(floor), done);
+      forEachLimited(foreign, Infinity, drop, () => {
+        if (!more) return void (this.#hasForeign = false);
+        const restMs = CLEANUP_PAUSE_FACTOR * (tools.clock.monotonicMs() - beganMs);
+        this.#dropping = tools.clock.setTimer(restMs, () => this.#dropForeign(entries.at(-1)!.key));
+      });
+    });
+  }
+}
+
+function groupsOf({ arcs }: Ring): string {
+  return [...new Set(arcs.map(({ group }) => group))].sort().join(', ');
+}

@@ -1,0 +1,53 @@
+/** Single requests to a peer. The callback runs exactly once, with the reply or with undefined after a timeout. */
+import { TOTAL_TIMEOUT_MS } from '../../core/defaults.js';
+import type { PeerMessage } from '../../core/register/peer-message.js';
+import type { RepairReply, RepairRequest } from '../../core/repair/repair-message.js';
+import type { Clock } from '../../ports/clock.js';
+import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+
+type RequestDeps = Pick<CoordinatorContext, 'links' | 'clock'>;
+type ReplyOf<K extends RepairReply['kind']> = Extract<RepairReply, { readonly kind: K }>;
+
+/** Sends a prepare, accept or read for one key. */
+export function requestFromReplica(
+  { links, clock }: RequestDeps,
+  peer: string,
+  message: PeerMessage,
+  use: (reply: PeerAnswer | undefined) => void,
+): void {
+  links.request([peer], message, once(clock, use), 0);
+}
+
+/** Sends a background request. Any reply that is not of the expected `kind` is reported as undefined. */
+export function requestFromPeer<K extends RepairReply['kind']>(
+  { links, clock }: RequestDeps,
+  peer: string,
+  request: RepairRequest,
+  kind: K,
+  use: (reply: ReplyOf<K> | undefined) => void,
+): void {
+  const sink = once(clock, (answer) => {
+    const reply = answer?.kind === 'repaired' ? answer.reply : undefined;
+    use(reply?.kind === kind ? (reply as ReplyOf<K>) : undefined);
+  });
+  links.repair(peer, request, sink);
+}
+
+function once(clock: Clock, use: (reply: PeerAnswer | undefined) => void): ReplySink {
+  let isAnswered = false;
+  const answer = (reply: PeerAnswer | undefined): void => {
+    if (isAnswered) return;
+    isAnswered = true;
+    timer.cancel();
+    use(reply);
+  };
+  const timer = clock.setTimer(TOTAL_TIMEOUT_MS, () => {
+    answer(undefined);
+  });
+  return {
+    onReply: (_token, _from, reply) => {
+      answer(reply);
+    },
+  };
+}

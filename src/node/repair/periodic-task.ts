@@ -1,0 +1,29 @@
+import type { Timer } from '../../ports/clock.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+
+/** Base class for periodic background tasks, which run while the node is a voter. */
+export abstract class PeriodicTask<Parts extends { readonly tools: CoordinatorContext }> {
+  #timer: Timer | undefined;
+  /** Starts as true: a node that may have lost data must not count its vote in a repair (docs/protocol.md rule 2). */
+  protected isStopped = true;
+
+  constructor(protected readonly parts: Parts) {}
+
+  start(): void {
+    this.isStopped = false;
+    this.begin();
+  }
+
+  protected abstract begin(): void;
+
+  /** Cancels the next run. Operations in flight finish normally. */
+  stop(): void {
+    this.isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  /** Schedules the next run, unless the task is stopped. Only the latest timer is tracked. */
+  protected later(ms: number, run: () => void): void {
+    if (!this.isStopped) this.#timer = this.parts.tools.clock.setTimer(ms, run);
+  }
+}

@@ -1,0 +1,231 @@
+/**
+ * Holds this node's PACELC policy and changes it online (docs/protocol.md rule 19).
+ *
+ * A weaker policy takes effect immediately, and disconnected nodes receive it when they reconnect. A stronger policy
+ * needs a barrier: every node persists it, rejects frames of the old epoch, drops its hints and repairs every key whose
+ * replicas differ. Only then is the policy `settled`, and receipts may claim its guarantees.
+ */
+import { needsBarrier, type Policy, type PolicyState } from '../../core/policy.js';
+import type { Ring } from '../../core/ring.js';
+import { epochAfter, type RepairReply } from '../../core/repair/repair-message.js';
+import type { PolicyStep } from '../../ports/admin.js';
+import type { Timer } from '../../ports/clock.js';
+import { requestFromPeer } from './peer-request.js';
+import type { AntiEntropy, RunningComparison } from './anti-entropy.js';
+import type { HintedHandoff } from './hinted-handoff.js';
+import { policyEntry } from '../replica/persistent-metadata.js';
+import { POLICY_POLL_MS, PolicyChange } from './policy-change.js';
+import type { CoordinatorContext } from '../requests/coordinator-context.js';
+
+interface PolicyManagerDeps {
+  readonly tools: CoordinatorContext;
+  readonly ring: Ring;
+  readonly stand: PolicyState;
+  readonly hints: HintedHandoff;
+  readonly antiEntropy: AntiEntropy;
+  /** Called when this node's policy state changes. */
+  readonly onStand: (stand: PolicyState) => void;
+}
+
+/** How often a node polls its peers to find out whether the barrier is complete. */
+const BARRIER_POLL_MS = 1_000;
+
+interface Barrier {
+  readonly epoch: number;
+  readonly waiting: string[];
+  current: RunningComparison | undefined;
+  done: boolean;
+  keys: number;
+}
+
+export class PolicyManager {
+  readonly #deps: PolicyManagerDeps;
+  #state: PolicyState;
+  /** When an epoch mismatch last triggered a policy exchange with each peer. */
+  readonly #metAtMs = new Map<string, number>();
+  #barrier: Barrier | undefined;
+  #change: PolicyChange | undefined;
+  #timer: Timer | undefined;
+  #isStarted = false;
+
+  constructor(parts: PolicyManagerDeps) {
+    this.#deps = parts;
+    this.#state = parts.stand;
+  }
+
+  /**
+   * Called when the node becomes a voter. Persists any policy received during startup, when the WAL had to stay
+   * unchanged (docs/protocol.md rule 2b).
+   */
+  start(): void {
+    this.#isStarted = true;
+    if (this.#state === this.#deps.stand) this.#askWhileUnsettled();
+    else this.#write();
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+  }
+
+  get stand(): PolicyState {
+    return this.#state;
+  }
+
+  get #peers(): string[] {
+    const { ring, tools } = this.#deps;
+    return ring.othersThan(tools.self.node);
+  }
+
+  /** This node's progress through the barrier for a stronger policy, 0 to 1. */
+  get settlingProgress(): number {
+    if (this.#state.settled) return 1;
+    const barrier = this.#barrier;
+    return barrier?.epoch === this.#state.epoch ? this.#permille(barrier) / 1_000 : 0;
+  }
+
+  /** Adopts a peer's policy state if it is newer. `answer` receives the local state once that is durable. */
+  hear(stand: PolicyState, answer: (stand: PolicyState) => void = ignore): void {
+    const isNewer = stand.epoch > this.#state.epoch;
+    const isSettled = stand.epoch === this.#state.epoch && stand.settled && !this.#state.settled;
+    if (isNewer || isSettled) this.#adopt(stand);
+    const held = this.#state;
+    this.#deps.tools.replica.whenWritten(() => {
+      answer(held);
+    });
+  }
+
+  /** Starts a rate-limited policy exchange with a peer whose frame had a different epoch. */
+  onEpochMismatch(peer: string): void {
+    const nowMs = this.#deps.tools.clock.monotonicMs();
+    if (nowMs - (this.#metAtMs.get(peer) ?? -Infinity) < POLICY_POLL_MS) return;
+    this.#metAtMs.set(peer, nowMs);
+    this.exchange(peer);
+  }
+
+  /** Exchanges policy states with a peer, so that both nodes have the newer one. */
+  exchange(peer: string): void {
+    requestFromPeer(this.#deps.tools, peer, { kind: 'policy', stand: this.#state }, 'policy', (reply) => {
+      if (reply !== undefined) this.hear(reply.stand);
+    });
+  }
+
+  /** Starts or resumes a policy change. Calls `report` repeatedly until the phase is `done` or `refused`. */
+  change(policy: Policy, report: (step: PolicyStep) => void): void {
+    const { ring, tools } = this.#deps;
+    const peers = this.#peers;
+    const isResumed = policy === this.#state.policy;
+    if (isResumed && this.#state.settled) {
+      report(this.#ended('done'));
+      return;
+    }
+    if (isResumed && this.#change?.isRunning === true) {
+      this.#change.follow(report);
+      return;
+    }
+    if (ring.isMoving) {
+      const reason = 'a rebalance is in progress. Retry when it has finished (see npx fulcrum members)';
+      return report({ ...this.#ended('refused'), reason });
+    }
+    const hasBarrier = isResumed || needsBarrier(this.#state, policy);
+    const unreachable = peers.filter((peer) => !tools.links.reachable(peer));
+    if (hasBarrier && unreachable.length > 0) {
+      report({ ...this.#ended('refused'), waitingFor: unreachable, reason: needsAll(policy, unreachable) });
+      return;
+    }
+    const epoch = isResumed ? this.#state.epoch : epochAfter(this.#state.epoch, tools.self.node, peers);
+    this.#adopt({ epoch, policy, settled: !hasBarrier });
+    this.#change = new PolicyChange(this.#deps, this, report);
+    this.#change.start();
+  }
+
+  /** Starts this node's barrier work for the epoch if necessary, and returns its progress. */
+  barrier(epoch: number): RepairReply {
+    if (epoch !== this.#state.epoch) return { kind: 'declined', reason: `this node is at epoch ${this.#state.epoch}` };
+    if (this.#barrier?.epoch !== epoch) this.#beginBarrier(epoch);
+    const barrier = this.#barrier!;
+    return { kind: 'barrier', done: barrier.done, permille: this.#permille(barrier), keys: barrier.keys };
+  }
+
+  /** Marks the policy as settled, after all nodes have passed the barrier. */
+  settle(): void {
+    this.#adopt({ ...this.#state, settled: true });
+  }
+
+  #permille({ done, waiting, current }: Barrier): number {
+    const { length } = this.#peers;
+    const passed = length - waiting.length - (current === undefined ? 0 : 1 - current.progress);
+    return done || length === 0 ? 1_000 : Math.floor((passed / length) * 999);
+  }
+
+  #beginBarrier(epoch: number): void {
+    const { hints } = this.#deps;
+    const peers = this.#peers;
+    this.#barrier = { epoch, waiting: [...peers], current: undefined, done: false, keys: 0 };
+    // Hints are safe to drop: all replicas are reachable, and at least one of them has each hinted write.
+    for (const peer of peers) hints.forget(peer);
+    this.#compareNext(this.#barrier);
+  }
+
+  #compareNext(barrier: Barrier): void {
+    if (barrier !== this.#barrier) return;
+    const peer = barrier.waiting.shift();
+    barrier.current = undefined;
+    if (peer === undefined) {
+      barrier.done = true;
+      return;
+    }
+    barrier.current = this.#deps.antiEntropy.settleAll(peer, (whole, keys) => {
+      barrier.keys += keys;
+      barrier.current = undefined;
+      if (!whole) barrier.waiting.push(peer);
+      this.#deps.tools.clock.setTimer(whole ? 0 : POLICY_POLL_MS, () => {
+        this.#compareNext(barrier);
+      });
+    });
+  }
+
+  /** Switches policy. Receipts drop the old guarantees immediately, and claim new ones once the switch is durable. */
+  #adopt(stand: PolicyState): void {
+    const { tools, onStand } = this.#deps;
+    this.#state = stand;
+    tools.shapes.use(stand.policy, false);
+    onStand(stand);
+    tools.log.info({ ...stand }, 'the policy of this node has changed');
+    if (this.#isStarted) this.#write();
+  }
+
+  #write(): void {
+    const { replica, shapes } = this.#deps.tools;
+    const stand = this.#state;
+    replica.note(policyEntry(stand));
+    replica.whenWritten(() => {
+      if (this.#state === stand) shapes.use(stand.policy, stand.settled);
+    });
+    this.#askWhileUnsettled();
+  }
+
+  /** Polls peers until the policy is settled, in case the announcement was lost. */
+  #askWhileUnsettled(): void {
+    this.#timer?.cancel();
+    if (this.#state.settled) return;
+    this.#timer = this.#deps.tools.clock.setTimer(BARRIER_POLL_MS, () => {
+      for (const peer of this.#peers) this.exchange(peer);
+      this.#askWhileUnsettled();
+    });
+  }
+
+  #ended(phase: 'done' | 'refused'): PolicyStep {
+    const { policy, epoch } = this.#state;
+    const settledShare = phase === 'done' ? 1 : 0;
+    return { phase, policy, policyEpoch: epoch, waitingFor: [], settledShare, keys: 0, reason: '' };
+  }
+}
+
+function needsAll(policy: Policy, unreachable: readonly string[]): string {
+  const who = unreachable.join(', ');
+  return `changing to the stronger policy ${policy} needs every node, and ${who} cannot be reached. Nothing was changed. Restart the missing nodes or wait for the network to recover`;
+}
+
+function ignore(): void {
+  // The caller needs no reply.
+}

@@ -1,0 +1,124 @@
+/**
+ * Encodes and decodes a node's persistent metadata, including the ballot floor, the membership configuration and the
+ * policy (docs/protocol.md rules 17 to 19).
+ */
+import { utf8Length } from '../../core/limits.js';
+import { slabAllocator } from '../../core/register/slab-allocator.js';
+import { isIncarnation, isWellFormed, NO_BALLOT, type Ballot, type Micros } from '../../core/register/ballot.js';
+import type { Membership } from '../../core/ring.js';
+import type { ReportedWalPosition } from '../../core/members/wal-position.js';
+import { INITIAL_MEMBERSHIP_CONFIG, type MembershipConfig } from '../../core/members/membership-config.js';
+import { isPolicy, type Policy, type PolicyState } from '../../core/policy.js';
+import type { RepairWatermarks } from '../../core/repair/repair-watermarks.js';
+import type { MetadataEntry, MetadataChange } from '../../ports/store.js';
+
+export interface PersistentMetadata {
+  readonly floor: Ballot;
+  readonly stand: PolicyState;
+  /** Repair watermarks: the time up to which each peer is known to have this node's writes. */
+  readonly marks: Readonly<{ [peer: string]: Micros }>;
+  /** The WAL ID. Undefined on a new disk, or one written by a version without WAL IDs. */
+  readonly log?: string | undefined;
+  /** The highest WAL position that each peer has reported. */
+  readonly heard: Readonly<{ [peer: string]: ReportedWalPosition }>;
+  readonly seats: MembershipConfig;
+  /** Evidence that this node lost data. If set, the node must recover from its peers before it votes. */
+  readonly doubt?: string | undefined;
+  /** The cluster's nodes and replication factor when this node last became a voter. Undefined if it never did. */
+  readonly members?: Membership | undefined;
+}
+
+/** Limit for loading metadata entries. It must exceed the number of entries that a node stores. */
+export const METADATA_ENTRIES_MAX = 100;
+
+const FLOOR = 'floor';
+const STAND = 'policy';
+const MARKS = 'marks';
+const LOG = 'log';
+const HEARD = 'heard';
+const SEATS = 'seats';
+const DOUBT = 'doubt';
+const MEMBERS = 'members';
+
+/** Decodes the entries of the `meta` space. `policy` is the default if none is stored. Throws on a corrupt entry. */
+export function decodeMetadata(notes: readonly MetadataEntry[], policy: Policy): PersistentMetadata {
+  const found = <T>(name: string, none: T, isSound: (value: T) => boolean): T => {
+    const value = (noteNamed(notes, name) ?? none) as T;
+    if (value !== none && !isSound(value)) throw damaged(name);
+    return value;
+  };
+  const isObject = (value: unknown): boolean => typeof value === 'object';
+  return {
+    floor: found<Ballot>(FLOOR, NO_BALLOT, isWellFormed),
+    stand: found<PolicyState>(STAND, { epoch: 1, policy, settled: true }, (stand) => isPolicy(stand.policy)),
+    marks: found<PersistentMetadata['marks']>(MARKS, {}, (marks) => Object.values(marks).every(Number.isSafeInteger)),
+    log: found<string | undefined>(LOG, undefined, isIncarnation),
+    heard: found<PersistentMetadata['heard']>(HEARD, {}, isObject),
+    seats: found<MembershipConfig>(SEATS, INITIAL_MEMBERSHIP_CONFIG, (seats) => Number.isSafeInteger(seats.epoch)),
+    doubt: found<string | undefined>(DOUBT, undefined, (doubt) => typeof doubt === 'string'),
+    members: found<Membership | undefined>(MEMBERS, undefined, (members) => Array.isArray(members?.nodes)),
+  };
+}
+
+export function floorEntry(floor: Ballot): MetadataChange {
+  return { space: 'meta', name: FLOOR, bytes: encoded(floor) };
+}
+
+export function policyEntry(stand: PolicyState): MetadataChange {
+  return { space: 'meta', name: STAND, bytes: encoded(stand) };
+}
+
+export function watermarksEntry(marks: RepairWatermarks): MetadataChange {
+  return { space: 'meta', name: MARKS, bytes: encoded(marks) };
+}
+
+/** Encodes the WAL ID, which must be durable before the node contacts any peer. */
+export function walIdEntry(log: string): MetadataChange {
+  return { space: 'meta', name: LOG, bytes: encoded(log) };
+}
+
+/** Encodes the evidence of data loss. Passing undefined deletes the entry. */
+export function dataLossEntry(doubt: string | undefined): MetadataChange {
+  return { space: 'meta', name: DOUBT, bytes: doubt === undefined ? null : encoded(doubt) };
+}
+
+/** Encodes the peers' WAL positions. Returns undefined if they have not changed since the last call. */
+export function peerPositionsEntry(logs: {
+  unwritten(): PersistentMetadata['heard'] | undefined;
+}): MetadataChange | undefined {
+  const heard = logs.unwritten();
+  return heard && { space: 'meta', name: HEARD, bytes: encoded(heard) };
+}
+
+export function membershipConfigEntry(seats: MembershipConfig): MetadataChange {
+  return { space: 'meta', name: SEATS, bytes: encoded(seats) };
+}
+
+export function membersEntry(members: Membership): MetadataChange {
+  return { space: 'meta', name: MEMBERS, bytes: encoded(members) };
+}
+
+function noteNamed(notes: readonly MetadataEntry[], name: string): unknown {
+  const note = notes.find((one) => one.name === name);
+  if (note === undefined) return undefined;
+  try {
+    return JSON.parse(new TextDecoder().decode(note.bytes)) as unknown;
+  } catch {
+    throw damaged(name);
+  }
+}
+
+/** Nearly every commit encodes the peers' WAL positions, and allocating a buffer each time would dominate the cost. */
+const allocateBytes = slabAllocator(1_024);
+const toUtf8 = new TextEncoder();
+
+function encoded(value: object | string): Uint8Array {
+  const text = JSON.stringify(value);
+  const bytes = allocateBytes(utf8Length(text));
+  toUtf8.encodeInto(text, bytes);
+  return bytes;
+}
+
+function damaged(name: string): Error {
+  return new Error(`The metadata entry "${name}" on this node's disk is damaged.`);
+}

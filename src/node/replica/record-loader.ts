@@ -1,0 +1,98 @@
+/** A read-through cache of a node's records. Concurrent misses for the same key share one disk read. */
+import { LOAD_BATCH_MAX } from '../../core/defaults.js';
+import type { Ballot } from '../../core/register/ballot.js';
+import type { ReplicaRecord } from '../../core/register/register.js';
+import type { Clock } from '../../ports/clock.js';
+import type { RecordReadMode } from '../../ports/codecs.js';
+import type { Store } from '../../ports/store.js';
+import type { CachedRecord, RecordTable } from '../records/record-table.js';
+
+interface RecordLoaderOptions {
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly cache: RecordTable;
+  readonly onFatal: (error: Error) => void;
+}
+
+export class RecordLoader {
+  readonly #options: RecordLoaderOptions;
+  readonly #empty: () => ReplicaRecord;
+  readonly #cache: RecordTable;
+  readonly #loading = new Map<string, ((entry: CachedRecord) => void)[]>();
+  #toLoad: string[] = [];
+  /** Number of keys with a disk read in flight. */
+  #beingRead = 0;
+  hits = 0;
+  misses = 0;
+
+  /** `empty` creates the record for a key that is not in the store. */
+  constructor(options: RecordLoaderOptions, empty: () => ReplicaRecord) {
+    this.#options = options;
+    this.#empty = empty;
+    this.#cache = options.cache;
+  }
+
+  /** Approximate size of the cache. */
+  get bytes(): number {
+    return this.#cache.bytes;
+  }
+
+  /** Passes the key's record to `use`, synchronously on a cache hit. */
+  load(key: string, use: (entry: CachedRecord) => void): void {
+    const entry = this.cached(key);
+    if (entry !== undefined) use(entry);
+    else this.fetch(key, use);
+  }
+
+  cached(key: string, reading?: RecordReadMode): CachedRecord | undefined {
+    const entry = this.#cache.get(key, reading);
+    if (entry !== undefined) this.hits += 1;
+    return entry;
+  }
+
+  /** Like {@link load}, but passes only the accepted ballot, which avoids decoding the record. */
+  loadAccepted(key: string, use: (accepted: Ballot, commit: number) => void): void {
+    const accepted = this.#cache.durablyAccepted(key);
+    if (accepted === undefined) return this.load(key, ({ record, commit }) => use(record.accepted, commit));
+    this.hits += 1;
+    use(accepted, 0);
+  }
+
+  /** Reads a key that is not in memory. */
+  fetch(key: string, use: (entry: CachedRecord) => void): void {
+    this.misses += 1;
+    const waiting = this.#loading.get(key);
+    if (waiting !== undefined) {
+      waiting.push(use);
+      return;
+    }
+    this.#loading.set(key, [use]);
+    if (this.#toLoad.push(key) === 1)
+      this.#options.clock.defer(() => {
+        this.#readBatch();
+      });
+  }
+
+  #readBatch(): void {
+    const keys = this.#toLoad.splice(0, LOAD_BATCH_MAX - this.#beingRead);
+    if (keys.length === 0) return;
+    this.#beingRead += keys.length;
+    this.#options.store.read(keys, (error, records) => {
+      this.#beingRead -= keys.length;
+      if (error !== null) return this.#options.onFatal(error);
+      keys.forEach((key, index) => {
+        this.#onLoaded(key, records[index]);
+      });
+      if (this.#toLoad.length > 0) this.#readBatch();
+    });
+  }
+
+  #onLoaded(key: string, record: ReplicaRecord | undefined): void {
+    const entry: CachedRecord = { record: record ?? this.#empty(), commit: 0 };
+    this.#cache.set(key, entry.record);
+    // Look the key up for each callback, because an earlier one may have changed or evicted it. A callback that
+    // requests the key again joins this same list, since a second disk read could return a stale record.
+    for (const use of this.#loading.get(key) ?? []) use(this.#cache.get(key) ?? entry);
+    this.#loading.delete(key);
+  }
+}

@@ -1,0 +1,63 @@
+/** Builds the reply and receipt for a write that went through consensus. */
+import type { Ballot } from '../../core/register/ballot.js';
+import { countBits, replicasIn, requiredReplicas } from '../../core/level.js';
+import type { Decided } from '../../core/register/mutation.js';
+import type { Guarantee, ReceiptShape } from '../../core/receipt.js';
+import type { MutateReply, MutateRequest } from '../../core/request.js';
+import type { PendingRequest } from './pending-request.js';
+import type { Found, Shortfall } from '../../core/refusals.js';
+import { serverMicros, unreachableOf, type CoordinatorContext } from './coordinator-context.js';
+
+/** Replication status of a committed write. Replica sets are bitmasks in ring order. */
+interface Holders {
+  /** Replicas that accepted the write's own ballot. */
+  readonly accepted: number;
+  /** Replicas that accepted the write's ballot or a later one. */
+  readonly acknowledged: number;
+  readonly rounds: number;
+  readonly degraded: boolean;
+}
+
+export function receiptOf(
+  { shapes }: CoordinatorContext,
+  pending: PendingRequest<MutateRequest>,
+  { weak, replayed, superseded }: Pick<Decided, 'weak' | 'replayed' | 'superseded'>,
+  { accepted, acknowledged, rounds, degraded }: Holders,
+): ReceiptShape {
+  const { operation, name } = pending.request;
+  // A last-writer-wins write guarantees only `quorum`, even on the slow path (docs/protocol.md rules 11 and 12).
+  const guarantee: Guarantee = weak || operation.form === 'latency' ? 'quorum' : 'linearizable';
+  return pending.receipt(shapes, {
+    guarantee,
+    answered: acknowledged,
+    durableCopies: superseded === true ? 0 : countBits(accepted),
+    rounds,
+    degraded: degraded && shapes.mayDegrade,
+    replayed,
+    superseded,
+    afterLatencyWrite: weak,
+    decided: operation.mutation.expect !== null || name !== null,
+  });
+}
+
+/** Builds the result of a write: the version that it created or, if its condition failed, the version it found. */
+export function writeResult(
+  { clock }: CoordinatorContext,
+  { startedMs }: PendingRequest,
+  { version, existed }: Decided,
+  accepted: Ballot,
+  receipt: ReceiptShape,
+): MutateReply & Found {
+  return { kind: 'mutated', version, accepted, existed, receipt, serverMicros: serverMicros(clock, startedMs) };
+}
+
+/** Describes the missing replicas for an error. `acknowledged` is a bitmask in ring order, or 0 if unknown. */
+export function shortfallOf(
+  tools: CoordinatorContext,
+  { homes, level }: PendingRequest,
+  acknowledged: number,
+): Shortfall {
+  const required = requiredReplicas(level, homes.length);
+  const missing = replicasIn(homes, acknowledged === 0 ? unreachableOf(tools, homes) : ~acknowledged);
+  return { level, required, received: homes.length - missing.length, missing };
+}

@@ -1,0 +1,124 @@
+/** The shared context and helper functions for coordinating requests. */
+import type { Ballot, Micros, ProcessId } from '../../core/register/ballot.js';
+import type { BallotGenerator } from '../../core/register/hlc.js';
+import type { AcceptMessage, PeerMessage } from '../../core/register/peer-message.js';
+import { precedentOf } from '../../core/register/register.js';
+import { countBits, majority } from '../../core/level.js';
+import type { ReceiptShapes } from '../../core/receipt.js';
+import type { MutateRequest } from '../../core/request.js';
+import type { State } from '../../core/register/state.js';
+import type { Ring } from '../../core/ring.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Log } from '../../ports/log.js';
+import type { Random } from '../../ports/random.js';
+import { type ReplySink, UNREACHABLE } from '../peers/pending-replies.js';
+import type { PeerLinks } from '../peers/peer-links.js';
+import type { Replica } from '../replica/replica.js';
+import type { KeyQueue } from './key-queue.js';
+import type { PendingRequest } from './pending-request.js';
+import type { SampledWrite, WriteToTime } from './sampled-write.js';
+
+export interface CoordinatorContext {
+  readonly self: ProcessId;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly replica: Replica;
+  readonly ring: Ring;
+  readonly links: PeerLinks;
+  readonly queue: KeyQueue;
+  readonly mint: BallotGenerator;
+  readonly shapes: ReceiptShapes;
+  readonly log: Log;
+  readonly calls: CallsInProgress;
+  /** Batches the writes to keys that this node owns. */
+  readonly ownerWrites: {
+    /** Adds a write to the batch. Returns false, without applying it, if it needs the per-key path. */
+    take(pending: PendingRequest<MutateRequest>): boolean;
+  };
+  /** Starts timing a write for the live statistics. Returns undefined if the write is not sampled. */
+  timed: (write: WriteToTime) => SampledWrite | undefined;
+  /** Returns the timeout for one attempt, which grows with this node's in-flight load. */
+  readonly patienceMs: () => number;
+  readonly counters: { ownerRounds: number; slowRounds: number };
+}
+
+/** How often in-flight calls check their deadlines. */
+const TICK_MS = 20;
+
+/** An in-flight call that checks its deadlines periodically. */
+export interface Ticking {
+  tick(nowMs: number): void;
+}
+
+/** Drives the deadline checks of all in-flight calls from a single timer. */
+export class CallsInProgress {
+  #calls = new Set<Ticking>();
+  #ticking = false;
+
+  constructor(private readonly clock: Clock) {}
+
+  begins(call: Ticking): void {
+    this.#calls.add(call);
+    if (!this.#ticking) this.#tick();
+  }
+
+  ends(call: Ticking): void {
+    this.#calls.delete(call);
+  }
+
+  #tick(): void {
+    this.#ticking = this.#calls.size > 0;
+    if (!this.#ticking) return;
+    this.clock.setTimer(TICK_MS, () => {
+      const nowMs = this.clock.monotonicMs();
+      for (const call of this.#calls) call.tick(nowMs);
+      // Recreate the set: once it is in V8's old generation, it keeps short-lived calls from being collected cheaply.
+      this.#calls = new Set(this.#calls);
+      this.#tick();
+    });
+  }
+}
+
+/** Returns the bitmask, in ring order, of a key's unreachable replicas. */
+export function unreachableOf({ links, self }: CoordinatorContext, homes: readonly string[]): number {
+  let mask = 0;
+  for (let i = 0; i < homes.length; i += 1) if (homes[i] !== self.node && !links.reachable(homes[i]!)) mask |= 1 << i;
+  return mask;
+}
+
+export function reachesMajority(tools: CoordinatorContext, homes: readonly string[]): boolean {
+  return homes.length - countBits(unreachableOf(tools, homes)) >= majority(homes.length);
+}
+
+/**
+ * Sends a message to a key's replicas, the local one first. Replicas whose link is down or full are reported as
+ * `unreachable` immediately.
+ */
+export function sendToReplicas(
+  tools: CoordinatorContext,
+  replicas: readonly string[],
+  message: PeerMessage,
+  sink: ReplySink,
+  token: number,
+): void {
+  const { self, replica, links, ring } = tools;
+  // A rebalance has moved the key. Fail this attempt, so that the request is retried on the new replicas.
+  if (!ring.isAt(message.key, replicas)) return replicas.forEach((id) => sink.onReply(token, id, UNREACHABLE));
+  if (replicas.includes(self.node)) replica.handle(message, sink, token);
+  const others = replicas.filter((id) => id !== self.node && links.canSend(id));
+  links.request(others, message, sink, token);
+  if (others.length + 1 >= replicas.length && replicas.includes(self.node)) return;
+  for (const id of replicas) if (id !== self.node && !others.includes(id)) sink.onReply(token, id, UNREACHABLE);
+}
+
+/**
+ * Builds the accept that copies an existing record to a replica (docs/protocol.md rule 16). The ballot is its own
+ * precedent, so a future-dated record passes the clock skew check.
+ */
+export function repairAccept(clock: Clock, key: string, ballot: Ballot, state: State): AcceptMessage {
+  return { kind: 'accept', key, ballot, state, precedent: precedentOf(ballot, clock.physicalMicros()) };
+}
+
+export function serverMicros(clock: Clock, startedMs: number): Micros {
+  return Math.max(0, Math.round((clock.monotonicMs() - startedMs) * 1_000));
+}

@@ -1,0 +1,65 @@
+/**
+ * Synchronous fast path for reads at ONE. It applies if the record is cached and durable and all replicas are
+ * reachable. All other reads, including those that will be rejected, take the normal request path.
+ */
+import { defaultLevel, type PolicyState } from '../../core/policy.js';
+import type { ReceiptShape } from '../../core/receipt.js';
+import { sizeOf, type GetRequest, type ValueReply } from '../../core/request.js';
+import type { Caller } from '../../ports/kv.js';
+import type { Admission } from './load-shedding.js';
+import { refusalOf, type NodeClock } from './request-check.js';
+import { unreachableOf, type CoordinatorContext } from './coordinator-context.js';
+import { valueReply } from '../../core/value-reply.js';
+
+/** The node's clock and request statistics. */
+interface FastPathNode extends NodeClock {
+  readonly live: { glanced(key: string, homes: readonly string[], reply: ValueReply): void };
+}
+
+export class LocalReadFastPath {
+  readonly #receipts = new Map<readonly string[], ReceiptShape>();
+
+  /** `policies.stand` is the node's current policy. */
+  constructor(
+    private readonly node: FastPathNode,
+    private readonly tools: CoordinatorContext,
+    private readonly policies: { readonly stand: PolicyState },
+    private readonly admission: Admission,
+  ) {}
+
+  /** Returns the reply, or undefined if the read needs the normal request path. */
+  answer(request: GetRequest, caller: Caller | undefined): ValueReply | undefined {
+    const { node, tools, admission } = this;
+    const { policy } = this.policies.stand;
+    if ((request.level ?? defaultLevel(policy)) !== 'ONE') return undefined;
+    if (refusalOf(request, 'client', node) !== undefined) return undefined;
+    if (!admission.hasRoomFor(sizeOf(request), caller?.connection)) return undefined;
+    const homes = tools.ring.homeReplicas(request.key);
+    if (!homes.includes(tools.self.node) || unreachableOf(tools, homes) !== 0) return undefined;
+    const record = tools.replica.cachedDurable(request);
+    if (record === undefined) return undefined;
+    const { accepted, state } = record;
+    const expired = state !== null && state.expiresAt > 0 && state.isExpired(node.now());
+    const known = this.#receipts.get(homes);
+    const receipt = known?.policy === policy ? known : this.#receiptOf(homes);
+    const reply = valueReply(request, { accepted, state, expired }, receipt, 0);
+    node.live.glanced(request.key, homes, reply);
+    return reply;
+  }
+
+  #receiptOf(homes: readonly string[]): ReceiptShape {
+    const { shapes, self } = this.tools;
+    const receipt = shapes.of(homes, {
+      operation: 'get',
+      level: 'ONE',
+      guarantee: 'eventual',
+      required: 1,
+      answered: 2 ** homes.indexOf(self.node),
+      unreachable: 0,
+      durableCopies: 1,
+      rounds: 0,
+    });
+    this.#receipts.set(homes, receipt);
+    return receipt;
+  }
+}

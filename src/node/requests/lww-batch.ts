@@ -1,0 +1,64 @@
+/**
+ * Replicates a batch of last-writer-wins writes (docs/protocol.md rule 11). Each write succeeds once it has the durable
+ * copies that its level requires. Otherwise it is retried individually with the same ballot.
+ */
+import { requiredReplicas } from '../../core/level.js';
+import type { Ballot } from '../../core/register/ballot.js';
+import type { WriteMessage } from '../../core/register/peer-message.js';
+import type { ReceiptShape } from '../../core/receipt.js';
+import type { MutateReply, MutateRequest } from '../../core/request.js';
+import { LwwCall, lwwReceipt, lwwReply, type Hinting } from './lww-call.js';
+import type { PendingRequest } from './pending-request.js';
+import { RequestBatch, type Row } from './request-batch.js';
+import type { CoordinatorContext } from './coordinator-context.js';
+
+interface LwwRow extends Row<MutateRequest> {
+  /** The locally accepted ballot that the write replaced. */
+  readonly base: Ballot;
+}
+
+export class LwwBatch extends RequestBatch<LwwRow> {
+  constructor(
+    tools: CoordinatorContext,
+    bulk: boolean,
+    private readonly hinting: Hinting,
+  ) {
+    super(tools, bulk);
+  }
+
+  take(pending: PendingRequest<MutateRequest>): boolean {
+    const { replica, timed } = this.tools;
+    const { key, homes, level, startedMs, request } = pending;
+    const base = replica.applyLwwWrite(key, request.operation);
+    if (base === undefined) return false;
+    const required = requiredReplicas(level, homes.length);
+    this.timed ??= timed({ homes, required, startedMs });
+    this.add({ pending, required, base, weak: false, decided: false, holding: 0, lost: 0, isAnswered: false });
+    return true;
+  }
+
+  protected send(): void {
+    this.askAll((rows) => {
+      const messages = rows.map(({ pending: { key, request }, base }): WriteMessage => ({
+        kind: 'write',
+        key,
+        operation: request.operation,
+        base,
+      }));
+      return (id, epochs) => ({ kind: 'write', id, bulk: this.bulk, epochs, messages });
+    });
+  }
+
+  protected reply(row: LwwRow): MutateReply {
+    return lwwReply(this.tools, row.pending, this.receipt(row));
+  }
+
+  protected receiptOf({ pending, required, holding }: LwwRow): ReceiptShape {
+    const copies = { accepted: holding, acknowledged: holding, superseded: false, hinted: 0 };
+    return lwwReceipt(this.tools, pending, { required, degraded: false }, copies);
+  }
+
+  protected runIndividually({ pending, required }: LwwRow): void {
+    new LwwCall(this.tools, pending, { required, degraded: false }, this.hinting).start();
+  }
+}

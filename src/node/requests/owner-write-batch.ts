@@ -1,0 +1,185 @@
+/**
+ * Replicates a batch of writes to keys that this node owns, in one round trip (docs/protocol.md rule 6). A replica
+ * whose record differs from a write's parent is sent the full state. A write that still has no majority falls back to
+ * the slow path.
+ */
+import { OP_WINDOW_SIZE, OPERATION_LIFETIME_MS } from '../../core/defaults.js';
+import { countBits, majority, requiredReplicas } from '../../core/level.js';
+import { NO_BALLOT, sameBallot, type Ballot } from '../../core/register/ballot.js';
+import type { FollowContext, FollowMessage } from '../../core/register/owner-path.js';
+import { precedentOf } from '../../core/register/register.js';
+import type { ReceiptShape } from '../../core/receipt.js';
+import type { MutateRequest, Reply } from '../../core/request.js';
+import type { Follows } from '../../ports/codecs.js';
+import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
+import type { OwnWrite } from '../replica/owner-path.js';
+import { writeResult, receiptOf, shortfallOf } from './consensus-reply.js';
+import { MutationCall } from './mutation-call.js';
+import type { PendingRequest } from './pending-request.js';
+import * as refusals from '../../core/refusals.js';
+import { bitOf, RequestBatch, type Row } from './request-batch.js';
+import { catchUp } from './slow-path.js';
+import { repairAccept, type CoordinatorContext } from './coordinator-context.js';
+
+interface OwnerRow extends Row<MutateRequest> {
+  readonly write: OwnWrite;
+  /** Bitmask of the replicas that could not apply the operation and did not accept the full state either. */
+  refused: number;
+}
+
+const IGNORE_REPLY: ReplySink = { onReply: () => undefined };
+
+export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink {
+  readonly #context: FollowContext;
+
+  constructor(tools: CoordinatorContext, bulk: boolean) {
+    super(tools, bulk);
+    this.#context = {
+      now: tools.links.now(),
+      windowSize: OP_WINDOW_SIZE,
+      lifetime: OPERATION_LIFETIME_MS * 1_000,
+    };
+    tools.replica.ownerPath.beforeCommit(() => this.close());
+  }
+
+  /** Adds a write to the batch. Returns false if this node does not own the key or has seen the operation before. */
+  take(pending: PendingRequest<MutateRequest>): boolean {
+    const { replica, self, timed } = this.tools;
+    const { key, homes, level, startedMs, request } = pending;
+    const { operation, above, name } = request;
+    const write = replica.ownerPath.own(key, { self, operation, above }, this.#context);
+    if (write === undefined) return false;
+    this.timed ??= timed({ homes, required: requiredReplicas(level, homes.length), startedMs });
+    const { weak } = write.outcome;
+    const decided = operation.mutation.expect !== null || name !== null;
+    const required = majority(homes.length);
+    this.add({ pending, required, write, weak, decided, holding: 0, lost: 0, refused: 0, isAnswered: false });
+    return true;
+  }
+
+  override onAgreed(from: string, exceptions: readonly number[]): void {
+    if (exceptions.length === 0) return super.onAgreed(from, exceptions);
+    /** The keys that the peer is behind on, each with the ballot of the state that `except` sends. */
+    const behind = new Map<string, Ballot>();
+    const rows = this.rowsSentTo(from);
+    for (const index of exceptions) {
+      const row = rows[index];
+      if (row !== undefined) behind.set(row.pending.key, row.isAnswered ? NO_BALLOT : row.write.record.accepted);
+    }
+    super.onAgreed(from, exceptions);
+    for (const [key, sent] of behind) this.#sendNewest(from, key, sent);
+  }
+
+  /** Sends the full state to a replica that could not apply the operation. */
+  protected override except(row: OwnerRow, from: string, index: number): void {
+    if (!row.isAnswered) this.#sendState(from, row, index);
+  }
+
+  /** Handles a replica's reply to a full state. `token` is the row's index in that replica's frame. */
+  onReply(token: number, from: string, reply: PeerAnswer): void {
+    const row = this.rowsSentTo(from)[token]!;
+    const bit = bitOf(row, from);
+    if (reply.kind === 'accepted') row.holding |= bit;
+    else {
+      row.refused |= bit;
+      row.lost |= bit;
+    }
+    this.decide();
+  }
+
+  protected send(): void {
+    const { counters, replica } = this.tools;
+    counters.ownerRounds += this.rows.length;
+    const changes = this.rows.map(({ write }) => write.change);
+    const logged = replica.ownerPath.sent(this.#followsOf(this.rows), changes);
+    this.askAll((rows) => {
+      const { context, messages, packed } = rows === this.rows ? logged : replica.ownerPath.pack(this.#followsOf(rows));
+      return (id, epochs) => ({ kind: 'follow', id, bulk: this.bulk, epochs, context, messages, packed });
+    });
+  }
+
+  #followsOf(rows: readonly OwnerRow[]): Follows {
+    const messages = rows.map(({ pending: { key, request }, write }): FollowMessage => ({
+      kind: 'follow',
+      key,
+      parent: write.parent,
+      operation: request.operation,
+    }));
+    return { context: this.#context, messages };
+  }
+
+  protected override decideOn(row: OwnerRow): void {
+    const { pending, required, holding, refused } = row;
+    const { length } = pending.homes;
+    const lost = row.lost & ~holding;
+    if (countBits(holding) < required) {
+      if (length - countBits(lost) < required) this.fallBack(row);
+    } else if (pending.level !== 'ALL' || countBits(holding) === length) this.answer(row, this.reply(row));
+    // The write is committed, but ALL must wait for every replica that can still reply (docs/protocol.md rule 10).
+    else if ((refused & ~holding) !== 0) this.#catchUp(row);
+    else if (countBits(holding | lost) === length) this.late(row);
+  }
+
+  /** Retries the same operation on the slow path (docs/protocol.md rule 6d). */
+  protected runIndividually({ pending, write }: OwnerRow): void {
+    const mayHaveApplied = write.outcome.kind === 'applied';
+    new MutationCall(this.tools, { pending, degraded: false, mayHaveApplied }).start();
+  }
+
+  #catchUp(row: OwnerRow): void {
+    this.leave(row);
+    const { pending, holding } = row;
+    catchUp(this.tools, pending, (caughtUp) => {
+      const isMet = countBits(holding | caughtUp) === pending.homes.length;
+      const receipt = this.receiptOf(row, holding, holding | caughtUp);
+      pending.answer(isMet ? this.#decided(row, receipt) : this.#shortfallError(row));
+    });
+  }
+
+  protected override late(row: OwnerRow): void {
+    this.answer(row, this.#shortfallError(row));
+  }
+
+  /** Builds the error for too few acknowledgements: LEVEL_NOT_MET if a majority has applied the write. */
+  #shortfallError(row: OwnerRow): Reply {
+    const { pending, write, required, holding } = row;
+    const isApplied = write.outcome.kind === 'applied';
+    const shortfall = shortfallOf(this.tools, pending, holding);
+    return isApplied && countBits(holding) >= required
+      ? refusals.levelNotMet(shortfall, write.outcome.version)
+      : refusals.late(isApplied, shortfall);
+  }
+
+  protected reply(row: OwnerRow): Reply {
+    return this.#decided(row, this.receipt(row));
+  }
+
+  #decided({ pending, write }: OwnerRow, receipt: ReceiptShape): Reply {
+    const found = writeResult(this.tools, pending, write.outcome, write.record.accepted, receipt);
+    return write.outcome.kind === 'applied' ? found : refusals.conditionFailed(found);
+  }
+
+  protected receiptOf(
+    { pending, write, holding }: OwnerRow,
+    accepted = holding,
+    acknowledged = accepted,
+  ): ReceiptShape {
+    return receiptOf(this.tools, pending, write.outcome, { accepted, acknowledged, rounds: 1, degraded: false });
+  }
+
+  #sendState(to: string, { pending, write }: OwnerRow, index: number): void {
+    const { clock, links } = this.tools;
+    const { accepted: ballot, state } = write.record;
+    const precedent = precedentOf(write.parent, clock.physicalMicros());
+    links.request([to], { kind: 'accept', key: pending.key, ballot, state, precedent }, this, index);
+  }
+
+  /** Sends the key's latest state to a lagging replica, so that it can apply the next frame. */
+  #sendNewest(to: string, key: string, sent: Ballot): void {
+    const { clock, links, replica } = this.tools;
+    replica.newest(key, ({ accepted, state }) => {
+      if (state !== null && !sameBallot(accepted, sent))
+        links.request([to], repairAccept(clock, key, accepted, state), IGNORE_REPLY, 0);
+    });
+  }
+}

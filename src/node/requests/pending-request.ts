@@ -1,0 +1,91 @@
+/** The state of one in-flight request, which is answered exactly once. */
+import { requiredReplicas, type Level } from '../../core/level.js';
+import type { OperationKind, ReceiptFacts, ReceiptShape, ReceiptShapes } from '../../core/receipt.js';
+import type { GetRequest, MutateRequest, Reply } from '../../core/request.js';
+import { SELF, type Source } from './request-check.js';
+
+/** The node that admitted a request. */
+export interface RequestOwner {
+  /** Reserves memory for data read on behalf of the request. Returns the reason if it does not fit. */
+  holdMore(pending: PendingRequest, bytes: number): string | undefined;
+  /** Sends the reply, releases the request's capacity and updates the statistics. */
+  ended(pending: PendingRequest, reply: Reply, done: (reply: Reply) => void): void;
+}
+
+export class PendingRequest<R extends GetRequest | MutateRequest = GetRequest | MutateRequest> {
+  /** Bitmask, in ring order, of the replicas that were unreachable when the request started. */
+  unreachable = 0;
+  source: Source = SELF;
+  /** Bytes reserved with admission control. */
+  heldBytes = 0;
+  /** Monotonic milliseconds. */
+  readonly deadlineMs: number;
+  #done: ((reply: Reply) => void) | undefined;
+
+  constructor(
+    private readonly taker: RequestOwner,
+    readonly request: R,
+    readonly level: Level,
+    /** The key's replicas in ring order. */
+    readonly homes: readonly string[],
+    /** Monotonic milliseconds. */
+    readonly startedMs: number,
+    done: (reply: Reply) => void,
+  ) {
+    this.deadlineMs = startedMs + request.timeoutMs;
+    this.#done = done;
+  }
+
+  /** Reserves more bytes until the request is answered. Returns the reason if they do not fit. */
+  holdMore(bytes: number): string | undefined {
+    return this.taker.holdMore(this, bytes);
+  }
+
+  get key(): string {
+    return this.request.key;
+  }
+
+  get operation(): OperationKind {
+    return operationKind(this.request);
+  }
+
+  get isAnswered(): boolean {
+    return this.#done === undefined;
+  }
+
+  /** Builds the request's receipt from its result. */
+  receipt(
+    shapes: ReceiptShapes,
+    end: Omit<ReceiptFacts, 'operation' | 'level' | 'required' | 'unreachable'>,
+  ): ReceiptShape {
+    const { operation, level, homes, unreachable } = this;
+    const required = requiredReplicas(level, homes.length);
+    // Copy field by field, because an object spread costs more than the receipt lookup itself.
+    return shapes.of(homes, {
+      operation,
+      level,
+      required,
+      unreachable,
+      guarantee: end.guarantee,
+      answered: end.answered,
+      durableCopies: end.durableCopies,
+      rounds: end.rounds,
+      hinted: end.hinted,
+      degraded: end.degraded,
+      replayed: end.replayed,
+      superseded: end.superseded,
+      afterLatencyWrite: end.afterLatencyWrite,
+      decided: end.decided,
+    });
+  }
+
+  answer(reply: Reply): void {
+    const done = this.#done;
+    this.#done = undefined;
+    if (done !== undefined) this.taker.ended(this, reply, done);
+  }
+}
+
+export function operationKind(request: GetRequest | MutateRequest): OperationKind {
+  return request.kind === 'get' ? 'get' : request.operation.mutation.kind;
+}

@@ -1,0 +1,136 @@
+/**
+ * Serves a batch of reads at one level by checking the local ballots against as few replicas as the level needs
+ * (docs/protocol.md rule 9). After a mismatch, the read is retried individually on all replicas. If a replica is slow,
+ * a second batch goes to all replicas, because individual retries would add the most work just when load is highest.
+ */
+import { LARGE_VALUE_BYTES, READ_SPREAD_AFTER_MS } from '../../core/defaults.js';
+import { countBits } from '../../core/level.js';
+import type { ReadMessage } from '../../core/register/peer-message.js';
+import type { ReplicaRecord } from '../../core/register/register.js';
+import type { ReceiptShape } from '../../core/receipt.js';
+import type { GetRequest, ValueReply } from '../../core/request.js';
+import type { PendingRequest } from './pending-request.js';
+import { ReadCall } from './read-call.js';
+import { bitOf, RequestBatch, type Row } from './request-batch.js';
+import { serverMicros, type CoordinatorContext } from './coordinator-context.js';
+import { readReceipt, type ReadPlan } from './read-receipt.js';
+import { valueReply } from '../../core/value-reply.js';
+
+interface ReadRow extends Row<GetRequest> {
+  /** The local durable record. */
+  readonly record: ReplicaRecord;
+}
+
+/** Timeout multiplier for the second batch, which has no further replicas to try. */
+const SECOND_BATCH_TIMEOUT_FACTOR = 5;
+
+export class ReadBatch extends RequestBatch<ReadRow> {
+  #second: ReadBatch | undefined;
+
+  constructor(
+    tools: CoordinatorContext,
+    private readonly plan: ReadPlan,
+    private readonly asksAll = false,
+  ) {
+    super(tools, false);
+  }
+
+  /** Adds a read to the batch if its record is cached, durable, small and has no expiry. */
+  take(pending: PendingRequest<GetRequest>): boolean {
+    const record = this.tools.replica.cachedDurable(pending.request);
+    if (record === undefined) return false;
+    const { state } = record;
+    if (state !== null && (state.expiresAt > 0 || state.valueLength > LARGE_VALUE_BYTES)) return false;
+    const { required } = this.plan;
+    const weak = state?.weak === true;
+    this.add({ pending, required, record, weak, decided: false, holding: 0, lost: 0, isAnswered: false });
+    return true;
+  }
+
+  protected override get patienceMs(): number {
+    return READ_SPREAD_AFTER_MS * (this.asksAll ? SECOND_BATCH_TIMEOUT_FACTOR : 1);
+  }
+
+  protected override slow(row: ReadRow): void {
+    const { pending } = row;
+    if (this.asksAll || !this.tools.ring.isAt(pending.key, pending.homes)) return this.fallBack(row);
+    if (this.#second?.isOpen !== true) this.#second = new ReadBatch(this.tools, this.plan, true);
+    this.leave(row);
+    if (!this.#second.take(pending)) this.runIndividually(row);
+  }
+
+  /** After a mismatch, retries the read immediately instead of waiting for other replicas, which may be slow. */
+  protected override except(row: ReadRow): void {
+    row.lost = othersOf(row);
+  }
+
+  /**
+   * Assigns the reads to replicas using few frames. Replicas that cover the most keys come first, and those in slow
+   * start come last.
+   */
+  protected send(): void {
+    const { links, random, ring, self } = this.tools;
+    for (const row of this.rows) {
+      row.holding = bitOf(row, self.node);
+      row.lost = othersOf(row);
+    }
+    const others = ring.othersThan(self.node).filter((id) => links.reachable(id) && links.canSend(id));
+    const first = Math.floor(random.unit() * others.length);
+    const asked = new Map<string, ReadRow[]>();
+    // Start at a random peer, so that ties spread the load.
+    for (let left = [...others.slice(first), ...others.slice(0, first)]; ;) {
+      const warm = this.#mostUseful(left.filter((id) => !links.isCold(id)));
+      const [peer, rows] = warm[1].length > 0 ? warm : this.#mostUseful(left.filter((id) => links.isCold(id)));
+      if (rows.length === 0) break;
+      for (const row of rows) row.lost &= ~bitOf(row, peer);
+      asked.set(peer, rows);
+      left = left.filter((other) => other !== peer);
+    }
+    this.ask(asked, (rows) => {
+      const messages = rows.map(({ pending: { key }, record }): ReadMessage => ({
+        kind: 'read',
+        key,
+        known: record.accepted,
+      }));
+      return (id, epochs) => ({ kind: 'compare', id, bulk: false, epochs, messages });
+    });
+  }
+
+  /** Returns the peer that replicates the most rows still needing a replica, with those rows. */
+  #mostUseful(peers: readonly string[]): [peer: string, rows: ReadRow[]] {
+    const needy = this.rows.filter((row) => this.#mayAsk(row));
+    let most: [string, ReadRow[]] = ['', []];
+    for (const peer of peers) {
+      if (most[1].length === needy.length) break;
+      const rows = needy.filter((row) => bitOf(row, peer) !== 0);
+      if (rows.length > most[1].length) most = [peer, rows];
+    }
+    return most;
+  }
+
+  #mayAsk({ pending, lost }: ReadRow): boolean {
+    return this.asksAll || pending.homes.length - countBits(lost) < this.plan.required;
+  }
+
+  protected reply(row: ReadRow): ValueReply {
+    const { pending, record } = row;
+    const { accepted, state } = record;
+    const took = serverMicros(this.tools.clock, pending.startedMs);
+    return valueReply(pending.request, { accepted, state, expired: false }, this.receipt(row), took);
+  }
+
+  protected receiptOf({ pending, record, holding }: ReadRow): ReceiptShape {
+    const read = { state: record.state, expired: false, holding, answered: holding, rounds: 1 };
+    return readReceipt(this.tools.shapes, pending, this.plan, read);
+  }
+
+  /** Retries the read on all replicas, because the first ones disagreed or were slow. */
+  protected runIndividually({ pending }: ReadRow): void {
+    new ReadCall(this.tools, pending, this.plan).start(Infinity);
+  }
+}
+
+/** Returns the bitmask of replicas that have not confirmed the row's ballot. */
+function othersOf({ pending, holding }: ReadRow): number {
+  return (1 << pending.homes.length) - 1 - holding;
+}

@@ -1,0 +1,56 @@
+/** Retries requests that fail during a rebalance on the key's new replicas (docs/protocol.md rule 18). */
+import type { ErrorDetails } from '../../core/errors.js';
+import { majority, requiredReplicas } from '../../core/level.js';
+import { isVoterOrLeaving, MEMBERSHIP_KEY } from '../../core/ring.js';
+import type { PendingRequest } from './pending-request.js';
+import { reachesMajority, type Ticking, type CoordinatorContext } from './coordinator-context.js';
+
+/** Fraction of a request's timeout that it may spend waiting. The rest is left for the retry or the error reply. */
+const WAITING_SHARE = 0.75;
+
+/**
+ * Whether the request lacks a quorum only because a replica's vote is being transferred, and enough nodes are reachable
+ * to finish or undo the transfer (docs/protocol.md rule 18f). Such a request waits on the node, because the client
+ * would run out of retries too early.
+ */
+export function awaitsVoteTransfer(
+  tools: CoordinatorContext,
+  { key, homes, level }: PendingRequest,
+  { retryable }: ErrorDetails,
+): boolean {
+  const { ring, links, self } = tools;
+  if (!retryable || !ring.isMoving || !ring.isAt(key, homes)) return false;
+  const needed = Math.max(majority(homes.length), requiredReplicas(level, homes.length));
+  const arc = ring.arcOf(key);
+  const there = ring.nodes.filter(
+    (node) => isVoterOrLeaving(arc, node) && (node === self.node || links.reachable(node)),
+  );
+  const voting = there.filter((node) => homes.includes(node));
+  return voting.length < needed && there.length >= needed && reachesMajority(tools, ring.homeReplicas(MEMBERSHIP_KEY));
+}
+
+/** Calls `done` when the key's voters change or the request has waited as long as it may. */
+export function whenMoved(
+  { ring, calls }: CoordinatorContext,
+  { key, homes, startedMs, request }: PendingRequest,
+  done: () => void,
+): void {
+  const waiting: Ticking = {
+    tick: (nowMs) => {
+      if (ring.isAt(key, homes) && nowMs < startedMs + request.timeoutMs * WAITING_SHARE) return;
+      calls.ends(waiting);
+      done();
+    },
+  };
+  calls.begins(waiting);
+}
+
+/** Returns the request with its remaining timeout if the key has moved and a retry is possible, else undefined. */
+export function retryAfterMove(
+  { ring, clock }: CoordinatorContext,
+  { request, homes, deadlineMs }: PendingRequest,
+  { retryable }: ErrorDetails,
+): PendingRequest['request'] | undefined {
+  const timeoutMs = deadlineMs - clock.monotonicMs();
+  return retryable && timeoutMs > 0 && !ring.isAt(request.key, homes) ? { ...request, timeoutMs } : undefined;
+}

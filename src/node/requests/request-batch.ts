@@ -1,0 +1,265 @@
+/**
+ * Base class for batched requests. A batch collects the requests of one kind from one event loop iteration, sends each
+ * peer one frame with the keys that it replicates, and counts one acknowledgement per frame. A request that cannot
+ * reach its quorum this way falls back to the per-key path.
+ */
+import { FRAME_BYTES_MAX, FRAME_OPERATIONS_MAX, LARGE_VALUE_BYTES } from '../../core/defaults.js';
+import { countBits } from '../../core/level.js';
+import { ACCEPTED } from '../../core/register/peer-message.js';
+import type { ReceiptShape } from '../../core/receipt.js';
+import { sizeOf, type GetRequest, type MutateRequest, type Reply } from '../../core/request.js';
+import type { FrameSink } from '../peers/pending-replies.js';
+import type { FrameFactory } from '../peers/peer-links.js';
+import type { PendingRequest } from './pending-request.js';
+import type { SampledWrite } from './sampled-write.js';
+import type { Ticking, CoordinatorContext } from './coordinator-context.js';
+
+/** One request in a batch. Replica sets are bitmasks in ring order. */
+export interface Row<R extends GetRequest | MutateRequest = GetRequest | MutateRequest> {
+  readonly pending: PendingRequest<R>;
+  /** Number of replicas that must acknowledge the request. */
+  readonly required: number;
+  /** Receipt flags. `weak`: the state is from a last-writer-wins write. `decided`: conditional or idempotent write. */
+  readonly weak: boolean;
+  readonly decided: boolean;
+  /** Replicas that have acknowledged the request. */
+  holding: number;
+  /** Replicas that rejected the request, are unreachable or were not queried. */
+  lost: number;
+  isAnswered: boolean;
+}
+
+/** Size of the receipt cache, enough for the six possible orders of three replicas. */
+const RECEIPTS_KEPT = 8;
+
+export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking {
+  /** True until the batch is sent. */
+  isOpen = true;
+  protected readonly rows: R[] = [];
+  /** The write that was sampled for latency statistics. A batch has at most one. */
+  protected timed: SampledWrite | undefined;
+  /** The rows sent to each peer, in frame order. */
+  readonly #asked = new Map<string, readonly R[]>();
+  #bytes = 0;
+  #unanswered = 0;
+  readonly #ringVersion: number;
+  #endsMs = Infinity;
+  /** Receipts built during the current `decide` pass, for reuse by similar rows. */
+  #receipts: { readonly row: R; readonly receipt: ReceiptShape }[] = [];
+
+  /** `bulk` marks a batch of large values, which use a separate stream. */
+  constructor(
+    protected readonly tools: CoordinatorContext,
+    readonly bulk: boolean,
+  ) {
+    this.#ringVersion = tools.ring.version;
+    tools.clock.defer(() => this.close());
+  }
+
+  /** Adds a request to the batch. Returns false, without applying it, if it needs the per-key path. */
+  abstract take(pending: R['pending']): boolean;
+
+  /** Sends the batch to the other replicas. */
+  protected abstract send(): void;
+
+  /** Builds the reply for a row that has enough acknowledgements. */
+  protected abstract reply(row: R): Reply;
+
+  protected abstract receiptOf(row: R): ReceiptShape;
+
+  protected abstract runIndividually(row: R): void;
+
+  onAgreed(from: string, exceptions: readonly number[]): void {
+    const rows = this.rowsSentTo(from);
+    const excepted = exceptions.length === 0 ? undefined : new Set(exceptions);
+    for (let index = 0; index < rows.length; index += 1) {
+      if (excepted?.has(index) === true) this.except(rows[index]!, from, index);
+      else rows[index]!.holding |= bitOf(rows[index]!, from);
+    }
+    this.#timed(from);
+    this.decide();
+  }
+
+  onSilence(from: string): void {
+    this.#lose(from, this.rowsSentTo(from));
+    this.decide();
+  }
+
+  tick(nowMs: number): void {
+    for (const row of this.rows) {
+      if (row.isAnswered) continue;
+      if (nowMs >= row.pending.deadlineMs) this.late(row);
+      else if (nowMs >= this.#endsMs) this.slow(row);
+    }
+    this.#endIfDone();
+  }
+
+  protected add(row: R): void {
+    this.rows.push(row);
+    this.#bytes += sizeOf(row.pending.request);
+    if (this.rows.length >= FRAME_OPERATIONS_MAX || this.#bytes >= FRAME_BYTES_MAX) this.close();
+  }
+
+  /** Stops accepting requests and sends the batch. */
+  close(): void {
+    if (!this.isOpen) return;
+    this.isOpen = false;
+    if (this.rows.length === 0) return;
+    this.#unanswered = this.rows.length;
+    this.#endsMs = this.tools.clock.monotonicMs() + this.patienceMs;
+    this.tools.calls.begins(this);
+    this.send();
+  }
+
+  protected get patienceMs(): number {
+    return this.tools.patienceMs();
+  }
+
+  /** Returns the rows sent to a peer, in frame order. */
+  protected rowsSentTo(peer: string): readonly R[] {
+    return this.#asked.get(peer) ?? [];
+  }
+
+  /**
+   * Sends each peer its rows. Peers that get every row share one encoded frame. A peer counts as lost if its link is
+   * down or full, and all peers do if the ring has changed since the batch was opened.
+   */
+  protected ask(asked: ReadonlyMap<string, readonly R[]>, frameOf: (rows: readonly R[]) => FrameFactory): void {
+    const { links, ring } = this.tools;
+    const isCurrent = this.#ringVersion === ring.version;
+    const forAll: string[] = [];
+    for (const [peer, rows] of asked) {
+      this.#asked.set(peer, rows);
+      if (!isCurrent || !links.canSend(peer)) this.#lose(peer, rows);
+      else if (rows.length === this.rows.length) forAll.push(peer);
+      else links.ask([peer], frameOf(rows), this);
+    }
+    if (forAll.length > 0) links.ask(forAll, frameOf(this.rows), this);
+    this.decide();
+  }
+
+  /** Sends writes to all other replicas, and counts the local replica once its WAL is synced. */
+  protected askAll(frameOf: (rows: readonly R[]) => FrameFactory): void {
+    const { replica, self } = this.tools;
+    const asked = new Map<string, R[]>();
+    for (const row of this.rows)
+      for (const home of row.pending.homes) {
+        if (home === self.node) continue;
+        const rows = asked.get(home);
+        if (rows === undefined) asked.set(home, [row]);
+        else rows.push(row);
+      }
+    this.ask(asked, frameOf);
+    replica.whenWritten(() => {
+      for (const row of this.rows) row.holding |= bitOf(row, self.node);
+      this.#timed(self.node);
+      this.decide();
+    });
+  }
+
+  /** Replies to the rows that have a quorum, and moves rows that can no longer get one to the per-key path. */
+  protected decide(): void {
+    if (this.#unanswered === 0) return;
+    this.#receipts = [];
+    for (const row of this.rows) if (!row.isAnswered) this.decideOn(row);
+    this.#endIfDone();
+  }
+
+  protected decideOn(row: R): void {
+    if (countBits(row.holding) >= row.required) this.answer(row, this.reply(row));
+    else if (row.pending.homes.length - countBits(row.lost) < row.required) this.fallBack(row);
+  }
+
+  /** Handles a replica's rejection of one row in its frame. */
+  protected except(row: R, from: string, _index: number): void {
+    row.lost |= bitOf(row, from);
+  }
+
+  /** Handles a row whose replicas have not replied within the attempt timeout. */
+  protected slow(row: R): void {
+    this.fallBack(row);
+  }
+
+  protected late(row: R): void {
+    this.fallBack(row);
+  }
+
+  protected answer(row: R, reply: Reply): void {
+    this.leave(row);
+    row.pending.answer(reply);
+  }
+
+  protected fallBack(row: R): void {
+    this.leave(row);
+    this.runIndividually(row);
+  }
+
+  protected leave(row: R): void {
+    row.isAnswered = true;
+    this.#unanswered -= 1;
+  }
+
+  /** Returns the row's receipt, reusing an earlier row's if it would be identical. */
+  protected receipt(row: R): ReceiptShape {
+    for (const made of this.#receipts) if (isAlike(made.row, row)) return made.receipt;
+    const receipt = this.receiptOf(row);
+    if (this.#receipts.length < RECEIPTS_KEPT) this.#receipts.push({ row, receipt });
+    return receipt;
+  }
+
+  #lose(peer: string, rows: readonly R[]): void {
+    for (const row of rows) row.lost |= bitOf(row, peer);
+  }
+
+  #timed(who: string): void {
+    if (this.timed?.write.homes.includes(who) === true) this.timed.onReply(0, who, ACCEPTED);
+  }
+
+  #endIfDone(): void {
+    if (this.#unanswered === 0) this.tools.calls.ends(this);
+  }
+}
+
+/** Returns the replica's bit in the row's bitmasks, or 0 if it does not replicate the key. */
+export function bitOf({ pending: { homes } }: Row, replica: string): number {
+  const place = homes.indexOf(replica);
+  return place < 0 ? 0 : 1 << place;
+}
+
+/** Whether two rows would get identical receipts. */
+function isAlike(a: Row, b: Row): boolean {
+  return (
+    a.holding === b.holding &&
+    a.pending.homes === b.pending.homes &&
+    a.pending.level === b.pending.level &&
+    a.pending.unreachable === b.pending.unreachable &&
+    a.pending.operation === b.pending.operation &&
+    a.weak === b.weak &&
+    a.decided === b.decided
+  );
+}
+
+/**
+ * Holds the open batch of one request kind. A batch never mixes replica counts, or large and small values. Only one is
+ * open at a time, so that frames reach the WAL in the order in which their rows were applied.
+ */
+export class RequestBatcher<R extends Row> {
+  #round: RequestBatch<R> | undefined;
+  #replicas = 0;
+
+  constructor(private readonly begin: (replicas: number, bulk: boolean) => RequestBatch<R>) {}
+
+  /** Adds a request to a batch. Returns false, without applying it, if it needs the per-key path. */
+  take(pending: R['pending']): boolean {
+    const bulk = sizeOf(pending.request) > LARGE_VALUE_BYTES;
+    const replicas = pending.homes.length;
+    // Loop, because closing a batch can trigger retries that open another one.
+    while (this.#round?.isOpen === true) {
+      if (this.#round.bulk === bulk && this.#replicas === replicas) return this.#round.take(pending);
+      this.#round.close();
+    }
+    this.#round = this.begin(replicas, bulk);
+    this.#replicas = replicas;
+    return this.#round.take(pending);
+  }
+}

@@ -1,0 +1,66 @@
+/** Enforces user permissions. Only the node that receives a request checks it; peers trust forwarded requests. */
+import { pageOfPart, prefixFor, readableParts, type Grants, type Right } from '../../core/permissions.js';
+import { NO_KEYS } from '../../core/scan/key-range.js';
+import type { GetRequest, ListRequest, Reply, Request, ValueReply } from '../../core/request.js';
+import type { Access, Identity } from '../../ports/access.js';
+import type { Caller, Kv } from '../../ports/kv.js';
+
+type KeyRight = Exclude<Right, 'admin'>;
+
+/** The grants and key prefix that authorized the last request. */
+interface Passed {
+  readonly grants: Grants;
+  readonly prefix: string;
+}
+
+const ANONYMOUS: Identity = { name: '', grants: undefined };
+
+export class AuthorizedKv implements Kv {
+  /** The last matching prefix is tried first, because the keys in a frame usually share one. */
+  readonly #passed: Partial<Record<KeyRight, Passed>> = {};
+
+  constructor(
+    private readonly kv: Kv,
+    private readonly access: Pick<Access, 'refusal'>,
+  ) {}
+
+  execute(request: Request, done: (reply: Reply) => void, caller?: Caller): void {
+    const { who = ANONYMOUS } = caller ?? {};
+    const { grants } = who;
+    const right = request.kind === 'mutate' ? 'write' : 'read';
+    if (request.kind === 'list') {
+      if (grants === undefined) this.#refuse(who, right, '', done);
+      else this.#list(request, grants, done, caller);
+    } else if (grants !== undefined && this.#may(grants, right, request.key)) this.kv.execute(request, done, caller);
+    else this.#refuse(who, right, request.key, done);
+  }
+
+  tryLocalRead(request: GetRequest, caller?: Caller): ValueReply | undefined {
+    const grants = caller?.who?.grants;
+    const mayRead = grants !== undefined && this.#may(grants, 'read', request.key);
+    return mayRead ? this.kv.tryLocalRead?.(request, caller) : undefined;
+  }
+
+  #may(grants: Grants, right: KeyRight, key: string): boolean {
+    const passed = this.#passed[right];
+    if (passed?.grants === grants && key.startsWith(passed.prefix)) return true;
+    const prefix = prefixFor(grants, right, key);
+    if (prefix === undefined) return false;
+    this.#passed[right] = { grants, prefix };
+    return true;
+  }
+
+  #refuse(who: Identity, right: KeyRight, key: string, done: (reply: Reply) => void): void {
+    done({ kind: 'error', error: this.access.refusal(who, right, key)! });
+  }
+
+  /** Restricts a listing to the ranges that the user may read. Other keys are neither scanned nor revealed. */
+  #list(request: ListRequest, grants: Grants, done: (reply: Reply) => void, caller?: Caller): void {
+    const [part, ...others] = readableParts(grants, request);
+    if (part === undefined) return done({ kind: 'keys', ...NO_KEYS });
+    const answered = (reply: Reply): void => {
+      done(reply.kind === 'keys' ? { kind: 'keys', ...pageOfPart(reply, part, others.length === 0) } : reply);
+    };
+    this.kv.execute({ ...request, ...part }, answered, caller);
+  }
+}

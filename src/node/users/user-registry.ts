@@ -1,0 +1,273 @@
+/**
+ * This node's copy of the user list, which is stored under a reserved key and changed by compare-and-set. Heartbeats
+ * carry the list's epoch, and a node that is behind reloads it with a quorum read, so changes spread within a second. A
+ * node that cannot reach a majority keeps using its copy.
+ */
+import type { ErrorDetails } from '../../core/errors.js';
+import {
+  ALL_RIGHTS,
+  INITIAL_USER_SNAPSHOT,
+  formatUserSnapshot,
+  NO_USERS,
+  parseUserSnapshot,
+  ROOT,
+  sameToken,
+  USERS_KEY,
+  type Grants,
+  type Right,
+  type Users,
+  type UserSnapshot,
+} from '../../core/permissions.js';
+import { makeOperation, type Expectation } from '../../core/register/operation.js';
+import type { Ballot } from '../../core/register/ballot.js';
+import { NO_VERSION, sameVersion, type Version } from '../../core/register/version.js';
+import type { GetRequest, MutateRequest, Reply, ValueReply } from '../../core/request.js';
+import type {
+  Access,
+  Identity,
+  PresentedCredentials,
+  UserChange,
+  UserListVersion,
+  UserService,
+} from '../../ports/access.js';
+import type { Clock, Timer } from '../../ports/clock.js';
+import type { Kv } from '../../ports/kv.js';
+import type { Log } from '../../ports/log.js';
+import { applyUserChange } from './apply-user-change.js';
+import * as refusals from './auth-errors.js';
+
+/** Retry interval for the first load of the user list. Ordinary clients are rejected until it succeeds. */
+const FIRST_LOAD_RETRY_MS = 50;
+/** How often the user list is confirmed with a majority. Permission errors mention an unconfirmed list. */
+const CONFIRM_MS = 2_000;
+/** The interval while authentication is off. The node that adds the first user may crash before announcing it. */
+const OPEN_CONFIRM_MS = 30_000;
+const TIMEOUT_MS = 1_000;
+const TRIES_MAX = 5;
+
+export interface UserRegistryDeps {
+  /** Executes internal requests, which may access reserved keys. */
+  readonly own: Kv;
+  readonly mint: (key: string) => Ballot;
+  readonly tokens: Tokens;
+  /** Hash of the built-in root user's token. */
+  readonly root: string;
+  /** Whether other hosts can reach this node. If so, a cluster without users allows only root. */
+  readonly isExposed: boolean;
+  /** The serialized user list saved before the last restart, if any. */
+  readonly known: string | undefined;
+  /** Saves the serialized user list for the next start. */
+  readonly keep: (stand: string) => void;
+  /** Called when the user list changes. */
+  readonly changed: () => void;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+interface Tokens {
+  readonly make: () => string;
+  readonly hash: (token: string) => string;
+}
+
+type ChangeCallback = (error: ErrorDetails | null, token?: string) => void;
+
+export class UserRegistry implements Access, UserService, UserListVersion {
+  confirmedAtMs = 0;
+  /** The user list and its epoch. Undefined until first loaded. */
+  #stand: UserSnapshot | undefined;
+  #version: Version = NO_VERSION;
+  readonly #deps: UserRegistryDeps;
+  #timer: Timer | undefined;
+  #isReloading = false;
+  /** Whether the last quorum read of the user list failed. */
+  #isUnconfirmed = false;
+  #isStopped = false;
+
+  constructor(parts: UserRegistryDeps) {
+    this.#deps = parts;
+    this.#stand = parts.known === undefined ? undefined : parseUserSnapshot(parts.known);
+  }
+
+  start(): void {
+    this.#reload();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  /** The current user list. Every change creates a new object, so callers can compare by identity. */
+  get stand(): UserSnapshot | undefined {
+    return this.#stand;
+  }
+
+  get users(): Users {
+    return this.#stand?.users ?? NO_USERS;
+  }
+
+  get isOpen(): boolean {
+    return this.#stand !== undefined && this.#stand.users === undefined && !this.#deps.isExposed;
+  }
+
+  get isKnown(): boolean {
+    return this.#stand !== undefined;
+  }
+
+  get epoch(): number {
+    return this.#stand?.epoch ?? 0;
+  }
+
+  heard(epoch: number): void {
+    if (epoch > this.epoch) this.#reload();
+  }
+
+  identify({ token, certificate }: PresentedCredentials): Identity | ErrorDetails {
+    const end = token?.indexOf(':') ?? -1;
+    const name = token === undefined ? (certificate ?? '') : token.slice(0, Math.max(0, end));
+    const who = new CachedIdentity(this, name, token === undefined ? undefined : this.#deps.tokens.hash(token));
+    return who.grants === undefined && this.isKnown ? refusals.unknownUser(name, token !== undefined) : who;
+  }
+
+  refusal({ name, grants }: Identity, right: Right, prefix: string): ErrorDetails | undefined {
+    if (grants !== undefined) return refusals.permissionError(grants, name, right, prefix, this.#since);
+    return this.isKnown ? refusals.unknownUser(name, false) : refusals.usersNotLoaded();
+  }
+
+  /** Returns the user's permissions if authenticated. `token` is a hash, or undefined for a client certificate. */
+  grantsOf(name: string, token: string | undefined): Grants | undefined {
+    if (this.isOpen) return ALL_RIGHTS;
+    const user = this.users.get(name);
+    const expected = name === ROOT ? this.#deps.root : (user?.token ?? this.#deps.root);
+    if (token !== undefined && !sameToken(token, expected)) return undefined;
+    return name === ROOT ? ALL_RIGHTS : user;
+  }
+
+  confirm(done: () => void): void {
+    this.#read(this.#version, () => done());
+  }
+
+  changeUser(change: UserChange, done: ChangeCallback): void {
+    this.#change(change, done, TRIES_MAX);
+  }
+
+  /** How long the user list has been unconfirmed, as text for an error. Undefined if it is confirmed. */
+  get #since(): string | undefined {
+    if (!this.#isUnconfirmed) return undefined;
+    if (this.confirmedAtMs === 0) return 'since before it was started';
+    return `for ${Math.round((this.#nowMs - this.confirmedAtMs) / 1_000)} s`;
+  }
+
+  get #nowMs(): number {
+    return this.#deps.clock.physicalMicros() / 1_000;
+  }
+
+  get #pauseMs(): number {
+    if (this.#stand === undefined) return FIRST_LOAD_RETRY_MS;
+    return this.#stand.users === undefined ? OPEN_CONFIRM_MS : CONFIRM_MS;
+  }
+
+  /** Reloads the user list, unless a reload is in flight, and schedules the next reload. */
+  #reload(): void {
+    if (this.#isReloading || this.#isStopped) return;
+    this.#isReloading = true;
+    this.#timer?.cancel();
+    this.#read(this.#version, (error) => {
+      this.#isReloading = false;
+      this.#isUnconfirmed = error !== null;
+      if (!this.#isStopped) this.#timer = this.#deps.clock.setTimer(this.#pauseMs, () => this.#reload());
+    });
+  }
+
+  #read(known: Version, done: (error: ErrorDetails | null) => void): void {
+    const ask = { kind: 'get', key: USERS_KEY, level: 'QUORUM', allowStale: false, timeoutMs: TIMEOUT_MS } as const;
+    const request: GetRequest = sameVersion(known, NO_VERSION) ? ask : { ...ask, known };
+    const before = this.#stand;
+    this.#deps.own.execute(request, (reply) => {
+      if (reply.kind === 'error') return done(reply.error);
+      // Under a PA policy a minority can serve the read, but its result may be stale.
+      if (reply.kind !== 'value' || reply.receipt.degraded) return done(refusals.undecided());
+      this.confirmedAtMs = this.#nowMs;
+      // If the list changed during the read, it may be newer than this reply.
+      if (before === this.#stand) this.#found(reply);
+      done(null);
+    });
+  }
+
+  #found({ value, version, unchanged }: ValueReply): void {
+    if (unchanged !== undefined) return;
+    if (value === null) {
+      if (this.#stand === undefined) this.#use(INITIAL_USER_SNAPSHOT, version);
+      return;
+    }
+    const stand = parseUserSnapshot(new TextDecoder().decode(value));
+    if (stand === undefined) this.#deps.log.error({}, 'The users of the cluster cannot be read');
+    else if (!sameVersion(version, this.#version)) this.#use(stand, version);
+  }
+
+  #use(stand: UserSnapshot, version: Version): void {
+    this.#stand = stand;
+    this.#version = version;
+    this.#deps.keep(formatUserSnapshot(stand));
+    this.#deps.changed();
+  }
+
+  /** Applies a change with a quorum read and a compare-and-set, so that concurrent changes are not lost. */
+  #change(change: UserChange, done: ChangeCallback, triesLeft: number): void {
+    this.#read(NO_VERSION, (error) => {
+      if (error !== null) return done(error);
+      const isNew = change.action === 'add' || change.action === 'rotate';
+      const token = isNew ? `${change.name}:${this.#deps.tokens.make()}` : undefined;
+      const { epoch, users: before } = this.#stand ?? INITIAL_USER_SNAPSHOT;
+      const users = applyUserChange(before, change, token === undefined ? '' : this.#deps.tokens.hash(token));
+      if (typeof users === 'string') return done(refusals.noChange(users));
+      const stand = { epoch: epoch + 1, users };
+      this.#write(stand, (reply) => {
+        const isOvertaken = reply.kind === 'error' && reply.error.code === 'CONDITION_FAILED' && triesLeft > 1;
+        if (isOvertaken) return this.#change(change, done, triesLeft - 1);
+        // A newer list may have been loaded during the write.
+        if (reply.kind === 'mutated' && stand.epoch > this.epoch) this.#use(stand, reply.version);
+        // Reload even after an error, because the write may still have been committed.
+        this.#reload();
+        if (reply.kind === 'mutated') done(null, token);
+        else done(reply.kind === 'error' ? reply.error : refusals.undecided());
+      });
+    });
+  }
+
+  #write(stand: UserSnapshot, done: (reply: Reply) => void): void {
+    const expect: Expectation = sameVersion(this.#version, NO_VERSION) ? 'absent' : this.#version;
+    const value = new TextEncoder().encode(formatUserSnapshot(stand));
+    const put = { kind: 'put', value, encoding: 'bytes', ttlMs: 0, expect } as const;
+    const operation = makeOperation(this.#deps.mint(USERS_KEY), 'consensus', put);
+    const base = { kind: 'mutate', key: USERS_KEY, level: 'QUORUM', name: null, timeoutMs: TIMEOUT_MS } as const;
+    const request: MutateRequest = { ...base, operation };
+    this.#deps.own.execute(request, done);
+  }
+}
+
+/** A client's credentials and cached permissions. The permissions are recomputed when the user list changes. */
+class CachedIdentity implements Identity {
+  readonly #keeper: UserRegistry;
+  readonly #token: string | undefined;
+  #stand: UserSnapshot | undefined;
+  #grants: Grants | undefined;
+
+  constructor(
+    keeper: UserRegistry,
+    readonly name: string,
+    token: string | undefined,
+  ) {
+    this.#keeper = keeper;
+    this.#token = token;
+    this.#stand = keeper.stand;
+    this.#grants = keeper.grantsOf(name, token);
+  }
+
+  get grants(): Grants | undefined {
+    const { stand } = this.#keeper;
+    if (stand === this.#stand) return this.#grants;
+    this.#stand = stand;
+    return (this.#grants = this.#keeper.grantsOf(this.name, this.#token));
+  }
+}

@@ -1,0 +1,22 @@
+import type { Checksum } from '../core/log/entry.js';
+
+/** One file of the write-ahead log. */
+export interface Segment {
+  /** Reads the whole segment, once, at startup. Syncs it first, so that a power cut cannot undo data already read. */
+  read(): Uint8Array;
+  /**
+   * Writes the bytes and calls back asynchronously once they are synced. Only one write may be in flight. The file is
+   * always extended beyond the write, so that recovery can detect truncation.
+   */
+  write(at: number, bytes: Uint8Array, done: (error: Error | null) => void): void;
+}
+
+/** The storage of a node's write-ahead log. */
+export interface WalDisk {
+  /** The existing segments, in any order. */
+  readonly segments: readonly Segment[];
+  /** Creates an empty segment. */
+  add(): Segment;
+  readonly checksum: Checksum;
+  close(): void;
+}

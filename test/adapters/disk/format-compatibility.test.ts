@@ -1,0 +1,50 @@
+/**
+ * Checks that the disk format matches wire version 8 nodes (test/fixtures/README.md), so a downgrade stays possible.
+ */
+import { cp, mkdtemp, readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { crc32 } from 'node:zlib';
+import test from 'ava';
+import { Level } from 'level';
+import { RECORD_PREFIX, RECORDS_END } from '../../../src/adapters/disk/level-database.js';
+import { openLevelStore } from '../../../src/adapters/disk/level-store.js';
+import { recordCodec } from '../../../src/adapters/disk/record-codec.js';
+import { entriesIn } from '../../../src/core/log/entry.js';
+import { PayloadReader, PayloadWriter } from '../../../src/core/log/payload.js';
+import { readBatch, writeBatch } from '../../../src/node/log/batch-codec.js';
+import { checkpointFrom } from '../../../src/node/log/checkpoints.js';
+import type { Checkpoint } from '../../../src/node/log/write-ahead-log.js';
+import { fixture } from '../../fixtures/fixture.js';
+
+test('records and WAL entries of a wire version 8 node re-encode to identical bytes', async (t) => {
+  const folder = await mkdtemp(join(tmpdir(), 'fulcrum-older-'));
+  t.teardown(() => rm(folder, { recursive: true, force: true }));
+  await cp(fixture('version-8/folders/n1/store'), folder, { recursive: true });
+
+  const store = await openLevelStore({ folder });
+  const checkpoint = await new Promise<Checkpoint>((resolve, reject) => {
+    store.notes('log', '', '', 1, (error, [note]) =>
+      error === null ? resolve(checkpointFrom(note!.bytes)) : reject(error),
+    );
+  });
+  await store.close();
+  const database = new Level<string, Uint8Array>(folder, { valueEncoding: 'view' });
+  const records = await database.iterator({ gte: RECORD_PREFIX, lt: RECORDS_END }).all();
+  await database.close();
+  t.true(records.length > 20);
+  for (const [key, bytes] of records)
+    t.deepEqual(Buffer.from(recordCodec.encode(recordCodec.decode(bytes))), Buffer.from(bytes), key);
+
+  const segment = await readFile(fixture('version-8/folders/n1/log/001.log'));
+  const entries = entriesIn(segment, checkpoint.id, crc32);
+  t.true(entries.length > 20);
+  for (const { position, payload } of entries) {
+    const { frames, ...batch } = readBatch(new PayloadReader(payload), recordCodec);
+    const writer = new PayloadWriter();
+    writer.begin();
+    writeBatch(writer, { ...batch, frames: frames.map((bytes) => ({ bytes, changes: [] })) }, recordCodec);
+    const written = writer.end();
+    t.deepEqual(Buffer.from(written.subarray(written.length - payload.length)), Buffer.from(payload), `${position}`);
+  }
+});

@@ -1,0 +1,101 @@
+/** Tests attempt timeouts and how a call uses the time until its deadline. */
+import test from 'ava';
+import { connected, fails, keyOf, settled } from '../client-fixture.js';
+import { errorReply, mutated } from '../fake-cluster.js';
+
+const KEY = keyOf(['n1', 'n2', 'n3']);
+
+test('after an attempt timeout, a call waits for an exhausted retry budget', async (t) => {
+  const { client, cluster, clock } = await connected();
+  const late = [];
+  for (let turn = 0; turn < 5; turn += 1) {
+    late.push(...Array.from({ length: 100 }, (_, index) => client.put(KEY, index)));
+    await clock.turn();
+  }
+  await clock.pass(1_500);
+  t.is(cluster.received.length, 500 + 50, 'the budget covers fifty retries');
+  cluster.script = (_, request) => mutated(request);
+  for (let round = 0; round < 100; round += 1) {
+    const others = Array.from({ length: 100 }, (_, index) => client.put(KEY, index));
+    await clock.pass(20);
+    await Promise.all(others);
+  }
+  t.is((await Promise.all(late)).length, 500);
+});
+
+test('the last attempt has all the time that is left', async (t) => {
+  const { client, cluster, clock } = await connected();
+  const put = client.put(KEY, 1);
+  await clock.pass(4_500);
+  t.is(cluster.received.length, 3);
+  const { pipe, sent, request } = cluster.received[2]!;
+  t.true(request.timeoutMs > 2_800, `${request.timeoutMs}`);
+  pipe.answer(sent, mutated(request));
+  t.is((await put).key, KEY);
+});
+
+test('a call waits for recently disconnected nodes if no other is available', async (t) => {
+  const { client, cluster, clock } = await connected();
+  cluster.script = (_, request) => mutated(request);
+  for (const node of cluster.nodes) cluster.down.add(node);
+  for (const node of cluster.nodes) cluster.pipeTo(node).lose('restarted');
+  const put = client.put(KEY, 1);
+  await clock.pass(3_000);
+  cluster.down.clear();
+  await clock.pass(1_600);
+  t.is((await put).key, KEY);
+  t.is(cluster.received.length, 1);
+  t.is(client.metrics().retries, 0);
+});
+
+test('a write that may have been applied waits for an open breaker, while a new call fails fast', async (t) => {
+  const here = await connected({ nodes: ['n1'], replicas: 1 });
+  const { client, cluster, clock } = here;
+  const late = Array.from({ length: 30 }, (_, index) => client.put(KEY, index));
+  await clock.pass(1_100);
+  await fails(t, client.put(KEY, 1), 'CIRCUIT_OPEN');
+  cluster.script = (_, request) => mutated(request);
+  const { pipe, sent, request } = cluster.received[0]!;
+  pipe.answer(sent, mutated(request));
+  t.is((await settled(here, Promise.all(late))).length, 30);
+});
+
+test('writes that may have been applied are retried a few at a time even with an empty retry budget', async (t) => {
+  const here = await connected({ retryBudget: { tokens: 0 } });
+  const late = Array.from({ length: 100 }, (_, index) => here.client.put(KEY, index));
+  await here.clock.pass(1_100);
+  t.is(here.cluster.received.length, 103);
+  here.cluster.script = (_, request) => mutated(request);
+  t.is((await settled(here, Promise.all(late))).length, 100);
+});
+
+test('a late refusal of a timed-out write makes its failure definite', async (t) => {
+  const here = await connected({ retryBudget: { tokens: 0, least: 0 } });
+  const put = fails(t, here.client.put(KEY, 1, { timeoutMs: 1_200 }), 'TIMEOUT');
+  await here.clock.pass(1_010);
+  const [first] = here.cluster.received;
+  first!.pipe.answer(first!.sent, errorReply('OVERLOADED'));
+  t.true((await settled(here, put)).definite);
+});
+
+test('a burst extends the attempt timeout, so its calls are not retried prematurely', async (t) => {
+  const here = await connected();
+  const { client, cluster, clock } = here;
+  const burst = Array.from({ length: 400 }, (_, index) => client.put(KEY, index));
+  await clock.pass(3_000);
+  t.is(cluster.received.length, 400);
+  t.true(cluster.received.every(({ request }) => request.timeoutMs > 3_000 && request.timeoutMs < 5_000));
+  for (const { pipe, sent, request } of cluster.received) pipe.answer(sent, mutated(request));
+  t.is((await settled(here, Promise.all(burst))).length, 400);
+});
+
+test('an unresponsive node gets no extra time for a burst', async (t) => {
+  const { client, cluster, clock } = await connected();
+  cluster.script = (_, request) => mutated(request);
+  cluster.frozen.add('n1');
+  const burst = Array.from({ length: 250 }, (_, index) => client.put(KEY, index));
+  await clock.pass(1_600);
+  t.true(cluster.received.some(({ node }) => node === 'n2'));
+  await clock.pass(3_000);
+  t.is((await Promise.all(burst)).length, 250);
+});

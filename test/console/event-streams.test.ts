@@ -1,0 +1,31 @@
+import type { ServerResponse } from 'node:http';
+import { Writable } from 'node:stream';
+import test from 'ava';
+import { waitUntil } from '../../cluster/processes/wait.js';
+import { Console } from '../../src/console/console.js';
+import { EventStreams } from '../../src/console/event-streams.js';
+import { depsFor, ScriptedCluster } from './scripted-cluster.js';
+
+const WAIT_MS = 30_000;
+
+/** A response stream that stays open but never drains. */
+class DeadEnd extends Writable {
+  override _write(): void {
+    // Never invoke the callback, so that writes accumulate.
+  }
+  writeHead(): void {}
+}
+
+test('a page that stops reading its event stream is disconnected', async (t) => {
+  const cluster = new ScriptedCluster();
+  const long = 'x'.repeat(3_000_000);
+  cluster.operator.conflicts = async () => ({
+    conflicts: [{ key: 'key', atMs: 0, certainty: 'certain', lost: long, kept: 'y' }],
+    count: 1,
+  });
+  const console = new Console(depsFor(cluster));
+  t.teardown(() => console.close());
+  const response = new DeadEnd();
+  t.true(new EventStreams(() => console).add(response as unknown as ServerResponse, {}));
+  t.true(await waitUntil(() => response.destroyed, WAIT_MS));
+});

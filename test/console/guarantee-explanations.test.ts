@@ -1,0 +1,45 @@
+import test from 'ava';
+import type { LevelMetrics } from '../../src/console/api.js';
+import { LevelStats } from '../../src/console/level-stats.js';
+import { expectedGuarantee, reasonsOf } from '../../src/console/guarantee-explanations.js';
+import type { ErrorCode } from '../../src/core/errors.js';
+import type { Receipt } from '../../src/core/receipt.js';
+import { receiptOf } from './scripted-cluster.js';
+
+const SETTLED = { policy: 'PC/EC', settling: false } as const;
+
+function figures(receipts: readonly Partial<Receipt>[], errors: readonly ErrorCode[] = []): LevelMetrics {
+  const stats = new LevelStats();
+  for (const receipt of receipts) stats.answered('QUORUM', receiptOf(receipt), 1);
+  for (const code of errors) stats.failed('QUORUM', code);
+  return stats.closeSecond(0).levels.QUORUM;
+}
+
+test('no explanation is shown if a level meets its usual guarantee', (t) => {
+  t.deepEqual(reasonsOf('QUORUM', figures([]), SETTLED), []);
+  t.deepEqual(reasonsOf('QUORUM', figures([{}, {}]), SETTLED), []);
+  t.deepEqual(reasonsOf('ONE', figures([{ guarantee: 'eventual' }]), SETTLED), []);
+  t.deepEqual(reasonsOf('ALL', figures([{ guarantee: 'quorum' }]), { policy: 'PA/EL', settling: false }), []);
+  t.is(expectedGuarantee('ALL', 'PC/EL'), 'quorum');
+});
+
+test('non-linearizable QUORUM responses are attributed to earlier writes at ONE', (t) => {
+  const [reason, ...more] = reasonsOf('QUORUM', figures([{}, {}, { guarantee: 'quorum' }]), SETTLED);
+  t.regex(reason ?? '', /last written at ONE/);
+  t.deepEqual(more, []);
+});
+
+test('degraded responses, policy changes and errors each have an explanation', (t) => {
+  const degraded = figures([{ guarantee: 'eventual', degraded: true }]);
+  t.regex(
+    reasonsOf('QUORUM', degraded, { policy: 'PA/EC', settling: false }).join(),
+    /^Too few replicas were reachable/,
+  );
+  const weak = figures([{ guarantee: 'quorum' }]);
+  t.regex(
+    reasonsOf('QUORUM', weak, { policy: 'PC/EC', settling: true }).join(),
+    /^No receipt .* until the policy change/,
+  );
+  t.regex(reasonsOf('QUORUM', figures([{}], ['UNAVAILABLE']), SETTLED).join(), /^A node that cannot reach enough/);
+  t.is(reasonsOf('QUORUM', figures([{}], ['TIMEOUT', 'OUTCOME_UNKNOWN']), SETTLED).length, 1);
+});

@@ -1,0 +1,44 @@
+/** Tests how the console displays recovering and joining nodes of a real cluster. */
+import test, { type ExecutionContext } from 'ava';
+import { loseDisk } from '../../chaos/index.js';
+import type { ConsoleView, NodeView } from '../../src/console/api.js';
+import { until } from '../integration/calls/client-helpers.js';
+import { startChaosConsole } from './chaos-console.js';
+
+async function start(t: ExecutionContext) {
+  t.timeout(300_000);
+  const running = await startChaosConsole();
+  t.teardown(() => running.stop());
+  const shown = async (node: string): Promise<NodeView | undefined> => {
+    const { nodes } = (await (await fetch(new URL('/api/state', running.url))).json()) as ConsoleView;
+    return nodes.find(({ id }) => id === node);
+  };
+  const shows = (node: string, state: string) => until(async () => (await shown(node))?.state === state);
+  return { cluster: running.cluster, shown, shows };
+}
+
+test.serial('a node whose disk was lost is shown as learning, with the reason, until it votes', async (t) => {
+  const { cluster, shown, shows } = await start(t);
+  await (await cluster.connect()).put('key', 'value', { level: 'ALL' });
+  // Kill n2 so that n3 cannot finish recovering.
+  const lost = loseDisk(cluster, 'n3');
+  await Promise.all([cluster.kill('n2'), lost.inject()]);
+  await lost.heal();
+  await shows('n3', 'learning');
+  t.regex((await shown('n3'))!.reason!, /may have lost data/);
+  await cluster.heal();
+  await shows('n3', 'up');
+  t.is((await shown('n3'))!.reason, undefined);
+});
+
+test.serial('a new node is shown as joining until it has its keys', async (t) => {
+  const { cluster, shown, shows } = await start(t);
+  // Kill n2 so that the rebalance cannot proceed.
+  await cluster.kill('n2');
+  const adding = cluster.add();
+  await shows('n4', 'joining');
+  await cluster.restart('n2');
+  await adding;
+  await shows('n4', 'up');
+  t.is((await shown('n4'))!.reason, undefined);
+});

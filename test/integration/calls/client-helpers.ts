@@ -1,0 +1,87 @@
+/** Test helpers: clients pinned to one node, and retry loops for transient errors. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { LocalCluster } from '../../../cluster/index.js';
+import { connect, FulcrumError, type Client, type Level } from '../../../src/index.js';
+
+/** Connects a client that sends every request to the node at `address`. */
+export function connectToNode(t: { teardown: (run: () => Promise<void>) => void }, address: string): Promise<Client> {
+  return connect({ nodes: [address], discover: false }).then((client) => {
+    t.teardown(() => client.close());
+    return client;
+  });
+}
+
+export function connectToEachNode(
+  t: { teardown: (run: () => Promise<void>) => void },
+  cluster: LocalCluster,
+): Promise<Client[]> {
+  return Promise.all(cluster.addresses.map((address) => connectToNode(t, address)));
+}
+
+/** Delay between retries. An immediate retry would fail again while a node is starting or a link is down. */
+export const PAUSE_MS = 50;
+
+/** Polls until the condition is true, sleeping between checks to leave CPU time for the cluster. */
+export async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
+  while (!(await holds())) await sleep(PAUSE_MS);
+}
+
+const TRANSIENT_CODES: readonly string[] = [
+  'UNAVAILABLE',
+  'TIMEOUT',
+  'OUTCOME_UNKNOWN',
+  'OVERLOADED',
+  'CIRCUIT_OPEN',
+  'CLOCK_SKEW',
+];
+
+/** Retries a call on transient errors. The call must be idempotent. */
+export async function untilAnswered<T>(call: () => Promise<T>): Promise<T> {
+  for (;;) {
+    try {
+      return await call();
+    } catch (error) {
+      if (!(error instanceof FulcrumError) || !TRANSIENT_CODES.includes(error.code)) throw error;
+    }
+    await sleep(PAUSE_MS);
+  }
+}
+
+/** Writes all entries, retrying any that fail (for example on an overloaded machine). */
+export async function putAll(
+  client: Client,
+  entries: readonly { readonly key: string; readonly value: unknown }[],
+  level?: Level,
+): Promise<void> {
+  for (let left = entries; left.length > 0;) {
+    const stored = await client.putMany(left, { level, timeoutMs: 30_000 });
+    const failed = new Set(stored.filter(({ ok }) => !ok).map(({ key }) => key));
+    left = left.filter(({ key }) => failed.has(key));
+    if (left.length > 0) await sleep(PAUSE_MS);
+  }
+}
+
+interface Received {
+  readonly receipt: { readonly missing: readonly string[]; readonly hinted: number };
+}
+
+/** Retries until a receipt lists at least `count` missing replicas, because nodes take time to detect a partition. */
+export async function untilMissing<T extends Received>(count: number, call: () => Promise<T>): Promise<T> {
+  for (;;) {
+    const answer = await call().catch((error: unknown) => {
+      if (!(error instanceof FulcrumError)) throw error;
+    });
+    if (answer !== undefined && answer.receipt.missing.length >= count) return answer;
+    await sleep(PAUSE_MS);
+  }
+}
+
+export async function refusal(call: Promise<unknown>): Promise<FulcrumError> {
+  try {
+    await call;
+  } catch (error) {
+    if (error instanceof FulcrumError) return error;
+    throw error;
+  }
+  throw new Error('the call succeeded');
+}

@@ -1,0 +1,60 @@
+/** Shared scenario: n3 loses writes that only n2 also has, and restarts while n2 is down. */
+import type { ExecutionContext } from 'ava';
+import { startChaosCluster } from '../../../chaos/index.js';
+import { readinessAt } from '../../../cluster/processes/readiness.js';
+import { waitUntil } from '../../../cluster/processes/wait.js';
+import { FulcrumError } from '../../../src/index.js';
+import { putAll, until, untilAnswered } from '../calls/client-helpers.js';
+
+const KEYS = Array.from({ length: 40 }, (_, index) => `key/${index}`);
+const LAST_KEY = KEYS.at(-1)!;
+export const LAST_VALUE = `new ${LAST_KEY}`;
+/** Twice the time that a starting node waits for an unresponsive peer. */
+const DECIDES_WITHIN_MS = 4_000;
+
+/** Steps that damage the data folder of n3. */
+interface Loss {
+  /** Runs while the node is up, before the writes that it will lose. */
+  readonly prepare?: (folder: string) => Promise<void>;
+  /** Runs after the node is killed. */
+  readonly inflict: (folder: string) => Promise<void>;
+}
+
+/** Asserts that no stale value is read, and that n3 recovers automatically once n2 is back. */
+export async function assertRecoversFrom(t: ExecutionContext, loss: Loss): Promise<void> {
+  t.timeout(300_000);
+  await using cluster = await startChaosCluster({ toxiproxy: 'embedded' });
+  const client = await cluster.connect();
+  const n3 = cluster.nodes[2]!;
+  const old = KEYS.map((key) => ({ key, value: 'old' }));
+  await putAll(client, old, 'ALL');
+  await cluster.kill('n1');
+  await loss.prepare?.(n3.folder);
+  for (const key of KEYS) await untilAnswered(() => client.put(key, `new ${key}`, { level: 'QUORUM' }));
+  await Promise.all([cluster.kill('n2'), cluster.kill('n3')]);
+  await loss.inflict(n3.folder);
+
+  await Promise.all([cluster.processes.start('n1'), cluster.processes.start('n3')]);
+  // With n2 down, n3 must detect the loss from its own disk.
+  const isReady = async (): Promise<boolean> => (await readinessAt(n3.http))?.ready === true;
+  const hasVoted = await waitUntil(isReady, DECIDES_WITHIN_MS);
+  // The evidence of the damage must survive another restart.
+  await cluster.kill('n3');
+  await cluster.processes.start('n3');
+  const hasVotedThen = await waitUntil(isReady, DECIDES_WITHIN_MS);
+  const read = await client.get(LAST_KEY, { level: 'QUORUM' }).catch((error: unknown) => error);
+  t.true(
+    read instanceof FulcrumError,
+    `no running node has the last write, but the read returned ${JSON.stringify(read)}`,
+  );
+  t.deepEqual([hasVoted, hasVotedThen], [false, false]);
+
+  await cluster.restart('n2');
+  await until(isReady);
+  await untilAnswered(() => client.put('all', 'are back', { level: 'ALL' }));
+  await cluster.kill('n2');
+  for (const key of KEYS) {
+    const { value, receipt } = await untilAnswered(() => client.get(key, { level: 'QUORUM' }));
+    t.deepEqual([value, receipt.guarantee], [`new ${key}`, 'linearizable']);
+  }
+}

@@ -1,0 +1,101 @@
+/** Watches through the CLI, the HTTP gateway, plain gRPC and the near cache. */
+import { Client as GrpcClient, credentials } from '@grpc/grpc-js';
+import test from 'ava';
+import { KV_SERVICE } from '../../../src/adapters/grpc/grpc-services.js';
+import { waitUntil } from '../../../cluster/processes/wait.js';
+import type { ChangePage } from '../../../src/ports/changes.js';
+import { RunningCli } from '../cli/run-cli.js';
+import { startGatewayProcess } from '../edge/gateway-process.js';
+import { sharedCluster } from '../shared-cluster.js';
+
+const WAIT_MS = 20_000;
+
+test.serial('`fulcrum watch` prints each change and a cursor to resume from', async (t) => {
+  const cluster = await sharedCluster();
+  await using db = await cluster.connect();
+  await db.put('doors/cli/0', 'there');
+  const first = new RunningCli('.', ['watch', 'doors/cli/', '--snapshot', '--cluster', cluster.file]);
+  t.teardown(() => first.child.kill('SIGKILL'));
+  await first.waitForOutput(/there/);
+  await db.put('doors/cli/1', { price: 3 });
+  await db.delete('doors/cli/0');
+  await first.waitForOutput(/"deleted":true/);
+  await first.waitForOutput(/price/);
+  first.child.kill('SIGINT');
+  const { code, out, err } = await first.finished;
+  t.is(code, 0);
+  t.true(out.includes('{"key":"doors/cli/1","value":{"price":3}}\n'));
+  const [, cursor = ''] = /--cursor (\S+)/.exec(err) ?? [];
+  await db.put('doors/cli/2', 'meanwhile');
+  const later = new RunningCli('.', ['watch', 'doors/cli/', '--json', '--cursor', cursor, '--cluster', cluster.file]);
+  t.teardown(() => later.child.kill('SIGKILL'));
+  await later.waitForOutput(/meanwhile/);
+  const told = later.out.split('\n').find((line) => line.includes('meanwhile'))!;
+  t.like(JSON.parse(told), { key: 'doors/cli/2', value: 'meanwhile', snapshot: false });
+});
+
+test.serial('the gateway streams changes as server-sent events and resumes from Last-Event-ID', async (t) => {
+  const cluster = await sharedCluster();
+  await using db = await cluster.connect();
+  const { url } = await startGatewayProcess(t, cluster);
+  const read = async (headers: Record<string, string>, until: string): Promise<string> => {
+    const end = new AbortController();
+    const response = await fetch(`${url}/kv/doors/http/?watch&snapshot`, { headers, signal: end.signal });
+    t.is(response.headers.get('content-type'), 'text/event-stream; charset=utf-8');
+    let text = '';
+    for await (const chunk of response.body!.pipeThrough(new TextDecoderStream())) {
+      text += chunk;
+      if (text.includes(until)) break;
+    }
+    end.abort();
+    return text;
+  };
+  await db.put('doors/http/1', 'first');
+  const [, id = ''] = /id: (\S+)/.exec(await read({}, 'first"')) ?? [];
+  await db.put('doors/http/2', 'second');
+  const more = await read({ 'last-event-id': id }, 'second"');
+  t.true(more.includes('data: {"key":"doors/http/2","value":"second",'));
+  t.is((await fetch(`${url}/kv/doors/http/?watch&prefix=x`)).status, 400);
+});
+
+test.serial('a plain gRPC client can watch the keys of a node', async (t) => {
+  const cluster = await sharedCluster();
+  await using db = await cluster.connect();
+  const { path, requestSerialize, responseDeserialize } = KV_SERVICE['Watch']!;
+  const client = new GrpcClient(cluster.addresses[0]!, credentials.createInsecure());
+  t.teardown(() => client.close());
+  const deserialize = responseDeserialize as (bytes: Buffer) => ChangePage;
+  const follow = (request: object): ChangePage[] => {
+    const pages: ChangePage[] = [];
+    const call = client.makeServerStreamRequest<object, ChangePage>(path, requestSerialize, deserialize, request);
+    call.on('data', (page: ChangePage) => pages.push(page)).on('error', () => undefined);
+    t.teardown(() => call.cancel());
+    return pages;
+  };
+  const keysOf = (pages: readonly ChangePage[]): string[] =>
+    pages.flatMap(({ changes }) => changes.map(({ key }) => key));
+  const pages = follow({ from: 'doors/grpc/', to: 'doors/grpc0' });
+  t.true(await waitUntil(() => Promise.resolve(pages.length > 0), WAIT_MS));
+  await db.put('doors/grpc/1', 1, { level: 'ALL' });
+  await db.put('doors/elsewhere', 1, { level: 'ALL' });
+  await db.put('doors/grpc/2', 2, { level: 'ALL' });
+  t.true(await waitUntil(() => Promise.resolve(keysOf(pages).length === 2), WAIT_MS));
+  t.deepEqual(keysOf(pages), ['doors/grpc/1', 'doors/grpc/2']);
+  const [{ log, position } = { log: '', position: 0 }] = pages;
+  const again = follow({ from: 'doors/', log, position });
+  t.true(await waitUntil(() => Promise.resolve(keysOf(again).length === 3), WAIT_MS));
+});
+
+test.serial('a near cache with watch enabled invalidates a key that another client changes', async (t) => {
+  const cluster = await sharedCluster();
+  await using other = await cluster.connect();
+  await using db = await cluster.connect({ nearCache: { maxAgeMs: 600_000, watch: true } });
+  const cache = db.nearCache!;
+  await other.put('doors/cache', 'old');
+  const reads = async (value: string): Promise<boolean> => (await cache.get('doors/cache')).value === value;
+  t.true(await waitUntil(async () => (await reads('old')) && cache.held('doors/cache') !== undefined, WAIT_MS));
+  await other.put('doors/cache', 'new');
+  t.true(await waitUntil(() => reads('new'), WAIT_MS));
+  await db.put('doors/cache', 'own');
+  t.like(await cache.get('doors/cache'), { value: 'own', source: 'cache' });
+});

@@ -1,0 +1,70 @@
+import test from 'ava';
+import type { Reply } from '../../src/core/request.js';
+import type { Grants } from '../../src/core/permissions.js';
+import { InProcessTransport } from '../../src/node/in-process-transport.js';
+import type { Access } from '../../src/ports/access.js';
+import type { PipeEvents } from '../../src/ports/pipe.js';
+import { FakeKv, HELLO } from '../adapters/transport-harness.js';
+import { FakeClock } from '../client/fake-clock.js';
+import { hash, keeper, known } from './users/user-registry-fixture.js';
+
+const ADA = { name: 'ada', read: [''], write: [''], admin: [], token: hash('ada:secret') };
+const GET = { kind: 'get', key: 'k', level: 'ONE', allowStale: false, timeoutMs: 100 } as const;
+
+/** The events that the client received, in order. */
+class Told implements PipeEvents {
+  readonly all: unknown[][] = [];
+  opened = (): unknown => this.all.push(['opened']);
+  changed = (): unknown => this.all.push(['changed']);
+  replied = (batch: readonly { readonly id: number; readonly reply: Reply }[]): unknown =>
+    this.all.push(['replied', ...batch.map(({ id, reply }) => `${id} ${reply.kind}`)]);
+  echoed = (ids: readonly number[]): unknown => this.all.push(['echoed', ...ids]);
+  closed = (reason: Error & { readonly code?: string }): unknown => this.all.push(['closed', reason.code]);
+}
+
+function pipes(users: Access = keeper()) {
+  const clock = new FakeClock();
+  const all = new InProcessTransport({
+    kv: new FakeKv(),
+    access: users,
+    hello: () => HELLO,
+    now: () => HELLO.clock,
+    clock,
+  });
+  return { clock, all, told: new Told() };
+}
+
+test('an in-process client receives a Hello, then one batch of replies per event loop iteration', async (t) => {
+  const { clock, all, told } = pipes();
+  const pipe = all.open('door', undefined, told);
+  await clock.turn();
+  pipe.send([1, 2].map((id) => ({ id, request: GET })));
+  pipe.echo([{ id: 3 }]);
+  await clock.turn();
+  all.announce();
+  all.stop();
+  pipe.send([{ id: 4, request: GET }]);
+  await clock.turn();
+  t.deepEqual(told.all, [
+    ['opened'],
+    ['replied', '1 value', '2 value'],
+    ['echoed', 3],
+    ['changed'],
+    ['closed', undefined],
+  ]);
+});
+
+test('an in-process stream requires a valid user and closes when that user is removed', async (t) => {
+  const users = keeper({ known: known(ADA) });
+  const who: { name: string; grants: Grants | undefined } = { name: 'ada', grants: ADA };
+  const identify: Access['identify'] = (shown) => (shown.token === 'ada:secret' ? who : users.identify(shown));
+  const { clock, all, told } = pipes({ identify, refusal: (...asked) => users.refusal(...asked) });
+  t.throws(() => all.open('door', ':', told), { code: 'UNAUTHENTICATED' });
+  all.open('door', 'ada:secret', told);
+  await clock.turn();
+  all.usersChanged();
+  t.deepEqual(told.all, [['opened']]);
+  who.grants = undefined;
+  all.usersChanged();
+  t.deepEqual(told.all.at(-1), ['closed', 'UNAUTHENTICATED']);
+});

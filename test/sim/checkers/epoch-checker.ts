@@ -1,0 +1,96 @@
+/**
+ * Checks policy changes during a run (docs/protocol.md rule 19, invariant 11). Nodes must reject frames from other
+ * epochs and persist an epoch before announcing it. A stronger policy may take effect only after a majority holds every
+ * write that any replica held when it switched.
+ */
+import { compareBallots, maxBallot, NO_BALLOT, type Ballot } from '../../../src/core/register/ballot.js';
+import { majority } from '../../../src/core/level.js';
+import type { PolicyState } from '../../../src/core/policy.js';
+import type { RepairReply } from '../../../src/core/repair/repair-message.js';
+import { decodeMetadata, METADATA_ENTRIES_MAX } from '../../../src/node/replica/persistent-metadata.js';
+import type { ReplyFrame, RequestFrame } from '../../../src/ports/peers.js';
+import type { Durable } from '../cluster/durable.js';
+import { NO_PLACEMENT, type ReplicaPlacement } from '../cluster/replica-placement.js';
+import { Violation } from './violation.js';
+import { formatBallot } from './transcript.js';
+
+type DiskOf = (node: string) => Durable;
+
+export class EpochChecker {
+  #homes = NO_PLACEMENT;
+  /** The ballots that each replica had durably accepted when it switched policy, by epoch, node and key. */
+  readonly #held = new Map<number, Map<string, ReadonlyMap<string, Ballot>>>();
+  readonly #settled = new Set<number>();
+  /** The node and epoch pairs already recorded, so that resuming a policy change does not count as another switch. */
+  readonly #switched = new Set<string>();
+
+  use(homes: ReplicaPlacement): void {
+    this.#homes = homes;
+  }
+
+  /** Stops tracking the ballots of a node that lost its disk. */
+  forgot(node: string): void {
+    for (const held of this.#held.values()) held.delete(node);
+  }
+
+  stood(node: string, { epoch, settled }: PolicyState, diskOf: DiskOf): void {
+    if (!settled) this.#noteHeld(node, epoch, diskOf);
+    else if (this.#held.has(epoch) && !this.#settled.has(epoch)) {
+      this.#settled.add(epoch);
+      for (const key of this.#homes.keys) this.#isSettled(epoch, key, diskOf);
+    }
+  }
+
+  /** Checks that a frame from another epoch was rejected. */
+  answered(
+    node: string,
+    request: Exclude<RequestFrame, { kind: 'forward' | 'repair' }>,
+    frame: ReplyFrame,
+    epoch: number,
+  ): void {
+    if (request.epochs.policy === epoch) return;
+    const isRefused =
+      (frame.kind === 'replies' && frame.replies.every(({ kind }) => kind === 'refused')) ||
+      (frame.kind === 'agreed' && frame.exceptions.length === request.messages.length);
+    if (isRefused) return;
+    const what = `${node}, at epoch ${epoch}, answers a ${request.kind} of epoch ${request.epochs.policy}`;
+    throw new Violation('frames from another epoch are rejected', what);
+  }
+
+  replied(node: string, replies: readonly RepairReply[], disk: Durable): void {
+    for (const reply of replies) {
+      // Membership replies from non-voters are exempt, because those nodes may not write to disk yet.
+      const told =
+        reply.kind === 'seats' && reply.votes ? reply.seats : reply.kind === 'policy' ? reply.stand : undefined;
+      if (told === undefined) continue;
+      const { stand, seats } = decodeMetadata(disk.notes('meta', METADATA_ENTRIES_MAX), 'PC/EC');
+      const { epoch } = reply.kind === 'seats' ? seats : stand;
+      if (epoch >= told.epoch) continue;
+      const what = `${node} announced epoch ${told.epoch}, but its disk has ${epoch}`;
+      throw new Violation('an epoch is durable before it is announced', what);
+    }
+  }
+
+  #noteHeld(node: string, epoch: number, diskOf: DiskOf): void {
+    if (this.#switched.has(`${node} ${epoch}`)) return;
+    this.#switched.add(`${node} ${epoch}`);
+    const held = this.#held.get(epoch) ?? new Map<string, ReadonlyMap<string, Ballot>>();
+    this.#held.set(epoch, held);
+    const keys = this.#homes.keys.filter((key) => this.#homes.of(key).includes(node));
+    held.set(node, new Map(keys.map((key) => [key, diskOf(node).synced(key)?.accepted ?? NO_BALLOT])));
+  }
+
+  #isSettled(epoch: number, key: string, diskOf: DiskOf): void {
+    const held = [...(this.#held.get(epoch)?.values() ?? [])]
+      .map((ballots) => ballots.get(key) ?? NO_BALLOT)
+      .reduce(maxBallot, NO_BALLOT);
+    const homes = this.#homes.of(key);
+    const holding = homes.filter((home) => {
+      const { floor } = diskOf(home);
+      return compareBallots(maxBallot(diskOf(home).synced(key)?.accepted ?? NO_BALLOT, floor), held) >= 0;
+    });
+    if (holding.length >= majority(homes.length)) return;
+    const what = `epoch ${epoch} is marked as settled, but ${formatBallot(held)} of ${key} is held by ${holding.join() || 'no replica'}`;
+    throw new Violation('a stronger policy takes effect only after its barrier', what);
+  }
+}

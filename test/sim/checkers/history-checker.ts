@@ -1,0 +1,60 @@
+/** Runs every history checker on a finished run, plus two checks specific to the simulation. */
+import { check } from '../../../chaos/check.js';
+import type { DiscardedWrite } from '../../../chaos/checkers/lost-writes.js';
+import { isLinearizable, pairOperations, type Operation } from '../../../chaos/checkers/operation.js';
+import type { HistoryEvent } from '../../../chaos/history.js';
+import { Violation } from './violation.js';
+
+export interface FinishedRun {
+  readonly events: readonly HistoryEvent[];
+  /** The replication factor. */
+  readonly replicas: number;
+  /** The values on disk at the end of the run. */
+  readonly lasting: ReadonlySet<string>;
+  /** The writes listed in the conflict ledgers. */
+  readonly discarded: readonly DiscardedWrite[];
+  /**
+   * Whether a disk was lost. If so, the lost-writes checker is ignored and `Lineage` checks the writes that had other
+   * copies.
+   */
+  readonly hasLost: boolean;
+}
+
+/** Throws the first violation. */
+export function checkRunHistory({ events, replicas, lasting, discarded, hasLost }: FinishedRun): void {
+  const operations = pairOperations(events);
+  failuresNeverShow(operations, lasting);
+  oneVersionPerWrite(operations);
+  for (const { checker, violations, undecidedKeys } of check(events, { replicas, discarded }).verdicts) {
+    if (violations.length > 0 && !(hasLost && checker === 'lost-writes'))
+      throw new Violation(checker, violations.map(({ explanation }) => explanation).join('\n'));
+    if (undecidedKeys.length > 0)
+      throw new Violation(`${checker} reaches a verdict`, `undecided keys: ${undecidedKeys.join()}`);
+  }
+}
+
+/** Checks that no definitely failed write is on disk (invariant 7). Relies on each operation writing a unique value. */
+function failuresNeverShow(operations: readonly Operation[], lasting: ReadonlySet<string>): void {
+  for (const { kind, outcome, value, code, process } of operations) {
+    if (kind === 'get' || outcome !== 'fail' || value == null || !lasting.has(value)) continue;
+    throw new Violation(
+      'a definitely failed write is never stored',
+      `${process} received ${code ?? 'fail'} for ${kind} ${value}, but the value is on disk`,
+    );
+  }
+}
+
+/** Checks that linearizable operations report a single version for each value (invariant 4). */
+function oneVersionPerWrite(operations: readonly Operation[]): void {
+  const versions = new Map<string, string>();
+  for (const operation of operations) {
+    const { kind, outcome, key, version, value } = operation;
+    if (outcome !== 'ok' || version === undefined || kind === 'delete' || value == null) continue;
+    if (!isLinearizable(operation)) continue;
+    const name = `${key} ${version}`;
+    const before = versions.get(value);
+    if (before !== undefined && before !== name)
+      throw new Violation('one version per write', `${value}: ${before} and ${name}`);
+    versions.set(value, name);
+  }
+}

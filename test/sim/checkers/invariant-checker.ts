@@ -1,0 +1,317 @@
+/**
+ * Checks docs/protocol.md invariants on every disk write and frame: each ballot has one state, ballots never decrease,
+ * and replies reveal only durable state.
+ */
+import {
+  compareBallots,
+  isNone,
+  maxBallot,
+  NO_BALLOT,
+  successor,
+  type Ballot,
+} from '../../../src/core/register/ballot.js';
+import { lwwState } from '../../../src/core/register/mutation.js';
+import type { FollowMessage } from '../../../src/core/register/owner-path.js';
+import type {
+  AcceptMessage,
+  PeerMessage,
+  PeerReply,
+  ReadMessage,
+  WriteMessage,
+} from '../../../src/core/register/peer-message.js';
+import { emptyRecord, type ReplicaRecord } from '../../../src/core/register/register.js';
+import type { MembershipConfig } from '../../../src/core/members/membership-config.js';
+import { MEMBERSHIP_KEY } from '../../../src/core/ring.js';
+import type { PolicyState } from '../../../src/core/policy.js';
+import type { Reply, Request } from '../../../src/core/request.js';
+import { sameState, type State } from '../../../src/core/register/state.js';
+import type { Version } from '../../../src/core/register/version.js';
+import { decodeMetadata, METADATA_ENTRIES_MAX } from '../../../src/node/replica/persistent-metadata.js';
+import type { Heartbeat, ReplyFrame, RequestFrame, SingleReplyFrame } from '../../../src/ports/peers.js';
+import type { Durable } from '../cluster/durable.js';
+import { EpochChecker } from './epoch-checker.js';
+import { NO_PLACEMENT, type ReplicaPlacement } from '../cluster/replica-placement.js';
+import type { Floors, Observer } from './observer.js';
+import { Lineage } from './lineage.js';
+import { checkReceipt, type Disks } from './receipt-checker.js';
+import { Violation } from './violation.js';
+import { formatBallot } from './transcript.js';
+
+const NOTHING: Durable = { floor: NO_BALLOT, synced: () => undefined, notes: () => [], hintsSoFar: [] };
+const FORGOTTEN = emptyRecord(NO_BALLOT);
+
+export class InvariantChecker implements Observer {
+  readonly #states = new Map<string, State>();
+  /** The ballot that created each version, if it was observed in a frame or on a disk. */
+  readonly #originBallots = new Map<string, Ballot>();
+  #diskOf: (node: string) => Durable = () => NOTHING;
+  #homes = NO_PLACEMENT;
+  #disks: Disks = { nodes: [], of: this.#diskOf, forgetful: new Set(), holds: () => false };
+  readonly #epochs = new EpochChecker();
+  readonly lineage = new Lineage();
+  /** Nodes that lost their disk and have not voted since. */
+  readonly #nodesWithLostDisk = new Set<string>();
+  /**
+   * The last accepted ballots of records dropped by rebalancing. A delayed reply at ALL may still list the former
+   * replica.
+   */
+  readonly #droppedBallots = new Map<string, Ballot>();
+  /** Nodes that were unreachable from the node that committed their removal. */
+  readonly #unreached = new Set<string>();
+  highestBallotTime = 0;
+
+  use(diskOf: (node: string) => Durable, homes: ReplicaPlacement): void {
+    this.#diskOf = diskOf;
+    this.#homes = homes;
+    this.#disks = {
+      nodes: homes.nodes,
+      of: diskOf,
+      forgetful: this.#nodesWithLostDisk,
+      holds: (...what) => this.#holds(...what),
+    };
+    this.#epochs.use(homes);
+  }
+
+  synced(
+    node: string,
+    key: string,
+    before: ReplicaRecord | undefined,
+    after: ReplicaRecord | null,
+    floors: Floors,
+  ): void {
+    if (compareBallots(floors.after, floors.before) < 0)
+      throw fell('the floor', node, key, floors.before, floors.after);
+    const votes = this.#homes.keeps(node, key);
+    const left = after ?? FORGOTTEN;
+    if (before !== undefined) {
+      if (votes) this.#neverFalls(node, key, before, left, floors.after);
+      if (isNone(left.accepted)) this.#dropped(node, key, before, votes);
+    }
+    if (after === null) return;
+    this.highestBallotTime = Math.max(this.highestBallotTime, after.promised.time);
+    this.lineage.synced(node, key, before, after);
+    if (key === MEMBERSHIP_KEY && after.accepted.node === node) this.#seatsWritten(node, before, after);
+    if (after.state !== null) this.#oneState(key, after.accepted, after.state);
+    if (isNone(after.accepted) !== (after.state === null)) {
+      throw new Violation('every accepted ballot has a state', `${node} ${key}: ${formatBallot(after.accepted)}`);
+    }
+    // Learners are exempt: they copy committed records regardless of their ballot floor (rule 18d).
+    if (votes && !this.#nodesWithLostDisk.has(node) && isNone(before?.accepted ?? NO_BALLOT))
+      isAboveFloor(node, key, after.accepted, floors.before);
+  }
+
+  #dropped(node: string, key: string, record: ReplicaRecord, votes: boolean): void {
+    if (votes) return this.lineage.forgotten(key, record);
+    this.#droppedBallots.set(`${node} ${key}`, record.accepted);
+    if (this.#unreached.has(node)) this.lineage.leftUnreached(node, key);
+  }
+
+  #seatsWritten(writer: string, before: ReplicaRecord | undefined, after: ReplicaRecord): void {
+    for (const node of keepersIn(before)) if (this.#homes.reaches?.(writer, node) === false) this.#unreached.add(node);
+    for (const node of keepersIn(after)) this.#unreached.delete(node);
+  }
+
+  /** Whether any disk was wiped or restored from a snapshot. */
+  hasLost = false;
+
+  forgot(node: string): void {
+    this.hasLost = true;
+    this.#nodesWithLostDisk.add(node);
+    this.lineage.forgot();
+    this.#epochs.forgot(node);
+  }
+
+  /** Checks that ballots never decrease, unless the record is purged and the floor covers them (invariant 2). */
+  #neverFalls(node: string, key: string, before: ReplicaRecord, after: ReplicaRecord, floor: Ballot): void {
+    for (const what of ['promised', 'accepted'] as const) {
+      const isCovered = compareBallots(floor, before[what]) >= 0 && isNone(after.accepted);
+      // A node's promises are void after possible data loss (rule 18d).
+      if (what === 'promised' && this.#nodesWithLostDisk.has(node)) continue;
+      if (compareBallots(after[what], before[what]) < 0 && !isCovered)
+        throw fell(what, node, key, before[what], after[what]);
+    }
+    if (Math.max(after.maxOpTime, floor.time) < before.maxOpTime) {
+      throw new Violation('maxOpTime never decreases', `${node} ${key}: ${before.maxOpTime}, then ${after.maxOpTime}`);
+    }
+  }
+
+  stood(node: string, stand: PolicyState): void {
+    this.#epochs.stood(node, stand, this.#diskOf);
+  }
+
+  requested(_from: string, _to: string, frame: RequestFrame | Heartbeat): void {
+    if (frame.kind === 'follow') for (const message of frame.messages) this.lineage.followed(message);
+    if (frame.kind === 'write')
+      for (const { key, operation, base } of frame.messages)
+        this.#sent({ kind: 'accept', key, ballot: operation.id, state: lwwState(operation), base });
+    if (frame.kind === 'accept') for (const message of frame.messages) this.#sent(message);
+  }
+
+  #sent(message: AcceptMessage): void {
+    this.lineage.sent(message);
+    this.#oneState(message.key, message.ballot, message.state);
+  }
+
+  replied(from: string, _to: string, request: RequestFrame | Heartbeat, frame: ReplyFrame, epoch: number): void {
+    if (frame.kind === 'repaired') this.#epochs.replied(from, frame.replies, this.#diskOf(from));
+    if (request.kind === 'heartbeat' || request.kind === 'forward' || request.kind === 'repair') return;
+    this.#epochs.answered(from, request, frame, epoch);
+    if (!isRefusal(frame)) this.#nodesWithLostDisk.delete(from);
+    if (request.kind === 'follow' || request.kind === 'compare' || request.kind === 'write')
+      return this.#agreed(from, request, frame);
+    if (frame.kind === 'uniform') {
+      const indexes = frame.indexes ?? request.messages.map((_, index) => index);
+      for (const index of indexes) this.#durableEnough(from, request.messages[index]!, { kind: frame.reply });
+    } else if (frame.kind === 'replies') {
+      frame.indexes.forEach((index, at) => {
+        this.#durableEnough(from, request.messages[index]!, frame.replies[at]!);
+      });
+    }
+  }
+
+  answered(node: string, request: Request, reply: Reply): void {
+    if (reply.kind === 'keys' || request.kind === 'list') return;
+    const coordinator = reply.receipt?.coordinator ?? node;
+    const held = this.#diskOf(coordinator).synced(request.key)?.accepted ?? NO_BALLOT;
+    // The only durable copy can be lost while the reply is being forwarded.
+    const isGone =
+      reply.receipt?.durableCopies === 1 && reply.receipt.replicas.some((one) => this.#nodesWithLostDisk.has(one));
+    if (!isGone) this.lineage.answered(node, request.key, reply, held);
+    if (request.kind === 'mutate' && reply.kind === 'error' && !reply.error.definite) {
+      const homes = this.#homes.of(request.key);
+      for (const one of homes.includes(node) ? [node] : homes)
+        this.lineage.attempted(one, request.key, request.operation.id);
+    }
+    checkReceipt(node, request.key, reply, this.#disks, this.#homes);
+  }
+
+  /** Whether the node's disk holds this version or a later one. */
+  #holds(node: string, key: string, version: Version): boolean {
+    // A lost disk cannot be checked, so trust the node's earlier acknowledgement.
+    if (this.#nodesWithLostDisk.has(node)) return true;
+    const { floor } = this.#diskOf(node);
+    const had = maxBallot(floor, this.#droppedBallots.get(`${node} ${key}`) ?? NO_BALLOT);
+    const accepted = maxBallot(had, this.#diskOf(node).synced(key)?.accepted ?? NO_BALLOT);
+    const birth = this.#originBallots.get(birthName(key, version));
+    return birth === undefined ? accepted.time >= version.time : compareBallots(accepted, birth) >= 0;
+  }
+
+  #oneState(key: string, ballot: Ballot, state: State): void {
+    const name = `${key} ${ballot.time} ${ballot.node} ${ballot.incarnation} ${ballot.sub}`;
+    const known = this.#states.get(name);
+    if (known === undefined) {
+      this.#states.set(name, state);
+      if (
+        state.version.time === ballot.time &&
+        state.version.incarnation === ballot.incarnation &&
+        state.version.sub === ballot.sub
+      )
+        this.#originBallots.set(birthName(key, state.version), ballot);
+    } else if (!sameState(known, state)) {
+      throw new Violation('one state per ballot', `${key} ${formatBallot(ballot)}: two states`);
+    }
+  }
+
+  /** Checks that a batch acknowledgement covers only durable state (rule 3). */
+  #agreed(node: string, request: SingleReplyFrame, frame: ReplyFrame): void {
+    if (frame.kind !== 'agreed')
+      throw new Violation('a batch frame gets a batch acknowledgement', `${node} answers ${frame.kind}`);
+    const disk = this.#diskOf(node);
+    for (const [index, message] of request.messages.entries()) {
+      if (frame.exceptions.includes(index)) continue;
+      const named = ballotNamedBy(message);
+      const held = maxBallot(disk.synced(message.key)?.accepted ?? NO_BALLOT, disk.floor);
+      if (compareBallots(held, named) >= 0 || this.#isHandedOver(node, message.key, request.epochs.config)) continue;
+      const what = `${node} agrees to ${message.kind} ${message.key}: ${formatBallot(named)}`;
+      throw new Violation('replies reveal only durable state', `${what}, but its disk has ${formatBallot(held)}`);
+    }
+  }
+
+  /**
+   * Whether the node dropped this key under a durable membership configuration newer than `epoch` (rule 18e). A write
+   * that shares a commit with the drop never appears on disk.
+   */
+  #isHandedOver(node: string, key: string, epoch: number): boolean {
+    const disk = this.#diskOf(node);
+    if (this.#homes.keeps(node, key) || !this.#droppedBallots.has(`${node} ${key}`) || disk.synced(key) !== undefined)
+      return false;
+    return decodeMetadata(disk.notes('meta', METADATA_ENTRIES_MAX), 'PC/EC').seats.epoch > epoch;
+  }
+
+  /** Checks that a per-key reply reveals only durable state (rule 3). */
+  #durableEnough(node: string, message: PeerMessage, reply: PeerReply): void {
+    const disk = this.#diskOf(node);
+    const record = disk.synced(message.key);
+    const need = (what: 'promised' | 'accepted', ballot: Ballot): void => {
+      if (compareBallots(maxBallot(record?.[what] ?? NO_BALLOT, disk.floor), ballot) >= 0) return;
+      throw new Violation(
+        'replies reveal only durable state',
+        `${node} answers ${reply.kind} to ${message.kind} ${message.key}: ${what} ${formatBallot(ballot)}, ` +
+          `but its disk has ${record === undefined ? 'nothing' : formatBallot(record[what])}`,
+      );
+    };
+    switch (reply.kind) {
+      case 'accepted':
+        if (message.kind === 'accept') need('accepted', message.ballot);
+        return;
+      case 'promised':
+        if (message.kind === 'prepare') {
+          need('promised', message.ballot);
+          this.lineage.promised(message.key, message.ballot, reply.accepted);
+        }
+        need('accepted', reply.accepted);
+        if (reply.state !== null) this.#oneState(message.key, reply.accepted, reply.state);
+        return;
+      case 'same':
+        if (message.kind === 'read') need('accepted', message.known);
+        return;
+      case 'found':
+        need('accepted', reply.accepted);
+        if (reply.state !== null) this.#oneState(message.key, reply.accepted, reply.state);
+        return;
+      case 'nack':
+        need('promised', reply.promised);
+        need('accepted', reply.accepted);
+        return;
+      case 'alarm':
+        throw new Violation('no alarms', `${node} to ${message.kind} ${message.key}: ${reply.reason}`);
+      case 'skew':
+      case 'refused':
+    }
+  }
+}
+
+/** Returns the nodes in a stored membership configuration, or an empty list if it has no layout. */
+function keepersIn(record: ReplicaRecord | undefined): readonly string[] {
+  const value = record?.state?.value;
+  return value == null ? [] : ((JSON.parse(new TextDecoder().decode(value)) as MembershipConfig).layout?.nodes ?? []);
+}
+
+/** Returns the lowest ballot that a replica must hold to acknowledge this message. */
+function ballotNamedBy(message: FollowMessage | ReadMessage | WriteMessage): Ballot {
+  if (message.kind === 'follow') return successor(message.parent);
+  return message.kind === 'read' ? message.known : message.operation.id;
+}
+
+function isRefusal(frame: ReplyFrame): boolean {
+  if (frame.kind === 'replies') return frame.replies.every(({ kind }) => kind === 'refused');
+  return frame.kind === 'agreed' && frame.exceptions.length > 0;
+}
+
+function birthName(key: string, version: Version): string {
+  return `${key} ${version.time} ${version.incarnation} ${version.sub}`;
+}
+
+function fell(what: string, node: string, key: string, before: Ballot, after: Ballot): Violation {
+  return new Violation(
+    `${what} never decreases`,
+    `${node} ${key}: ${formatBallot(before)}, then ${formatBallot(after)}`,
+  );
+}
+
+/** Checks that the first ballot accepted for a key is above the floor (invariant 10). */
+function isAboveFloor(node: string, key: string, accepted: Ballot, floor: Ballot): void {
+  if (isNone(accepted) || compareBallots(accepted, floor) > 0) return;
+  const what = `${node} ${key}: ${formatBallot(accepted)}, floor ${formatBallot(floor)}`;
+  throw new Violation('nothing at or below the floor is accepted without a record', what);
+}

@@ -1,0 +1,252 @@
+/**
+ * Detects silently lost writes by reconstructing each state's causal ancestors from disk writes and frames. An
+ * acknowledged write must be an ancestor of the final state, be reported as superseded, or appear (itself or through a
+ * descendant) in the conflict ledger. Ancestry that cannot be observed is assumed, to avoid false positives.
+ */
+import { noteCodec } from '../../../src/adapters/disk/metadata-codec.js';
+import { compareBallots, isNone, NO_BALLOT, successor, type Ballot } from '../../../src/core/register/ballot.js';
+import type { Conflict } from '../../../src/core/repair/conflict-ledger.js';
+import { CONCURRENT_WITHIN_MS } from '../../../src/core/defaults.js';
+import type { WindowEntry } from '../../../src/core/register/op-window.js';
+import type { FollowMessage } from '../../../src/core/register/owner-path.js';
+import type { AcceptMessage } from '../../../src/core/register/peer-message.js';
+import type { ReplicaRecord } from '../../../src/core/register/register.js';
+import type { Reply } from '../../../src/core/request.js';
+import type { State } from '../../../src/core/register/state.js';
+import { formatVersion, versionOf, type Version } from '../../../src/core/register/version.js';
+import type { Durable } from '../cluster/durable.js';
+import { Violation } from './violation.js';
+
+interface Acknowledged {
+  readonly node: string;
+  readonly key: string;
+  readonly version: Version;
+  readonly what: string;
+  /** The number of durable copies when the write was acknowledged. */
+  readonly copies: number;
+  readonly replicas: readonly string[];
+}
+
+const CONFLICTS_MAX = 10_000;
+
+export class Lineage {
+  /** The ancestor versions of each state, indexed both by key and ballot and by key and version. */
+  readonly #known = new Map<string, Set<string>>();
+  /** The ancestors of owner-path writes that were sent but not yet seen on a disk. */
+  readonly #followed = new Map<string, Set<string>>();
+  /** The accepted ballots that each prepare found, by key and prepare ballot. */
+  readonly #found = new Map<string, Ballot[]>();
+  readonly #forgotten = new Map<string, Set<string>>();
+  readonly #times = new Map<string, number>();
+  #acknowledged: Acknowledged[] = [];
+  /** Attempts with an unknown outcome, by node, key and operation id. */
+  readonly #attempts = new Set<string>();
+  /** The ballot that each version overwrote on disk, by node, key and version. */
+  readonly #replaced = new Map<string, Ballot>();
+
+  synced(node: string, key: string, before: ReplicaRecord | undefined, after: ReplicaRecord): void {
+    this.promised(key, after.promised, after.accepted);
+    if (after.state === null) return;
+    if (before !== undefined) this.#replaced.set(`${node} ${versionName(key, after.state.version)}`, before.accepted);
+    const known = this.#known.get(ballotName(key, after.accepted));
+    if (known !== undefined) {
+      if (this.#attempts.has(`${node} ${ballotName(key, after.accepted)}`)) this.#learn(known, key, before?.accepted);
+      return;
+    }
+    this.#made(key, after.accepted, after.state, [before?.accepted ?? NO_BALLOT], this.#answeredBy(node, key));
+  }
+
+  /** After a disk loss, exempts writes that were acknowledged with a single copy. */
+  forgot(): void {
+    this.#acknowledged = this.#acknowledged.filter(({ copies }) => copies > 1);
+  }
+
+  /** Exempts writes whose only copy was on a node that was removed while unreachable (docs/membership.md). */
+  leftUnreached(node: string, key: string): void {
+    this.#acknowledged = this.#acknowledged.filter(
+      (one) => one.key !== key || one.copies > 1 || one.replicas.join() !== node,
+    );
+  }
+
+  /** Records that a tombstone was purged, which accounts for all its ancestors. */
+  forgotten(key: string, before: ReplicaRecord): void {
+    const forgotten = this.#forgotten.get(key) ?? new Set<string>();
+    for (const name of this.#known.get(ballotName(key, before.accepted)) ?? []) forgotten.add(name);
+    this.#forgotten.set(key, forgotten);
+  }
+
+  /** Records an accept message, which carries either a new state or one adopted from another replica. */
+  sent({ key, ballot, state, base }: AcceptMessage): void {
+    const known = this.#known.get(ballotName(key, ballot));
+    if (known === undefined) this.#made(key, ballot, state, [base ?? NO_BALLOT], []);
+    // If two coordinators send the same operation, both base states count as ancestors.
+    else this.#learn(known, key, base);
+  }
+
+  /**
+   * Records an owner-path write. The message carries an operation instead of a state, so ancestors come from its parent
+   * ballot.
+   */
+  followed({ key, parent }: FollowMessage): void {
+    const ballot = successor(parent);
+    const known = new Set(this.#knownUnder(key, parent));
+    known.add(versionName(key, versionOf(ballot, 0)));
+    this.#followed.set(ballotName(key, ballot), known);
+  }
+
+  #knownUnder(key: string, ballot: Ballot): ReadonlySet<string> {
+    const name = ballotName(key, ballot);
+    const seen = this.#known.get(name) ?? this.#followed.get(name);
+    if (seen !== undefined || ballot.sub === 0) return seen ?? new Set();
+    // An owner's ballot extends the previous one (rule 6). A write based on it in the same event loop iteration may be
+    // sent first.
+    const before = this.#knownUnder(key, { ...ballot, sub: ballot.sub - 1 });
+    return new Set([...before, versionName(key, versionOf(ballot, 0))]);
+  }
+
+  /** Records the accepted ballot that a replica held when it promised `ballot`. */
+  promised(key: string, ballot: Ballot, accepted: Ballot): void {
+    if (isNone(accepted) || compareBallots(ballot, accepted) <= 0) return;
+    const name = ballotName(key, ballot);
+    const found = this.#found.get(name);
+    if (found === undefined) this.#found.set(name, [accepted]);
+    else found.push(accepted);
+  }
+
+  /**
+   * Records an attempt with an unknown outcome. If the write reaches the coordinator's disk, the state it replaces is
+   * an ancestor.
+   */
+  attempted(node: string, key: string, id: Ballot): void {
+    this.#attempts.add(`${node} ${ballotName(key, id)}`);
+    const known = this.#known.get(ballotName(key, id));
+    const replaced = this.#replaced.get(`${node} ${versionName(key, versionOf(id, 0))}`);
+    if (known !== undefined) this.#learn(known, key, replaced);
+  }
+
+  #learn(known: Set<string>, key: string, base: Ballot = NO_BALLOT): void {
+    for (const earlier of this.#knownUnder(key, base)) known.add(earlier);
+  }
+
+  /**
+   * Records an acknowledged write. `held` is the coordinator's durable ballot, which may belong to a descendant written
+   * in the same batch.
+   */
+  answered(node: string, key: string, reply: Reply, held: Ballot): void {
+    if (reply.kind !== 'mutated' || reply.receipt.superseded) return;
+    const { version, receipt } = reply;
+    const name = versionName(key, version);
+    const made = this.#known.get(name) ?? new Set([name]);
+    // An LWW write can have several coordinators. Each one's previous state and acknowledged writes count as ancestors.
+    if (!this.#known.has(name) || receipt.guarantee === 'eventual') {
+      const replaced = this.#replaced.get(`${receipt.coordinator} ${name}`) ?? NO_BALLOT;
+      for (const earlier of this.#known.get(ballotName(key, replaced)) ?? []) made.add(earlier);
+      for (const earlier of this.#answeredBy(node, key)) made.add(earlier);
+    }
+    this.#known.set(name, made);
+    const known = this.#known.get(ballotName(key, held));
+    for (const earlier of [name, ...(this.#known.get(name) ?? [])]) known?.add(earlier);
+    const what = `${receipt.operation} ${formatVersion(version)}, acknowledged by ${node} as ${receipt.guarantee}`;
+    this.#acknowledged.push({ node, key, version, what, copies: receipt.durableCopies, replicas: receipt.replicas });
+  }
+
+  /** Throws if an acknowledged write is unaccounted for. `last` is the record that the replicas converged on. */
+  judge(key: string, last: ReplicaRecord | undefined, disks: readonly Durable[]): void {
+    const lasting = last === undefined ? undefined : this.#known.get(ballotName(key, last.accepted));
+    if (lasting === undefined) return;
+    const traced = this.#tracedFrom(key, [...lasting, ...disks.flatMap((disk) => this.#discardedIn(disk))]);
+    for (const one of this.#acknowledged) {
+      if (one.key !== key || traced.has(versionName(key, one.version))) continue;
+      throw new Violation(
+        'no acknowledged write is silently lost',
+        `${one.what}: neither an ancestor of the final state nor in the conflict ledger`,
+      );
+    }
+  }
+
+  /**
+   * Returns the writes in a disk's conflict ledger and their ancestors. Looks up by ballot, because another attempt at
+   * the same write may have fewer ancestors.
+   */
+  #discardedIn(disk: Durable): string[] {
+    return conflictsOn(disk).flatMap(({ key, discarded }) => [
+      versionName(key, discarded.version),
+      ...(this.#known.get(ballotName(key, discarded.ballot)) ?? []),
+    ]);
+  }
+
+  /**
+   * Returns the writes that a node has acknowledged. They are the assumed ancestors of a state whose origin was not
+   * observed.
+   */
+  #answeredBy(node: string, key: string): string[] {
+    return this.#acknowledged
+      .filter((one) => one.node === node && one.key === key)
+      .map((one) => versionName(key, one.version));
+  }
+
+  #made(key: string, ballot: Ballot, state: State, bases: readonly Ballot[], own: readonly string[]): void {
+    const known = new Set(own);
+    const name = ballotName(key, ballot);
+    const before = { ...ballot, sub: ballot.sub - 1 };
+    for (const base of [...bases, ...(ballot.sub > 0 ? [before] : []), ...(this.#found.get(name) ?? [])])
+      for (const version of this.#knownUnder(key, base)) known.add(version);
+    const entries = state.window.entries();
+    // Another attempt may have stored the same operation under a different version.
+    const elsewhere = entries.filter(({ applied }) => applied).map(versionUnderItsOwnBallot);
+    // Operations in a round apply in sequence (rule 13), including any that the deduplication window evicts
+    // immediately.
+    const together = Array.from({ length: state.version.index }, (_, index) => ({ ...state.version, index }));
+    for (const version of [...together, state.version, ...entries.map((entry) => entry.version), ...elsewhere]) {
+      const made = versionName(key, version);
+      for (const earlier of this.#known.get(made) ?? []) known.add(earlier);
+      known.add(made);
+      this.#times.set(made, Math.max(version.time, this.#times.get(made) ?? 0));
+    }
+    // Use the operation's timestamp, because an owner's ballot can be older than its writes.
+    for (const { version, opTime, applied } of entries) {
+      if (!applied) continue;
+      const made = versionName(key, version);
+      this.#times.set(made, Math.max(opTime, this.#times.get(made) ?? 0));
+    }
+    this.#known.set(name, known);
+    const made = versionName(key, state.version);
+    if (!this.#known.has(made)) this.#known.set(made, known);
+  }
+
+  /**
+   * Returns the versions that are accounted for: `names`, purged versions and, transitively, their ancestors and any
+   * writes too close in time to order. Such concurrent writes do not count as lost (see core/conflicts).
+   */
+  #tracedFrom(key: string, names: readonly string[]): Set<string> {
+    const traced = new Set([...names, ...(this.#forgotten.get(key) ?? [])]);
+    const open = [...traced];
+    const times = [...this.#times].filter(([name]) => name.startsWith(`${key} `));
+    for (let name = open.pop(); name !== undefined; name = open.pop()) {
+      const time = this.#times.get(name) ?? 0;
+      const near = times.filter(([, other]) => Math.abs(other - time) <= CONCURRENT_WITHIN_MS * 1_000);
+      for (const other of [...(this.#known.get(name) ?? []), ...near.map(([one]) => one)]) {
+        if (!traced.has(other)) open.push(other);
+        traced.add(other);
+      }
+    }
+    return traced;
+  }
+}
+
+/** Returns the entries of a disk's conflict ledger. */
+export function conflictsOn(disk: Durable): Conflict[] {
+  return disk.notes('conflict', CONFLICTS_MAX).map(({ bytes }) => noteCodec.unpackConflict(bytes));
+}
+
+function versionUnderItsOwnBallot({ opTime, opIncarnation }: WindowEntry): Version {
+  return { time: opTime, incarnation: opIncarnation, sub: 0, index: 0 };
+}
+
+function ballotName(key: string, { time, node, incarnation, sub }: Ballot): string {
+  return `${key} under ${time} ${node} ${incarnation} ${sub}`;
+}
+
+function versionName(key: string, { time, incarnation, sub, index }: Version): string {
+  return `${key} ${time} ${incarnation} ${sub} ${index}`;
+}

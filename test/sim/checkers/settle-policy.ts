@@ -1,0 +1,39 @@
+/** After faults are healed, completes the last policy change and checks that every node adopts it. */
+import type { Policy, PolicyState } from '../../../src/core/policy.js';
+import type { SimCluster } from '../cluster/sim-cluster.js';
+import { Violation } from './violation.js';
+
+const TRIES = 12;
+const TRY_MS = 3_000;
+const PAUSE_MS = 500;
+
+export function settlePolicy(cluster: SimCluster, keys: readonly string[]): Policy {
+  for (let attempt = 0; attempt < TRIES; attempt += 1) {
+    const stands = cluster.nodes.map(({ stand }) => stand!);
+    const last = stands.reduce((a, b) => (b.epoch > a.epoch || (b.epoch === a.epoch && b.settled) ? b : a));
+    if (stands.every(({ epoch, settled }) => epoch === last.epoch && settled)) return last.policy;
+    if (last.settled) tellOthers(cluster, keys);
+    else finish(cluster, stands.indexOf(last), last);
+  }
+  const stands = cluster.nodes.map(({ name, phase, stand }) => `${name} ${phase} ${JSON.stringify(stand)}`);
+  throw new Violation('a healed cluster agrees on its policy', stands.join(', '));
+}
+
+function finish(cluster: SimCluster, at: number, { policy }: PolicyState): void {
+  let isOver = false;
+  cluster.nodes[at]!.changePolicy(policy, ({ phase }) => {
+    isOver ||= phase === 'done' || phase === 'refused';
+  });
+  cluster.run(cluster.scheduler.nowMs + TRY_MS, () => isOver);
+  // Wait before retrying: the change is refused while a restarted node is still considered down.
+  cluster.run(cluster.scheduler.nowMs + PAUSE_MS);
+}
+
+/** Spreads the policy by sending reads. A frame with a stale epoch makes both nodes compare their policies. */
+function tellOthers(cluster: SimCluster, keys: readonly string[]): void {
+  for (const node of cluster.nodes) {
+    for (const key of keys)
+      node.execute({ kind: 'get', key, level: 'ALL', timeoutMs: 500, allowStale: false }, () => undefined);
+  }
+  cluster.run(cluster.scheduler.nowMs + 500);
+}

@@ -1,0 +1,289 @@
+/**
+ * Scenarios for rebalancing and replica replacement (docs/protocol.md rule 18). If two safeguards overlap, the planted
+ * bug disables both: the tombstone and the floor comparison for D23, replica synchronization and the leaving node's
+ * handover for D24, and the epoch check and promise resolution for D27.
+ */
+import type { DirectedScenario } from './directed-scenario.js';
+
+export const REBALANCE_SCENARIOS: readonly DirectedScenario[] = [
+  {
+    name: 'D8',
+    title: 'a new replica does not vote for keys until it has copied them',
+    text: `
+      nodes 4
+      cut prepare:n2>n1 accept:n2>n1 repair:n1>n2 repair:n2>n1 repair:n1>n3 repair:n3>n1
+      a: put x 1 via n2                     => ok linearizable
+      run 300ms
+      disks                                 => n1 none, n2 1, n3 1
+      mend
+      cut repair:n4>n1 repair:n4>n2 repair:n4>n3 accept:n2>n1 accept:n3>n1 # n4 cannot catch up
+      m: remove n3 via n1                   => taken on
+      run 2s
+      crash n2
+      r: get x via n1                       => 1 linearizable
+      start n2
+      mend
+      run 5s
+      members                               => n1 voting, n2 voting, n4 voting
+      crash n2
+      s: get x via n1                       => 1 linearizable
+    `,
+  },
+  {
+    name: 'D20',
+    title: 'votes from before and after a disk replacement do not combine into a majority',
+    text: `
+      policy PC/EL
+      nodes 5
+      replicas 5
+      z: put x 0 at ALL via n1              => ok quorum
+      run 200ms
+      cut repair:n1>n2 repair:n1>n3 repair:n1>n4 repair:n1>n5 repair:n2>n1 repair:n3>n1 repair:n4>n1 repair:n5>n1
+      hold accept:n1>n2
+      cut accept:n1>n3 accept:n1>n4
+      a: put x 1 within 900ms via n1        => waiting        # accepted by n1 and n5
+      crash n5
+      empty-disk n5
+      start n5 meanwhile
+      run 350ms
+      members                               => n1 voting, n2 voting, n3 voting, n4 voting, n5 voting
+      disks                                 => n1 1, n2 0, n3 0, n4 0, n5 0
+      mend accept:n1>n2
+      run 1s
+      a                                     => LEVEL_NOT_MET (unknown)
+      crash n1 n2
+      r: get x via n3                       => 0 quorum
+    `,
+  },
+  {
+    name: 'D21',
+    title: 'copying to a learner does not turn a minority value into a majority',
+    text: `
+      nodes 5
+      replicas 5
+      z: put x 0 at ALL via n1              => ok linearizable
+      run 200ms
+      cut prepare:n2>n4 prepare:n2>n5 accept:n2>n1 accept:n2>n4 accept:n2>n5
+      b: put x 2 if z within 90ms via n2    => waiting        # accepted by n2 and n3
+      run 100ms
+      mend
+      cut prepare:n4>n2 prepare:n4>n3 accept:n4>n1 accept:n4>n2 accept:n4>n3 accept:n4>n5
+      a: put x 1 if z within 90ms via n4    => waiting        # outranks b without seeing it; only n4 accepts
+      run 100ms
+      cut repair:n4>n5 repair:n5>n4 prepare:n1>n4 prepare:n2>n4 prepare:n3>n4
+      crash n5
+      empty-disk n5
+      start n5 meanwhile
+      run 350ms
+      cut read:n3>n1 read:n3>n4
+      r: get x via n3                       => 2 linearizable
+      mend
+      s: get x via n4                       => 2 linearizable
+    `,
+  },
+  {
+    name: 'D22',
+    title: 'the other replicas resolve a promise that a learner lost with its disk',
+    text: `
+      nodes 5
+      replicas 5
+      z: put x 0 at ALL via n1              => ok linearizable
+      run 200ms
+      cut repair:n2>n1 repair:n2>n3 repair:n2>n4 repair:n2>n5 repair:n1>n2 repair:n3>n2 repair:n4>n2 repair:n5>n2
+      cut prepare:n2>n1 prepare:n2>n3 accept:n2>n1 accept:n2>n3 accept:n2>n4 accept:n2>n5 accept:n1>n2
+      a: put x 1 if z within 500ms via n2   => waiting        # promised by n4 and n5, accepted by n2 alone
+      crash n5
+      empty-disk n5
+      start n5 meanwhile
+      run 350ms
+      b: put x 2 if z within 20s meanwhile via n1 => waiting
+      run 9s
+      b                                     => ok linearizable
+      mend
+      run 1s
+      r: get x at ALL via n3                => 2 linearizable
+    `,
+  },
+  {
+    name: 'D23',
+    title: 'restoring an old disk copy does not resurrect a purged key',
+    text: `
+      z: put x 1 at ALL via n1              => ok linearizable
+      run 200ms
+      copy-disk n3
+      d: delete x at ALL via n1             => ok linearizable
+      run 300ms
+      k: collect x via n1                   => collected
+      crash n3
+      old-disk n3
+      start n3
+      run 2s
+      members                               => n1 voting, n2 voting, n3 voting
+      disks                                 => n1 absent, n2 absent, n3 absent, one ballot
+      r: get x at ALL via n3                => absent linearizable
+    `,
+  },
+  {
+    name: 'D24',
+    title: 'reducing five replicas to three synchronizes the remaining replicas first',
+    text: `
+      nodes 5
+      replicas 5
+      z: put x 0 at ALL via n1              => ok linearizable
+      cut accept:n1>n2 accept:n1>n3 repair:n1>n2 repair:n1>n3
+      a: put x 1 via n1                     => ok linearizable
+      run 300ms
+      disks                                 => n1 1, n2 0, n3 0, n4 1, n5 1
+      mend
+      cut accept:n1>n2 accept:n1>n3 accept:n4>n2 accept:n4>n3 accept:n5>n2 accept:n5>n3
+      m: replicas 3 via n1                  => taken on
+      run 5s
+      crash n1
+      r: get x via n2                       => 1 linearizable
+    `,
+  },
+  {
+    name: 'D25',
+    title: 'a node that lost its disk recovers from a majority, because a single peer may have missed a write',
+    text: `
+      z: put x 0 at ALL via n1              => ok linearizable
+      run 200ms
+      cut accept:n1>n2 repair:n1>n2 repair:n3>n2 repair:n2>n1 repair:n2>n3
+      a: put x 1 via n1                     => ok linearizable
+      run 300ms
+      disks                                 => n1 1, n2 0, n3 1
+      crash n3
+      empty-disk n3
+      mend repair:n1>n2 repair:n2>n1 repair:n3>n2 repair:n2>n3
+      cut repair:n3>n1 repair:n1>n3
+      start n3
+      run 2s
+      crash n1
+      r: get x within 400ms via n2          => UNAVAILABLE
+      mend
+      start n1
+      run 6s
+      members                               => n1 voting, n2 voting, n3 voting
+      crash n1
+      s: get x via n2                       => 1 linearizable
+    `,
+  },
+  {
+    name: 'D27',
+    title: 'a delayed write from an earlier epoch is rejected regardless of its ballot',
+    text: `
+      nodes 5
+      replicas 5
+      z: put x 0 at ALL via n1              => ok linearizable
+      run 200ms
+      cut prepare:n2>n1 prepare:n2>n3
+      hold reply:n4>n2 accept:n2>n1 accept:n2>n3 accept:n2>n4
+      a: put x 1 if z within 20s via n2     => waiting        # promised by n2 and n5
+      stuck-disk n2
+      mend reply:n4>n2                                        # n4's promise arrives; n2 accepts but cannot sync
+      run 10ms
+      crash n2 n5
+      empty-disk n5
+      start n5 meanwhile
+      run 1s
+      members                               => n1 voting, n2 down, n3 voting, n4 voting, n5 voting
+      b: put x 2 if z within 20s meanwhile via n1 => waiting
+      run 100ms
+      mend
+      run 9s
+      b                                     => ok linearizable
+      r: get x via n3                       => 2 linearizable
+    `,
+  },
+  {
+    name: 'D28',
+    title: 'a learner copies maxOpTime, so a resent operation does not apply twice',
+    text: `
+      z: put x 0 at ALL via n1              => ok linearizable
+      run 400ms
+      cut accept:n1>n2
+      a: put x 1 via n1                     => ok linearizable # the ballot keeps z's timestamp
+      mend
+      w: put x 2 at ONE minted -200ms via n1 => ok eventual    # later than that ballot, earlier than a
+      disks                                 => n1 2, n2 2, n3 2, one ballot
+      crash n3
+      empty-disk n3
+      start n3
+      run 1s
+      members                               => n1 voting, n2 voting, n3 voting
+      crash n1
+      a again via n2                        => TOO_OLD
+      r: get x via n2                       => 2 quorum
+    `,
+  },
+  {
+    name: 'D30',
+    title: 'two replicas on different membership epochs do not form a majority',
+    text: `
+      nodes 5
+      z: put x 0 at ALL via n2              => ok linearizable
+      cut n1>n2 n1>n3 n1>n4 n1>n5 n2>n1 n3>n1 n4>n1 n5>n1
+      run 1500ms
+      m: remove n1 via n2                   => taken on
+      run until epoch 5                                       # n3 misses this epoch; n1 missed every change
+      cut repair:n2>n3 repair:n4>n3 repair:n5>n3 repair:n3>n2 repair:n3>n4 repair:n3>n5 repair:n1>n3 repair:n3>n1
+      cut accept:n2>n3 accept:n5>n3
+      a: put x 1 via n2                     => ok linearizable
+      mend n1>n3 n3>n1
+      run 1s
+      r: get x within 500ms via n1          => waiting
+      run 1s
+      r                                     => TIMEOUT
+    `,
+  },
+  {
+    name: 'only copy',
+    title: 'a leaving node hands over writes that only it holds',
+    text: `
+      policy PA/EL
+      nodes 4
+      z: put x 0 at ALL via n3              => ok quorum
+      run 200ms
+      cut write:n3>n1 write:n3>n2 accept:n3>n1 accept:n3>n2 repair:n3>n1 repair:n3>n2 repair:n1>n3 repair:n2>n3
+      a: put x 1 at ONE via n3              => ok eventual
+      disks                                 => n1 0, n2 0, n3 1
+      mend
+      m: remove n3 via n1                   => taken on
+      run 5s
+      members                               => n1 voting, n2 voting, n4 voting
+      r: get x at ALL via n2                => 1 quorum
+    `,
+  },
+  {
+    name: 'hung disk',
+    title: 'a hung disk on one node does not block the recovery of another',
+    text: `
+      nodes 5
+      replicas 5
+      z: put x 0 at ALL via n1              => ok linearizable
+      stuck-disk n1
+      a: put x 1 via n1                     => ok linearizable
+      crash n5
+      empty-disk n5
+      start n5
+      run 30s
+      members                               => n1 voting, n2 voting, n3 voting, n4 voting, n5 voting
+    `,
+  },
+  {
+    name: 'given up',
+    title: 'a node drops a key when it stops being a replica and copies it back when it becomes one again',
+    text: `
+      nodes 4
+      z: put x 0 at ALL via n1              => ok linearizable
+      run 200ms
+      disks                                 => n1 0, n2 0, n3 0, one ballot
+      m: replicas 2 via n1                  => taken on
+      run 5s
+      disks                                 => n1 0, n2 0, n3 none
+      o: replicas 3 via n1                  => taken on
+      run 5s
+      disks                                 => n1 0, n2 0, n3 0, one ballot
+    `,
+  },
+];

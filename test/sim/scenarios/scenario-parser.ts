@@ -1,0 +1,57 @@
+/** Parses the settings and arguments in a scenario script (see scenario.ts). */
+import { isLevel, type Level } from '../../../src/core/level.js';
+import type { MemberChange } from '../../../src/core/members/rebalance-plan.js';
+import { isPolicy, POLICY_DEFAULT, type Policy } from '../../../src/core/policy.js';
+import { addressesOf } from '../../node/test-cluster.js';
+
+export function policyOf(lines: readonly string[]): Policy {
+  const policy = settingOf('policy', lines);
+  return isPolicy(policy) ? policy : POLICY_DEFAULT;
+}
+
+export function nodesOf(lines: readonly string[]): string[] {
+  const count = Number(settingOf('nodes', lines) ?? 3);
+  return Array.from({ length: count }, (_, index) => `n${index + 1}`);
+}
+
+export function replicasOf(lines: readonly string[]): number {
+  return Number(settingOf('replicas', lines) ?? 3);
+}
+
+function settingOf(name: string, lines: readonly string[]): string | undefined {
+  return lines
+    .map((line) => line.trim().split(/\s+/))
+    .find(([first]) => first === name)
+    ?.at(1);
+}
+
+export function checkKey(name: string): void {
+  if (name !== 'x') throw new Error(`unknown key ${name}: scenarios support only the key x`);
+}
+
+/** Returns undefined if the verb is not a membership command. */
+export function memberChangeOf(verb: string, subject: string): MemberChange | undefined {
+  if (verb === 'accept-loss') return { kind: 'accept-loss', lost: subject.split(',') };
+  if (verb === 'remove') return { kind: 'remove', node: subject };
+  if (verb === 'add') return { kind: 'add', node: subject, at: addressesOf([subject])[subject]! };
+  return verb === 'replicas' ? { kind: 'replicas', replicas: Number(subject) } : undefined;
+}
+
+export function levelOf(words: readonly string[]): Level {
+  const level = after('at', words) ?? 'QUORUM';
+  if (!isLevel(level)) throw new Error(`unknown consistency level ${level}`);
+  return level;
+}
+
+export function after(name: string, words: readonly string[]): string | undefined {
+  const at = words.indexOf(name);
+  return at < 0 ? undefined : words[at + 1];
+}
+
+/** Parses a duration such as `+60s`, `-20ms` or `500us`. */
+export function milliseconds(text: string | undefined): number {
+  const match = /^([+-]?\d+)(ms|s|us)$/.exec(text ?? '');
+  if (match === null) throw new Error(`expected a duration such as 500ms, got ${text ?? 'nothing'}`);
+  const unit = { ms: 1, s: 1_000, us: 0.001 }[match[2] as 'ms' | 's' | 'us'];
+  return Number(match[1]) * unit;
+}

@@ -1,0 +1,114 @@
+/** Real SDK clients against three simulated nodes, in virtual time. */
+import { setImmediate as flushPromises } from 'node:timers/promises';
+import type { ClientOptions } from '../../../src/client/calls/options.js';
+import type { Client } from '../../../src/client/client.js';
+import type { Policy } from '../../../src/core/policy.js';
+import type { Request } from '../../../src/core/request.js';
+import type { Timer } from '../../../src/ports/clock.js';
+import { opening } from '../../client/client-fixture.js';
+import { FakeClock } from '../../client/fake-clock.js';
+import { FakeCluster } from '../../client/fake-cluster.js';
+import type { Scheduler } from '../cluster/scheduler.js';
+import { EPOCH } from '../cluster/sim-clock.js';
+import { SimCluster } from '../cluster/sim-cluster.js';
+import { Prng } from '../plan/prng.js';
+import { planOfScenario } from '../scenarios/scenario-plan.js';
+
+/** Returns how many milliseconds a message between a client and a node takes, or Infinity to lose it. */
+type Link = (request: Request, direction: 'request' | 'reply') => number;
+
+class ClientClock extends FakeClock {
+  /** Promises need flushing only after client code has run. */
+  hasFired = true;
+
+  constructor(private readonly scheduler: Scheduler) {
+    super();
+  }
+
+  override physicalMicros(): number {
+    return EPOCH + Math.round(this.scheduler.nowMs * 1_000);
+  }
+
+  override monotonicMs(): number {
+    return this.scheduler.nowMs;
+  }
+
+  override setTimer(delayMs: number, run: () => void): Timer {
+    const event = this.scheduler.atTime(delayMs, undefined, () => {
+      this.hasFired = true;
+      run();
+    });
+    return { cancel: () => void (event.cancelled = true) };
+  }
+
+  override defer(run: () => void): void {
+    this.setTimer(0, run);
+  }
+}
+
+const ignore = (): void => undefined;
+
+export class SdkSimulation {
+  readonly cluster: SimCluster;
+  readonly random: Prng;
+  readonly #clock: ClientClock;
+
+  constructor(
+    seed = 1,
+    private readonly policy: Policy = 'PC/EC',
+  ) {
+    const plan = planOfScenario(policy, ['n1', 'n2', 'n3'], 3);
+    const observer = {
+      synced: ignore,
+      forgot: ignore,
+      requested: ignore,
+      replied: ignore,
+      answered: ignore,
+      stood: ignore,
+    };
+    this.cluster = new SimCluster({ ...plan, seed, disk: { ...plan.disk, segmentBytes: 1 << 20 } }, observer);
+    this.random = new Prng(seed, 'updates');
+    this.#clock = new ClientClock(this.cluster.scheduler);
+    for (const node of this.cluster.nodes) node.start();
+    this.cluster.run(3_000, () => this.cluster.allReachEachOther());
+  }
+
+  connect(link: Link = () => 1, options: ClientOptions = {}): Promise<Client> {
+    const transport = new FakeCluster(this.#clock, { policy: this.policy });
+    const deliver = (delayMs: number, run: () => void): void => {
+      if (delayMs < Infinity) this.#clock.setTimer(delayMs, run);
+    };
+    transport.script = (node, request) => {
+      const { pipe, sent } = transport.received.findLast((one) => one.request === request)!;
+      deliver(link(request, 'request'), () =>
+        this.cluster
+          .node(node)
+          .execute(request, (reply) => deliver(link(request, 'reply'), () => pipe.answer(sent, reply))),
+      );
+      return undefined;
+    };
+    return opening({ clock: this.#clock, cluster: transport }, undefined, options, this.random);
+  }
+
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.#clock.setTimer(ms, resolve));
+  }
+
+  /** Advances the simulation until `body` has finished. */
+  async run(body: (world: SdkSimulation) => Promise<void>): Promise<void> {
+    const state = { isDone: false };
+    const result = body(this).finally(() => (state.isDone = true));
+    result.catch(ignore);
+    do {
+      if (this.#clock.hasFired) await flushPromises();
+      this.#clock.hasFired = false;
+    } while (!state.isDone && this.cluster.step());
+    return result;
+  }
+}
+
+export const increment = (n = 0): number => n + 1;
+
+export function append(item: string): (list?: string[]) => string[] {
+  return (list = []) => [...list, item];
+}
