@@ -36,8 +36,8 @@ await cluster.partition('n1 | n2 n3');
 console.log('its node is cut off from the others');
 
 await using second = await far.lock('jobs/nightly');
-ledger.append(second.token, 'second worker: began anew');
-console.log(`the second worker has the lock now, with token ${second.token}, and begins anew`);
+ledger.append(second.token, 'second worker: restarted');
+console.log(`the second worker has the lock now, with token ${second.token}, and restarts the job`);
 
 try {
   ledger.append(first.token, 'first worker: done');

@@ -97,7 +97,7 @@ console.log(
   `${CALLS} calls through both in ${seconds.toFixed(1)} s: ${count(200)} answered, ${count(429)} told to slow down`,
 );
 const bob = await fetch(urls[1]!, { headers: { 'x-api-key': 'bob' } });
-console.log(`somebody else is not held up: ${bob.status} ${(await bob.text()).trim()}`);
+console.log(`another caller is not held up: ${bob.status} ${(await bob.text()).trim()}`);
 console.log(`the servers asked the cluster ${servers.map((server) => server.askedCluster).join(' and ')} times`);
 
 await Promise.all(servers.map((server) => server.close()));

@@ -96,7 +96,7 @@ export function checkAcceptLossSupported({ nodes, wireVersion }: Members, lost: 
     if (node.state !== 'down')
       throw invalidArgument(`Upgrade ${node.id} to this release before accepting a data loss. Nothing was changed.`);
     if (!lost.includes(node.id))
-      throw invalidArgument(`${node.id} does not answer: wait for it, or accept its loss, too. Nothing was changed.`);
+      throw invalidArgument(`${node.id} does not answer: wait for it, or declare it lost too. Nothing was changed.`);
   }
 }
 

@@ -70,7 +70,7 @@ export function setup(command: Command): void {
       example(
         'gateway',
         'gateway --port 8080 --max-age 10s --stale-while-revalidate 30s --stale-if-error 1h',
-        'gateway --nodes 10.0.0.1:7401,10.0.0.2:7401 --host 0.0.0.0 --allow-host kv.example --json',
+        'gateway --cluster cluster.json --host 0.0.0.0 --allow-host kv.example --json',
       ),
     )
     .addHelpText(

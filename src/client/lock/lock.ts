@@ -73,7 +73,7 @@ export function notAcquired(
 export function timedOut(key: string, failure: FulcrumError | undefined): FulcrumError {
   const reason =
     failure === undefined
-      ? 'it is still held by somebody else, or an earlier waiter is next'
+      ? 'it is still held by another caller, or an earlier waiter is next'
       : `the last request failed with ${failure.code}, so the lock may be free. Check the cluster and try again`;
   return notAcquired('TIMEOUT', key, reason, failure);
 }

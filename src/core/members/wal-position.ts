@@ -18,5 +18,5 @@ export interface ReportedWalPosition extends WalPosition {
 export function dataLossEvidence(found: WalPosition, peer: string, heard: WalPosition): string | undefined {
   if (found.log !== heard.log) return `node ${peer} last saw it with a different disk`;
   if (found.position >= heard.position) return undefined;
-  return `its log ended at entry ${found.position} when it started, and node ${peer} had heard of entry ${heard.position}`;
+  return `its log ended at entry ${found.position} when it started, and node ${peer} had seen entry ${heard.position}`;
 }

@@ -20,7 +20,7 @@ import { forEachLimited } from './for-each-limited.js';
 import type { MerkleIndex } from './merkle-index.js';
 
 /** Repairs one key and calls back once with whether it succeeded. */
-export type RepairAction = (mended: (isMended: boolean) => void) => void;
+export type RepairAction = (mended: (isRepaired: boolean) => void) => void;
 
 interface TreeComparisonOptions {
   readonly tools: CoordinatorContext;
@@ -97,13 +97,13 @@ export class TreeComparison {
     });
   }
 
-  #repair(mends: readonly RepairAction[], done: () => void): void {
+  #repair(repairs: readonly RepairAction[], done: () => void): void {
     forEachLimited(
-      mends,
+      repairs,
       this.#options.atOnce?.() ?? ANTI_ENTROPY_CONCURRENCY,
-      (mend, next) => {
-        mend((isMended) => {
-          if (!isMended) this.#failedRepairs += 1;
+      (repair, next) => {
+        repair((isRepaired) => {
+          if (!isRepaired) this.#failedRepairs += 1;
           next();
         });
       },

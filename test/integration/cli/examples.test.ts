@@ -29,7 +29,7 @@ const SHOWN: Readonly<Record<string, readonly RegExp[]>> = {
   'nightly-job': [
     /lease signal is aborted: .* is lost/,
     /token \d+ is refused: \d+ has been here/,
-    /began anew, second worker: done/,
+    /restarted, second worker: done/,
   ],
   'partition-test': [/n1 refuses/, /n2 and n3 go on, linearizable/, /linearizab\w+ +valid/, /nothing was made up/],
 };

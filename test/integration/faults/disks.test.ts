@@ -89,10 +89,7 @@ test.serial('a node restored from a stale disk copy recovers missing writes befo
   await client.put('key/7', 7, { level: 'ALL' });
   await copy.heal();
   await assertRecovered(t, started, { later: 'than the copy' });
-  t.regex(
-    await readNodeLog(folder),
-    /its log ended at entry \d+ when it started, and node n[12] had heard of entry \d+/,
-  );
+  t.regex(await readNodeLog(folder), /its log ended at entry \d+ when it started, and node n[12] had seen entry \d+/);
 });
 
 test.serial('a node moves a corrupt store aside and recovers from its peers', async (t) => {

@@ -35,7 +35,7 @@ test.serial('lock honours waitMs and abort signals, and rejects a key that holds
   const cluster = await sharedCluster();
   await using db = await cluster.connect();
   await using lease = await db.lock('lock/held', { ttlMs: 60_000 });
-  await t.throwsAsync(db.lock('lock/held', { waitMs: 50 }), { message: /still held by somebody else/ });
+  await t.throwsAsync(db.lock('lock/held', { waitMs: 50 }), { message: /still held by another caller/ });
   const end = new AbortController();
   const waiting = db.lock('lock/held', { signal: end.signal });
   end.abort();

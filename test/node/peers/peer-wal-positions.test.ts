@@ -15,7 +15,7 @@ test('a restarted peer is checked against the WAL position that it last reported
   heard.heard(process('1'), 9, 1);
   t.is(heard.doubt(end('1', 3)), undefined, 'the WAL continues from the reported position');
   t.true(heard.met(end('2', 8)));
-  t.regex(heard.doubt(end('2', 8))!, /ended at entry 8 .* had heard of entry 9/);
+  t.regex(heard.doubt(end('2', 8))!, /ended at entry 8 .* had seen entry 9/);
   heard.replaced('n2', NEW_LOG, 2);
   t.is(heard.doubt(end('2', 8, NEW_LOG)), undefined, 'the cluster has registered the new WAL');
 });
@@ -34,9 +34,9 @@ test('positions apply to the new WAL once the peer has sent a frame in the new e
   heard.met(end('1', 3));
   heard.replaced('n2', NEW_LOG, 2);
   heard.heard(process('1'), 9, 2);
-  t.regex(heard.doubt(end('2', 8, NEW_LOG))!, /had heard of entry 9/);
+  t.regex(heard.doubt(end('2', 8, NEW_LOG))!, /had seen entry 9/);
   heard.heard(process('1'), 13, NO_EPOCH);
-  t.regex(heard.doubt(end('2', 8, NEW_LOG))!, /had heard of entry 13/);
+  t.regex(heard.doubt(end('2', 8, NEW_LOG))!, /had seen entry 13/);
 });
 
 test('a peer process is fenced off once a later process of the same node connects', (t) => {
@@ -54,7 +54,7 @@ test('changed peer WAL positions are persisted once, with the next commit', (t) 
   heard.met(end('1', 3));
   const logs = heard.unwritten()!;
   t.is(heard.unwritten(), undefined);
-  t.regex(new PeerWalPositions('n1', logs).doubt(end('2', 2))!, /had heard of entry 3/);
+  t.regex(new PeerWalPositions('n1', logs).doubt(end('2', 2))!, /had seen entry 3/);
 });
 
 test('a new WAL ID is persisted with its membership configuration before that takes effect', (t) => {
@@ -76,5 +76,5 @@ test('a configuration that names an already known WAL keeps its recorded positio
   const heard = new PeerWalPositions('n1', {});
   heard.met(end('1', 9));
   heard.expect(new Map([['n2', LOG]]));
-  t.regex(new PeerWalPositions('n1', heard.unwritten()!).doubt(end('2', 8))!, /had heard of entry 9/);
+  t.regex(new PeerWalPositions('n1', heard.unwritten()!).doubt(end('2', 8))!, /had seen entry 9/);
 });

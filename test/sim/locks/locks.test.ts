@@ -6,7 +6,7 @@ import { FulcrumError } from '../../../src/core/errors.js';
 import { ClientHost, LockSimulation, NODES } from './lock-simulation.js';
 
 const QUEUE = 'job#lock-queue';
-const HELD = { code: 'TIMEOUT', message: /still held by somebody else/ };
+const HELD = { code: 'TIMEOUT', message: /still held by another caller/ };
 const SEEDS = Number(process.env['LOCK_SEEDS'] ?? 2);
 
 function simulate(
