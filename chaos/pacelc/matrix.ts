@@ -29,6 +29,8 @@ export interface Matrix {
   readonly operations: number;
   readonly checkedLinearizable: number;
   readonly linearizabilityViolations: number;
+  /** Violations found by any checker, including those in the extra calls that are not timed. */
+  readonly violations: number;
   readonly problems: readonly string[];
   /** The rows of the matrix. Different stores' rows for the same phase are adjacent. */
   readonly cells: readonly Cell[];
@@ -74,6 +76,7 @@ export async function measureMatrix(options: MatrixOptions): Promise<Matrix> {
     operations: cells.reduce((total, { calls }) => total + calls, 0),
     checkedLinearizable: sum((one) => one.checkedLinearizable),
     linearizabilityViolations: sum((one) => one.linearizabilityViolations),
+    violations: sum((one) => one.violations),
     problems: results.flatMap(({ problems }) => problems),
     cells,
   };

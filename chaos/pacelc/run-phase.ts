@@ -30,6 +30,8 @@ export interface PhaseResult {
   /** Operations whose receipts claimed linearizability and were checked. */
   readonly checkedLinearizable: number;
   readonly linearizabilityViolations: number;
+  /** Violations found by any checker, including those in the extra calls that are not timed. */
+  readonly violations: number;
   readonly problems: readonly string[];
 }
 
@@ -94,6 +96,7 @@ function totalsOf(results: readonly CheckResult[]): Omit<PhaseResult, 'cells'> {
   return {
     checkedLinearizable: linearizability.reduce((sum, { checkedOperations }) => sum + checkedOperations, 0),
     linearizabilityViolations: linearizability.reduce((sum, { violations }) => sum + violations.length, 0),
+    violations: verdicts.reduce((sum, { violations }) => sum + violations.length, 0),
     problems: verdicts.flatMap(({ checker, violations, undecidedKeys }) => [
       ...violations.slice(0, 2).map(({ key, explanation }) => `${checker}: key ${key}: ${explanation}`),
       ...(undecidedKeys.length > 0 ? [`${checker}: ${undecidedKeys.length} keys exceeded the search budget`] : []),

@@ -7,6 +7,7 @@ import { FulcrumError } from '../../src/core/errors.js';
 import { POLICIES, isPolicy } from '../../src/core/policy.js';
 import { isEngine, policiesOn } from '../run/engines.js';
 import { CONDITION_TITLES } from './cells.js';
+import { exitCodeOf } from './exit-code.js';
 import { measureMatrix, type Matrix } from './matrix.js';
 import { matrixPage } from './page.js';
 import { HEAD, machineText, policyText, rowOf, summaryOf, withMatrix } from './tables.js';
@@ -63,10 +64,7 @@ async function main(): Promise<number> {
   await write(matrix);
   if (values.json) process.stdout.write(`${JSON.stringify(matrix, null, 2)}\n`);
   else print(matrix);
-  if (matrix.cells.some(({ verdict }) => verdict === 'invalid')) return 1;
-  // Some cells are expected to refuse every call, such as ALL during a partition, and have nothing to check.
-  const served = matrix.cells.filter(({ availability }) => availability > 0);
-  return served.length === 0 || served.some(({ verdict }) => verdict === 'undecided') ? 3 : 0;
+  return exitCodeOf(matrix);
 }
 
 async function write(matrix: Matrix): Promise<void> {

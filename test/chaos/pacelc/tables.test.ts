@@ -20,6 +20,7 @@ const OWN: Matrix = {
   operations: 0,
   checkedLinearizable: 0,
   linearizabilityViolations: 0,
+  violations: 0,
   problems: [],
   cells: [],
 };
