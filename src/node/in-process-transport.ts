@@ -38,7 +38,7 @@ export class InProcessTransport {
     return pipe;
   }
 
-  /** Sends the node's updated `Hello` to every client. */
+  /** Sends every client an updated `Hello`, the handshake message that describes this node and its cluster. */
   announce(): void {
     for (const pipe of this.#open) pipe.announce();
   }
@@ -54,7 +54,7 @@ export class InProcessTransport {
 }
 
 export class InProcessPipe implements Pipe {
-  /** Always 0, because requests go directly to the node. */
+  /** Bytes waiting to be sent. Always 0, because requests go directly to the node. */
   readonly queuedBytes = 0;
   readonly #parts: InProcessDeps;
   readonly #caller: Caller & { readonly who: Identity };

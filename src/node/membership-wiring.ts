@@ -14,7 +14,7 @@ interface MembershipWiringDeps extends Omit<MemberLifecycleDeps, 'learner' | 're
   readonly background: BackgroundTasks;
   /** The cluster's initial configuration. */
   readonly cluster: NodeOptions['cluster'];
-  /** Executes an internal request. */
+  /** Executes a read or write that the node itself issues. */
   readonly execute: Kv['execute'];
   /** Called when the membership configuration changes, and when this node becomes a voter. */
   readonly onSeats: () => void;

@@ -45,7 +45,7 @@ const NO_USER_REGISTRY: UserListVersion = { isKnown: true, epoch: 0, heard: () =
 type Done = (reply: Reply) => void;
 
 export class Node implements Kv, NodeClock, RequestOwner {
-  /** Live statistics. */
+  /** Request counters and per-second statistics, for metrics and dashboards. */
   readonly live: LiveStatsCollector;
   /** Executes internal requests, which may access reserved keys. */
   readonly own: Kv = { execute: (request, done) => this.#executeInternal(request, done) };
@@ -110,7 +110,10 @@ export class Node implements Kv, NodeClock, RequestOwner {
     this.#tools.replica.watchedBy(this.#background);
   }
 
-  /** Starts the node. `users` exchanges the epoch of the user list with peers through heartbeats. */
+  /**
+   * Starts the node. `users` holds the version of the user list, which heartbeats carry so that nodes notice changes to
+   * it.
+   */
   start(users: UserListVersion = NO_USER_REGISTRY): void {
     this.#users = users;
     this.#background.trees.start();
@@ -127,7 +130,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
     this.live.start();
   }
 
-  /** This node's current policy and policy epoch. */
+  /** This node's current PACELC policy, and the counter (epoch) that rises with each policy change. */
   get stand(): PolicyState {
     return this.#background.policy.stand;
   }
@@ -228,7 +231,10 @@ export class Node implements Kv, NodeClock, RequestOwner {
     this.#background.collect(key, done);
   }
 
-  /** Lists a page of this node's conflict ledger after the cursor `after` ('' for the first page). */
+  /**
+   * Lists a page of the writes that this node discarded in conflicts, starting after the given cursor ('' for the first
+   * page).
+   */
   conflicts(...args: Parameters<AdminService['conflicts']>): void {
     listLocalConflicts(this.#admission, (...page) => this.#background.conflicts(...page), ...args);
   }

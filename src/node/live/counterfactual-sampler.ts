@@ -37,7 +37,7 @@ export interface Acknowledged {
 export class CounterfactualSampler {
   readonly log: CounterfactualLog;
   readonly #deps: SamplerDeps;
-  /** Uses up to 5 MB, so it is allocated only if sampling is enabled. */
+  /** History of acknowledged writes. It uses up to 5 MB, so it is allocated only if sampling is enabled. */
   readonly #acknowledged: AcknowledgedWrites | undefined;
   readonly #reads: Sampler;
   readonly #writes: Sampler;

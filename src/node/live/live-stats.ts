@@ -17,7 +17,6 @@ import type { SampledWrite, WriteToTime } from '../requests/sampled-write.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
 interface LiveStatsDeps {
-  /** Cluster name. */
   readonly cluster: string;
   readonly tools: CoordinatorContext;
   /** Fraction of requests to sample, 0 to 1. */
@@ -73,7 +72,7 @@ export class LiveStatsCollector implements LiveSource {
     if (origin !== 'self' && homes.includes(self.node)) this.#counterfactuals.answered(pending, reply);
   }
 
-  /** Records a read at ONE that the local fast path served. */
+  /** Counts a read at consistency level ONE that was served synchronously from this node's cache. */
   glanced(key: string, homes: readonly string[], reply: ValueReply): void {
     this.#requests.add('get', 'ONE', reply, 0, true);
     this.#counterfactuals.glanced(key, homes, reply);
@@ -93,7 +92,10 @@ export class LiveStatsCollector implements LiveSource {
     return this.#counterfactuals.acknowledgedOf(key);
   }
 
-  /** Subscribes to the samples. Returns an unsubscribe function, or undefined if there are too many subscribers. */
+  /**
+   * Subscribes to the per-second statistics. Returns an unsubscribe function, or undefined if there are too many
+   * subscribers.
+   */
   watch(watcher: LiveWatcher): (() => void) | undefined {
     return this.#watchers.watch(watcher);
   }

@@ -22,13 +22,16 @@ interface CheckpointsOptions {
   readonly log: WriteAheadLog;
   readonly pending: PendingChanges;
   readonly clock: Clock;
-  /** Called when a checkpoint ends, which may free segments. After an error, no segment is ever freed again. */
+  /**
+   * Called when a checkpoint ends. A successful checkpoint may free WAL segments; after a failed one, no segment is
+   * freed again.
+   */
   readonly onEnd: Done;
 }
 
 export class Checkpoints {
   readonly #options: CheckpointsOptions;
-  /** Flush jobs, served round-robin, one slice at a time. */
+  /** Queued flushes. They take turns, each writing one small batch of changes to the backing store. */
   readonly #jobs: Job[] = [];
   #isFlushing = false;
   #isRunning = false;
@@ -80,7 +83,10 @@ export class Checkpoints {
     if (!this.#isFlushing) this.#flushNext();
   }
 
-  /** Writes the next slice. Each slice is built just before it is written, so old data never overwrites newer data. */
+  /**
+   * Writes the next small batch of changes to the backing store. Each batch is built just before it is written, so old
+   * data never overwrites newer data.
+   */
   #flushNext(): void {
     const job = this.#jobs.shift();
     this.#isFlushing = job !== undefined;

@@ -14,7 +14,7 @@ import {
 } from '../../ports/store.js';
 import { RecordTable } from '../records/record-table.js';
 
-/** Maximum changes per slice. Encoding this many takes about half a millisecond. */
+/** Maximum changes flushed to the backing store in one write. Encoding this many takes about half a millisecond. */
 const SLICE_CHANGES = 128;
 const SLICE_BYTES = 256 * 1024;
 
@@ -28,11 +28,14 @@ interface Generation {
 }
 
 export class PendingChanges {
-  /** Equal to `#newest` unless a checkpoint is running. */
+  /** The oldest set of unflushed records. It is the same object as `#newest` unless a checkpoint is running. */
   #oldest: Generation;
   #newest: Generation;
   readonly #notes = new Map(METADATA_SPACES.map((space) => [space, new Map<string, Uint8Array | null>()]));
-  /** Keys that may have been created or deleted, so a listing of the backing store could be wrong about them. */
+  /**
+   * Keys whose creation or deletion may not be flushed yet. They must be flushed before the backing store can list keys
+   * correctly.
+   */
   readonly #unlisted = new Set<string>();
   readonly #expiring = new Map<string, Micros>();
   /** Lower bound on the expiry times in `#expiring`. */
@@ -66,7 +69,10 @@ export class PendingChanges {
     return (key) => newestFrom(oldest, key);
   }
 
-  /** Yields the latest version of every change pending at the start. Write each slice before taking the next. */
+  /**
+   * Yields all unflushed changes in small batches, for a checkpoint. Write each batch to the store before taking the
+   * next.
+   */
   *all(): Slices {
     const { records, removed } = this.#newest;
     this.#newest = this.#newest.next = this.#generation();
@@ -76,7 +82,7 @@ export class PendingChanges {
     for (const space of METADATA_SPACES) yield* this.notesOf(space);
   }
 
-  /** Yields the changes that affect key listings. Overwrites of existing values are left out. */
+  /** Yields the unflushed changes that may create or delete a key. Overwrites of existing values are left out. */
   unlisted(): Slices {
     return this.#recordsOf(this.#unlisted.keys(), this.#unlisted.size);
   }
@@ -101,7 +107,7 @@ export class PendingChanges {
       yield { records: [], notes };
   }
 
-  /** Drops the metadata entries of a flushed slice, unless they have changed again in the meantime. */
+  /** Removes the metadata entries of a flushed batch from memory, unless they have changed again in the meantime. */
   written({ notes }: StoreBatch): void {
     for (const { space, name, bytes } of notes) {
       const pending = this.#notes.get(space)!;

@@ -182,7 +182,7 @@ export class WalStore implements LoggedStore {
     this.#onEnd?.();
   }
 
-  /** Flushes these changes to the backing store, then calls `ask`. */
+  /** Flushes the changes in `slices` to the backing store, then runs the query `ask`, which needs to see them. */
   #afterFlush<T>(slices: Slices, done: Done<T>, nothing: T, ask: () => void): void {
     this.#checkpoints.flush(slices, (error) => {
       if (error === null) ask();

@@ -81,7 +81,8 @@ export class WriteAheadLog {
     );
     const newest = found.at(-1);
     const { last = 0, end = 0 } = newest ?? {};
-    // If the newest segment is full, a torn entry could be at the start of any other segment.
+    // Look for a partially written entry. If the newest segment is full, the next entry could have gone to the start of
+    // any other segment, so check those too.
     const wasTorn = found.some((one) =>
       one === newest
         ? isTorn(one.bytes, end, id, last + 1, disk.checksum)

@@ -1,7 +1,8 @@
 /**
  * Synchronizes this node's records with a peer during startup catch-up, recovery and rebalancing. Merkle trees find the
- * keys that differ. Two things that the trees do not cover are fetched separately: the ballot floor, and keys whose
- * promise or `maxOpTime` is ahead of their accepted state (docs/protocol.md rules 2d, 18c, 18d and 18h).
+ * keys that differ. Two things that the trees do not cover are fetched separately: the ballot floor (the highest ballot
+ * of any purged tombstone), and keys whose Paxos promise or latest operation time is newer than their accepted state
+ * (docs/protocol.md rules 2d, 18c, 18d and 18h).
  */
 import { ANTI_ENTROPY_KEYS, ANTI_ENTROPY_CONCURRENCY, LINK_QUEUE_BYTES_MAX } from '../../core/defaults.js';
 import { NO_BALLOT } from '../../core/register/ballot.js';
@@ -26,7 +27,10 @@ interface LearnerDeps {
   readonly epoch: () => number;
 }
 
-/** The largest request sizes allowed, because throughput matters more than latency for a learner. */
+/**
+ * Merkle tree requests use the largest sizes allowed, because throughput matters more than latency while a node catches
+ * up.
+ */
 const REQUEST_SIZES = { nodesPerAsk: 1_024, leavesPerList: 64, keysPerList: 2_048, leavesPerListMax: 1_024 };
 
 /** One synchronization task: the peer, the key ranges and the mode. */
@@ -45,10 +49,16 @@ export interface SyncTask {
   readonly until: 'latest' | 'copied' | 'settled' | 'agreed' | 'given';
 }
 
-/** A copy pass is repeated only if it fetched at least this many records. Fewer are quick to settle. */
+/**
+ * The bulk copy is repeated only if its last pass fetched at least this many records. Fewer can be left to the final
+ * pass, which confirms each key with a majority.
+ */
 const REPEAT_COPY_THRESHOLD = 1_000;
 
-/** Maximum number of settled keys to remember. Further keys may be settled again for each peer. */
+/**
+ * Maximum number of keys remembered as already confirmed with a majority. Keys beyond the limit may be fetched again
+ * from each peer.
+ */
 const SETTLED_KEPT_MAX = 500_000;
 
 export class Learner {
@@ -57,13 +67,16 @@ export class Learner {
   #bytes = 0;
   readonly #deps: LearnerDeps;
   #comparison: TreeComparison | undefined;
-  /** Whether the current comparison repeats an earlier pass over the same ranges. */
+  /** Whether the running Merkle tree comparison repeats an earlier pass over the same key ranges. */
   #isRepeatPass = false;
-  /** The epoch in which each replica group was copied. Copying from one peer is enough. */
+  /**
+   * For each group of replicas, the membership epoch in which this node copied the group's keys. It prevents copying
+   * them again from another peer.
+   */
   readonly #copied = new Map<string, number>();
   /**
-   * Keys whose majority-agreed record was fetched in this epoch, which satisfies docs/protocol.md rule 18d. They are
-   * skipped for later peers: any difference is a newer write, and a busy key would otherwise be fetched repeatedly.
+   * Keys whose majority-agreed record was fetched in this membership epoch (docs/protocol.md rule 18d). They are not
+   * fetched again from other peers: any difference is a newer write, and a frequently written key would always differ.
    */
   #settled = { epoch: 0, keys: new Set<string>() };
 
@@ -77,12 +90,12 @@ export class Learner {
     return Math.min(ANTI_ENTROPY_KEYS, Math.max(ANTI_ENTROPY_CONCURRENCY, Math.floor(fitting)));
   }
 
-  /** Progress of the current task, 0 to 1. Only the first pass counts. */
+  /** Progress of the running synchronization, 0 to 1. Stays at 1 during repeat passes over the same keys. */
   get progress(): number {
     return this.#isRepeatPass ? 1 : (this.#comparison?.progress ?? 0);
   }
 
-  /** Clears the set of settled keys if the membership epoch has changed. */
+  /** Forgets which keys were confirmed with a majority, if the membership epoch has changed since. */
   forgetEarlier(): void {
     const epoch = this.#deps.epoch();
     if (epoch !== this.#settled.epoch) this.#settled = { epoch, keys: new Set() };
@@ -95,18 +108,23 @@ export class Learner {
     if (lesson.until === 'given') return this.#compare(lesson, done);
     if (lesson.until === 'copied') return this.#copy(lesson, Infinity, done);
     if (lesson.until !== 'settled') return this.#learnOnce(lesson, done);
-    // Copy in bulk first, because settling keys delays other requests (docs/protocol.md rule 18h).
+    // Copy in bulk first, so that few keys are left to confirm with a majority, which delays client requests
+    // (docs/protocol.md rule 18h).
     this.#copy(lesson, 0, (isWhole) => {
       if (isWhole) this.#learnOnce(lesson, done);
       else done(false);
     });
   }
 
-  /** Runs one copy pass. `before` is the number of records that the previous pass fetched; 0 prevents a repeat. */
+  /**
+   * Copies newer records from the peer, repeating while each pass fetches less than half as many as the previous one
+   * (`before`). Pass 0 to copy only once.
+   */
   #copy(lesson: SyncTask, before: number, done: (whole: boolean) => void): void {
     const began = this.learnt;
     const epoch = this.#deps.epoch();
-    // A rebalance copies keys in one epoch and settles them in the next.
+    // Skip ranges copied in this membership epoch or the previous one: a rebalance copies keys in one epoch and
+    // confirms them with a majority in the next.
     const isMeant = (arc: Arc): boolean =>
       lesson.isMeant(arc) && (this.#copied.get(arc.group) ?? -Infinity) < epoch - 1;
     const arcs = this.#deps.ring.arcs.filter(isMeant);
@@ -140,7 +158,8 @@ export class Learner {
 
   #learnAhead(lesson: SyncTask, after: string, done: (whole: boolean) => void): void {
     const { tools } = this.#deps;
-    // Keys that the peer settles count for this epoch only after the peer confirms that it is in this epoch.
+    // Capture this membership epoch's set of majority-confirmed keys. Keys are added to it only after the peer replies
+    // that it is in the same epoch.
     this.forgetEarlier();
     const settled = lesson.until === 'settled' ? this.#settled.keys : undefined;
     requestFromPeer(tools, lesson.peer, { kind: 'ahead', after, epoch: this.#deps.epoch() }, 'ahead', (reply) => {
@@ -158,7 +177,10 @@ export class Learner {
     return keys.filter((key) => isMeant(this.#deps.ring.arcOf(key)));
   }
 
-  /** Synchronizes the keys that differ. Skips the keys in `settled`, and adds fetched keys to that set. */
+  /**
+   * Synchronizes the keys whose records differ from the peer's. `settled` holds the keys already done: they are
+   * skipped, and newly fetched keys are added.
+   */
   #compare(lesson: SyncTask, done: (whole: boolean) => void, settled?: Set<string>): void {
     const { tools, trees } = this.#deps;
     const mendOf =
@@ -208,7 +230,8 @@ export class Learner {
 
   #syncKey({ peer, until }: SyncTask, key: string, done: (isTaken: boolean) => void): void {
     const { tools, mender, givingWay } = this.#deps;
-    // The peer does not throttle these two modes, so throttle here to protect this node's clients.
+    // The peer throttles only record fetches. The `agreed` and `given` modes fetch nothing, so throttle them here to
+    // protect this node's clients.
     if (until === 'agreed') return givingWay.run(() => mender.settle(key, undefined, done));
     if (until === 'given') return givingWay.run(() => this.#handOff(peer, key, done));
     const settled = until === 'settled';

@@ -55,8 +55,9 @@ export class LocalMembership {
   }
 
   /**
-   * Whether this node must catch up on the range before it votes. A range that it is still copying can wait for the
-   * rebalancer. A range in the settling step cannot, because the node may have reported it complete before a restart.
+   * Whether this node must catch up on the key range before it votes. A range that it is gaining can be left to the
+   * rebalancer during the bulk copy, but not in the final step, which the node may have reported complete before it
+   * restarted.
    */
   mustCatchUpOn(arc: Arc): boolean {
     const { node } = this.#deps.tools.self;
@@ -94,7 +95,10 @@ export class LocalMembership {
     tools.replica.whenWritten(use);
   }
 
-  /** Persists the newest configuration received. Writing the current one could overwrite a newer one in flight. */
+  /**
+   * Persists the newest membership configuration received, not the one in effect, so that an older configuration never
+   * overwrites a newer one on disk.
+   */
   write(): void {
     this.#deps.tools.replica.note(membershipConfigEntry(this.#newest));
   }
@@ -118,7 +122,10 @@ export class LocalMembership {
     if (isOther) onLayout();
   }
 
-  /** Returns all other members, including those waiting to join: they are not on the ring, but can also lose a disk. */
+  /**
+   * Returns the IDs of all other members. Nodes still waiting to join the hash ring are included, because they too must
+   * be checked for data loss.
+   */
   #peersIn({ layout }: MembershipConfig): string[] {
     const { tools, ring } = this.#deps;
     return (layout === null ? ring.members : Object.keys(layout.addresses)).filter((node) => node !== tools.self.node);

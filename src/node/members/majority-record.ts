@@ -20,8 +20,9 @@ export interface MajorityRecordDeps {
 const ROUNDS_MAX = 3;
 
 /**
- * Passes the key's record to `done` once a majority of replicas, including this one, has accepted it and has no higher
- * promise. Runs an identity round if necessary. Passes undefined if agreement cannot be reached yet.
+ * Passes the key's record to `done` once a majority of replicas, including this one, has accepted it and promised no
+ * higher ballot. If they disagree, runs a consensus round that rewrites the current value. Passes undefined if they
+ * cannot agree yet.
  */
 export function majorityRecord(
   parts: MajorityRecordDeps,
@@ -34,7 +35,8 @@ export function majorityRecord(
   tools.replica.durable(key, ({ promised, accepted, state, maxOpTime }) => {
     const others = homes.filter((home) => home !== tools.self.node && tools.links.canSend(home));
     const agreeing: Inspection[] = [];
-    // A missing record cannot count as settled. The identity round writes a tombstone, which can.
+    // A key with no record never counts as agreed. For such a key, the consensus round below writes a tombstone that
+    // the replicas can agree on.
     const isSettledHere = !isNone(accepted) && sameBallot(promised, accepted);
     let isDone = false;
     const judge = (haveAllAnswered: boolean): void => {
@@ -46,7 +48,8 @@ export function majorityRecord(
       if (rounds === 0) return done(undefined);
       const began = epoch();
       mender.settled(key, undefined, (record) => {
-        // Use the round's result without checking again: the replicas of a busy key may already differ.
+        // Use the consensus round's result without comparing the replicas again, because newer writes may already have
+        // made them differ.
         if (record !== undefined && epoch() === began) done(record);
         else majorityRecord(parts, key, done, rounds - 1);
       });

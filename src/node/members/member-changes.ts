@@ -35,15 +35,19 @@ export class MemberChanges {
     return members.seats.layout ?? { nodes, replicas, addresses, goal: null, move: null };
   }
 
-  /** Requests a change. `done` receives the rejection, or undefined once it is committed and rebalancing can start. */
+  /**
+   * Requests a membership change. `done` receives the reason if the change is rejected, or undefined once it is
+   * committed.
+   */
   ask(change: MemberChange, done: (refused: RefusedChange | undefined) => void): void {
     const { members, register, tools } = this.#deps;
     if (change.kind === 'accept-loss') return this.#acceptLoss(change.lost, done);
     if (!members.votes) return done({ code: 'UNAVAILABLE', reason: members.standing.reason });
     let refused: RefusedChange | undefined;
     const isHere = (node: string): boolean => node === tools.self.node || tools.links.reachable(node);
-    // Removing an unreachable node first leaves keys with fewer copies for a while. To ignore brief outages, a node
-    // counts as reachable if it is reachable either here or when the change is applied.
+    // Unreachable nodes are removed before their keys are copied, which leaves fewer copies for a while. So that a
+    // brief outage does not cause this, a node counts as reachable if it is reachable now or when the change is
+    // applied.
     const wereHere = this.layout.nodes.filter(isHere);
     const answers = (node: string): boolean => wereHere.includes(node) || isHere(node);
     const step = (seats: MembershipConfig): MembershipConfig | undefined => {

@@ -118,13 +118,16 @@ export class MemberLifecycle {
     return { log: this.#log, position: this.#deps.position };
   }
 
-  /** Restarts the status exchange with a peer that has just connected. */
+  /** Called when a peer connects. Exchanges voting status and membership configuration with it again. */
   linkUp(peer: string): void {
     this.linkDown(peer);
     this.#poll();
   }
 
-  /** Discards the report of a disconnected peer, because it may become outdated. */
+  /**
+   * Discards what a disconnected peer reported about this node's write-ahead log, because the report may become
+   * outdated.
+   */
   linkDown(peer: string): void {
     this.#reports.lost(peer);
   }
@@ -138,7 +141,8 @@ export class MemberLifecycle {
   onPeerStatus(from: string, { seats, votes }: Asked<'seats'>, done: Answer): void {
     this.adopt(seats, () => {
       const { links } = this.#deps.tools;
-      // A process never stops voting, so `votes: false` from a known voter is an outdated message.
+      // A voter stays a voter until it restarts, so ignore `votes: false`: from a known voter it can only be a delayed
+      // message.
       if (votes) links.votes(from, this.#membership.mayVote(from));
       done({ kind: 'seats', seats: this.seats, votes: this.votes, doubt: links.doubt(from) ?? '' });
     });
@@ -165,7 +169,8 @@ export class MemberLifecycle {
   }
 
   /**
-   * Leaves once a majority of the remaining nodes has the new configuration. Until then, quorums may need this node.
+   * Shuts down this decommissioned node once a majority of the remaining nodes knows of its removal. Until then,
+   * quorums may still need it.
    */
   #leave(): void {
     const { ring, onRemoved } = this.#deps;
@@ -206,14 +211,16 @@ export class MemberLifecycle {
       case 'catching up':
         return this.#learn(false);
       case 'in doubt':
-        // If an operator has accepted the loss, the node votes with the data it has (docs/protocol.md rule 18i).
+        // If an operator has accepted this node's data loss, it votes with the data it has left (docs/protocol.md rule
+        // 18i). Otherwise it asks to rejoin as a learner.
         return this.#isSeated ? this.#vote() : this.#askForExchange(false);
       case 'learning':
         if (isLearning(this.seats, this.seat)) return this.#learn(true);
-        // The disk may be an old copy, taken while the node was a learner. Unless this process did the catch-up, check
-        // the WAL with the peers again.
+        // The configuration lists this node as recovered. Unless this process did the recovery itself, the disk may be
+        // an old copy taken before recovery finished, so verify the WAL with the peers again.
         if (this.#isSeated) return this.#hasLearnt ? this.#vote() : this.#enter('asking');
-        // A delayed request from an earlier process of this node registered a different WAL as the learner.
+        // A delayed request, sent before this node restarted, registered it as a learner under an old WAL ID. Go back
+        // and register again.
         return this.#enter('in doubt', this.#doubt);
       case 'voting':
         return this.#askForExchange(true);
@@ -241,7 +248,10 @@ export class MemberLifecycle {
     this.#enter('catching up');
   }
 
-  /** Synchronizes with the next peer that has reported. A learner (`isExchange`) uses only voters. */
+  /**
+   * Fetches missing records from the next available peer. A node that is recovering from data loss (`isExchange`)
+   * fetches only from voters.
+   */
   #learn(isExchange: boolean): void {
     const { tools, learner, ring } = this.#deps;
     const { silent, voters, isWaiting, spoken } = this.#reports;
@@ -320,7 +330,8 @@ export class MemberLifecycle {
   /** Whether the WAL must still be checked against the peers' reports. Nothing may be appended until then. */
   #needsWalCheck(seats: MembershipConfig): boolean {
     if (this.#phase === 'asking') return true;
-    // An earlier process finished catching up and may have voted, so this disk is an outdated copy.
+    // If the cluster lists this node as recovered but this process did not do the recovery, the disk may be an outdated
+    // copy that lacks later votes.
     return this.#phase === 'learning' && !this.#hasLearnt && isRecoveredVoter(seats, this.seat);
   }
 

@@ -29,13 +29,15 @@ const MERKLE_REQUESTS: readonly RepairRequest['kind'][] = ['roots', 'children', 
 const POSTPONE_MS_MAX = 2 * SLOW_START_MS;
 
 export class MembershipHandler {
-  /** Monotonic time at which this node's slow start ends. */
+  /** Monotonic time at which this node's warm-up period after startup ends. */
   #coldUntilMs = Infinity;
   #postponed: { readonly epoch: number; readonly untilMs: number } | undefined;
 
   constructor(private readonly parts: MembershipHandlerDeps) {}
 
-  /** Begins this node's slow start. Called when the node becomes a voter. */
+  /**
+   * Begins this node's warm-up period, during which it may postpone bulk copies. Called when the node becomes a voter.
+   */
   onVoting(): void {
     this.#coldUntilMs = this.parts.tools.clock.monotonicMs() + SLOW_START_MS;
   }
@@ -48,8 +50,8 @@ export class MembershipHandler {
   }
 
   /**
-   * Whether to postpone a bulk copy. A busy node declines copies while any node is in slow start, so that clients do
-   * not bear both costs together. Keys keep all their voters during a copy, and the learner retries.
+   * Whether to postpone a rebalance's bulk copy. A busy node does so while any node is warming up after a restart,
+   * because both slow clients down. Waiting is safe: keys keep all their replicas, and the requester retries.
    */
   #isPostponed(from: string, request: RepairRequest): boolean {
     const { ring, tools, givingWay, epoch } = this.parts;
@@ -62,8 +64,8 @@ export class MembershipHandler {
   }
 
   /**
-   * Whether this node or a node of the target layout is in slow start. Leaving nodes are ignored, so that a
-   * crash-looping node cannot delay its own decommission.
+   * Whether this node, or any node that remains after the rebalance, is warming up after a restart. Leaving nodes are
+   * ignored, so that a crash-looping node cannot delay its own decommission.
    */
   get #isAnyCold(): boolean {
     const { members, tools } = this.parts;

@@ -11,7 +11,10 @@ import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
 type Changed = (seats: MembershipConfig | undefined, error?: ErrorDetails) => void;
 
-/** Has the same fields, in the same order, as a decoded request. Another shape would deoptimize the hot path in V8. */
+/**
+ * The request that reads the membership configuration. It has the same fields, in the same order, as a decoded client
+ * request, because a second object shape would deoptimize the request path in V8.
+ */
 const READ: GetRequest = {
   kind: 'get',
   key: MEMBERSHIP_KEY,
@@ -51,15 +54,18 @@ export class MembershipRegister {
         reply.value === null ? known : (JSON.parse(new TextDecoder().decode(reply.value)) as MembershipConfig);
       const seats = written.epoch > known.epoch ? written : known;
       const next = step(seats);
-      // The writer of the stored configuration may have crashed before announcing it. Adopt it, or the same step would
-      // be requested and declined forever.
+      // The stored configuration is newer than this node's, and its writer may have crashed before announcing it. Adopt
+      // it, or this node would keep requesting a change that no longer applies.
       if (next === undefined && seats !== known) this.#adopt(seats);
       if (next === undefined || next === seats) done(next);
       else this.#write(next, reply.value === null ? 'absent' : reply.version, done);
     });
   }
 
-  /** Writes the configuration. After TOO_OLD, which a fast clock can cause, retries once with a time over `above`. */
+  /**
+   * Writes the membership configuration. If the write's timestamp is rejected as TOO_OLD (an earlier writer's clock was
+   * ahead), retries once with a timestamp later than `above`.
+   */
   #write(seats: MembershipConfig, expect: Expectation, done: Changed, above?: Micros): void {
     const { mint, clock } = this.#tools;
     const value = new TextEncoder().encode(JSON.stringify(seats));

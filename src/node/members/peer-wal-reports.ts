@@ -1,6 +1,6 @@
 /**
- * Tracks each peer's report on this node's write-ahead log (WAL), and which peers know this node's current status
- * (docs/protocol.md rule 2).
+ * Tracks each peer's report on whether this node's write-ahead log (WAL) has lost entries, and which peers know this
+ * node's voting status (docs/protocol.md rule 2).
  */
 import type { Ring } from '../../core/ring.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
@@ -10,7 +10,7 @@ interface PeerWalReportsDeps {
   readonly ring: Ring;
 }
 
-/** How long to wait for a peer's report (W in docs/protocol.md rule 2e). */
+/** How long to wait for a peer to report whether this node has lost data (docs/protocol.md rule 2e). */
 const REPORT_TIMEOUT_MS = 2_000;
 
 export class PeerWalReports {
@@ -19,21 +19,24 @@ export class PeerWalReports {
   readonly #reports = new Map<string, string>();
   /** Peers that know this node's current status. */
   readonly #informed = new Set<string>();
-  /** Start of the wait for reports. A disconnect resets it, so a recently seen peer gets the full timeout. */
+  /**
+   * When this node began waiting for peers to verify its WAL. A disconnect restarts the wait, so the disconnected peer
+   * gets the full timeout.
+   */
   #silentSinceMs = 0;
 
   constructor(parts: PeerWalReportsDeps) {
     this.#deps = parts;
   }
 
-  /** Discards all reports, so that the status exchange is repeated with every peer. */
+  /** Discards the peers' reports on this node's WAL, so that every peer is queried again. */
   begin(): void {
     this.#informed.clear();
     this.#reports.clear();
     this.#wait();
   }
 
-  /** Discards the report of a disconnected peer. */
+  /** Discards a disconnected peer's report on this node's WAL. */
   lost(peer: string): void {
     this.#informed.delete(peer);
     this.#reports.delete(peer);
@@ -47,7 +50,8 @@ export class PeerWalReports {
   ): void {
     const { ring, tools } = this.#deps;
     this.#reports.set(peer, doubt);
-    // A new voter notifies only nodes on the ring, so a node that is waiting to join must keep polling.
+    // A peer that starts voting announces that only to nodes on the hash ring. If this node has not joined the ring
+    // yet, it must keep polling peers that do not vote.
     if (isTold && (votes || ring.isMember(tools.self.node))) this.#informed.add(peer);
   }
 
@@ -56,7 +60,7 @@ export class PeerWalReports {
     this.#informed.clear();
   }
 
-  /** Marks one peer as needing an update. Returns false if it was already marked. */
+  /** Marks a peer as needing this node's voting status again. Returns false if the peer was already marked. */
   markUninformed(peer: string): boolean {
     return this.#informed.delete(peer);
   }
@@ -80,7 +84,7 @@ export class PeerWalReports {
     return this.#peers.filter((peer) => !this.#reports.has(peer));
   }
 
-  /** Voters that have sent a report. */
+  /** Voting peers that have reported whether this node's WAL is intact. */
   get voters(): string[] {
     const { links } = this.#deps.tools;
     return this.#peers.filter((peer) => this.#reports.has(peer) && links.isVoter(peer));
@@ -91,7 +95,7 @@ export class PeerWalReports {
     return [...this.#reports.values()].find((word) => word !== '');
   }
 
-  /** Whether a report is still missing and the timeout has not passed. */
+  /** Whether some peer has yet to report on this node's WAL, and the timeout for reports has not passed. */
   get isWaiting(): boolean {
     return this.silent.length > 0 && this.#nowMs - this.#silentSinceMs < REPORT_TIMEOUT_MS;
   }

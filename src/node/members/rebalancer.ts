@@ -126,7 +126,10 @@ export class Rebalancer {
     return isSettling && learners.length === 0 && homes.includes(node) && homes.some((home) => !ring.isMember(home));
   }
 
-  /** Number of replicas to synchronize with: one to copy or hand off a range, a majority to settle it. */
+  /**
+   * Returns how many replicas of the key range this node must synchronize with: one to copy or hand off the range, a
+   * majority in the final step before it votes.
+   */
   #needed(arc: Arc): number {
     const { members, tools } = this.#deps;
     if (members.seats.layout?.move?.isSettling !== true || isLeaving(arc, tools.self.node)) return 1;
@@ -186,8 +189,9 @@ export class Rebalancer {
   }
 
   /**
-   * On the first reachable node, polls all participants and commits the next step once they are done. If one is
-   * unreachable, restores the outgoing replica's vote, because its ranges would otherwise lack a quorum.
+   * Leads the rebalance if this is the first reachable node: polls all participants and commits the next step once they
+   * are done. If a participant is unreachable, lets the replicas being replaced vote again, so that their key ranges
+   * keep a quorum.
    */
   #lead(): void {
     const { ring, tools } = this.#deps;
@@ -220,7 +224,10 @@ export class Rebalancer {
     return node === self.node || links.reachable(node);
   }
 
-  /** The nodes that must finish this step. Excludes lost nodes, and leaving nodes that are unreachable. */
+  /**
+   * The nodes that must finish the current rebalance step. Excludes nodes whose data was declared lost, and leaving
+   * nodes that are unreachable.
+   */
   get #involved(): string[] {
     const { ring, members } = this.#deps;
     const { move } = members.seats.layout!;
@@ -230,7 +237,10 @@ export class Rebalancer {
     return [...staying, ...ring.nodes.filter((node) => !move.to.nodes.includes(node) && this.#isReachable(node))];
   }
 
-  /** Checks that all these nodes are done. Earlier replies are not reused, because a node may have crashed since. */
+  /**
+   * Asks each node whether it has finished the current rebalance step. Earlier replies are not reused, because a node
+   * may have crashed since.
+   */
   #askAll(nodes: readonly string[], done: (areDone: boolean) => void): void {
     const { tools } = this.#deps;
     if (nodes.includes(tools.self.node) && this.#permille < 1_000) return done(false);

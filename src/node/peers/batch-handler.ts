@@ -7,7 +7,10 @@ export interface BatchReplica {
   /** Number of client reads and writes that this replica has served for other coordinators. */
   served: number;
   readonly ownerPath: {
-    /** Applies operations from the keys' owner. `done` receives the indexes for which the full state is needed. */
+    /**
+     * Applies a batch of writes from the node that owns their keys. `done` receives the indexes of the writes that
+     * could not be applied, for which the sender must send the whole record.
+     */
     follow(frame: PackedFollows, from: string, done: (exceptions: readonly number[]) => void): void;
   };
   /** Reports whether the message's ballot is the locally accepted one, and whether the local record is durable. */
@@ -18,7 +21,10 @@ export interface BatchReplica {
   whenWritten(run: () => void): void;
 }
 
-/** Handles one batch. If `current` is false (other epochs, or this node does not vote), rejects every message. */
+/**
+ * Handles one batch of reads or writes from a peer. Rejects every message if `current` is false, which means that the
+ * sender has a different policy or membership epoch, or that this node is not a voter.
+ */
 export function handleBatch(
   replica: BatchReplica,
   frame: SingleReplyFrame,

@@ -4,7 +4,10 @@ import type { AnswerFrame, PendingReplies, PendingFrameAcks } from './pending-re
 
 type Awaited = PendingReplies | PendingFrameAcks;
 
-/** Cleared on removal, because the outgrown hash tables of a long-lived Map keep their values alive in V8. */
+/**
+ * Wraps a Map value so that the reference can be cleared on deletion. Otherwise the hash tables that V8 discards when
+ * it resizes the Map would keep the value in memory.
+ */
 interface Slot {
   awaited: Awaited | undefined;
 }
@@ -52,7 +55,10 @@ export class InFlightFrames {
     return id > this.#lastBefore;
   }
 
-  /** Drops frames older than the operation lifetime, which no attempt may exceed (docs/protocol.md rule 14). */
+  /**
+   * Stops waiting for replies to frames sent more than `OPERATION_LIFETIME_MS` ago, the longest that an attempt may
+   * take (docs/protocol.md rule 14).
+   */
   dropExpired(nowMs: number): void {
     for (const [id, { sentMs }] of this.#all()) {
       if (nowMs - sentMs < OPERATION_LIFETIME_MS) break;

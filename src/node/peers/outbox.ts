@@ -8,7 +8,7 @@ import { PendingReplies, type ReplySink } from './pending-replies.js';
 export type LinkMessage = PeerMessage | Request | RepairRequest;
 export type FrameKind = PeerMessage['kind'] | 'forward' | 'repair';
 
-/** A frame being filled. */
+/** An outgoing frame (a batch of messages) that has not been sent yet. */
 export interface Draft {
   readonly kind: FrameKind;
   readonly bulk: boolean;
@@ -21,7 +21,7 @@ export class Outbox {
   #open = new Map<string, Draft>();
   #closed: Draft[] = [];
 
-  /** Adds a message; true if it is the first since the last {@link take}. */
+  /** Queues a message. Returns true if the outbox was empty, in which case the caller must schedule a flush. */
   add(kind: FrameKind, targets: readonly string[], message: LinkMessage, sink: ReplySink, token: number): boolean {
     const wasEmpty = this.#open.size === 0 && this.#closed.length === 0;
     const bytes = bytesOf(message);

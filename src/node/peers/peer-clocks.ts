@@ -39,12 +39,17 @@ export class PeerClocks {
     }
   }
 
-  /** Returns the time used for expiry decisions. */
+  /**
+   * Returns the time used to decide whether a value has expired: the local clock, corrected if it is far ahead of most
+   * nodes.
+   */
   now(): Micros {
     return this.#common.at(this.#clock.physicalMicros(), this.#clock.monotonicMs());
   }
 
-  /** Returns the latest measurement, or undefined if the peer has not answered a heartbeat yet. */
+  /**
+   * Returns the peer's latest round-trip time and clock offset, or undefined if it has not answered a heartbeat yet.
+   */
   measured(peer: string): Measured | undefined {
     return this.#measured.get(peer);
   }

@@ -32,7 +32,7 @@ import { PeerClocks } from './peer-clocks.js';
 import { answerFrame, type PeerService } from './peer-service.js';
 import { InFlightFrames } from './in-flight-frames.js';
 
-/** Builds a frame from its assigned ID and the current epochs. */
+/** Builds an outgoing frame from its assigned ID and the current policy and membership epochs. */
 export type FrameFactory = (id: number, epochs: Epochs) => SingleReplyFrame;
 
 interface PeerLinksOptions {
@@ -55,7 +55,7 @@ export class PeerLinks implements LinkReceiver {
   readonly clocks: PeerClocks;
   readonly #outbox = new Outbox();
   readonly #sent = new InFlightFrames();
-  /** Set by `start`. */
+  /** Handles incoming peer requests. Set by `start`. */
   #service!: PeerService;
   #nextFrame = 1;
   #timer: Timer | undefined;
@@ -108,7 +108,7 @@ export class PeerLinks implements LinkReceiver {
     return this.#peers.get(id)?.votes === true;
   }
 
-  /** Whether the peer is in slow start: it restarted recently, so it is slow and may be behind on many keys. */
+  /** Whether the peer is warming up after a recent restart, so it is slow and may be behind on many keys. */
   isCold(id: string): boolean {
     const untilMs = this.#peers.get(id)?.coldUntilMs ?? 0;
     return untilMs > 0 && this.#options.clock.monotonicMs() < untilMs;
@@ -133,7 +133,10 @@ export class PeerLinks implements LinkReceiver {
     this.#sent.newEpoch();
   }
 
-  /** Whether the peer is a connected voter with space in its send queue. A suspected peer counts: it may recover. */
+  /**
+   * Whether the peer is a connected voter with space in its send queue. True even if the failure detector suspects the
+   * peer, because it may recover.
+   */
   canSend(id: string): boolean {
     const peer = this.#peers.get(id);
     return peer?.linkUp === true && peer.votes && this.#options.transport.queuedBytes(id) < LINK_QUEUE_BYTES_MAX;
@@ -158,7 +161,10 @@ export class PeerLinks implements LinkReceiver {
     this.#queue('forward', [target], request, sink, token);
   }
 
-  /** Sends a background (repair or membership) request, which is exempt from the epoch check on frames. */
+  /**
+   * Sends a repair or membership request. The peer handles it even if the two nodes have different policy or membership
+   * epochs.
+   */
   repair(target: string, request: RepairRequest, sink: ReplySink, token = 0): void {
     this.#queue('repair', [target], request, sink, token);
   }
@@ -177,7 +183,7 @@ export class PeerLinks implements LinkReceiver {
     }));
   }
 
-  /** Returns the time used for expiry decisions. */
+  /** Returns the current time for deciding whether a value has expired. */
   now(): Micros {
     return this.clocks.now();
   }

@@ -13,9 +13,9 @@ export const NO_EPOCH = 0;
 export class PeerWalPositions {
   readonly #self: string;
   readonly #logs: Map<string, ReportedWalPosition>;
-  /** The current incarnation (process) of each peer. */
+  /** The ID of each peer's current process, which changes on every restart. */
   readonly #present = new Map<string, string>();
-  /** Incarnations that a later process of the same node has replaced. */
+  /** IDs of peer processes that a restart has replaced. They may not connect again. */
   readonly #fenced = new Set<string>();
   /**
    * The epoch in which each peer's WAL was replaced. Positions from earlier epochs are ignored, because they may come
@@ -33,8 +33,8 @@ export class PeerWalPositions {
   }
 
   /**
-   * Registers a peer's process and fences off its earlier ones (docs/protocol.md rule 2b). Returns false if this
-   * process has itself been fenced off.
+   * Registers a peer's newly connected process and blocks that peer's earlier processes (docs/protocol.md rule 2b).
+   * Returns false if the connecting process has already been replaced by a later one.
    */
   met({ process: { node, incarnation }, log }: LinkEnd): boolean {
     if (this.#fenced.has(incarnation)) return false;
@@ -55,7 +55,10 @@ export class PeerWalPositions {
     return this.#present.get(node) === incarnation;
   }
 
-  /** Records a peer's WAL position. `epoch` is a membership epoch that was in effect before the peer reported it. */
+  /**
+   * Records the WAL position that a peer reported in membership epoch `epoch` or later. Ignores a report that may
+   * predate a replacement of the peer's WAL.
+   */
   heard({ node, incarnation }: ProcessId, position: number, epoch: number): void {
     if (epoch < (this.#replacedIn.get(node) ?? NO_EPOCH)) return;
     this.#replacedIn.delete(node);
@@ -88,7 +91,7 @@ export class PeerWalPositions {
     this.#isWritten = false;
   }
 
-  /** Returns the positions to persist with the next commit, or undefined if they have not changed. */
+  /** Returns the peers' WAL positions to persist with the next commit, or undefined if they have not changed. */
   unwritten(): { readonly [node: string]: ReportedWalPosition } | undefined {
     if (this.#isWritten) return undefined;
     this.#isWritten = true;

@@ -10,7 +10,10 @@ export interface Peer {
   end: LinkEnd | undefined;
   /** Whether the peer is a voter. A non-voter receives only background requests. */
   votes: boolean;
-  /** Monotonic time at which the peer's slow start ends. Infinity if it has restarted and does not vote yet. */
+  /**
+   * Monotonic time at which the peer's warm-up period after a restart ends. Infinity until the restarted peer becomes a
+   * voter.
+   */
   coldUntilMs: number;
   lastHeardMs: number;
   resetAtMs: number;

@@ -64,7 +64,10 @@ export class ReplyBatcher implements ReplySink {
     this.respond({ kind: 'uniform', to: this.to, bulk: false, indexes: all ? null : indexes, reply });
   }
 
-  /** Sends replies that have individual content. A request frame has one message kind, so one reply frame kind fits. */
+  /**
+   * Sends the replies that carry their own data in one frame. They all answer the same kind of request, so the first
+   * reply determines the frame's kind.
+   */
   #various(bulk: boolean, answers: readonly Answer[]): void {
     const kind = answers[0]?.reply.kind;
     if (kind === undefined) return;

@@ -22,10 +22,13 @@ const HEAD_WORDS = 6;
 /** Entries are padded to 64-byte CPU cache lines, which also lets most records grow. Offsets are counted in lines. */
 const LINE_WORDS = 16;
 const LINE_BYTES = LINE_WORDS * 4;
-/** The ring buffer is allocated lazily, in blocks of this many lines. */
+/** The ring buffer is allocated lazily, in blocks of this many 64-byte lines. */
 const BLOCK_LINES = 2 ** 14;
 const RING_LINES_MAX = 2 ** 29;
-/** Maximum length of each free list. Further holes are reclaimed when the ring buffer wraps around. */
+/**
+ * Maximum number of freed entries (holes) of each size that are tracked for reuse. Others are reclaimed when the ring
+ * buffer wraps around.
+ */
 const HOLES_MAX = 16_384;
 
 /** Four typed views of the same buffer. */
@@ -41,10 +44,16 @@ export class PackedRecords {
   readonly #blockLines: number;
   readonly #ringLines: number;
   readonly #index = new OffsetIndex((place, key) => this.#isAt(place, key));
-  /** Start of the next entry (head) and of the oldest (tail), in lines. Both only grow; offsets are modulo the ring. */
+  /**
+   * Ring buffer positions, in 64-byte lines: `#head` is where the next entry goes and `#tail` is the oldest entry. Both
+   * only grow, and are taken modulo the buffer size.
+   */
   #head = 0;
   #tail = 0;
-  /** Free lists, indexed by size in lines. Positions do not wrap, so holes that the tail has passed can be detected. */
+  /**
+   * Positions of freed entries, grouped by entry size. Positions only grow, so one below `#tail` has already been
+   * reclaimed and must not be reused.
+   */
   readonly #holes: number[][] = [];
   /** Caches the last lookup, because a write usually follows a read of the same key. */
   #lastKey: string | undefined;
@@ -178,7 +187,10 @@ export class PackedRecords {
     return undefined;
   }
 
-  /** Allocates `lines` lines at the head. If they do not fit in the current block, the rest of it becomes a hole. */
+  /**
+   * Allocates `lines` 64-byte lines at the head of the ring buffer. If they do not fit in the current block, skips to
+   * the next block.
+   */
   #atHead(lines: number): number {
     if (lines > this.#blockLines) return -1;
     const rest = this.#blockLines - (this.#head % this.#blockLines);

@@ -12,18 +12,21 @@ export interface CachedRecord {
   commit: number;
 }
 
-/** Maximum fraction of the memory budget for packed records. Unpacked records use the rest. */
+/** Maximum fraction of the memory budget for records packed as bytes. Records kept as objects use the rest. */
 const PACKED_SHARE = 3 / 4;
-/** Measured overhead of an unpacked record and its map entry, excluding the key and state. */
+/** Measured memory overhead of a record kept as a JavaScript object in a Map, excluding its key and state. */
 const OBJECTS_BYTES = 1_000;
 /** Maximum eviction candidates per insert. One is not enough, because sizes differ and unsynced records must stay. */
 const EVICTIONS_MAX = 16;
 
 export class RecordTable {
-  /** The highest durable commit. Records of later commits exist only here, so they are never evicted. */
+  /**
+   * Number of the latest commit that is on disk. Records of later commits exist only in this table, so they are never
+   * evicted.
+   */
   durable = 0;
   readonly #packed: PackedRecords;
-  /** Unpacked records, least recently used first. */
+  /** Records kept as objects instead of packed bytes, least recently used first. */
   readonly #objects = new Map<string, CachedRecord>();
   #objectBytes = 0;
 
@@ -96,7 +99,8 @@ export class RecordTable {
     try {
       return this.#packed.put(key, record, commit);
     } catch {
-      // Keep an unencodable record unpacked, so that it fails at the disk write and not halfway through a frame.
+      // If the record cannot be encoded, keep it as an object. The error then surfaces at the disk write, instead of
+      // leaving a batch of writes half applied.
       return false;
     }
   }

@@ -1,7 +1,7 @@
 /**
  * Anti-entropy: periodically compares this node's Merkle trees with each peer's and copies the newer record of every
- * differing key. Repair uses ordinary accepts, and runs an identity round if a promise blocks one (docs/protocol.md
- * rule 16).
+ * differing key. If a replica rejects the copy because it promised a higher ballot, a consensus round rewrites the
+ * current value instead (docs/protocol.md rule 16).
  */
 import { ANTI_ENTROPY_PERIOD_MS, ANTI_ENTROPY_YOUNG_MS } from '../../core/defaults.js';
 import type { LeafDifference } from '../../core/repair/merkle-comparison.js';
@@ -33,8 +33,8 @@ export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
   }
 
   /**
-   * For a policy change, runs an identity round on all replicas for every key that differs from this peer
-   * (docs/protocol.md rule 19). `done` receives whether all succeeded, and the number of differing keys.
+   * For a policy change, finds every key that differs from this peer and rewrites its current value on all replicas by
+   * consensus (docs/protocol.md rule 19). `done` receives whether all succeeded, and the number of differing keys.
    */
   settleAll(peer: string, done: (whole: boolean, keys: number) => void): RunningComparison {
     const { tools, trees, mender } = this.parts;
@@ -61,14 +61,15 @@ export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
     return comparison;
   }
 
-  /** Schedules a comparison with a reconnected peer ahead of the others, unless one is already queued. */
+  /** Puts a reconnected peer first in the queue for Merkle tree comparison, unless it is already queued. */
   prioritize(peer: string): void {
     if (!this.#waiting.includes(peer)) this.#waiting.unshift(peer);
     this.#next();
   }
 
   /**
-   * Returns the wall-clock time of the last complete comparison with the peer, or 0 if there was none since startup.
+   * Returns the wall-clock time of the last complete Merkle tree comparison with the peer, or 0 if there was none since
+   * startup.
    */
   comparedAtMs(peer: string): number {
     return this.#comparedAtMs.get(peer) ?? 0;
@@ -90,7 +91,7 @@ export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
     };
   }
 
-  /** Queues a comparison with every peer and schedules the next round. */
+  /** Queues a Merkle tree comparison with every peer and schedules the next anti-entropy run. */
   #round(): void {
     if (this.isStopped) return;
     const { ring, tools } = this.parts;
@@ -147,7 +148,7 @@ export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
   }
 }
 
-/** A running comparison, as returned by `settleAll`. */
+/** A Merkle tree comparison with one peer that is still in progress. */
 export interface RunningComparison {
   /** Fraction completed, 0 to 1. */
   readonly progress: number;

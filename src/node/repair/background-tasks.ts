@@ -48,7 +48,7 @@ interface BackgroundDeps {
   readonly onStand: (stand: PolicyState) => void;
   /** Called if the store cannot be read. */
   readonly onFatal: (error: Error) => void;
-  /** Executes an internal request. */
+  /** Executes a read or write that the node itself issues. */
   readonly execute: Kv['execute'];
 }
 
@@ -128,11 +128,12 @@ export class BackgroundTasks implements RecordWatcher, Hinting {
   linkUp(peer: string): void {
     this.policy.exchange(peer);
     this.#hints.drain(peer);
-    // A restarted peer runs its own comparisons, so starting one here would repair each key twice.
+    // A restarted peer compares Merkle trees itself to catch up, so starting anti-entropy here too would repair each
+    // key twice.
     if (!this.#deps.tools.links.isCold(peer)) this.#antiEntropy.prioritize(peer);
   }
 
-  /** Called when a peer's frame has a different epoch. */
+  /** Called when a message from a peer carries a policy or membership epoch that differs from this node's. */
   otherEpoch(peer: string): void {
     this.policy.onEpochMismatch(peer);
   }
@@ -203,7 +204,10 @@ export class BackgroundTasks implements RecordWatcher, Hinting {
     return { ...this.#hints.keptFor(peer), comparedAtMs: this.#antiEntropy.comparedAtMs(peer) };
   }
 
-  /** Returns policy and repair statistics. `learnt`, the records fetched during catch-up, counts as repairs. */
+  /**
+   * Returns policy and repair statistics. `learnt` is the number of records fetched during catch-up, which is added to
+   * the repair counts.
+   */
   state(learnt: number): Pick<NodeState, 'stand' | 'repair'> {
     const { stand, settlingProgress } = this.policy;
     const repaired = this.#antiEntropy.stats();

@@ -23,7 +23,7 @@ interface FullRead {
   readonly answered: readonly string[];
 }
 
-/** Reads the records of as many leading `keys` as fit in one reply. `execute` runs an internal request. */
+/** Reads the records of `keys` in order for a backup, stopping when the reply reaches its size limit. */
 export function readBackupRecords(
   execute: Kv['execute'],
   ring: Ring,
@@ -35,7 +35,8 @@ export function readBackupRecords(
   let failure: FulcrumError | undefined;
   let bytes = 0;
   const read = (index: number, ended: () => void): void => {
-    // Reads already in flight still finish, so the result has no gaps.
+    // Start no more reads after a failure or at the size limit. Reads in flight still finish, so the result has no
+    // gaps.
     if (failure !== undefined || bytes > BYTES_MAX) return ended();
     const key = keys[index]!;
     readFullRecord(execute, ring.homeReplicas(key).length, key, 'ALL', (whole) => {

@@ -47,7 +47,10 @@ export class LocalConflictLedger extends PeriodicTask<ConflictLedgerDeps> {
     });
   }
 
-  /** Checks whether a record change discarded a concurrent write. `settledUntil` is the key's repair watermark. */
+  /**
+   * Records a conflict if the change overwrote a concurrent write. `settledUntil` is the time up to which the key's
+   * other replicas are known to have this node's writes.
+   */
   changed({ key, before, after, base }: RecordChange, settledUntil: number): void {
     if (before.state === null || after.state === null || before.accepted === after.accepted) return;
     const evidence = { settledUntil, base: base ?? null, isLive: base !== undefined };
@@ -55,7 +58,10 @@ export class LocalConflictLedger extends PeriodicTask<ConflictLedgerDeps> {
     this.#judge(key, loser, { ballot: after.accepted, state: after.state }, evidence);
   }
 
-  /** Checks an incoming last-writer-wins write that lost to the local record. */
+  /**
+   * Handles an incoming last-writer-wins write that lost to the local record, and records a conflict if the two were
+   * concurrent.
+   */
   late({ key, ballot, state }: AcceptMessage, { accepted, state: winner }: ReplicaRecord): void {
     if (winner === null) return;
     const evidence = { settledUntil: 0, base: null, isLive: true };
@@ -96,7 +102,7 @@ export class LocalConflictLedger extends PeriodicTask<ConflictLedgerDeps> {
     });
   }
 
-  /** Counts the entries that were stored before startup. */
+  /** Counts the conflict entries that were stored before startup. */
   #count(after: string): void {
     this.parts.store.notes('conflict', '', after, PAGE, (error, notes) => {
       if (this.isStopped || error !== null) return;

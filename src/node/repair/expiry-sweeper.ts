@@ -18,7 +18,7 @@ interface ExpirySweeperDeps {
   readonly tools: CoordinatorContext;
   readonly ring: Ring;
   readonly store: Store;
-  /** Executes an internal request. */
+  /** Executes a read or write that the node itself issues. */
   readonly execute: Kv['execute'];
 }
 
@@ -26,7 +26,7 @@ export class ExpirySweeper extends PeriodicTask<ExpirySweeperDeps> {
   /** Cursor into the expiry index. Null makes the next run start from the beginning. */
   #after: Expiry | null = null;
   #outdated: Expiry[] = [];
-  /** Tombstones written. */
+  /** Number of expired values replaced with tombstones since startup. */
   swept = 0;
 
   protected begin(): void {
@@ -82,8 +82,8 @@ export class ExpirySweeper extends PeriodicTask<ExpirySweeperDeps> {
   }
 
   /**
-   * Removes outdated entries from the expiry index. Each is checked again in the same event loop iteration as the
-   * removal, so a record that arrives afterwards restores its entry in a later write.
+   * Removes expiry index entries that no longer match their record. Each record is checked again just before the
+   * removal is queued, so the entry of a newly written value is never lost.
    */
   #forget(): void {
     const { tools, store } = this.parts;
@@ -105,7 +105,10 @@ function matchesExpiry({ state }: ReplicaRecord, { expiresAt }: Expiry): boolean
   return state?.hasValue === true && state.expiresAt === expiresAt;
 }
 
-/** Whether the value is gone. A delete that finds it expired writes the tombstone but reports CONDITION_FAILED. */
+/**
+ * Whether the reply to a delete shows that the value is gone. Deleting an expired value writes the tombstone but
+ * reports CONDITION_FAILED, so that counts too.
+ */
 function isGone(reply: Reply): boolean {
   if (reply.kind === 'mutated') return true;
   return reply.kind === 'error' && reply.error.code === 'CONDITION_FAILED' && reply.existed === false;

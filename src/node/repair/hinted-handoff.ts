@@ -1,7 +1,7 @@
 /**
- * Hinted handoff: stores writes for unreachable replicas and delivers them when the replica is back. A hint is sent as
- * an accept. If a promise blocks it, the replica runs an identity round seeded with the hint (docs/protocol.md rule
- * 16).
+ * Hinted handoff: stores writes (hints) for unreachable replicas and delivers them when the replica is back. If the
+ * replica rejects a hint because it promised a higher ballot, it runs a consensus round that considers the hinted write
+ * (docs/protocol.md rule 16).
  */
 import { messageOf } from '../../core/errors.js';
 import type { Ballot } from '../../core/register/ballot.js';

@@ -1,6 +1,7 @@
 /**
- * Repairs one key by sending the newer record to the stale replica as an accept. If a promise blocks the accept, runs
- * an identity round: a consensus round that rewrites the current state (docs/protocol.md rules 16 and 19).
+ * Repairs one key by sending the newer record to the stale replica in a Paxos accept message. If the replica has
+ * promised a higher ballot, runs a consensus round that rewrites the current value instead (docs/protocol.md rules 16
+ * and 19).
  */
 import { compareBallots, NO_BALLOT, type Ballot } from '../../core/register/ballot.js';
 import type { Seed } from '../../core/register/adopt-state.js';
@@ -14,7 +15,10 @@ import { SlowPath } from '../requests/slow-path.js';
 import { repairAccept, type CoordinatorContext } from '../requests/coordinator-context.js';
 
 export class KeyRepair {
-  /** Numbers of records sent to peers, fetched from peers, and repaired by an identity round. */
+  /**
+   * Numbers of records sent to peers (`pushed`), fetched from peers (`pulled`) and repaired by a consensus round
+   * (`settled`).
+   */
   readonly counts = { pushed: 0, pulled: 0, settled: 0 };
 
   constructor(
@@ -37,7 +41,10 @@ export class KeyRepair {
     });
   }
 
-  /** Hands a record off to a replica. If a promise blocks it, the replica runs an identity round seeded with it. */
+  /**
+   * Delivers a record to a replica. If the replica has promised a higher ballot, asks it to run a consensus round with
+   * the record as a candidate value.
+   */
   handOff(peer: string, key: string, { ballot, state }: Seed, done: (isThere: boolean) => void): void {
     const tools = this.tools;
     requestFromReplica(tools, peer, repairAccept(tools.clock, key, ballot, state), (reply) => {
@@ -61,14 +68,17 @@ export class KeyRepair {
   }
 
   /**
-   * Runs an identity round that includes the local record, so this node must be a replica (docs/protocol.md rule 16).
-   * With `byAll`, every replica must promise, so that the newest state on any of them reaches all (rule 19).
+   * Makes the key's replicas agree by rewriting its newest value in a consensus round. This node must be a replica
+   * (docs/protocol.md rule 16). With `byAll`, every replica must take part, not only a majority (rule 19).
    */
   settle(key: string, seed: Seed | undefined, done: (settled: boolean) => void, byAll = false): void {
     this.settled(key, seed, (record) => done(record !== undefined), byAll);
   }
 
-  /** Like {@link settle}, but `done` receives the chosen record, or undefined on failure. */
+  /**
+   * Makes the key's replicas agree, like {@link settle}, and passes the agreed record to `done`, or undefined on
+   * failure.
+   */
   settled(
     key: string,
     seed: Seed | undefined,
@@ -97,7 +107,10 @@ export class KeyRepair {
     replica.handle(repairAccept(clock, key, ballot, state), { onReply }, 0, peer);
   }
 
-  /** Runs an identity round if a higher promise made the replica reject the repair. */
+  /**
+   * Repairs the key with a consensus round if the replica rejected the copied record because it had promised a higher
+   * ballot.
+   */
   #settleIfBlocked(
     key: string,
     ballot: Ballot,

@@ -17,11 +17,11 @@ export interface LeafIndexDeps {
   readonly onFatal: (error: Error) => void;
 }
 
-/** The cached index entries of 256 adjacent leaves. */
+/** One unit of the cache: the index entries of 256 adjacent Merkle tree leaves. */
 interface Row {
   readonly names: Set<string>;
   bytes: number;
-  /** Callbacks waiting for the row to load. Undefined once it is loaded. */
+  /** Callbacks waiting for these index entries to load from disk. Undefined once they are loaded. */
   waiting: (() => void)[] | undefined;
 }
 
@@ -31,9 +31,12 @@ const ROWS = 16 ** ROW_DIGITS;
 /** Maximum concurrent index reads, which limits the delay for the disk reads of client requests. */
 const READ_CONCURRENCY = 16;
 const PAGE_KEYS = 10_000;
-/** Seeking to one leaf costs about as much as reading this many keys sequentially. */
+/** A disk seek to the keys of one Merkle tree leaf costs about as much as reading this many keys sequentially. */
 const KEYS_PER_SEEK = 64;
-/** Cache size, enough for about 250,000 short keys. Rows that do not fit are read from the store each time. */
+/**
+ * Size limit of the leaf index cache, enough for about 250,000 short keys. Entries that do not fit are read from the
+ * store each time.
+ */
 export const LEAF_CACHE_BYTES_MAX = 32 * 1024 * 1024;
 const KEY_OVERHEAD_BYTES = 100;
 /** Idle time after which the cache is cleared. It must exceed the pauses of a throttled transfer. */
@@ -41,7 +44,9 @@ export const LEAF_CACHE_IDLE_MS = 20_000;
 const NOTHING = new Uint8Array(0);
 
 export class LeafIndex {
-  /** Approximate number of keys, used to choose between reading single leaves and entire rows. */
+  /**
+   * Approximate number of indexed keys, used to choose between reading Merkle tree leaves singly or in blocks of 256.
+   */
   size = 0;
   readonly #rows = new Map<string, Row>();
   #bytes = 0;
@@ -64,7 +69,9 @@ export class LeafIndex {
     if (row !== undefined && isThere) this.#enter(row, name);
   }
 
-  /** Calls `found` with batches of all durable keys in these leaves. Recently removed keys may be included. */
+  /**
+   * Calls `found` with batches of all stored keys in these Merkle tree leaves. Recently removed keys may be included.
+   */
   keysOf(
     leaves: readonly number[],
     found: (keys: readonly string[], next: () => void) => void,
@@ -90,7 +97,8 @@ export class LeafIndex {
     const waiting = [() => use(row.names)];
     const row: Row = { names: new Set(), bytes: 0, waiting };
     this.#rows.set(prefix, row);
-    // `changed` adds future keys to the row. Wait for pending writes, so that the store lists all earlier keys.
+    // Wait for pending writes, so that the disk read finds every existing key. `changed` adds keys created later to the
+    // cache.
     this.parts.tools.replica.whenWritten(() =>
       this.#read(prefix, [], (names) => {
         for (const name of names) this.#enter(row, name);
@@ -107,7 +115,8 @@ export class LeafIndex {
     row.bytes += bytes;
     this.#bytes += bytes;
     if (this.#bytes <= LEAF_CACHE_BYTES_MAX) return;
-    // Evict this row and not the oldest: comparisons read all rows in order, so an LRU cache would never hit.
+    // The cache is full. Evict the block being filled, not the oldest: anti-entropy reads all blocks in order, so an
+    // LRU cache would never hit.
     this.#rows.delete(rowOf(name));
     this.#bytes -= row.bytes;
   }

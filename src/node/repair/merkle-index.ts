@@ -35,8 +35,8 @@ export class MerkleIndex {
   readonly #deps: MerkleIndexDeps;
   readonly #index: LeafIndex;
   /**
-   * Keys whose promise or `maxOpTime` is ahead of their accepted state. Merkle trees hash only the accepted ballot, so
-   * these keys are listed separately (docs/protocol.md rule 18h).
+   * Keys whose Paxos promise or latest operation time is newer than their accepted state. Merkle trees hash only the
+   * accepted ballot, so a peer that is catching up needs this separate list (docs/protocol.md rule 18h).
    */
   readonly #ahead = new Set<string>();
   #stopped = false;
@@ -46,7 +46,7 @@ export class MerkleIndex {
   /** Whether the store may hold keys that this node no longer replicates. */
   #hasForeign = false;
   #mayDrop = false;
-  /** Timer for the next page of the cleanup. */
+  /** Timer for deleting the next page of keys that a rebalance moved to other nodes. */
   #dropping: Timer | undefined;
 
   constructor(parts: MerkleIndexDeps) {
@@ -59,7 +59,7 @@ export class MerkleIndex {
     return this.#scanned;
   }
 
-  /** Builds the trees for all key ranges, including empty ones. */
+  /** Builds the Merkle trees for all key ranges, including empty ones. */
   start(): void {
     const { ring } = this.#deps;
     this.#groups = groupsOf(ring);
@@ -67,7 +67,10 @@ export class MerkleIndex {
     this.#scan(this.forest, '');
   }
 
-  /** Adapts the trees to a new layout. Rescans the store unless the replica groups are the same or can be merged. */
+  /**
+   * Updates the Merkle trees after key ranges move between nodes. Rebuilds them from the store unless the existing
+   * trees can be kept or merged.
+   */
   onLayoutChanged(): void {
     const { ring, tools } = this.#deps;
     const groups = groupsOf(ring);
@@ -97,13 +100,16 @@ export class MerkleIndex {
     this.#maybeDrop();
   }
 
-  /** Returns the next sorted page of keys whose promise or `maxOpTime` is ahead of their accepted state. */
+  /**
+   * Returns the next sorted page of keys whose Paxos promise or latest operation time is newer than their accepted
+   * state.
+   */
   ahead(after: string): { readonly keys: readonly string[]; readonly more: boolean } {
     const left = [...this.#ahead].filter((key) => compareKeys(key, after) > 0).sort(compareKeys);
     return { keys: left.slice(0, AHEAD_PAGE), more: left.length > AHEAD_PAGE };
   }
 
-  /** Adds the key to, or removes it from, the set that {@link ahead} lists. */
+  /** Tracks whether the key's Paxos promise or latest operation time is newer than its accepted state. */
   trackAhead(key: string, record: ReplicaRecord): void {
     if (isAhead(record)) this.#ahead.add(key);
     else this.#ahead.delete(key);
@@ -111,7 +117,8 @@ export class MerkleIndex {
 
   /** Updates the trees and the leaf index. Called synchronously on each record change. */
   changed({ key, before, after }: RecordStep): void {
-    // An owner-path write never adds a key to `#ahead`, so only keys already in it need checking.
+    // An accepted write can remove its key from `#ahead`, the keys with a promise newer than their value. Additions are
+    // made by the caller, through `trackAhead`.
     if (this.#ahead.size > 0 && this.#ahead.has(key)) this.trackAhead(key, after);
     if (before.accepted === after.accepted) return;
     this.forest.wrote(key, this.#deps.ring.arcOf(key), before.accepted, after.accepted);
@@ -119,7 +126,7 @@ export class MerkleIndex {
     if (wasThere !== isThere) this.#index.changed(key, isThere);
   }
 
-  /** Lists the keys in these leaves with their accepted ballots. */
+  /** Lists the keys in these Merkle tree leaves, each with its accepted ballot. */
   keysOf(group: string, asked: readonly number[], done: (keys: readonly KeyBallot[]) => void): void {
     const keys: KeyBallot[] = [];
     const tree = this.forest.isComplete ? this.forest.tree(group) : undefined;

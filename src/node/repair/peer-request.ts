@@ -9,7 +9,7 @@ import type { CoordinatorContext } from '../requests/coordinator-context.js';
 type RequestDeps = Pick<CoordinatorContext, 'links' | 'clock'>;
 type ReplyOf<K extends RepairReply['kind']> = Extract<RepairReply, { readonly kind: K }>;
 
-/** Sends a prepare, accept or read for one key. */
+/** Sends a Paxos prepare, a Paxos accept or a read for one key to one replica. */
 export function requestFromReplica(
   { links, clock }: RequestDeps,
   peer: string,

@@ -4,7 +4,10 @@ import type { CoordinatorContext } from '../requests/coordinator-context.js';
 /** Base class for periodic background tasks, which run while the node is a voter. */
 export abstract class PeriodicTask<Parts extends { readonly tools: CoordinatorContext }> {
   #timer: Timer | undefined;
-  /** Starts as true: a node that may have lost data must not count its vote in a repair (docs/protocol.md rule 2). */
+  /**
+   * True until the node becomes a voter, because a node that may have lost data must not take part in repairs
+   * (docs/protocol.md rule 2).
+   */
   protected isStopped = true;
 
   constructor(protected readonly parts: Parts) {}

@@ -22,7 +22,7 @@ interface PolicyHolder {
 
 type Report = (step: PolicyStep) => void;
 
-/** Polling interval for nodes that have not finished. */
+/** How often to poll the nodes that have not finished a policy change. */
 export const POLICY_POLL_MS = 200;
 
 export class PolicyChange {
@@ -30,7 +30,7 @@ export class PolicyChange {
   readonly #manager: PolicyHolder;
   readonly #epoch: number;
   readonly #reports: Report[];
-  /** Peers that have confirmed the current state of this change. */
+  /** Peers that have acknowledged the latest announcement of this policy change. */
   #announced = new Set<string>();
   readonly #asking = new Set<string>();
   readonly #settled = new Map<string, { readonly permille: number; readonly done: boolean; readonly keys: number }>();
@@ -72,8 +72,8 @@ export class PolicyChange {
   };
 
   /**
-   * Returns the peers whose confirmation is missing. Before the barrier, every peer must confirm. Otherwise unreachable
-   * peers are skipped, because they receive the policy when they reconnect.
+   * Returns the peers that must still acknowledge the new policy. A stronger policy needs every peer before it takes
+   * effect. Once a policy is in effect, unreachable peers are skipped, because they receive it when they reconnect.
    */
   #awaited(): string[] {
     const { tools, ring } = this.#deps;

@@ -27,7 +27,7 @@ interface PolicyManagerDeps {
   readonly onStand: (stand: PolicyState) => void;
 }
 
-/** How often a node polls its peers to find out whether the barrier is complete. */
+/** How often a node asks its peers whether a change to a stronger policy has completed. */
 const BARRIER_POLL_MS = 1_000;
 
 interface Barrier {
@@ -54,8 +54,8 @@ export class PolicyManager {
   }
 
   /**
-   * Called when the node becomes a voter. Persists any policy received during startup, when the WAL had to stay
-   * unchanged (docs/protocol.md rule 2b).
+   * Called when the node becomes a voter. Persists any policy received during startup, when nothing could be written
+   * because peers were still verifying this node's WAL (docs/protocol.md rule 2b).
    */
   start(): void {
     this.#isStarted = true;
@@ -76,7 +76,7 @@ export class PolicyManager {
     return ring.othersThan(tools.self.node);
   }
 
-  /** This node's progress through the barrier for a stronger policy, 0 to 1. */
+  /** This node's progress, 0 to 1, in the replica repair that must finish before a stronger policy takes effect. */
   get settlingProgress(): number {
     if (this.#state.settled) return 1;
     const barrier = this.#barrier;
@@ -138,7 +138,10 @@ export class PolicyManager {
     this.#change.start();
   }
 
-  /** Starts this node's barrier work for the epoch if necessary, and returns its progress. */
+  /**
+   * Starts the replica repair that must finish before the stronger policy of this epoch takes effect, unless it has
+   * already started. Returns the repair's progress.
+   */
   barrier(epoch: number): RepairReply {
     if (epoch !== this.#state.epoch) return { kind: 'declined', reason: `this node is at epoch ${this.#state.epoch}` };
     if (this.#barrier?.epoch !== epoch) this.#beginBarrier(epoch);
@@ -146,7 +149,7 @@ export class PolicyManager {
     return { kind: 'barrier', done: barrier.done, permille: this.#permille(barrier), keys: barrier.keys };
   }
 
-  /** Marks the policy as settled, after all nodes have passed the barrier. */
+  /** Puts the stronger policy's guarantees into effect. Called after all nodes have repaired their differing keys. */
   settle(): void {
     this.#adopt({ ...this.#state, settled: true });
   }
@@ -184,7 +187,10 @@ export class PolicyManager {
     });
   }
 
-  /** Switches policy. Receipts drop the old guarantees immediately, and claim new ones once the switch is durable. */
+  /**
+   * Switches this node to a new policy. Replies stop claiming the old policy's guarantees immediately, and claim the
+   * new ones only once the switch is durable.
+   */
   #adopt(stand: PolicyState): void {
     const { tools, onStand } = this.#deps;
     this.#state = stand;
@@ -204,7 +210,7 @@ export class PolicyManager {
     this.#askWhileUnsettled();
   }
 
-  /** Polls peers until the policy is settled, in case the announcement was lost. */
+  /** Polls peers until the policy change is complete, in case the message announcing its completion was lost. */
   #askWhileUnsettled(): void {
     this.#timer?.cancel();
     if (this.#state.settled) return;

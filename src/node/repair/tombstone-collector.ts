@@ -39,7 +39,9 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
     if (was !== is) this.parts.tools.replica.note({ space: 'tombstone', name: key, bytes: is ? NOTHING : null });
   }
 
-  /** Purges a tombstone, or a record that holds only a promise. `done` receives true if all replicas removed it. */
+  /**
+   * Purges a tombstone, or a record with a Paxos promise but no value. `done` receives true if all replicas removed it.
+   */
   collect(key: string, done: (collected: boolean) => void): void {
     if (this.isStopped) return done(false);
     const { tools, ring, graceMs } = this.parts;

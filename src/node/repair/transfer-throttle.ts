@@ -5,11 +5,11 @@
 import { COPY_PAUSE_FACTOR_MAX, TRANSFER_BUSY_CALLS_PER_SECOND, TRANSFER_PAUSE_FACTOR } from '../../core/defaults.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 
-/** Working time between two pauses. */
+/** How long a throttled transfer runs between two pauses. */
 const SLICE_MS = 50;
 /** Urgent work runs unthrottled for this long, so that a node recovers quickly from a brief outage. */
 const GRACE_MS = 1_000;
-/** Longest pause. It must stay well below the timeout of peer requests. */
+/** Longest pause of a throttled transfer. It must stay well below the timeout of peer requests. */
 const PAUSE_MS_MAX = 2_500;
 /** After this much idle time, the next request counts as the start of a new transfer. */
 const IDLE_RESET_MS = 3_000;
@@ -80,7 +80,8 @@ export class TransferThrottle {
   /** Returns the client request rate since the last sample, as a multiple of `TRANSFER_BUSY_CALLS_PER_SECOND`. */
   #busy(nowMs: number): number {
     const { atMs, calls } = this.#counted;
-    // A shorter interval could fall between two frames and look idle.
+    // Reuse the last result if it is recent. Requests arrive in batches, so a very short interval could make a busy
+    // node look idle.
     if (nowMs - atMs < SLICE_MS) return this.#wasBusy;
     this.#counted = { atMs: nowMs, calls: this.calls() };
     const perSecond = ((this.#counted.calls - calls) * 1_000) / (nowMs - atMs);

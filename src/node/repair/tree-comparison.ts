@@ -28,9 +28,14 @@ interface TreeComparisonOptions {
   readonly peer: string;
   /** Selects the key ranges to compare. The peer must have trees for them too. */
   readonly isMeant: (arc: Arc) => boolean;
-  /** Ballots at or after this time are skipped, because they may still be replicating. Infinity skips none. */
+  /**
+   * Records written at or after this time are not repaired, because they may still be replicating. Infinity skips none.
+   */
   readonly youngFrom: Micros;
-  /** Request sizes. The defaults are small, so that client requests are served in between. */
+  /**
+   * How many tree nodes, leaves and keys to fetch per request. The defaults are small, so that client requests are
+   * served in between.
+   */
   readonly portions?: MerkleComparisonOptions;
   /** Returns the number of concurrent repairs. Default: `ANTI_ENTROPY_CONCURRENCY`. */
   readonly atOnce?: () => number;

@@ -12,7 +12,10 @@ interface GroupCommitOptions {
   readonly store: Store;
   /** The record cache, which is updated as soon as a change is added. */
   readonly cache: RecordTable;
-  /** Returns the ballot floor. A record with no accepted state and no promise above the floor is deleted. */
+  /**
+   * Returns the ballot floor: the ballot that keys without a record are treated as having promised. A record with no
+   * state and no higher promise is redundant, so it is deleted.
+   */
   readonly floor: () => Ballot;
   /** Returns a metadata entry to piggyback on the next commit. It never triggers a commit. */
   readonly besides: () => MetadataChange | undefined;
@@ -36,7 +39,7 @@ export class GroupCommit {
   #number = 1;
   #entries = new Map<string, NewRecord>();
   #notes: MetadataChange[] = [];
-  /** Replication frames for the next commit. `#framed` counts the records that they changed. */
+  /** Encoded batches of replicated writes to log in the next commit. `#framed` counts the records that they changed. */
   #frames: StoreFrame[] = [];
   #framed = 0;
   #closing: (() => void)[] = [];
@@ -59,10 +62,14 @@ export class GroupCommit {
     return this.#number;
   }
 
-  /** Like {@link add}, for a change that is logged as part of a frame. Call `addFrame` before the commit is written. */
+  /**
+   * Updates the cache with a change that is logged inside a frame (an encoded batch of writes), not as its own record.
+   * Pass that frame to `addFrame` before the commit is written.
+   */
   addFramed(change: NewRecord): void {
     this.#framed += 1;
-    // Recovery replays records after frames, so a record already queued for this key must be updated too.
+    // Crash recovery replays individual records after batched writes. If a record is already queued for this key,
+    // update it too, or recovery would undo this change.
     if (this.#entries.size > 0 && this.#entries.has(change.key)) this.add(change);
     else this.#install(change);
   }

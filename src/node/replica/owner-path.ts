@@ -1,6 +1,7 @@
 /**
- * Applies owner-path writes (docs/protocol.md rule 6) on the key's owner and on the other replicas. Each replica
- * computes the new state from the operation, and appends the frame of operations to its write-ahead log.
+ * Applies writes from a key's owner, the node that may skip the Paxos prepare phase for that key (docs/protocol.md rule
+ * 6). Each replica computes the new state from the operation, and appends the batch of operations to its write-ahead
+ * log.
  */
 import { sameBallot, successor, type Ballot, type ProcessId } from '../../core/register/ballot.js';
 import {
@@ -40,8 +41,9 @@ export class OwnerPath {
   constructor(private readonly parts: OwnerPathDeps) {}
 
   /**
-   * Applies an operation in memory to a key that this process owns. To make it durable, pass it to {@link sent} before
-   * the next commit. Returns undefined if the operation needs the per-key path.
+   * Applies an operation in memory to a key that this process owns (may write without a prepare phase). To make it
+   * durable, pass it to {@link sent} before the next commit. Returns undefined if the operation cannot be applied this
+   * way.
    */
   own(key: string, terms: OwnerTerms, context: FollowContext): OwnWrite | undefined {
     const entry = this.#parentOf(key, terms.operation);
@@ -69,7 +71,10 @@ export class OwnerPath {
     this.parts.commit.beforeWrite(run);
   }
 
-  /** Applies an owner's frame. `done` receives the indexes of the messages for which the full state is needed. */
+  /**
+   * Applies a batch of writes from the node that owns their keys. `done` receives the indexes of the writes that could
+   * not be applied, for which the sender must send the whole record.
+   */
   follow(
     { context, messages, packed }: PackedFollows,
     from: string,
@@ -109,12 +114,18 @@ export class OwnerPath {
     finish();
   }
 
-  /** Returns the cached record. An unconditional write reuses none of its bytes, so they need not be copied. */
+  /**
+   * Returns the cached record that the operation will replace. For an unconditional write, the record's bytes are
+   * borrowed instead of copied, because the new record keeps no reference to them.
+   */
   #parentOf(key: string, { mutation }: Operation): CachedRecord | undefined {
     return this.parts.registers.cached(key, mutation.expect === null ? 'lent' : 'whole');
   }
 
-  /** Applies an operation whose record had to be read from disk. The result is logged as a record, not in the frame. */
+  /**
+   * Applies a replicated write whose record had to be read from disk. The rest of its batch is already queued for the
+   * WAL, so the resulting record is logged separately.
+   */
   #followAlone(entry: CachedRecord, message: FollowMessage, context: FollowContext, from: string): boolean {
     const change = this.#followed(entry, message, context, from);
     if (change !== undefined) this.parts.commit.add(change);

@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes a node's persistent metadata, including the ballot floor, the membership configuration and the
- * policy (docs/protocol.md rules 17 to 19).
+ * Encodes and decodes a node's persistent metadata, such as the membership configuration, the policy and the highest
+ * ballot of any purged tombstone (docs/protocol.md rules 17 to 19).
  */
 import { utf8Length } from '../../core/limits.js';
 import { slabAllocator } from '../../core/register/slab-allocator.js';
@@ -108,7 +108,10 @@ function noteNamed(notes: readonly MetadataEntry[], name: string): unknown {
   }
 }
 
-/** Nearly every commit encodes the peers' WAL positions, and allocating a buffer each time would dominate the cost. */
+/**
+ * Allocates from shared buffers, because nearly every commit encodes metadata and a new buffer would cost more than the
+ * encoding.
+ */
 const allocateBytes = slabAllocator(1_024);
 const toUtf8 = new TextEncoder();
 

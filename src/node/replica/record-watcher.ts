@@ -7,7 +7,10 @@ import type { State } from '../../core/register/state.js';
 export interface RecordWatcher {
   /** Called when a record changes, before the change is durable. */
   changed(change: RecordChange): void;
-  /** Like `changed`, for an owner-path write, which builds on the previous state and so cannot be a conflict. */
+  /**
+   * Called instead of `changed` for a write from the node that owns the key. Such a write builds on the previous state,
+   * so it needs no conflict check.
+   */
   followed(step: RecordStep): void;
   /** Called when a last-writer-wins write arrives that is older than the local record. */
   late(message: AcceptMessage, record: ReplicaRecord): void;
@@ -15,7 +18,10 @@ export interface RecordWatcher {
 
 export interface RecordStep {
   readonly key: string;
-  /** The previous record, without its value and operation window, whose memory may have been overwritten. */
+  /**
+   * The previous record's ballot, and whether it had a value. Its other fields are omitted, because their memory may
+   * have been overwritten.
+   */
   readonly before: Pick<ReplicaRecord, 'accepted'> & { readonly state: Pick<State, 'hasValue'> | null };
   readonly after: ReplicaRecord;
   /** The node that sent the write and therefore has it too. For a local write, this node. */
@@ -24,6 +30,9 @@ export interface RecordStep {
 
 export interface RecordChange extends RecordStep {
   readonly before: ReplicaRecord;
-  /** The ballot that the write replaced on its coordinator. Set only if the write came directly from there. */
+  /**
+   * The ballot of the record that this write replaced on the coordinating node. Undefined if the write arrived
+   * indirectly, such as through repair.
+   */
   readonly base: Ballot | undefined;
 }

@@ -58,7 +58,10 @@ interface ReplicaOptions {
   readonly cacheBytesMax: number;
   readonly followCodec: FollowCodec;
   readonly recordCodec: RecordCodec;
-  /** The stored ballot floor, which covers the ballots of all purged tombstones (F in docs/protocol.md). */
+  /**
+   * The highest ballot of any purged tombstone. Keys without a record reject older ballots, so a delayed write cannot
+   * resurrect a deleted key.
+   */
   readonly floor: Ballot;
   /** Returns a metadata entry to piggyback on the next commit. */
   readonly besides: () => MetadataChange | undefined;
@@ -73,7 +76,9 @@ export class Replica {
   #watcher!: RecordWatcher;
   /** Number of client reads and writes served in batches for other coordinators. */
   served = 0;
-  /** Applies single-round-trip writes from key owners, including this process. */
+  /**
+   * Applies writes from a key's owner, the node (possibly this one) that may skip the Paxos prepare phase for that key.
+   */
   readonly ownerPath: OwnerPath;
   readonly #context: ReplicaContext;
 
@@ -124,8 +129,9 @@ export class Replica {
   }
 
   /**
-   * Purges a tombstone if it still has the verified ballot, and raises the ballot floor in the same commit
-   * (docs/protocol.md rule 17). Calls `done` once that is durable.
+   * Purges a tombstone if its ballot still equals `accepted`. The same commit raises the minimum ballot for keys
+   * without a record, so delayed writes cannot resurrect the key (docs/protocol.md rule 17). Calls `done` once that is
+   * durable.
    */
   collect(key: string, accepted: Ballot, olderThan: Micros, done: (removed: boolean) => void): void {
     this.#registers.load(key, (entry) => {
@@ -153,7 +159,10 @@ export class Replica {
     });
   }
 
-  /** Replaces a record during catch-up or rebalancing, bypassing the accept rules. Calls `done` once it is durable. */
+  /**
+   * Replaces a record during catch-up or rebalancing, without the usual Paxos ballot checks. Calls `done` once the
+   * record is durable.
+   */
   learn(key: string, change: (record: ReplicaRecord, floor: Ballot) => ReplicaRecord, done: () => void): void {
     this.#registers.load(key, (entry) => {
       const after = change(entry.record, this.#floor);
@@ -166,7 +175,10 @@ export class Replica {
     return this.#floor;
   }
 
-  /** Raises the ballot floor to a peer's, to cover tombstone purges that this replica missed. */
+  /**
+   * Raises the minimum ballot for keys without a record to a peer's value, so that this replica also rejects delayed
+   * writes to keys whose tombstones the peer purged.
+   */
   raiseFloor(floor: Ballot): void {
     if (compareBallots(floor, this.#floor) <= 0) return;
     this.#floor = floor;
@@ -246,7 +258,8 @@ export class Replica {
       return ACCEPTED;
     }
     if (result.kind === 'unchanged') return ACCEPTED;
-    // Only blind writes are reported as lost. A write derived from an earlier state is retried by its proposer.
+    // A rejected write can be a conflict only if it was made without reading an earlier value. Other rejected writes
+    // are retried by their coordinator, so they are not lost.
     const isAlone = base !== undefined && (state.blind || isNone(base));
     if (result.kind === 'nack' && isAlone && compareBallots(result.accepted, ballot) > 0)
       this.#watcher.late(message, entry.record);
@@ -277,7 +290,8 @@ export class Replica {
 
   #answer(entry: CachedRecord, reply: PeerReply, sink: ReplySink, token: number): void {
     const { node } = this.#options.self;
-    // A nack for an empty record may reveal the ballot floor, which can be in a later commit than the record.
+    // A rejection for a key without a record may reveal the minimum ballot for such keys (the floor). That ballot may
+    // not be on disk yet, so wait for all pending writes.
     const mayTellFloor = reply.kind === 'nack' && isNone(reply.accepted);
     if (entry.commit === 0 && !mayTellFloor) return sink.onReply(token, node, reply);
     const answer = (): void => {
@@ -288,7 +302,10 @@ export class Replica {
   }
 }
 
-/** Shared by all messages. The getters are lazy, so the clock is read only if a rule needs it. */
+/**
+ * Supplies the current time and minimum ballot to the Paxos acceptor rules. It uses getters, so the clock is read only
+ * if a rule needs it.
+ */
 class Context implements ReplicaContext {
   readonly clockBound = CLOCK_BOUND_MS * 1_000;
 
