@@ -2,9 +2,15 @@
 
 /** The default replication factor: the smallest that keeps a majority after one failure. */
 export const REPLICAS_DEFAULT = 3;
-/** Replica sets are 32-bit masks, and the membership configuration is replicated on every node. */
+/**
+ * The maximum cluster size. All nodes replicate the membership configuration, and a replica set must fit in a 32-bit
+ * mask.
+ */
 export const NODES_MAX = 30;
-/** More replicas slow writes for little gain in safety. The receipt cache key also relies on this limit. */
+/**
+ * The maximum replication factor. More replicas slow writes for little gain, and would overflow the numeric key of the
+ * receipt cache.
+ */
 export const REPLICAS_MAX = 9;
 /** Points on the hash ring per node. */
 export const VIRTUAL_NODES = 16;
@@ -13,9 +19,12 @@ export const KEY_BYTES_MAX = 1024;
 export const VALUE_BYTES_MAX = 1024 * 1024;
 /** Maximum nesting depth of a value: a quarter of the depth at which a codec overflows the stack. */
 export const NESTING_MAX = 256;
-/** Fits the largest RSA keys in use. Decimal conversion is quadratic: a million digits take a second. */
+/**
+ * The maximum size of a stored bigint, enough for RSA keys. It is limited because converting to decimal takes quadratic
+ * time.
+ */
 export const BIGINT_BITS_MAX = 16_384;
-/** Larger values travel on a second stream, so that they do not delay small ones. */
+/** Values above this size are sent on a separate stream, so that they do not delay small ones. */
 export const LARGE_VALUE_BYTES = 16 * 1024;
 /** Maximum bytes of large values in flight per client. More adds no throughput (npm run bench -- --large-values). */
 export const LARGE_IN_FLIGHT_BYTES = 4 * 1024 * 1024;
@@ -26,7 +35,10 @@ export const LARGE_IN_FLIGHT_BYTES = 4 * 1024 * 1024;
 export const LARGE_BYTES_PER_MS = 1024;
 /** The payload size at which a sender starts a new frame. */
 export const FRAME_BYTES_MAX = 1024 * 1024;
-/** Receivers reject larger frames. The limit allows for a full frame, one more value and the column data. */
+/**
+ * Receivers reject frames (message batches) above this size. It allows for a full frame, one more value and per-message
+ * metadata.
+ */
 export const FRAME_BYTES_LIMIT = 4 * 1024 * 1024;
 /** Maximum operations per frame, which bounds the work done in one event loop iteration. */
 export const FRAME_OPERATIONS_MAX = 4096;
@@ -59,9 +71,12 @@ export const CLOCK_WARN_MS = 100;
  * each batch eight writes to a hot key, and retries of evicted operations fail with OUTCOME_UNKNOWN.
  */
 export const OP_WINDOW_SIZE = 32;
-/** Maximum writes to one key per consensus round. The rest of the operation window is left for retries (rule 13). */
+/**
+ * Maximum writes to one key per consensus round. Kept well below the deduplication window's size, so that recent writes
+ * stay in it long enough to be retried.
+ */
 export const COMBINED_OPERATIONS_MAX = OP_WINDOW_SIZE / 4;
-/** Rule 14: no attempt of an operation may outlive this. */
+/** How long a write can be retried. After this time, replicas may discard its deduplication entry (rule 14). */
 export const OPERATION_LIFETIME_MS = 30_000;
 
 /** How long an idempotency key stays bound to its operation (rule 20). */
@@ -82,8 +97,8 @@ export const READ_SPREAD_AFTER_MS = 50;
 export const READ_REPAIR_WAIT_MS = 250;
 
 /**
- * How often a voter renews the stamp that identifies its data folder (rule 2e). A renewal costs two syncs, so the
- * period matches the checkpoint interval.
+ * How often a node renews the stamp that detects a data folder restored from a copy (rule 2e). A renewal costs two disk
+ * syncs, so it is only as frequent as checkpoints.
  */
 export const FOLDER_STAMP_PERIOD_MS = 10_000;
 
@@ -108,7 +123,8 @@ export const ANTI_ENTROPY_CONCURRENCY = 32;
 export const TRANSFER_PAUSE_FACTOR = 10;
 export const TRANSFER_BUSY_CALLS_PER_SECOND = 500;
 /**
- * Maximum pause multiple under heavier load. Applies only to the bulk copy, when every key still has all its voters.
+ * The longest pause between rebalance transfers under heavy load, as a multiple of the transfer time. Applies only to
+ * the initial bulk copy, during which no key has reduced redundancy.
  */
 export const COPY_PAUSE_FACTOR_MAX = 30;
 
@@ -140,9 +156,7 @@ export const WATCH_BEAT_MS = 5_000;
 /** Maximum concurrent key watchers per node. */
 export const KEY_WATCHERS_MAX = 50_000;
 
-/**
- * How often a client retries a node that had no majority. If it still has none, the call fails over to another node.
- */
+/** How often a client tries a node again after that node reported that it cannot reach a majority of replicas. */
 export const CUT_OFF_RETRY_MS = PIPE_BEAT_MS;
 
 export const RETRY_ATTEMPTS = 3;
@@ -172,9 +186,9 @@ export const LOG_BYTES_MAX = 16 * 1024 * 1024;
 export const GRPC_PORT_FIRST = 7401;
 export const HTTP_PORT_FIRST = 7501;
 
-/** Clients with a rate limit of their own, at about 100 bytes each. Further clients share one limit. */
+/** The maximum number of clients with their own rate limiter, at about 100 bytes each. Further clients share one. */
 export const CLIENTS_LIMITED_MAX = 10_000;
-/** The default client name. The rate limiter identifies such clients by address. */
+/** The name of a client that sets none. The rate limiter tells unnamed clients apart by network address. */
 export const CLIENT_NAME_DEFAULT = 'client';
 
 /** Circuit breaker. The window, buckets, minimum calls, failure ratio and first open period are Hystrix's defaults. */
@@ -187,12 +201,21 @@ export const BREAKER_OPEN_MIN_MS = 5_000;
 export const BREAKER_OPEN_MAX_MS = 30_000;
 /** Probe calls that must all succeed to close a half-open breaker. A single success may be luck. */
 export const BREAKER_PROBES = 3;
-/** Twice the attempt timeout, so that a probe reports its result before its lease expires. */
+/**
+ * How long a half-open circuit breaker waits for a probe's result. Twice the attempt timeout, so that the probe
+ * normally ends first.
+ */
 export const BREAKER_PROBE_LEASE_MS = 2 * ATTEMPT_TIMEOUT_MS;
 
-/** An open breaker probes this early if its node responds, so that a recovered node is in use within 2 s. */
+/**
+ * An open circuit breaker sends a probe after only this delay if its node responds again, so that a recovered node is
+ * in use within 2 s.
+ */
 export const BREAKER_HEARD_AFTER_MS = 1_000;
-/** Maximum losing hedged attempts that are still tracked to judge their node's health. */
+/**
+ * When a hedged call completes, its slower attempts are still tracked to judge their nodes' health. This limits their
+ * number.
+ */
 export const STRAGGLERS_MAX = 1_024;
 export const STRAGGLER_BYTES_MAX = 16 * 1024 * 1024;
 
@@ -214,7 +237,8 @@ export const FULL_FRAME_CALLS = 32;
 /** How long a restarted node gets less traffic, so that it can catch up and warm up its JIT. */
 export const SLOW_START_MS = 30_000;
 /**
- * For this long after a write (one call timeout), a client reads the key at ONE from its primary regardless of load.
+ * For this long after writing a key, a client sends level ONE reads of it to the key's primary replica, which most
+ * likely has the write.
  */
 export const READ_BACK_MS = 5_000;
 
@@ -246,16 +270,19 @@ export const ARRIVAL_DEVIATION_MIN_MS = 100;
 export const DEAD_AFTER_MS = 5 * SUSPECT_AFTER_MS;
 /** How long a recovered link must stay healthy before it is trusted. Doubles with each failure. */
 export const PROBATION_MIN_MS = 2 * HEARTBEAT_MS;
-/** Leaves time for a few heartbeats within the 2 s target for using a recovered node. */
+/**
+ * The longest that a recovered link must stay healthy before it is trusted. Short enough that a recovered node is in
+ * use within 2 s.
+ */
 export const PROBATION_MAX_MS = 1_500;
 /** A link's failure count drops by one for each healthy period of this length. */
 export const LINK_FAILURE_DECAY_MS = 10_000;
 
 /** Maximum bytes of hints per target node. Anti-entropy repairs the writes that do not fit. */
 export const HINT_BYTES_MAX = 128 * 1024 * 1024;
-/** The memory and disk overhead of a hint, excluding its state. */
+/** The bytes that a hinted handoff entry takes in memory and on disk, in addition to the write that it holds. */
 export const HINT_OVERHEAD_BYTES = 128;
-/** How long a degraded write waits for fallback nodes to confirm its hints before replying. */
+/** How long a write that reached too few replicas waits for other nodes to confirm storing it for hinted handoff. */
 export const HINT_WAIT_MS = 250;
 export const HINT_LIFETIME_MS = 3 * 3_600_000;
 /** How often a node checks for expired or deliverable hints. */
@@ -280,9 +307,8 @@ export const CONFLICT_VALUE_BYTES_MAX = 4 * 1024;
 export const CONCURRENT_WITHIN_MS = CLOCK_WARN_MS;
 
 /**
- * The fraction of requests sampled to measure the other levels, and the per-second cap (for reads and for writes). A
- * sampled read queries every replica again. The cap keeps the cost at 1 to 2 % of a core (npm run bench --
- * --live-cost).
+ * The fraction of requests sampled to estimate latency and staleness at every consistency level. A sampled read queries
+ * all replicas again, so the per-second cap below keeps the cost at 1 to 2 % of a core (npm run bench -- --live-cost).
  */
 export const COUNTERFACTUAL_SHARE = 0.01;
 export const COUNTERFACTUALS_PER_SECOND_MAX = 10;

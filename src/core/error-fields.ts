@@ -2,7 +2,7 @@
 export type Fields = Readonly<Record<string, unknown>>;
 
 const STANDARD = new Set(['name', 'message', 'cause', 'stack']);
-/** Kept although they may not be enumerable, as in DOMException and AggregateError. */
+/** Error properties that are stored even if they are not enumerable, as in DOMException and AggregateError. */
 const WELL_KNOWN = ['code', 'errors'];
 
 export function errorFields(error: Error): Fields {
@@ -12,7 +12,7 @@ export function errorFields(error: Error): Fields {
   );
 }
 
-/** Defines the fields on the error and returns it. An AggregateError gets its class back. */
+/** Adds the fields to a decoded error and returns it. Also restores the prototype of an AggregateError. */
 export function withErrorFields(error: Error, fields: Fields): Error {
   const isAggregate = (fields['name'] ?? error.name) === 'AggregateError';
   if (isAggregate) Object.setPrototypeOf(error, AggregateError.prototype);

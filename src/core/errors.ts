@@ -77,7 +77,9 @@ export interface ErrorDetails {
    * version of a stored value that fails its collection's schema. Set by the client.
    */
   readonly currentVersion?: string | undefined;
-  /** For CONDITION_FAILED: the receipt of the comparison, with the same meaning as a read's receipt. */
+  /**
+   * For CONDITION_FAILED: reports which replicas were read to check the condition, and with what consistency guarantee.
+   */
   readonly receipt?: Receipt | undefined;
   /**
    * Identifies a write whose outcome is unknown. Any process can pass it to `client.resolve(key, error.operation)`.
@@ -142,7 +144,7 @@ export class FulcrumError extends Error implements ErrorDetails {
 
 /** Returns the message of any thrown value. */
 export function messageOf(error: unknown): string {
-  // Under Jest, Node's own errors belong to another realm.
+  // `instanceof` is not enough: under Jest, Node's own errors come from another realm with a different Error class.
   const isError = error instanceof Error || Object.prototype.toString.call(error) === '[object Error]';
   return isError ? (error as Error).message : String(error);
 }

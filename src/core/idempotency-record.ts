@@ -20,7 +20,7 @@ export interface RecordedOutcome {
   /** Whether the key had a value before the write; null if unknown. */
   readonly existed: boolean | null;
   readonly version: Version;
-  /** The guarantee of the original reply. A replayed reply never reports a stronger one. */
+  /** The consistency guarantee of the original reply. The reply to a retry never reports a stronger one. */
   readonly guarantee: Guarantee;
   /** The ballot under which the write was accepted. */
   readonly accepted: Ballot;

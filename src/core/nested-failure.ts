@@ -1,11 +1,11 @@
 /**
- * Quotes a failed attempt inside an error whose outcome is unknown. The attempt's "Nothing was done" and its advice to
- * retry are true of that attempt only, and would lead the reader to apply a write twice. Nodes send cause, effect and
- * remedy as one string, so the cause has to be cut out of the text.
+ * Extracts the cause from a failed attempt's error message, for quoting in an OUTCOME_UNKNOWN error. The rest of the
+ * message ("Nothing was done", advice to retry) holds for that attempt only, and could lead the user to apply a write
+ * twice.
  */
 import { withoutFinalPeriod } from './errors.js';
 
-/** Ends the message of a node's OUTCOME_UNKNOWN, in every release. */
+/** The phrase that follows the cause in an OUTCOME_UNKNOWN message from a node of any release. */
 const MAY_HAVE_BEEN_APPLIED = ': the write may have been applied';
 const QUOTED = /"(?:[^"\\]|\\.)*"/g;
 const NO_EFFECT =
@@ -16,7 +16,7 @@ const EFFECT_FIRST = /^[^.:(]* was not sent: /;
 
 /** Returns the cause that a message states, without any claim that the request had no effect and the advice after it. */
 export function causeOnly(message: string): string {
-  // Keys and operation ids are user text, and may contain any of these phrases.
+  // Mask quoted keys and operation ids, so that user text cannot match phrases such as "nothing was done".
   const masked = message.replace(QUOTED, (text) => '_'.repeat(text.length));
   const start = EFFECT_FIRST.exec(masked)?.[0].length;
   if (start !== undefined) {
@@ -31,7 +31,10 @@ export function causeOnly(message: string): string {
   return message.slice(0, kept.length) + ')'.repeat(Math.max(0, unclosed));
 }
 
-/** Corrects the message of an OUTCOME_UNKNOWN reply: nodes of earlier releases quote a refusal in full. */
+/**
+ * Removes a misleading "Nothing was done" from an OUTCOME_UNKNOWN message. Older nodes include it when they quote a
+ * failed attempt.
+ */
 export function withoutNestedClaim(message: string): string {
   const end = message.lastIndexOf(MAY_HAVE_BEEN_APPLIED);
   return end < 0 ? causeOnly(message) : causeOnly(message.slice(0, end)) + message.slice(end);

@@ -23,7 +23,10 @@ export function isPolicy(text: unknown): text is Policy {
   return POLICIES.includes(text as Policy);
 }
 
-/** Whether `to` guarantees something that `from` does not (PA to PC, or EL to EC). */
+/**
+ * Whether policy `to` is more consistent than `from`, either during a partition (PA to PC) or in normal operation (EL
+ * to EC).
+ */
 function strengthens(from: Policy, to: Policy): boolean {
   const consistencyInPartition = servesWithoutMajority(from) && !servesWithoutMajority(to);
   return consistencyInPartition || (!prefersConsistency(from) && prefersConsistency(to));

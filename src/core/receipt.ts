@@ -30,7 +30,9 @@ export interface ReceiptShape {
   readonly missing: readonly string[];
   /** Copies stored on fallback nodes for hinted handoff to unreachable replicas. */
   readonly hinted: number;
-  /** True if a PA policy served the request with fewer replicas than its level requires. */
+  /**
+   * True if the request was served by fewer replicas than requested, which only availability-first (PA) policies allow.
+   */
   readonly degraded: boolean;
   /** Copies of this version known to be synced to disk. */
   readonly durableCopies: number;
@@ -64,7 +66,7 @@ export interface Receipt extends ReceiptShape {
   readonly serverMs: number;
 }
 
-/** The inputs that determine a receipt shape for a given replica list. */
+/** The facts about a completed request from which its consistency receipt is built. */
 export interface ReceiptFacts {
   readonly operation: OperationKind;
   readonly level: Level;
@@ -88,7 +90,7 @@ export interface ReceiptFacts {
 
 const ROUNDS_MAX = 31;
 
-/** A cache of receipt shapes. */
+/** Caches the part of a receipt that many replies share: every field except the version and duration. */
 export class ReceiptShapes {
   readonly #shapes = new Map<readonly string[], Map<number, ReceiptShape>>();
 
@@ -107,7 +109,10 @@ export class ReceiptShapes {
     this.#shapes.clear();
   }
 
-  /** Whether a degraded reply is allowed. A request started under PA must not finish degraded under PC (rule 19). */
+  /**
+   * Whether the current policy allows replying with fewer replicas than requested. It also binds requests that started
+   * under an earlier policy (rule 19).
+   */
   get mayDegrade(): boolean {
     return servesWithoutMajority(this.policy);
   }

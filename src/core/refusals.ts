@@ -50,7 +50,9 @@ export function unavailable(shortfall: Shortfall): ErrorReply {
   );
 }
 
-/** No majority is reachable, and either the PC policy or the kind of write (`isDecided`) requires one. */
+/**
+ * Builds the error for an unreachable majority, if the policy or the kind of write (`isDecided`) requires a majority.
+ */
 export function noMajority(policy: string, isDecided: boolean, shortfall: Shortfall): ErrorReply {
   const { required, received, missing } = shortfall;
   const why = isDecided
@@ -140,7 +142,7 @@ export function opMismatch(): ErrorReply {
   );
 }
 
-/** The key's state as observed by a failed conditional write. The receipt has the same meaning as a read's. */
+/** The key's state as read by a conditional write whose condition failed. */
 export interface Found {
   readonly version: Version;
   readonly existed: boolean;
@@ -224,7 +226,10 @@ export function reservedKey(): ErrorReply {
   return invalid('keys that begin with the character U+0000 are kept for the cluster itself');
 }
 
-/** Refuses a list request from another membership epoch, because this node's listing could be incomplete. */
+/**
+ * Refuses to list keys for a client with a different view of the membership, because keys may have moved to other
+ * nodes.
+ */
 export function membershipMismatch(): ErrorReply {
   return never(
     'CONDITION_FAILED',

@@ -1,4 +1,6 @@
-/** Client requests and replies, shared by the Pipe stream, unary gRPC calls and forwarding between nodes. */
+/**
+ * Client requests and replies, shared by the SDK's multiplexed stream, unary gRPC calls and forwarding between nodes.
+ */
 import type { Ballot, Micros } from './register/ballot.js';
 import type { ErrorDetails } from './errors.js';
 import type { SeenState } from './session/seen-state.js';
@@ -22,13 +24,18 @@ export interface GetRequest extends RequestBase {
   readonly key: string;
   /** Null selects the policy's default level. */
   readonly level: Level | null;
-  /** Under PC, return the local value with the guarantee `eventual` if no majority is reachable. */
+  /**
+   * If no majority is reachable, return the possibly stale local value instead of failing. Matters only under
+   * consistency-first (PC) policies.
+   */
   readonly allowStale: boolean;
   /** The version that the caller has cached. The reply omits the value if it is still current. */
   readonly known?: Version | undefined;
   /** The state that the caller's session last saw. The reply sets `behind` if it may be older. */
   readonly after?: SeenState | undefined;
-  /** Include the full state in the reply. Only for a replica's requests to itself. */
+  /**
+   * Include the key's replication metadata in the reply, as well as its value. Only for a node's requests to itself.
+   */
   readonly whole?: true | undefined;
 }
 
@@ -50,7 +57,10 @@ export interface ListRequest extends RequestBase, KeyRange {
   readonly members?: number | undefined;
   /** The maximum number of records to examine, including those without a value. */
   readonly limit: number;
-  /** The scan's level. A node ignores it; a backend that lists the whole cluster uses it. */
+  /**
+   * The scan's consistency level. A Fulcrum node lists only its own keys and ignores it; a backend that lists the whole
+   * cluster uses it.
+   */
   readonly level?: Level | undefined;
 }
 
@@ -110,7 +120,9 @@ export interface ErrorReply {
   readonly version?: Version | undefined;
   /** CONDITION_FAILED: whether the key has a value. */
   readonly existed?: boolean | undefined;
-  /** For CONDITION_FAILED, the receipt of the comparison, with the same meaning as a read's. */
+  /**
+   * For CONDITION_FAILED: reports which replicas were read to check the condition, and with what consistency guarantee.
+   */
   readonly receipt?: ReceiptShape | undefined;
   /** The accepted ballot, as in {@link ValueReply}. Present together with `receipt`. */
   readonly accepted?: Ballot | undefined;

@@ -159,12 +159,12 @@ export class Ring {
     return [...found];
   }
 
-  /** The distinct arcs of the ring. */
+  /** The distinct arcs of the hash ring. An arc is the set of keys that share the same replicas. */
   get arcs(): readonly Arc[] {
     return this.#distinctArcs;
   }
 
-  /** The distinct replica lists of all arcs. */
+  /** Every distinct list of replicas that occurs on the hash ring. */
   get homeSets(): readonly (readonly string[])[] {
     return this.#homeSets;
   }
@@ -181,7 +181,7 @@ export class Ring {
       .every(({ homes }) => homes.filter((home) => among.includes(home)).length >= majority(homes.length));
   }
 
-  /** Share of all keys of which this node is a home replica, 0 to 1. */
+  /** Returns the fraction of all keys that this node replicates, from 0 to 1. */
   shareOf(node: string): number {
     return this.shareWhere((homes) => homes.includes(node));
   }
@@ -219,17 +219,17 @@ export class Ring {
   }
 }
 
-/** Returns the arc's group name after the current rebalance step. */
+/** Returns the name of the replica set that will store this hash ring range after the current rebalance step. */
 export function groupAfter({ group }: Arc): string {
   return group.slice(group.lastIndexOf(MOVING_TO) + 1).trimStart();
 }
 
-/** Returns a predicate for the arcs that both nodes replicate. */
+/** Returns a predicate for the hash ring ranges (arcs) that both nodes replicate. */
 export function sharedBy(one: string, other: string): (arc: Arc) => boolean {
   return ({ homes }) => homes.includes(one) && homes.includes(other);
 }
 
-/** Whether the node stores the arc's keys as a voter, an outgoing replica or a learner. */
+/** Whether the node stores this hash ring range, as a current, outgoing or incoming replica. */
 export function keeps(arc: Arc, node: string): boolean {
   return isVoterOrLeaving(arc, node) || arc.learners.includes(node);
 }
@@ -246,17 +246,19 @@ function remaining(homes: readonly string[], lost: readonly string[]): readonly 
   return [...left, ...(isOverruled ? gone.slice(0, Math.max(0, left.length - 2)) : gone)];
 }
 
-/** Whether the node is an outgoing replica that has stopped voting for the arc. */
+/** Whether the node is handing this hash ring range over in a rebalance and has stopped voting on its keys. */
 export function isLeaving({ homes }: Arc, node: string): boolean {
   return homes.includes(leaving(node));
 }
 
-/** Whether the node votes for the arc, or would again if the rebalance step were cancelled. */
+/** Whether the node votes on the keys of this hash ring range, or would again if the rebalance step were cancelled. */
 export function isVoterOrLeaving(arc: Arc, node: string): boolean {
   return arc.homes.includes(node) || isLeaving(arc, node);
 }
 
-/** Returns a placeholder name that is not a valid node id. */
+/**
+ * Returns the placeholder for an outgoing replica in a voter list. It matches no node id, so the replica cannot vote.
+ */
 function leaving(home: string): string {
   return `${home} (leaving)`;
 }

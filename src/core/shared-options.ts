@@ -11,7 +11,7 @@ const DATA_CALL_OPTIONS = new Set([
   ...['prefix', 'from', 'to', 'reverse', 'limit', 'cursor', 'offset', 'snapshot'],
 ]);
 
-/** Whether `call` is a data call and `name` is an option of any data call. */
+/** Whether `call` is an SDK read or write method and `name` is an option of any such method. */
 export function isSharedOption(call: string, name: string): boolean {
   return DATA_CALL_OPTIONS.has(name) && (READS.has(call) || WRITES.has(call));
 }

@@ -34,7 +34,9 @@ export interface RefusedChange {
   readonly reason: string;
 }
 
-/** `records` holds null for a key with no value. For `missing`, see {@link RecordReport}. */
+/**
+ * Receives the records read for a backup (null for a key with no value), and the replicas that missed any of the reads.
+ */
 export type RecordsDone = (
   error: Error | null,
   records: readonly (ReplicaRecord | null)[],
@@ -95,7 +97,10 @@ export interface MemberReport extends MemberStatus, Membership {
   readonly goal: Membership | null;
   /** The membership after the current rebalance step; null if none is running. */
   readonly next: Membership | null;
-  /** False during the bulk copy. True once the outgoing replicas have stopped voting. */
+  /**
+   * False during a rebalance's bulk copy. True during its final catch-up, when the replicas being replaced no longer
+   * vote.
+   */
   readonly isSettling: boolean;
   /** This node's progress in the current rebalance step, from 0 to 1. */
   readonly moved: number;
@@ -137,7 +142,7 @@ export interface PolicyStep {
   readonly waitingFor: readonly string[];
   /** Share of the work that is done, 0 to 1. */
   readonly settledShare: number;
-  /** Keys whose copies differed. */
+  /** The number of keys whose replicas disagreed and had to be reconciled for the policy change. */
   readonly keys: number;
   /** Why the change was refused; otherwise empty. */
   readonly reason: string;
@@ -150,7 +155,7 @@ export interface ReportedSide {
   /** The node that coordinated the write, or the client that created it. */
   readonly writer: string;
   readonly writtenAtMs: number;
-  /** Undefined for a delete, or for a value that the ledger truncated. */
+  /** The written value. Undefined for a delete, or if the value was too large to record in full. */
   readonly value: unknown;
   readonly deleted: boolean;
   /** The value's length before truncation. */

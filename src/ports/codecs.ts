@@ -10,12 +10,15 @@ export interface Follows {
   readonly messages: readonly FollowMessage[];
 }
 
-/** A batch of owner-path writes together with its encoding. */
+/** A batch of consensus writes that skip the prepare round, together with its encoded bytes. */
 export interface PackedFollows extends Follows {
   readonly packed: Uint8Array;
 }
 
-/** Encodes a batch of owner-path writes. The same bytes are sent to replicas and appended to their write-ahead logs. */
+/**
+ * Encodes a batch of consensus writes that skip the prepare round. The same bytes are sent to replicas and appended to
+ * their write-ahead logs.
+ */
 export interface FollowCodec {
   pack(follows: Follows): Uint8Array;
   /** Throws if the bytes are malformed. */

@@ -33,7 +33,7 @@ export type RequestFrame =
   | (FrameHead & { readonly kind: 'forward'; readonly messages: readonly Request[] })
   | (FrameHead & { readonly kind: 'repair'; readonly messages: readonly RepairRequest[] });
 
-/** A batch of owner-path writes, replicated in one round trip. */
+/** A batch of consensus writes that skip the prepare round and are replicated in one round trip. */
 export interface FollowFrame extends FrameHead, PackedFollows {
   readonly kind: 'follow';
 }
@@ -98,7 +98,7 @@ export type ReplyFrame =
       readonly indexes: readonly number[];
       readonly replies: readonly RepairReply[];
     }
-  /** `users` is the epoch of the responder's user list. */
+  /** The reply to a heartbeat. `users` is the version number of the responder's user list. */
   | { readonly kind: 'heartbeat'; readonly sentMs: number; readonly clock: Micros; readonly users: number };
 
 /**

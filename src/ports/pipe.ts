@@ -8,7 +8,10 @@ export interface Hello {
   readonly cluster: string;
   readonly process: ProcessId;
   readonly policy: Policy;
-  /** If two nodes report different policies, the higher epoch is current. */
+  /**
+   * Increases with every policy change. If two nodes report different policies, the one with the higher epoch is
+   * current.
+   */
   readonly policyEpoch: number;
   /** The replication factor. */
   readonly replicas: number;
@@ -54,7 +57,7 @@ export interface PipeEvents {
   opened(hello: Hello): void;
   /** Called when the node sends an updated handshake, such as after a policy or membership change. */
   changed(hello: Hello): void;
-  /** `clock` is the node's clock when it sent this batch. */
+  /** Called with each batch of replies. `clock` is the node's time when it sent the batch. */
   replied(batch: readonly PipeReply[], clock: Micros): void;
   echoed(ids: readonly number[]): void;
   /** Called once when the stream closes or fails to open. */

@@ -37,17 +37,22 @@ export interface MetadataChange {
 /** A batch of replicated operations. The WAL stores its wire bytes instead of the resulting records. */
 export interface StoreFrame {
   readonly bytes: Uint8Array;
-  /** The resulting records, used to serve reads. */
+  /** The records that result from applying the batch of operations, used to serve reads. */
   readonly changes: readonly StoreChange[];
 }
 
-/** Recomputes a frame's records during WAL replay. Records that are already newer than the frame are left unchanged. */
+/**
+ * Reapplies a logged batch of operations during write-ahead log replay. Records newer than the batch are left
+ * unchanged.
+ */
 export interface FrameReplay {
   keysOf(bytes: Uint8Array): readonly string[];
   replay(bytes: Uint8Array, recordOf: (key: string) => ReplicaRecord | undefined): readonly StoreChange[];
 }
 
-/** An atomic write. `frames` apply first; if a key is also in `records`, that record is its newest. */
+/**
+ * A set of changes that is written atomically. If a key is in both `frames` and `records`, the entry in `records` wins.
+ */
 export interface StoreBatch {
   readonly frames?: readonly StoreFrame[];
   readonly records: readonly StoreChange[];
@@ -76,7 +81,10 @@ export interface Store {
   write(batch: StoreBatch, done: (error: Error | null) => void): void;
   /** Lists the keys in a range. Examines at most `limit` records, including those that hold only a promise. */
   list(range: KeyRange, limit: number, done: Done<KeyPage>): void;
-  /** Pages through all records in key order, including tombstones and bare promises. Pass '' as `after` to start. */
+  /**
+   * Pages through all records in key order, including tombstones and records with only a Paxos promise. Pass '' as
+   * `after` to start.
+   */
   scan(after: string, limit: number, done: Done<RecordPage>): void;
   /** Pages through the metadata entries with this name prefix, in byte order. Pass '' as `after` to start. */
   notes(space: MetadataSpace, prefix: string, after: string, limit: number, done: Done<readonly MetadataEntry[]>): void;

@@ -2,7 +2,7 @@
 
 /** The time constant of the moving average. Long enough to smooth out batching. */
 const DECAY_MS = 2_000;
-/** A safety factor: few values take longer than this multiple of the average. */
+/** The safety factor on predicted transfer times: few values take longer than this multiple of the average. */
 const SPREAD = 2;
 
 export class ThroughputEstimator {
@@ -16,7 +16,6 @@ export class ThroughputEstimator {
   /** @param busyBytes - the bytes in flight below which throughput reflects demand instead of capacity */
   constructor(private readonly busyBytes: number) {}
 
-  /** Bytes in flight. */
   get inFlightBytes(): number {
     return this.#inFlight;
   }
@@ -47,7 +46,7 @@ export class ThroughputEstimator {
     return ((waitingBytes + (this.#inFlight + bytes) * SPREAD) * this.#tookMs) / this.#doneBytes;
   }
 
-  /** Resets the estimate, which may be out of date by the next busy period. */
+  /** Discards the throughput measurements, which may be out of date by the next busy period. */
   #forget(): void {
     this.#sinceMs = undefined;
     this.#seenBytes = 0;

@@ -34,7 +34,9 @@ export interface ClientLimit extends TokenBucketOptions {
 }
 
 export const TOKEN_BUCKET: OptionNames<TokenBucketOptions> = { ratePerSecond: true, burst: true };
-/** Includes throttle and client limit options, so that callers can pass those objects unchanged. */
+/**
+ * The option names that TokenBucket accepts. The extra two let callers pass throttle or client limit options unchanged.
+ */
 const UNDERSTOOD = { ...TOKEN_BUCKET, maxWaiting: true, perByte: true } as const;
 
 /**
@@ -42,7 +44,7 @@ const UNDERSTOOD = { ...TOKEN_BUCKET, maxWaiting: true, perByte: true } as const
  * `retryAfterMs`.
  */
 const ROUNDING = 1e-9;
-/** A shorter wait could be lost to clock rounding and cause an endless retry loop. */
+/** The minimum retry delay. A shorter one could be lost to clock rounding and cause an endless retry loop. */
 const WAIT_LEAST_MS = 0.001;
 
 /**

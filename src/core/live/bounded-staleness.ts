@@ -49,7 +49,7 @@ export function staleBelowMs({ required, writes, reads }: Draw, heard: number): 
 }
 
 export class BoundedStaleness {
-  /** The sorted results of {@link staleBelowMs} for each level. */
+  /** For each consistency level, sorted: how long reads stayed stale after the write in each simulated trial. */
   readonly #times: Readonly<Record<Level, Float64Array>>;
 
   constructor(draws: readonly Draw[]) {

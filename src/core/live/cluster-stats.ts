@@ -28,7 +28,9 @@ export interface ClusterLive {
   readonly nodes: readonly NodeLive[];
   readonly levels: readonly LevelSample[];
   readonly counterfactual: Counterfactual;
-  /** The calibration error is the average over the nodes, weighted by their reads. */
+  /**
+   * Predicted and measured stale read rates per consistency level, averaged over the nodes and weighted by read count.
+   */
   readonly staleness: readonly StalenessEstimate[];
   readonly links: readonly (LiveLink & { readonly node: string })[];
   readonly hints: readonly (LiveHints & { readonly node: string })[];
@@ -90,7 +92,10 @@ export function clusterLive(watched: readonly Watched[]): ClusterLive {
   };
 }
 
-/** Prefers the higher epoch, then the unsettled report: a policy change is complete only when every node says so. */
+/**
+ * Whether to show policy report `a` instead of `b`. The higher epoch wins. On a tie, "still switching" wins, because a
+ * policy change is complete only when every node has finished it.
+ */
 function isFurther(a: LivePolicy, b: LivePolicy): boolean {
   return a.epoch !== b.epoch ? a.epoch > b.epoch : !a.settled && b.settled;
 }

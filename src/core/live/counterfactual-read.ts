@@ -74,7 +74,10 @@ export class CounterfactualRead {
     return this.#arrivals;
   }
 
-  /** Evaluates the replies so far. Outstanding replicas count as timed out. */
+  /**
+   * Returns the latency and staleness that each consistency level would have had. Replicas that have not replied count
+   * as timed out.
+   */
   observe(): ReadObservation {
     const { homes, begunAt, actual } = this.options;
     const level = (asked: Level): WouldAnswer | undefined => this.#atLevel(requiredReplicas(asked, homes.length));
@@ -95,7 +98,10 @@ export class CounterfactualRead {
     };
   }
 
-  /** Simulates a read of the local replica plus the fastest `required - 1` others. */
+  /**
+   * Returns the latency and staleness of a read that waits for `required` replicas: the local one and the fastest
+   * others. Returns undefined if too few replied.
+   */
   #atLevel(required: number): WouldAnswer | undefined {
     const own = this.#arrivals.find(({ node }) => node === this.options.self);
     if (own === undefined) return undefined;

@@ -5,7 +5,7 @@ import { LEVELS, perLevel, type Level } from '../level.js';
 import type { Behind, CounterfactualReads, CounterfactualWrites, StalenessEstimate } from './live-sample.js';
 import { StalenessCalibration } from './bounded-staleness.js';
 
-/** The milliseconds that a write took to reach each level; undefined if it never did. */
+/** The milliseconds until enough replicas acknowledged a write for each consistency level; undefined if too few did. */
 export type WriteObservation = Readonly<Record<Level, number | undefined>>;
 
 class BehindSum {

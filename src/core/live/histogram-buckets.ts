@@ -26,7 +26,8 @@ export class HistogramBuckets {
   indexOf(durationMs: number): number {
     const units = durationMs > 0 ? Math.min(this.#unitsMax, durationMs * this.options.unitsPerMs) : 0;
     if (units < this.#perOctave) return units | 0;
-    // The bit operations below need 32-bit values. Halving a duration moves it down by one octave.
+    // The bit operations below need 32-bit values, so halve a larger duration and add the number of buckets per power
+    // of two.
     if (units >= UINT32_RANGE) return this.#perOctave + this.indexOf(units / 2 / this.options.unitsPerMs);
     const shift = 31 - Math.clz32(units) - this.options.precisionBits;
     return shift * this.#perOctave + (units >>> shift);

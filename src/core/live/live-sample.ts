@@ -19,14 +19,14 @@ export interface LiveSample {
   readonly sequence: number;
   /** The end of the interval, in Unix milliseconds on the node's clock. */
   readonly atMs: number;
-  /** The actual length of the interval. */
+  /** The measured length of the sampling interval, nominally one second. */
   readonly seconds: number;
   readonly uptimeSeconds: number;
   /** Whether the node serves requests: it reaches a majority of the nodes and is not stopping. */
   readonly ready: boolean;
   readonly inFlightRequests: number;
   readonly policy: LivePolicy;
-  /** Always three entries: ONE, QUORUM and ALL. */
+  /** Traffic statistics for each consistency level, in the order ONE, QUORUM, ALL. */
   readonly levels: readonly LevelSample[];
   readonly counterfactual: Counterfactual;
   /** Staleness estimates for ONE, QUORUM and ALL. */
@@ -61,14 +61,14 @@ export interface Traffic {
   readonly latency: Latency;
   /** Failed requests by error code. CONDITION_FAILED counts as a success. */
   readonly errors: Readonly<Record<string, number>>;
-  /** Requests that succeeded under a PA policy with fewer replicas than their level requires. */
+  /** Requests that succeeded with fewer replicas than requested, which only availability-first (PA) policies allow. */
   readonly degraded: number;
 }
 
 export interface ReadTraffic extends Traffic {
   /** Reads at this level that were sampled and compared with all replicas. */
   readonly checked: number;
-  /** Checked reads that missed a write acknowledged before they started. */
+  /** The number of sampled reads that missed a write acknowledged before they started. */
   readonly stale: number;
 }
 
@@ -107,7 +107,10 @@ export interface CounterfactualLevel {
 
 export interface CounterfactualReplica {
   readonly node: string;
-  /** Latency is the round trip to the replica or, for the local replica, the wait for durability. */
+  /**
+   * Statistics of the sampled reads at this replica. Latency is the round trip or, for the local replica, the wait for
+   * a pending disk sync.
+   */
   readonly reads: CounterfactualReads;
 }
 
@@ -116,7 +119,7 @@ export interface CounterfactualReads {
   readonly asked: number;
   /** Requests for which enough replicas answered in time; the others would have failed. */
   readonly answered: number;
-  /** Answers that missed a write which had been acknowledged before. */
+  /** The number of sampled reads that would have missed an already acknowledged write. */
   readonly stale: number;
   /** `stale / answered`; absent if `answered` is 0. */
   readonly staleShare?: number | undefined;
@@ -140,7 +143,7 @@ export interface CounterfactualWrites {
   readonly asked: number;
   /** Writes for which enough replicas acknowledged in time to reach the level. */
   readonly answered: number;
-  /** Time until the level was reached. */
+  /** The time until enough replicas had acknowledged a write to satisfy this consistency level. */
   readonly latency: Latency;
 }
 
@@ -186,7 +189,7 @@ export interface LiveHints {
 export interface LiveRepair {
   /** The peer with which Merkle trees are being compared; absent between comparisons. */
   readonly comparing?: string | undefined;
-  /** The fraction of the key space compared with that peer, from 0 to 1. It is 1 between comparisons. */
+  /** The progress of the running anti-entropy comparison, from 0 to 1. It is 1 if none is running. */
   readonly progress: number;
   /** Completed anti-entropy comparisons since startup. `mended` counts the keys that they repaired. */
   readonly comparisons: number;

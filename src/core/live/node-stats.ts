@@ -93,7 +93,7 @@ export interface RequestStats {
   readonly level: Level;
   readonly outcome: 'ok' | ErrorCode;
   readonly count: number;
-  /** Requests whose level could not be met. */
+  /** Requests that succeeded with fewer replicas than their consistency level requires. */
   readonly degraded: number;
   readonly secondsSum: number;
   /** Non-cumulative counts for each of LATENCY_BOUNDS_SECONDS, plus an overflow bucket. */

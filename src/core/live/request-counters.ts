@@ -98,7 +98,7 @@ export class RequestCounters {
   }
 }
 
-/** Sums the cells' per-second counters. CONDITION_FAILED counts as a success. */
+/** Sums per-second request counters into one traffic summary. CONDITION_FAILED counts as a success. */
 function traffic(cells: readonly Cell[], seconds: number): Traffic {
   const latency = new LatencyCounts();
   const errors: Record<string, number> = {};

@@ -34,7 +34,7 @@ export class Sampler {
     return true;
   }
 
-  /** Resets the per-second cap. */
+  /** Resets the number of requests that may still be sampled. Call once per second. */
   second(): void {
     this.#allowed = this.perSecondMax();
   }

@@ -70,7 +70,8 @@ function entryAt(segment: Uint8Array, at: number, id: string, checksum: Checksum
  */
 export function isTorn(segment: Uint8Array, at: number, id: string, position: number, checksum: Checksum): boolean {
   if (at + ENTRY_HEAD_BYTES > segment.length || readUint64(segment, at + POSITION_AT) === position) return true;
-  // An intact entry here is left over from an earlier use of the segment.
+  // An entry with a valid checksum but another position is not torn: it is left over from before the segment file was
+  // reused.
   return isIncarnationAt(segment, at, packedIncarnation(id)) && entryAt(segment, at, id, checksum) === undefined;
 }
 

@@ -23,7 +23,9 @@ interface StatusDetails {
   readonly silent: readonly string[];
   /** The evidence that the node may have lost data. */
   readonly doubt: string;
-  /** The number of peers compared so far, including a fraction for the running comparison. */
+  /**
+   * The number of peers whose data this node has compared with its own. A comparison in progress counts as a fraction.
+   */
   readonly compared: number;
   readonly peers: number;
 }

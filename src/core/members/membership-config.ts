@@ -58,13 +58,16 @@ export function withoutLost(
   return { epoch: seats.epoch + jump, learner: null, logs, layout };
 }
 
-/** Makes a node the learner. Returns undefined if another node is the learner or this one stores no keys. */
+/**
+ * Marks a node as the learner: a non-voting member that is recovering its data. Returns undefined if another node is
+ * recovering or this one stores no keys.
+ */
 export function withLearner(seats: MembershipConfig, learner: VoterId): MembershipConfig | undefined {
   // Ignore a duplicate or delayed request. A node that loses data again comes back with a new WAL id.
   if (isLearning(seats, learner) || isRecoveredVoter(seats, learner)) return seats;
   if (seats.learner !== null && seats.learner.node !== learner.node) return undefined;
   if (seats.layout !== null && !keepsKeys(seats.layout, learner.node)) return undefined;
-  // Recovery takes priority: the rebalance is suspended until the learner votes.
+  // Data recovery takes priority: suspend the rebalance until the recovering node can vote again.
   const layout = seats.layout && withStepCancelled(seats.layout);
   return { ...seats, epoch: seats.epoch + 1, learner, layout };
 }
@@ -82,7 +85,10 @@ export function withVoter(seats: MembershipConfig, { node, log }: VoterId): Memb
   return hasStaleLearnerEntry(seats, { node, log }) ? { ...seats, epoch: seats.epoch + 1, learner: null } : seats;
 }
 
-/** Whether a delayed request from an earlier process made this voter a learner by mistake. Rule 18f undoes that. */
+/**
+ * Whether this voter is wrongly listed as a learner (non-voting), because a request sent before its restart arrived
+ * late (rule 18f).
+ */
 export function hasStaleLearnerEntry({ learner, logs }: MembershipConfig, { node, log }: VoterId): boolean {
   return learner?.node === node && learner.log !== log && logs[node] === log;
 }
@@ -112,8 +118,8 @@ export function withMembers(
   const asked = withChange(present, change, lost);
   if (typeof asked === 'string') return asked;
   const going = change.kind === 'remove' ? change.node : undefined;
-  // A learner blocks rebalancing and other recoveries, so clear it when it is removed. If it is alive and still stores
-  // keys, it asks to be the learner again.
+  // If the node being removed is the learner (a node recovering its data), cancel its recovery, which would block the
+  // rebalance. The node restarts recovery if it is alive and still stores keys.
   const learner = seats.learner?.node === going ? null : seats.learner;
   const next = going === undefined || learner !== null || answers(going) ? asked : withRemovalFirst(asked, going, lost);
   if (next === present && learner === seats.learner) return seats;
@@ -127,7 +133,10 @@ export function withNextStep(seats: MembershipConfig): MembershipConfig | undefi
   return { ...seats, epoch: seats.epoch + 1, layout: withNextPhase(layout) };
 }
 
-/** Restores the votes of outgoing replicas. Returns undefined if none has stopped voting. */
+/**
+ * Returns a rebalance step to its copy phase, so that the replicas being replaced vote again. Returns undefined if they
+ * still vote.
+ */
 export function withVotesRestored(seats: MembershipConfig): MembershipConfig | undefined {
   if (seats.layout?.move?.isSettling !== true) return undefined;
   return { ...seats, epoch: seats.epoch + 1, layout: withCopyRestarted(seats.layout) };

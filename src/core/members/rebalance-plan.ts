@@ -79,7 +79,9 @@ export function withRemovalFirst(layout: Layout, node: string, lost: readonly st
   return problem === undefined ? withGoal({ ...layout, move: { to, isSettling: false } }, goal) : layout;
 }
 
-/** Advances the rebalance by one phase: start copying, start settling, or finish the step. */
+/**
+ * Advances the rebalance by one phase: start the bulk copy, start the final catch-up, or switch to the new replicas.
+ */
 export function withNextPhase(layout: Layout): Layout {
   const { move, goal } = layout;
   if (move === null) {
@@ -90,12 +92,15 @@ export function withNextPhase(layout: Layout): Layout {
   return withGoal({ ...layout, ...move.to, move: null }, goal);
 }
 
-/** Cancels the running step, so outgoing replicas keep their keys (rule 18f). The target stays and is retried later. */
+/**
+ * Cancels the running rebalance step, so keys stay on their current replicas (rule 18f). The target membership is kept
+ * for a later retry.
+ */
 export function withStepCancelled(layout: Layout): Layout {
   return { ...layout, move: null };
 }
 
-/** Returns the running step to its copy phase. Data that was already copied is kept. */
+/** Returns the running rebalance step to its bulk copy phase. Data that was already copied is kept. */
 export function withCopyRestarted(layout: Layout): Layout {
   return { ...layout, move: layout.move && { ...layout.move, isSettling: false } };
 }

@@ -9,7 +9,7 @@ export interface WalPosition {
   readonly position: number;
 }
 
-/** A peer's WAL position, and the incarnation that reported it. */
+/** A peer's write-ahead log position, with the random id (incarnation) of the peer process that reported it. */
 export interface ReportedWalPosition extends WalPosition {
   readonly incarnation: string;
 }

@@ -32,9 +32,12 @@ type Link =
       readonly goodSinceMs: number;
     };
 
-/** A shorter silence never counts as a failure, whatever phi is. */
+/** A peer that is silent for less than this is never suspected, whatever the phi accrual detector reports. */
 const SILENCE_MIN_MS = 5 * HEARTBEAT_MS;
-/** A silence of this length restarts the probation period. */
+/**
+ * A recovered link must stay healthy for a probation period before it is trusted. A silence of this length restarts
+ * that period.
+ */
 const PROBATION_GAP_MS = SUSPECT_AFTER_MS / 2;
 /** The number of heartbeat intervals needed before phi is computed. */
 const ARRIVALS_MIN = 8;
@@ -44,12 +47,15 @@ export class PeerLiveness {
   #link: Link;
   #losses = 0;
 
-  /** All times must come from one monotonic clock, preferably an PauseAwareClock. */
+  /** All times must come from one monotonic clock, preferably a PauseAwareClock. */
   constructor(nowMs: number) {
     this.#link = { kind: 'down', sinceMs: nowMs };
   }
 
-  /** The number of recent failures, which determines the probation period. */
+  /**
+   * The number of recent link failures. The more there are, the longer a recovered link must stay healthy before it is
+   * trusted.
+   */
   get losses(): number {
     return this.#losses;
   }

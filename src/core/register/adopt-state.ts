@@ -3,16 +3,19 @@ import { compareBallots, maxBallot, NO_BALLOT, type Ballot } from './ballot.js';
 import type { Promised } from './peer-message.js';
 import { State } from './state.js';
 
-/** A state supplied by repair, such as a hint, with its accepted ballot (rule 16). */
+/**
+ * A key's state and accepted ballot that repair (such as hinted handoff) offers to a consensus round as a candidate
+ * (rule 16).
+ */
 export interface Seed {
   readonly ballot: Ballot;
   readonly state: State;
 }
 
 /**
- * Returns the state with the highest accepted ballot, raising its window floor if it was written without a prepare. A
- * seed counts only if it is above every replica's ballot floor; otherwise it could resurrect a deleted value (scenario
- * D5).
+ * Returns the state with the highest accepted ballot. A last-writer-wins state has no operation history, so its
+ * deduplication cutoff (`windowFloor`) is raised. A state offered by repair (`seed`) counts only if it is newer than
+ * every purged tombstone; otherwise it could resurrect a deleted value (scenario D5).
  */
 export function adopt(promises: readonly Promised[], seed?: Seed): { readonly accepted: Ballot; readonly base: State } {
   let best = promises[0]!;

@@ -18,7 +18,7 @@ export interface ProcessId {
 
 export interface Ballot extends ProcessId {
   readonly time: Micros;
-  /** 0 for a prepared ballot. The key's owner increments it for each further write. */
+  /** A counter that is 0 after a prepare round and increases with each following write that skips the prepare round. */
   readonly sub: number;
 }
 
@@ -58,7 +58,10 @@ export function isNone(ballot: Ballot): boolean {
   return ballot.time === 0;
 }
 
-/** The owner's next ballot. Nothing lies between a ballot and its successor. */
+/**
+ * Returns the next higher ballot. No ballot lies between the two, so the key's owner can use it without a prepare
+ * round.
+ */
 export function successor(ballot: Ballot): Ballot {
   return { time: ballot.time, node: ballot.node, incarnation: ballot.incarnation, sub: ballot.sub + 1 };
 }

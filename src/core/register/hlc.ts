@@ -20,7 +20,10 @@ export class HybridClock {
     return next;
   }
 
-  /** Resets the clock. The caller must switch to a new incarnation, because times may repeat. */
+  /**
+   * Resets this clock to the wall clock. Times may then repeat, so the caller must take a new process id (incarnation)
+   * to keep ballots unique.
+   */
   restart(physical: Micros): Micros {
     this.#last = physical;
     return physical;
@@ -55,14 +58,16 @@ export class BallotGenerator {
   }
 
   /**
-   * Returns an unused ballot later than the clock and `above`. It may be below an earlier far-future ballot (rule 1).
+   * Returns an unused ballot for the key, no earlier than the clock and later than `above`. Successive results need not
+   * increase (rule 1).
    */
   mint(key: string, physical: Micros, above: Micros = 0): Ballot {
     const clock = this.#tick(physical);
     const lowest = Math.max(clock, above + 1);
     let time = this.#notMinted(key, lowest);
     if (time > lowest + STEP_ABOVE) {
-      // Replicas would reject a jump this large. Under a new incarnation, every time is unused.
+      // Skipping the used times would put the ballot too far ahead for replicas. Take a new process id instead, under
+      // which no time is used yet.
       this.#renewIncarnation();
       time = lowest;
     }
@@ -70,7 +75,7 @@ export class BallotGenerator {
     return { time, node: this.#node, incarnation: this.#incarnation, sub: 0 };
   }
 
-  /** Returns the first time at or after `from` that this incarnation has not used for the key. */
+  /** Returns the first time at or after `from` that this process has not used in a ballot for the key. */
   #notMinted(key: string, from: Micros): Micros {
     const ahead = this.#ahead.get(key) ?? [];
     let time = from;
@@ -86,12 +91,16 @@ export class BallotGenerator {
   #tick(physical: Micros): Micros {
     const time = this.#clock.tick(physical);
     if (time !== undefined) return time;
-    // The wall clock jumped back by more than the bound. Times may repeat, so a new incarnation keeps ballots unique.
+    // The wall clock jumped back by more than the maximum skew. Times may repeat, so take a new process id to keep
+    // ballots unique.
     this.#renewIncarnation();
     return this.#clock.restart(physical);
   }
 
-  /** Records a future time as used. Distant ranges stay separate, so that skipping one does not jump far ahead. */
+  /**
+   * Records that a ballot for the key used a future time. Only nearby times are merged into a range, so that the times
+   * between distant ones stay available.
+   */
   #remember(key: string, time: Micros, clock: Micros): void {
     if (this.#ahead.size >= AHEAD_PRUNE_SIZE) {
       for (const [name, ranges] of this.#ahead) if (ranges.every(({ last }) => last < clock)) this.#ahead.delete(name);

@@ -8,13 +8,13 @@ import type { ReplyOrSilence } from './peer-message.js';
 
 export type LwwStep =
   | { readonly do: 'finish' }
-  /** Too many replicas have promised a higher ballot: retry the same operation on the slow path. */
+  /** Too many replicas have promised a higher ballot: retry the write with a full prepare and accept round. */
   | { readonly do: 'prepare' }
   | { readonly do: 'fail' };
 
 export class LwwWrite {
   #accepted = 0;
-  /** A bitmask of the replicas that hold a newer write. They count towards the level. */
+  /** A bitmask of the replicas that hold a newer write. Their replies count as acknowledgements. */
   #superseded = 0;
   #refused = 0;
   /** A bitmask of the replicas that rejected the write because of overload, a stale epoch or clock skew. */

@@ -12,16 +12,19 @@ export type Outcome =
       readonly version: Version;
       /** Whether the key had a value before. */
       readonly existed: boolean;
-      /** True if the previous value came from an LWW write, which caps the guarantee at `quorum` (rule 12). */
+      /**
+       * True if the previous value was written by last-writer-wins, so this outcome cannot be reported as linearizable
+       * (rule 12).
+       */
       readonly weak: boolean;
-      /** True if this is an earlier attempt's outcome, found in the operation window. */
+      /** True if the operation is a retry and this is the recorded outcome of an earlier attempt. */
       readonly replayed: boolean;
       /** True for an LWW write that was skipped because a later operation was already applied. */
       readonly superseded?: boolean;
     }
   /** The operation id was already used with a different payload. */
   | { readonly kind: 'op-mismatch' }
-  /** The operation predates the window, so it is unknown whether it was already applied. */
+  /** The operation is older than the key's deduplication history, so it is unknown whether it was already applied. */
   | { readonly kind: 'too-old'; readonly floor: Micros };
 
 /** The outcome of an operation that was applied or whose condition failed. */
@@ -30,11 +33,11 @@ export type Decided = Extract<Outcome, { readonly kind: 'applied' | 'mismatch' }
 export interface ApplyContext {
   /** The ballot the new state will be proposed under. */
   readonly ballot: Ballot;
-  /** The key's owner in the new state. */
+  /** The process that may write the key next without a prepare round. */
   readonly owner: ProcessId | null;
-  /** The coordinator's clock: decides expiry and the age of window entries. */
+  /** The coordinator's current time, used to expire values and deduplication entries. */
   readonly now: Micros;
-  /** The maximum number of entries in the operation window. */
+  /** The maximum number of operations remembered per key to deduplicate retries. */
   readonly windowSize: number;
   readonly lifetime: Micros;
 }
@@ -48,7 +51,10 @@ interface Applied {
 
 type Draft = { -readonly [Field in keyof StateFields]: StateFields[Field] };
 
-/** Applies operations in order. An operation already in the window returns its recorded outcome instead. */
+/**
+ * Applies operations to a key's state in order. A retried operation returns its recorded outcome and is not applied
+ * again.
+ */
 export function applyOperations(base: State, operations: readonly Operation[], context: ApplyContext): Applied {
   const draft = draftOf(base, context.owner);
   const outcomes = new Array<Outcome>(operations.length);
@@ -57,7 +63,8 @@ export function applyOperations(base: State, operations: readonly Operation[], c
     const op = operations[index]!;
     const known = recall(draft, op) ?? overtaken(draft, op, context.now);
     changed ||= known === undefined;
-    // An LWW write keeps the same version even if it falls back to the slow path.
+    // A last-writer-wins write takes its version from its operation id, so the version is the same if it is retried
+    // through consensus.
     const version = op.form === 'latency' ? versionOf(op.id, 0) : versionOf(context.ballot, index);
     outcomes[index] = known ?? applyOne(draft, op, version, context);
   }
@@ -106,9 +113,9 @@ function recall(draft: Draft, op: Operation): Outcome | undefined {
 }
 
 /**
- * Returns a superseded outcome if a later operation has been applied. An acknowledged LWW write can be lost without a
- * trace in the window, and a delayed duplicate must not undo newer writes. A timestamp after `now` comes from a fast
- * clock, so it counts as later only within the same process.
+ * Returns a "superseded" outcome for a last-writer-wins write if a later operation has been applied, so that a delayed
+ * duplicate cannot undo newer writes. Deduplication alone may miss such a duplicate. A timestamp after `now` comes from
+ * a fast clock, so it counts as later only if the same process created both operations.
  */
 function overtaken({ window }: Draft, { form, id }: Operation, now: Micros): Outcome | undefined {
   if (form !== 'latency') return undefined;

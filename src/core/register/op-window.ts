@@ -40,9 +40,9 @@ export interface WindowEntry {
   readonly applied: boolean;
   /** Whether the key had a value before. */
   readonly existed: boolean;
-  /** True if the outcome depends on an LWW write, which caps the guarantee at `quorum` (rule 12). */
+  /** True if the outcome depends on a last-writer-wins write, so it cannot be reported as linearizable (rule 12). */
   readonly weak: boolean;
-  /** The version created, or the one that failed the comparison. */
+  /** The version that the operation created or, if its condition failed, the key's version at that time. */
   readonly version: Version;
 }
 
@@ -69,7 +69,10 @@ const EXISTED = 2;
 const WEAK = 4;
 const KNOWN_FLAGS = APPLIED | EXISTED | WEAK;
 
-/** Table indexes take one byte, and every entry may add a row to both tables. */
+/**
+ * The maximum entries in a deduplication window. Entries refer to lookup tables by one-byte indexes, which limits their
+ * number.
+ */
 export const WINDOW_ENTRIES_MAX = 127;
 
 const allocateBytes = slabAllocator(2_048);
@@ -79,7 +82,7 @@ export class OpWindow {
     return EMPTY;
   }
 
-  /** Validates untrusted bytes. Returns undefined if they are not a well-formed window. */
+  /** Decodes a deduplication window from untrusted bytes. Returns undefined if they are malformed. */
   static fromBytes(bytes: Uint8Array): OpWindow | undefined {
     return isWindow(bytes) ? new OpWindow(bytes) : undefined;
   }
@@ -91,7 +94,7 @@ export class OpWindow {
     return (this.bytes.length - firstEntry(this.bytes)) / ENTRY_BYTES;
   }
 
-  /** Returns the operation's entry, if it is still in the window. */
+  /** Returns the operation's recorded outcome, or undefined if it was never recorded or has been evicted. */
   find({ time, incarnation }: Pick<Ballot, 'time' | 'incarnation'>): WindowEntry | undefined {
     const { bytes } = this;
     const lastByte = time & 0xff;
@@ -103,7 +106,7 @@ export class OpWindow {
     return undefined;
   }
 
-  /** Whether an operation in the window created or observed this version. */
+  /** Whether any recorded operation created or observed this version. */
   names(version: Version): boolean {
     const { bytes } = this;
     for (let at = firstEntry(bytes); at < bytes.length; at += ENTRY_BYTES) {
@@ -114,7 +117,7 @@ export class OpWindow {
     return false;
   }
 
-  /** The largest opTime in the window; 0 if it is empty. */
+  /** The timestamp of the newest recorded operation; 0 if there is none. */
   get latest(): Micros {
     const { bytes } = this;
     let latest = 0;
@@ -169,7 +172,7 @@ function dropOldest(count: number): Micros {
   return time;
 }
 
-/** Compacts the process or origin table while a new window is built, keeping only rows that are still referenced. */
+/** Compacts one of a deduplication window's lookup tables, keeping only the rows that its entries still refer to. */
 class Table {
   /** The old index of each retained row. */
   readonly kept = new Uint8Array(WINDOW_ENTRIES_MAX);
@@ -192,7 +195,7 @@ class Table {
 const processes = new Table();
 const origins = new Table();
 
-/** Encodes a window from the `count` retained entries of `old` plus `entry`. */
+/** Encodes a new deduplication window from the `count` retained entries of `old` plus `entry`. */
 function windowOf(old: Uint8Array, count: number, entry: WindowEntry): Uint8Array {
   processes.count = origins.count = 0;
   for (let i = 0; i < count && (processes.count < old[0]! || origins.count < old[1]!); i += 1) {
@@ -248,7 +251,10 @@ function copy(from: Uint8Array, at: number, bytes: Uint8Array, to: number, lengt
   for (let i = 0; i < length; i += 1) bytes[to + i] = from[at + i]!;
 }
 
-/** Writes the last entry, its process and its origin. */
+/**
+ * Encodes `entry` at the end of `bytes`, and fills in the two lookup table rows (`process`, `origin`) that it refers
+ * to.
+ */
 function writeEntry(bytes: Uint8Array, entry: WindowEntry, process: number, origin: number): void {
   const { version } = entry;
   const at = bytes.length - ENTRY_BYTES;
@@ -287,7 +293,7 @@ function versionAt(bytes: Uint8Array, at: number): Version {
   };
 }
 
-/** Checks the length, the flags, the table indexes, and that all times are safe integers. */
+/** Whether the bytes are a valid deduplication window: checks the length, flags, table indexes and timestamps. */
 function isWindow(bytes: Uint8Array): boolean {
   if (bytes.length === 0) return true;
   if (bytes.length < HEAD_BYTES) return false;

@@ -36,7 +36,7 @@ export const KEEP_EXPIRY = -1;
 export type Form = 'consensus' | 'blind' | 'latency';
 
 export interface Operation {
-  /** The operation id, in the form of a ballot: (opTime, creator, creator's incarnation, 0). */
+  /** The unique operation id: its creation time and creating process, in the form of a ballot. */
   readonly id: Ballot;
   readonly form: Form;
   readonly mutation: Mutation;
@@ -44,9 +44,9 @@ export interface Operation {
 }
 
 /**
- * The mutation that `resolve` sends under another operation's id: a delete whose condition always fails. If that
- * operation is in the window, its outcome is returned. Otherwise it is recorded as failed (docs/protocol.md rule 7c),
- * so that no attempt still in flight can take effect.
+ * The no-op that `resolve` sends under an earlier write's id to learn that write's outcome: a delete whose condition
+ * always fails. If the write was recorded, deduplication returns its outcome. Otherwise the id is recorded as failed
+ * (docs/protocol.md rule 7c), so that no attempt still in flight can take effect.
  */
 export const LOOK_UP: Mutation = Object.freeze({ kind: 'delete', expect: NO_VERSION });
 

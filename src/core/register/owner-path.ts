@@ -16,13 +16,13 @@ import type { Operation } from './operation.js';
 import { highest, type ReplicaRecord } from './register.js';
 import type { State } from './state.js';
 
-/** The inputs that replicas need to compute the same state as the owner. Sent once per frame. */
+/** The inputs that replicas need to compute the same state as the coordinator. Sent once per batch of writes. */
 export interface FollowContext {
-  /** The coordinator's clock: decides expiry and the age of window entries. */
+  /** The coordinator's current time, used to expire values and deduplication entries. */
   readonly now: Micros;
-  /** The maximum number of entries in the operation window (rule 13). */
+  /** The maximum number of operations remembered per key to deduplicate retries (rule 13). */
   readonly windowSize: number;
-  /** Lifetime of operations (rule 14). */
+  /** How long an operation is remembered to deduplicate retries (rule 14). */
   readonly lifetime: Micros;
 }
 
@@ -45,9 +45,7 @@ export interface Followed {
 export interface OwnerTerms {
   readonly self: ProcessId;
   readonly operation: Operation;
-  /**
-   * The ballot that the caller's session has seen. An older local record cannot be used, as the write must exceed it.
-   */
+  /** The latest ballot that the caller's session has seen for the key. The write's ballot must be higher. */
   readonly above?: Ballot | undefined;
 }
 
@@ -58,7 +56,8 @@ export function ownerBallot(record: ReplicaRecord, { self, operation, above }: O
   if (above !== undefined && compareBallots(accepted, above) < 0) return undefined;
   const ballot = nextBallot(record);
   if (ballot === undefined) return undefined;
-  // An operation that may also be sent as an LWW write must commit above its own id, or it could apply twice.
+  // This write may also be sent as last-writer-wins, with its id as the ballot. Require a higher ballot here, or that
+  // copy could apply it again.
   return operation.form !== 'consensus' && compareBallots(ballot, operation.id) <= 0 ? undefined : ballot;
 }
 

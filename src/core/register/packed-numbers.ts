@@ -1,4 +1,4 @@
-/** Reads and writes big-endian integers and 8-byte incarnations, without bounds checks. */
+/** Reads and writes big-endian integers and 8-byte process ids (incarnations), without bounds checks. */
 
 const WORD = 0x1_0000_0000;
 
@@ -22,7 +22,7 @@ export function readUint32(bytes: Uint8Array, at: number): number {
   return ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0;
 }
 
-/** `value`: an integer from 0 to 2^53 - 1. */
+/** Writes an integer from 0 to 2^53 - 1 as eight big-endian bytes. */
 export function writeUint64(bytes: Uint8Array, at: number, value: number): void {
   writeUint32(bytes, at, Math.floor(value / WORD));
   writeUint32(bytes, at + 4, value >>> 0);
@@ -37,7 +37,7 @@ export const INCARNATION_BYTES = 8;
 const WORD_DIGITS = 8;
 const DIGIT_NINE = '9'.charCodeAt(0);
 
-/** An incarnation parsed into two 32-bit words. */
+/** A random 64-bit process id (incarnation), parsed from hexadecimal into two 32-bit words. */
 interface PackedIncarnation {
   readonly high: number;
   readonly low: number;
@@ -46,7 +46,7 @@ interface PackedIncarnation {
   readonly isWellFormed: boolean;
 }
 
-/** A direct-mapped cache of parsed incarnations. A few processes write most states, so it rarely misses. */
+/** A direct-mapped cache of parsed process ids. A few processes make most writes, so it rarely misses. */
 const known = new Array<PackedIncarnation | undefined>(1_024).fill(undefined);
 
 export function packedIncarnation(text: string): PackedIncarnation {

@@ -51,11 +51,14 @@ export interface Promised {
   readonly state: State | null;
   readonly maxOpTime: Micros;
   readonly incarnation: string;
-  /** The replica's ballot floor if it has no accepted state; otherwise NO_BALLOT. */
+  /**
+   * An upper bound on the ballots of the tombstones that the replica has purged. NO_BALLOT if it has a state for this
+   * key.
+   */
   readonly floor: Ballot;
 }
 
-/** The state is durable at this replica under this ballot. */
+/** A successful reply to an accept request: the replica has synced the proposed state to disk. */
 interface Accepted {
   readonly kind: 'accepted';
 }

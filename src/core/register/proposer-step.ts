@@ -6,12 +6,12 @@ import type { State } from './state.js';
 
 export interface ProposerOptions {
   readonly self: ProcessId;
-  /** The key's home replicas in ring order; this process is one of them. */
+  /** The ids of the key's replicas in hash ring order, including this node. */
   readonly replicas: readonly string[];
   readonly operations: readonly Operation[];
   /** For each operation, whether an earlier attempt of this coordinator may have applied it. */
   readonly mayHaveApplied?: readonly boolean[] | undefined;
-  /** Level ALL: once chosen, wait for the other replicas too (rule 10). */
+  /** True at consistency level ALL: after a majority has accepted, wait for the remaining replicas too (rule 10). */
   readonly waitForAll: boolean;
   readonly windowSize: number;
   readonly lifetime: Micros;
@@ -26,7 +26,10 @@ export interface ProposerOptions {
 }
 
 export type Step =
-  /** Send an accept to every replica, the local one first. `base` is the adopted ballot, or NO_BALLOT. */
+  /**
+   * Send an accept to every replica, the local one first. `base` is the ballot of the state that the proposal builds
+   * on, or NO_BALLOT.
+   */
   | {
       readonly do: 'accept';
       readonly ballot: Ballot;
@@ -34,7 +37,10 @@ export type Step =
       readonly above: Ballot;
       readonly base: Ballot;
     }
-  /** Send a prepare. `above` is the ballot being outbid, which justifies a ballot ahead of the clock (rule 1). */
+  /**
+   * Send a prepare. `above` is the existing ballot to exceed; citing it lets replicas allow a ballot that is ahead of
+   * their clocks (rule 1).
+   */
   | { readonly do: 'prepare'; readonly ballot: Ballot; readonly above: Ballot }
   /** The round failed. Retry with a new ballot after a random backoff, unless the deadline has passed. */
   | { readonly do: 'retry' }

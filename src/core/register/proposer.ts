@@ -37,13 +37,16 @@ export class Proposer {
   #base: Ballot = NO_BALLOT;
   #promises: (Promised | undefined)[] = [];
   #accepted = 0;
-  /** Replicas that hold a later state. They count towards ALL but not towards the majority (rule 6c, scenario D6). */
+  /**
+   * A bitmask of the replicas that hold a newer state. They count as acknowledgements at level ALL, but not as votes
+   * for this proposal (rule 6c).
+   */
   #superseded = 0;
   #refused = 0;
   #unreachable = 0;
   #unheard = 0;
   readonly #seen: SeenBallots;
-  /** The ballot that this attempt outbids. */
+  /** The competing ballot that this attempt's ballot must exceed. */
   #above: Ballot = NO_BALLOT;
   #outcomes: readonly Outcome[] = [];
   #sent: readonly boolean[];
@@ -71,7 +74,10 @@ export class Proposer {
     return this.#phase === 'chosen';
   }
 
-  /** True if a write at ALL was chosen but a higher promise blocks a replica, which then needs repair (rule 10). */
+  /**
+   * True if a majority accepted a write at level ALL, but one replica rejected it for a higher promised ballot and
+   * needs repair (rule 10).
+   */
   get isBlocked(): boolean {
     return this.#isBlocked;
   }
@@ -94,22 +100,22 @@ export class Proposer {
     return this.#outcomes;
   }
 
-  /** The chosen ballot and state, for reads that ran an identity round. */
+  /** The ballot and state that a majority accepted. A read that needed a consensus round returns this state. */
   get chosen(): { readonly ballot: Ballot; readonly state: State } {
     return { ballot: this.#ballot, state: this.#state };
   }
 
-  /** The largest `maxOpTime` in the promises received. */
+  /** The latest operation timestamp that any replica reported in the prepare round. */
   get maxOpTime(): Micros {
     return this.#promises.reduce((latest, promise) => Math.max(latest, promise?.maxOpTime ?? 0), 0);
   }
 
-  /** Home replicas known to hold the chosen state under its ballot. */
+  /** A bitmask of the replicas known to have accepted the proposal. */
   get acceptedMask(): number {
     return this.#accepted;
   }
 
-  /** Home replicas known to hold the chosen state or a later one. */
+  /** A bitmask of the replicas known to hold the proposed state or a newer one. */
   get acknowledgedMask(): number {
     return this.#accepted | this.#superseded;
   }
@@ -119,7 +125,7 @@ export class Proposer {
     return this.#seen.above;
   }
 
-  /** The clock skew rejection that cost the last round its majority, if any. */
+  /** The clock skew that a replica reported, if the last round failed because of it. */
   get skew(): Skew | undefined {
     return this.#seen.skew;
   }
@@ -177,7 +183,7 @@ export class Proposer {
     return this.#retry(this.#unheard | this.#unreachable);
   }
 
-  /** The caller's deadline has passed. */
+  /** Ends the proposal when the request's deadline passes. It fails unless a majority has already accepted. */
   onDeadline(): Step | undefined {
     if (this.#phase === 'chosen') return this.#finish();
     if (this.#phase === 'finished') return undefined;
@@ -214,8 +220,8 @@ export class Proposer {
     this.#base = accepted;
     this.#apply(base, this.#ballot, this.#nextOwner(), now);
     const agreed = promises.every((promise) => sameBallot(promise.accepted, accepted));
-    // A superseded LWW write still needs an accept round: a replica may hold it under a higher ballot than the
-    // winner's.
+    // If a last-writer-wins write was skipped as outdated, still run the accept round: a replica may hold that write
+    // under a higher ballot than the current value's.
     const supersedes = this.#outcomes.some((outcome) => outcome.kind === 'applied' && outcome.superseded === true);
     if (this.#state !== base || !agreed || supersedes || this.#options.waitForAll) return this.#propose(this.#ballot);
     // Skip the accept round: the state is unchanged and a majority already holds it (rule 7d).
@@ -240,7 +246,8 @@ export class Proposer {
     if ((acknowledged | absent) === this.#everyone) return this.#finish();
     const blocked = this.#refused & ~acknowledged & ~absent;
     if (blocked === 0) return undefined;
-    // An identity round at ALL exists to update every replica, so retry with a higher ballot.
+    // A replica rejected the accept. A round with no operations only serves to copy the current value to every replica,
+    // so retry with a higher ballot.
     if (this.#options.operations.length === 0) return this.#retry(this.#unreachable);
     this.#isBlocked = true;
     return this.#finish();
@@ -273,7 +280,10 @@ export class Proposer {
     this.#outcomes = outcomes;
   }
 
-  /** Picks the key's primary as the next owner if it promised, and otherwise this process (rule 7c). */
+  /**
+   * Picks the process that may skip the prepare round on the next write: the key's primary replica if it promised,
+   * otherwise this process (rule 7c).
+   */
   #nextOwner(): ProcessId {
     const { self, replicas } = this.#options;
     const primary = this.#promises[0];
@@ -289,7 +299,10 @@ export class Proposer {
     return this.#isMajorityLost(this.#unreachable) ? this.#fail('unavailable') : this.#retry(this.#unreachable);
   }
 
-  /** Records a failed round. An identity round at ALL needs every replica; other rounds need a majority. */
+  /**
+   * Records a failed round. A round that only rewrites the current value at level ALL needs every replica; other rounds
+   * need a majority.
+   */
   #attemptFailed(absent: number): void {
     const needsAll = this.#options.waitForAll && this.#options.operations.length === 0;
     this.#seen.attemptFailed((lost) => needsAll || this.#isMajorityLost(absent | lost));

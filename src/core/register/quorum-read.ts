@@ -31,7 +31,7 @@ export interface ReadResult {
   readonly state: State | null;
   /** A bitmask of the replicas known to hold this exact ballot. */
   readonly holding: number;
-  /** A bitmask of the replicas that count towards the level. */
+  /** A bitmask of the replicas whose replies count towards the requested consistency level. */
   readonly answered: number;
 }
 
@@ -44,7 +44,10 @@ export class QuorumRead {
   #answered = 0;
   /** A bitmask of the replicas that were unreachable or refused. */
   #silent = 0;
-  /** Replicas that answered read repair with a later write. They count towards ALL but not the majority (rule 10). */
+  /**
+   * A bitmask of the replicas that rejected read repair because they hold a newer write. They count as replies at level
+   * ALL, but not as votes for the repaired state (rule 10).
+   */
   #superseded = 0;
   #asked = 0;
   #repairing = false;
@@ -102,7 +105,7 @@ export class QuorumRead {
     return this.#decide();
   }
 
-  /** Handles a read repair timeout by falling back to an identity round. */
+  /** Handles a read repair timeout by falling back to a full consensus round that rewrites the current value. */
   onRepairLate(): ReadStep | undefined {
     return this.#repairing ? { do: 'identity' } : undefined;
   }

@@ -19,7 +19,7 @@ export interface ReplicaRecord {
   readonly accepted: Ballot;
   /** Null if and only if nothing was accepted. */
   readonly state: State | null;
-  /** The largest opTime or windowFloor of any state ever accepted here. */
+  /** An upper bound on the timestamps of all operations that this replica has ever accepted for the key. */
   readonly maxOpTime: Micros;
 }
 
@@ -29,7 +29,10 @@ export interface ReplicaContext {
   readonly now: Micros;
   /** The maximum clock skew (D in rule 1). */
   readonly clockBound: Micros;
-  /** The ballot floor: an upper bound on all records removed by tombstone collection (F in rule 17). */
+  /**
+   * An upper bound on the ballots of all purged tombstones. A key with no state rejects ballots up to it, so deleted
+   * values cannot return (rule 17).
+   */
   readonly floor: Ballot;
 }
 
@@ -44,7 +47,10 @@ export const STEP_ABOVE: Micros = 1_000;
 export interface Precedent {
   /** A ballot that another replica has promised or accepted. */
   readonly above: Ballot;
-  /** The coordinator's clock. The justification is ignored if this clock is itself too fast. */
+  /**
+   * The coordinator's current time. If it is too far ahead of the replica's, the replica makes no exception to its
+   * clock skew check.
+   */
   readonly clock: Micros;
 }
 
@@ -81,7 +87,10 @@ export function emptyRecord(floor: Ballot): ReplicaRecord {
   return { promised: floor, accepted: NO_BALLOT, state: null, maxOpTime: floor.time };
 }
 
-/** Raises a record with no accepted state to the ballot floor, so that it rejects older ballots. */
+/**
+ * Raises an empty record's promise to `floor`, the highest ballot of any purged tombstone, so that a delayed write
+ * cannot restore a deleted key.
+ */
 export function atFloor(record: ReplicaRecord, floor: Ballot): ReplicaRecord {
   if (!isNone(record.accepted) || isNone(floor)) return record;
   return {
@@ -137,7 +146,10 @@ export function highest(record: ReplicaRecord): Ballot {
   return maxBallot(record.promised, record.accepted);
 }
 
-/** Returns the justification for outbidding `above`, or undefined if `above` is not in the future and needs none. */
+/**
+ * Returns the evidence that replicas need to allow a ballot ahead of their clocks: the existing ballot `above`. Returns
+ * undefined if `above` is not in the future.
+ */
 export function precedentOf(above: Ballot, clock: Micros): Precedent | undefined {
   return above.time > clock ? { above, clock } : undefined;
 }
@@ -159,7 +171,10 @@ function refuseBallot(
   return ballot.time <= latest || isPreceded(ballot, precedent, latest) ? null : { kind: 'skew', clock };
 }
 
-/** Whether `precedent` justifies the ballot. `latest` is the replica's clock plus the maximum skew. */
+/**
+ * Whether a future ballot is allowed because it only just exceeds one that another replica holds. `latest` is the local
+ * time plus the maximum skew.
+ */
 function isPreceded(ballot: Ballot, precedent: Precedent | undefined, latest: Micros): boolean {
   return precedent !== undefined && precedent.clock <= latest && ballot.time <= precedent.above.time + STEP_ABOVE;
 }

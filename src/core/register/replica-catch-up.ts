@@ -40,7 +40,10 @@ export function mergeForLearner(
   return atFloor({ promised: kept.accepted, accepted: kept.accepted, state: kept.state, maxOpTime: latest }, floor);
 }
 
-/** Whether the record has a promise or a `maxOpTime` beyond its accepted state. Merkle trees show neither. */
+/**
+ * Whether the record has a promised ballot or operation timestamp newer than its accepted state. Merkle tree comparison
+ * cannot detect either.
+ */
 export function isAhead({ promised, accepted, state, maxOpTime }: ReplicaRecord): boolean {
   return !sameBallot(promised, accepted) || maxOpTime > (state?.opTimeMax ?? 0);
 }

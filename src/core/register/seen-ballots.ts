@@ -30,7 +30,7 @@ export class SeenBallots {
     return this.#skewed;
   }
 
-  /** The clock skew rejection that cost the last attempt its majority, if any. */
+  /** The clock skew that a replica reported, if the last attempt failed because of it. */
   get skew(): Skew | undefined {
     return this.#skew;
   }

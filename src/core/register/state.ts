@@ -15,16 +15,22 @@ export interface StateFields {
   readonly expiresAt: Micros;
   /** The process that may write the key without a prepare round (rule 6). */
   readonly owner: ProcessId | null;
-  /** True if written without a prepare round. A proposer that adopts the state must raise `windowFloor` (rule 7a). */
+  /**
+   * True if written without reading the previous state, so the deduplication history of earlier operations is missing
+   * (rule 7a).
+   */
   readonly blind: boolean;
-  /** True if the value comes from a last-writer-wins write, which caps the guarantee at `quorum` (rule 12). */
+  /** True if the value was written by last-writer-wins, so reads of it cannot be reported as linearizable (rule 12). */
   readonly weak: boolean;
   readonly window: OpWindow;
-  /** Operations at or before this time may have been evicted from the window. */
+  /**
+   * Operations at or before this time may have been evicted from the deduplication window, so their retries may go
+   * unrecognized.
+   */
   readonly windowFloor: Micros;
 }
 
-/** An encoded state, with the offsets of its window and value. */
+/** A key's encoded state, with the byte offsets of its deduplication window and value. */
 interface PackedState {
   readonly bytes: Uint8Array;
   readonly windowAt: number;
@@ -43,7 +49,8 @@ export class State implements StateFields {
   readonly blind: boolean;
   readonly weak: boolean;
   readonly windowFloor: Micros;
-  // Once the state is encoded, these two are released and the getters return views into the encoded bytes.
+  // Once the state is encoded, `#value` and `#window` are cleared and their getters return views into the encoded
+  // bytes.
   #value: Uint8Array | null = null;
   #window: OpWindow | null = null;
   #packed: Uint8Array | null = null;
@@ -87,7 +94,7 @@ export class State implements StateFields {
     return this.#valueAt < 0 ? 0 : this.#packed.length - this.#valueAt;
   }
 
-  /** The combined size of the value and the window, in bytes. */
+  /** The combined size of the value and the deduplication window, in bytes. */
   get size(): number {
     return this.valueLength + (this.#window?.bytes.length ?? this.#windowEnd - this.#windowAt);
   }
@@ -97,7 +104,9 @@ export class State implements StateFields {
     return this.#packed;
   }
 
-  /** Caches the encoding, which then backs `value` and `window`. */
+  /**
+   * Stores the state's encoded bytes. The `value` and `window` getters then read from them, which avoids a second copy.
+   */
   keepPacked({ bytes, windowAt, windowEnd, valueAt }: PackedState): void {
     this.#packed = bytes;
     this.#windowAt = windowAt;

@@ -36,9 +36,12 @@ export interface Held {
 export interface Evidence {
   /** The repair watermark: every local write up to this time has reached, or been replaced on, all other replicas. */
   readonly settledUntil: Micros;
-  /** The ballot that the winner's coordinator held: NO_BALLOT if none, or null if unknown (as in repair). */
+  /**
+   * The key's ballot on the node that coordinated the winning write, just before that write: NO_BALLOT if none, null if
+   * unknown.
+   */
   readonly base: Ballot | null;
-  /** The accept came from the coordinator of the operation, not from repair or a hint. */
+  /** True if the winning write came directly from its coordinator, not through repair or hinted handoff. */
   readonly isLive: boolean;
 }
 
@@ -51,12 +54,13 @@ export type ConflictVerdict = 'superseded' | 'certain' | 'possible';
  */
 export function classifyOverwrite(loser: Held, winner: Held, evidence: Evidence): ConflictVerdict {
   if (sameVersion(loser.state.version, NO_VERSION)) return 'superseded';
-  // Check ballots first: they decide nearly every case, and decoding windows is expensive.
+  // Check ballots first: they decide nearly every case, and decoding the operation histories is expensive.
   if (isSuccessor(loser.ballot, winner.ballot) || loser.ballot.time <= evidence.settledUntil) return 'superseded';
   if (evidence.base !== null && isInChain(loser.ballot, evidence.base)) return 'superseded';
   const written = entryOf(loser.state);
   if (knows(winner.state, loser.state)) return 'superseded';
-  // The winner includes another attempt of the same operation, but might lack an LWW write that this attempt built on.
+  // There is no conflict if the winning state includes a retry of the losing write, unless an earlier last-writer-wins
+  // write would be lost with the loser.
   if (written !== undefined && remembers(winner.state, written) && !buildsOnLostWrite(loser.state, winner.state))
     return 'superseded';
   return winner.state.blind
@@ -70,11 +74,11 @@ function classifyLwwOverwrite(
   written: WindowEntry | undefined,
   { base, isLive }: Evidence,
 ): ConflictVerdict {
-  // Use the write's creation time, because an identity round raises its ballot without making it newer.
+  // Use the losing write's creation time, not its ballot: repair can rewrite an old value under a newer ballot.
   const minted = Math.max(loser.state.version.time, written?.opTime ?? 0);
   if (isLive && Math.abs(winner.ballot.time - minted) <= CONCURRENT_WITHIN_MS * 1_000) return 'superseded';
-  // If the coordinator's ballot predates the loser's version, it cannot have seen the loser. Compare with the version,
-  // because the coordinator may have seen the write before an identity round raised its ballot.
+  // The conflict is certain if the winning write was based on a state from before the losing write was created. Use the
+  // loser's version for this, because repair may have raised its ballot since.
   return base !== null && isMintedBelow(base, loser.state.version) ? 'certain' : 'possible';
 }
 
@@ -86,27 +90,27 @@ function classifyConsensusOverwrite(loser: Held, winner: State, written: WindowE
   return written !== undefined && written.opTime > winner.windowFloor ? 'certain' : 'possible';
 }
 
-/** Whether the state's window contains an LWW write that is missing from the winner's window. */
+/** Whether the state's recent operations include a last-writer-wins write that the winning state has no record of. */
 function buildsOnLostWrite({ window }: State, winner: State): boolean {
   return window.entries().some((entry) => entry.applied && isOwnVersion(entry) && !remembers(winner, entry));
 }
 
-/** Returns the window entry of the operation that wrote the current value, unless it was evicted. */
+/** Returns the deduplication entry of the operation that wrote the current value, unless it was evicted. */
 function entryOf(state: State): WindowEntry | undefined {
   return state.window.entries().findLast(({ applied, version }) => applied && sameVersion(version, state.version));
 }
 
-/** Whether the winner has this version as its current value or in its window. */
+/** Whether the other state's version is the winning state's current version or appears in its recent operations. */
 function knows(winner: State, { version }: State): boolean {
   return sameVersion(winner.version, version) || winner.window.names(version);
 }
 
-/** Whether the state's window contains the entry's version or another attempt of its operation. */
+/** Whether the state's recent operations include the entry's version or another attempt of the entry's operation. */
 function remembers({ window }: State, { version, opTime, opIncarnation }: WindowEntry): boolean {
   return window.names(version) || window.find({ time: opTime, incarnation: opIncarnation }) !== undefined;
 }
 
-/** Whether `after` equals `before` or follows it on the owner path. */
+/** Whether ballot `after` equals `before`, or is a later ballot derived from the same prepare round. */
 function isInChain(before: Ballot, after: Ballot): boolean {
   return sameBallot(before, after) || isSuccessor(before, after);
 }

@@ -13,7 +13,7 @@ import { TokenBucket } from '../limits/token-bucket.js';
 export interface Hint {
   readonly key: string;
   readonly ballot: Ballot;
-  /** Size of the state. */
+  /** The size in bytes of the write that the hint holds. */
   readonly bytes: number;
   /** Wall-clock time, because hints survive restarts. */
   readonly storedAtMs: number;
@@ -35,8 +35,8 @@ export interface StoredHint {
 type Addition = 'store' | 'known' | 'overflow';
 
 /**
- * `delivered`: the target holds this write or a later one. `failed`: the target did not reply or declined. If a promise
- * blocks the hint, an identity round seeded with the hint determines the result.
+ * The result of sending a hint. `delivered`: the target holds this write or a later one. `failed`: the target did not
+ * reply or declined.
  */
 type Delivery = 'delivered' | 'failed';
 

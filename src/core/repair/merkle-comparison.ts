@@ -59,7 +59,7 @@ export class MerkleComparison {
   #listing = 0;
   #leavesDone = 0;
 
-  /** @param isMeant - selects the arcs to compare; both replicas must have trees for them */
+  /** @param isMeant - selects the hash ring ranges (arcs) to compare; both replicas must have Merkle trees for them */
   constructor(forest: MerkleForest, isMeant: (arc: Arc) => boolean, options: MerkleComparisonOptions = {}) {
     this.#forest = forest;
     this.#groups = forest.groupsOf(isMeant);
@@ -109,14 +109,16 @@ export class MerkleComparison {
   #onChildren(group: string, level: number, parents: readonly number[], differing: readonly number[]): void {
     this.#leavesDone += (parents.length * FAN_OUT - differing.length) * FAN_OUT ** (DEPTH - level);
     const nodes = differing.map((index) => parents[Math.floor(index / FAN_OUT)]! * FAN_OUT + (index % FAN_OUT));
-    // Leaves are batched later, once the batch size is known.
+    // Split inner tree nodes into request-sized batches. Leaves are split later, because their batch size adapts to the
+    // key density.
     const size = level === DEPTH ? Infinity : this.#nodesPerAsk;
     for (let at = 0; at < nodes.length; at += size)
       this.#open.push({ group, level, nodes: nodes.slice(at, at + size) });
   }
 
   /**
-   * Sizes the next batch from the last one's key density. It at most doubles, because a sparse batch is a poor sample.
+   * Returns how many Merkle leaves to request next, based on the keys per leaf in the last batch. The number at most
+   * doubles, because a sparse batch is a poor sample.
    */
   #leavesThatFit(keys: number): number {
     const fitting = Math.floor((this.#listing * this.#keysPerList) / Math.max(keys, 1));

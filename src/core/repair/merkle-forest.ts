@@ -21,11 +21,14 @@ export type MerkleRequest =
 
 export class MerkleForest {
   #trees = new Map<string, { readonly tree: MerkleTree; readonly arc: Arc }>();
-  /** A cache keyed by object identity: the ring returns the same Arc for all of its keys. */
+  /**
+   * Caches the Merkle tree of each hash ring range (arc), keyed by object identity. Null if this node does not store
+   * the range.
+   */
   readonly #byArc = new Map<Arc, MerkleTree | null>();
   /** The last key of the startup scan so far; null once the scan is complete. */
   #scanned: string | null = '';
-  /** Keys ahead of the scan that a write has already added. */
+  /** Keys that a write added to the Merkle trees before the startup scan reached them. The scan skips these. */
   readonly #early = new Set<string>();
 
   constructor(private readonly self: string) {}
@@ -35,7 +38,7 @@ export class MerkleForest {
     return this.#scanned === null;
   }
 
-  /** Creates a tree for each arc that this node stores, reusing existing trees. */
+  /** Creates a Merkle tree for each hash ring range (arc) that this node stores, reusing existing trees. */
   setArcs(arcs: readonly Arc[]): void {
     const before = this.#trees;
     this.#trees = new Map();
@@ -63,7 +66,9 @@ export class MerkleForest {
     return true;
   }
 
-  /** Must be called synchronously whenever a key's accepted ballot changes. NO_BALLOT means no record. */
+  /**
+   * Updates the key's Merkle tree. Call synchronously whenever its accepted ballot changes. NO_BALLOT means no record.
+   */
   wrote(key: string, arc: Arc, before: Ballot, after: Ballot): void {
     const tree = this.#treeOf(arc);
     if (tree === null) return;
@@ -83,7 +88,7 @@ export class MerkleForest {
     this.#early.clear();
   }
 
-  /** Returns the sorted group names of the matching arcs. */
+  /** Returns the sorted names of the replica sets whose hash ring range matches the predicate. */
   groupsOf(isMeant: (arc: Arc) => boolean): string[] {
     return Array.from(this.#trees)
       .filter(([, { arc }]) => isMeant(arc))

@@ -14,7 +14,10 @@ export const FAN_OUT = 16;
 export const DEPTH = 4;
 export const LEAVES = FAN_OUT ** DEPTH;
 
-/** Both seeds differ from the ring's, so that the keys of one arc spread over all leaves. */
+/**
+ * These hash seeds differ from the hash ring's, so that keys that are adjacent on the ring spread over all Merkle
+ * leaves.
+ */
 const PLACE_SEED = 0x6d65726b;
 const SECOND_SEED = 0x6c652d32;
 
@@ -117,7 +120,10 @@ export function leafPrefix(leaf: number): string {
   return hex(leaf, 4);
 }
 
-/** Hashes a key hash with a ballot. The node id is omitted because the incarnation identifies the process. */
+/**
+ * Returns a key's 32-bit contribution to a Merkle digest, from its hash and ballot. The ballot's random process id
+ * makes its node id redundant.
+ */
 function lane(keyHash: number, { time, sub, incarnation }: Ballot): number {
   return hashText(incarnation, fold(fold(fold(keyHash, time | 0), Math.floor(time / HIGH)), sub));
 }

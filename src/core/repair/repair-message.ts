@@ -21,7 +21,7 @@ export interface Inspection {
 
 export type RepairRequest =
   | { readonly kind: 'inspect'; readonly key: string }
-  /** Purge the record and raise the ballot floor, if it still has ballot `accepted` and predates `before` (rule 17). */
+  /** Purge the key's tombstone if it still has ballot `accepted` and is older than `before` (rule 17). */
   | { readonly kind: 'collect'; readonly key: string; readonly accepted: Ballot; readonly before: Micros }
   /** Store this write as a hint for the unreachable replica `target`. */
   | {
@@ -31,7 +31,9 @@ export type RepairRequest =
       readonly ballot: Ballot;
       readonly state: State;
     }
-  /** Rule 16: a home replica runs an identity round, seeded with this state. */
+  /**
+   * Ask a replica to run a consensus round that commits this state, or the replicas' own if that is newer (rule 16).
+   */
   | { readonly kind: 'settle'; readonly key: string; readonly ballot: Ballot; readonly state: State }
   /** Request the root digests of these Merkle trees. */
   | { readonly kind: 'roots'; readonly groups: readonly string[] }
@@ -50,7 +52,10 @@ export type RepairRequest =
   | { readonly kind: 'exchange'; readonly seat: VoterId; readonly hasLearnt: boolean }
   /** Request the receiver's rebalance progress in this membership epoch (rules 18c to 18e). */
   | { readonly kind: 'moved'; readonly epoch: number }
-  /** List the keys after `after` whose promise or `maxOpTime` exceeds their accepted state (rule 18h). */
+  /**
+   * List the keys after `after` whose promised ballot or operation timestamp is newer than their accepted state (rule
+   * 18h).
+   */
   | { readonly kind: 'ahead'; readonly after: string; readonly epoch: number }
   /** Fetch a full record. With `settled`, a majority must first hold it with no higher promise (rule 18c). */
   | { readonly kind: 'record'; readonly key: string; readonly settled: boolean };
@@ -81,7 +86,9 @@ export type RepairReply =
   | { readonly kind: 'seats'; readonly seats: MembershipConfig; readonly votes: boolean; readonly doubt: string }
   /** Rebalance progress, from 0 to 1000. */
   | { readonly kind: 'moved'; readonly permille: number }
-  /** A sorted page of keys, and the responder's ballot floor. */
+  /**
+   * A sorted page of keys. `floor` is an upper bound on the ballots of the tombstones that the responder has purged.
+   */
   | { readonly kind: 'ahead'; readonly keys: readonly string[]; readonly more: boolean; readonly floor: Ballot }
   | ({ readonly kind: 'record' } & TransferredRecord)
   /** The node cannot serve the request at the moment. */

@@ -32,8 +32,8 @@ export class RepairWatermarks {
   }
 
   /**
-   * Lowers the watermarks below a newly accepted ballot, except for the peer `from` that sent it as a repair. Returns
-   * true if they changed; the caller must then persist them in the same batch as the record.
+   * Moves each peer's "repaired up to" time back before a newly accepted write, which that peer may lack. The sender
+   * `from` is exempt. Returns true on a change, which the caller must persist atomically with the write.
    */
   accepted(time: Micros, from: string | null): boolean {
     if (time > this.#highest) return false;
@@ -42,7 +42,9 @@ export class RepairWatermarks {
     return lowered;
   }
 
-  /** Returns the lowest watermark among a key's other replicas; 0 if one of them was never compared. */
+  /**
+   * Returns the time up to which local writes have reached all of a key's other replicas; 0 if one was never compared.
+   */
   until(homes: readonly string[], self: string): Micros {
     let until = Infinity;
     for (const home of homes) if (home !== self) until = Math.min(until, this.#marks.get(home) ?? 0);

@@ -1,6 +1,7 @@
 /**
  * Tombstone garbage collection (docs/protocol.md rule 17). A tombstone is purged once all replicas hold it and the
- * grace period has passed. Purging raises the node's ballot floor, so that a delayed write cannot resurrect the key.
+ * grace period has passed. The node remembers the highest purged ballot (the ballot floor), so that a delayed write
+ * cannot resurrect the key.
  */
 import { BALLOT_SUB_MAX, isNone, maxBallot, sameBallot, type Ballot, type Micros } from '../register/ballot.js';
 import { highest, type ReplicaRecord } from '../register/register.js';
@@ -19,13 +20,14 @@ export function collectable(replicas: readonly Inspection[], count: number, befo
 }
 
 /**
- * Returns the ballot floor to persist when purging this tombstone, or undefined if the record has changed or is not yet
- * eligible.
+ * Returns the ballot up to which writes must be rejected once this tombstone is purged, or undefined if the record has
+ * changed or cannot be purged yet.
  */
 export function collect(record: ReplicaRecord, accepted: Ballot, before: Micros): Ballot | undefined {
   if (!sameBallot(record.accepted, accepted) || !isRemovable(inspect(record), before)) return undefined;
   const top = highest(record);
-  // The floor must also cover operation times, or an old retry could be applied again (scenario D12).
+  // The returned cutoff ballot must also cover the key's operation timestamps, or an old retry could be applied again
+  // after the purge (scenario D12).
   return record.maxOpTime > top.time ? { ...top, time: record.maxOpTime, sub: BALLOT_SUB_MAX } : top;
 }
 

@@ -144,7 +144,10 @@ export class ScanMerge {
     return least;
   }
 
-  /** Consumes the key from every listing. Returns undefined if it is known to be deleted. */
+  /**
+   * Advances every replica's page past the key and returns it as a scan candidate, or undefined if it is known to be
+   * deleted.
+   */
   #take(key: string): Candidate | undefined {
     const homes = this.#homesOf(key);
     const needed = majority(homes.length);

@@ -37,7 +37,7 @@ class FollowedLog {
   brokenAt = 0;
   /** Whether no change up to `place` is missing. */
   isCovered = false;
-  /** The logical time of the latest subscription, and (`end`) the end position that the node then reported. */
+  /** The logical time of the latest subscription request to this node. */
   askedAt = 0;
   end = 0;
   /** All changes that the log held at this logical time have been received. */
@@ -103,7 +103,7 @@ export class GapDetector {
     return 'whole';
   }
 
-  /** Whether the watch has started and no log has an uncovered gap. */
+  /** Whether the watch has started and other nodes' change logs have made up for every gap in a node's log. */
   get isComplete(): boolean {
     return this.#hasBegun && [...this.#logs.values()].every(({ isCovered }) => isCovered);
   }
@@ -125,7 +125,10 @@ export class GapDetector {
     return new Map(covered.map(([node, { place }]) => [node, place!]));
   }
 
-  /** Marks a log as covered once the other logs have been read past its gap. */
+  /**
+   * Treats a change log with a gap as complete again once enough other nodes' logs have been read past the time of the
+   * gap.
+   */
   #closeGaps(homeSets: readonly (readonly string[])[]): void {
     for (const [node, log] of this.#logs) {
       if (log.isCovered || log.place === undefined) continue;
