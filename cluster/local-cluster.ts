@@ -37,7 +37,7 @@ import {
 /** How long a decommissioned node may take to finish its in-flight requests and exit. */
 const LEAVE_TIMEOUT_MS = 10_000;
 
-/** A snapshot of one node of a {@link LocalCluster}. */
+/** The addresses and process state of one node of a {@link LocalCluster}, at the time they were read. */
 export interface ClusterNode {
   readonly id: string;
   /** The host:port at which clients reach the node's gRPC server. */
@@ -79,7 +79,7 @@ export class LocalCluster implements AsyncDisposable {
   readonly credentials: Credentials;
   readonly #children: Map<string, NodeChild>;
   readonly #clients = new Set<Client>();
-  /** The latest start of each node. Starts are serialized because two processes cannot share a data folder. */
+  /** Each node's latest startup. The next one waits for it, because two processes cannot share a data folder. */
   readonly #starts = new Map<string, Promise<void>>();
   /** Removed nodes keep their folders, so a new node must not take one of their names. */
   readonly #removed: NodeTopology[] = [];
@@ -105,7 +105,7 @@ export class LocalCluster implements AsyncDisposable {
     return this.#cluster.topology.name;
   }
 
-  /** A snapshot of the nodes. Read it again after a restart, which changes the node's pid. */
+  /** The current addresses and process state of each node. Read this again after a restart, which changes the pid. */
   get nodes(): readonly ClusterNode[] {
     return [...this.#children.values()].map(({ node, pid, folder, exit }) => ({
       id: node.id,
@@ -180,7 +180,7 @@ export class LocalCluster implements AsyncDisposable {
     return this.#cluster.topology;
   }
 
-  /** Returns the topology with the routes between its nodes. Called for every membership change. */
+  /** Hook called on every membership change, so that a subclass can route the links between nodes through proxies. */
   protected wired(topology: Topology): Promise<Topology> {
     return Promise.resolve(topology);
   }

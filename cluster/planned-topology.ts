@@ -1,4 +1,4 @@
-/** Plans clusters whose nodes all run on this machine. */
+/** Builds the topology (node IDs, addresses and settings) of a cluster whose nodes all run on this machine. */
 import type { ClientLimit } from '../src/core/limits/token-bucket.js';
 import { checked } from '../src/core/limits/numeric-options.js';
 import { parseTopology, type NodeTopology, type TlsFiles, type Topology } from '../src/core/cluster-file/topology.js';
@@ -31,7 +31,7 @@ export interface ClusterSettings {
   readonly tls?: TlsFiles | undefined;
 }
 
-/** The ports of the nodes, in order. */
+/** The gRPC and HTTP ports to assign to a cluster's nodes, one entry per node. */
 export interface Ports {
   readonly grpc: readonly number[];
   readonly http: readonly number[];
@@ -55,7 +55,7 @@ export function localTopology({ nodes = NODES_DEFAULT, ports, ...options }: Loca
   return parseTopology({ ...options, nodes: Array.from({ length: nodes }, (_, i) => node(i)) });
 }
 
-/** How many nodes the plan will have, so that ports can be chosen for them. */
+/** Returns the number of nodes to start: the requested count, else the existing cluster's, else the default. */
 export function plannedNodes(existing: Topology | undefined, wanted: ClusterSettings): number {
   return wanted.nodes ?? existing?.nodes.length ?? NODES_DEFAULT;
 }
@@ -87,7 +87,7 @@ export function plannedTopology(
   return { ...plan, nodes, ...(existing.$schema === undefined ? {} : { $schema: existing.$schema }) };
 }
 
-/** Adds a loopback node to the topology and returns both. `id` defaults to {@link nextId}. */
+/** Returns a copy of the topology with one more loopback node, and that node. `id` defaults to {@link nextId}. */
 export function withNewNode(
   topology: Topology,
   { grpc, http }: { readonly grpc: number; readonly http: number },
@@ -98,8 +98,8 @@ export function withNewNode(
 }
 
 /**
- * Returns the topology after a membership change. Only the removed node is dropped, because other non-members in the
- * file may be about to join.
+ * Returns the cluster file's topology after a membership change. A removal deletes only that node's entry: other
+ * entries that are not members may belong to nodes that are about to join.
  */
 export function topologyAfter(topology: Topology, change: MemberChange, replicas: number): Topology {
   const stays = (id: string): boolean => change.kind !== 'remove' || id !== change.node;

@@ -7,7 +7,10 @@ import { clientAddress, type NodeTopology, type Topology } from '../src/core/clu
 import { LOOPBACK } from './planned-topology.js';
 import { isInRandomRange, randomPortRange } from './processes/ports.js';
 
-/** Moves each node that has no proxy yet to a random port, and advertises its planned address for the proxy. */
+/**
+ * Moves each node that has no proxy yet to a random port. Clients keep the node's original address, where its proxy
+ * will listen.
+ */
 export async function withNodesBehindProxies(topology: Topology): Promise<Topology> {
   const planned = new Set(topology.nodes.flatMap(({ address, http }) => [address, http]));
   const moved = async (node: NodeTopology): Promise<NodeTopology> => {
@@ -18,10 +21,11 @@ export async function withNodesBehindProxies(topology: Topology): Promise<Topolo
   return { ...topology, nodes: await Promise.all(topology.nodes.map(moved)) };
 }
 
-/** Reverses {@link withNodesBehindProxies}, so that ports are planned from the addresses that clients know. */
+/** Undoes {@link withNodesBehindProxies}: sets each node's address back to the one that clients connect to. */
 export function withWellKnownPorts(topology: Topology): Topology {
   if (topology.chaos !== true) return topology;
-  // In cluster files of earlier releases the node itself has the well-known port.
+  // Leave nodes outside the random port range unchanged: earlier releases gave the fixed port to the node, not its
+  // proxy.
   const nodes = topology.nodes.map((node) =>
     isInRandomRange(parseAddress(node.address)!.port) ? { ...node, address: clientAddress(node) } : node,
   );

@@ -70,7 +70,7 @@ export async function startCluster(options: StartClusterOptions = {}): Promise<L
 
 /**
  * Hook that inserts proxies in front of the nodes before they start, and returns the topology with the new addresses.
- * It must register the processes it spawns with the janitor. It is called again after a port conflict.
+ * The hook must register its processes with `janitor` for cleanup, and is called again after a port conflict.
  */
 type Rewire = (site: RewireContext) => Promise<Topology>;
 
@@ -81,7 +81,7 @@ interface RewireContext {
   readonly janitor: Janitor;
 }
 
-/** Starts the processes of {@link startCluster}. */
+/** Writes the cluster file, spawns the node processes and waits until they are ready. */
 export async function launchCluster(options: StartClusterOptions, rewire?: Rewire): Promise<LaunchedCluster> {
   const folder = await dataFolder(options.folder);
   const janitor = new Janitor(options.folder === undefined ? folder : undefined);
@@ -109,7 +109,9 @@ async function dataFolder(folder: string | undefined): Promise<string> {
   return realpath(resolve(folder));
 }
 
-/** Plans the cluster on new random ports. An existing cluster in the folder keeps its name. */
+/**
+ * Builds the cluster's topology, giving each node random free ports. An existing cluster in `folder` keeps its name.
+ */
 async function plan(folder: string, options: StartClusterOptions): Promise<Topology> {
   const existing = (await readClusterFile(join(folder, CLUSTER_FILE)))?.topology;
   const count = plannedNodes(existing, options);

@@ -12,7 +12,7 @@ const ENTRY = fileURLToPath(new URL('../../src/bin/node-process.js', import.meta
 /** Signals used to stop a node. SIGCONT wakes a paused node so that it can handle SIGTERM. */
 export type EndSignal = 'SIGTERM' | 'SIGKILL' | 'SIGCONT';
 
-/** A child of this process. */
+/** A handle for signalling a child process and observing its exit. */
 export interface ChildHandle {
   readonly pid: number;
   /** The exit status, or undefined while the process runs. */
@@ -77,7 +77,8 @@ export function childHandle(child: StartedChild): ChildHandle {
   child.on('error', () => {
     if (child.pid === undefined) end({ code: 1, signal: null });
   });
-  // The pipe only signals that the parent is alive. Ignore its errors: the exit event reports a dead child.
+  // The child's stdin pipe exists only to show that the parent is alive. Ignore pipe errors, because the exit event
+  // already reports a dead child.
   child.stdin?.on('error', () => undefined);
   return {
     pid: child.pid ?? 0,

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 
-/** A child process that the janitor tracks. */
+/** A child process that must be killed when this process exits. */
 interface Watched {
   readonly pid: number;
   onExit(run: () => void): void;
@@ -45,7 +45,7 @@ export class Janitor {
     });
   }
 
-  /** Runs the cleanup and waits for it to finish. */
+  /** Kills the registered child processes, deletes the temporary folder if there is one, and waits for both. */
   async finish(): Promise<void> {
     this.#child.ref();
     this.#child.stdin.end();

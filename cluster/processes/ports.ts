@@ -18,7 +18,7 @@ import type { NodeTopology, Topology } from '../../src/core/cluster-file/topolog
 const RANDOM_FIRST = 20_000;
 const RANDOM_LAST = 32_000;
 const PORT_LAST = 65_535;
-/** After hitting this many reserved ports, the search ignores reservations and accepts any free port. */
+/** After this many random picks that are already reserved, the search for a free port ignores reservations. */
 const CLAIMED_MAX = 1_000;
 
 /**
@@ -36,7 +36,7 @@ export async function randomPortRange(length: number, host = '127.0.0.1'): Promi
   for (let claimed = 0; ;) {
     const first = randomInt(RANDOM_FIRST, RANDOM_LAST - length);
     const ports = Array.from({ length }, (_, index) => first + index);
-    // Do not probe a reserved port: its owner may be about to bind it.
+    // Skip a reserved port without test-binding it, because the process that reserved it may be about to bind it.
     if (claimed < CLAIMED_MAX && !ports.every((port) => claimPort(port))) {
       claimed += 1;
       continue;
@@ -122,7 +122,9 @@ export function claimPort(port: number, folder = CLAIMS): boolean {
   return takeOver(file);
 }
 
-/** Takes over a dead process's reservation. Two processes may both succeed; binding the port decides the race. */
+/**
+ * Takes over a port reservation if its owner has exited. If two processes both do so, the first to bind the port wins.
+ */
 function takeOver(file: string): boolean {
   try {
     if (processState(Number(readFileSync(file, 'utf8'))) !== 'gone') return false;
@@ -134,7 +136,7 @@ function takeOver(file: string): boolean {
   return true;
 }
 
-/** Creates the file exclusively, because an existing entry in a world-writable folder may be a symlink. */
+/** Writes this pid to a new reservation file. Fails if the path exists, because it could be another user's symlink. */
 function write(file: string): void {
   writeFileSync(file, String(process.pid), { flag: 'wx' });
 }

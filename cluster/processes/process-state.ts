@@ -16,7 +16,7 @@ export function processState(pid: number): ProcessState {
 /** Returns the process's start time, used to detect pid reuse, or undefined if there is no such process. */
 export function processStart(pid: number): string | undefined {
   if (!linux) return ps(pid, 'lstart=');
-  // Field 22 of /proc/PID/stat, in clock ticks since the boot that boot_id names.
+  // The start time is field 22 of /proc/PID/stat. It counts clock ticks since boot, so the result includes the boot ID.
   const ticks = procStat(pid)?.[19];
   return ticks === undefined ? undefined : `${bootId()}-${ticks}`;
 }

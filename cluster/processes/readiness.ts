@@ -5,7 +5,7 @@ import { describeExit, type Exit } from './node-exit.js';
 import { logTail } from './node-log.js';
 import { waitFor, waitUntil } from './wait.js';
 
-/** Opening a large store after a crash takes a while on a slow disk. */
+/** How long to wait for a node to start. Generous, because opening a large store after a crash can be slow. */
 export const START_TIMEOUT_MS = 60_000;
 
 export interface StartProblem {
@@ -48,7 +48,7 @@ export async function awaitReady(
   timeoutMs = START_TIMEOUT_MS,
   until: StartupStage = 'ready',
 ): Promise<StartProblem | undefined> {
-  let reason = 'it did not answer over HTTP';
+  let reason = 'the node did not answer over HTTP';
   let progress = '';
   const ready = await waitFor(
     async () => {
@@ -77,7 +77,7 @@ export function withLogTail(sentence: string, folder: string): string {
     : [sentence, 'The end of its log:', ...tail.map((line) => `  ${line}`)].join('\n');
 }
 
-/** Exceeds the maximum reconnect backoff between nodes. */
+/** How long to wait for nodes to connect to each other. Longer than their maximum reconnect backoff. */
 const LINKS_TIMEOUT_MS = 10_000;
 
 /** A node's ID and HTTP address. */
@@ -87,9 +87,9 @@ interface LinkedNode {
 }
 
 interface AwaitLinksOptions {
-  /** Default: 10,000 ms. */
+  /** How long to wait for the nodes to connect to each other. Default: 10,000 ms. */
   readonly timeoutMs?: number;
-  /** Wait for nodes that do not answer, too. */
+  /** If true, every node must respond and be connected. By default, unresponsive nodes are ignored. */
   readonly all?: boolean;
 }
 

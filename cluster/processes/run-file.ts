@@ -60,7 +60,7 @@ function running(file: string): ProcessIdentity | undefined {
   }
 }
 
-/** The signal that makes the supervisor check for restart requests. */
+/** The signal that makes a foreground `fulcrum up` check for requests to restart a node. */
 export const RESTART_SIGNAL = 'SIGUSR2';
 const RESTART_MARK = 'restart';
 

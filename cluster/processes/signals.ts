@@ -10,7 +10,7 @@ const STOP_TIMEOUT_MS = 15_000;
 const GONE_TIMEOUT_MS = 10_000;
 const PAUSE_TIMEOUT_MS = 5_000;
 
-/** A child process, or a process identified by its run file. */
+/** A process to signal: either a child of this process, or one identified by a pid file. */
 type Running = ChildHandle | ProcessIdentity;
 
 /** Sends SIGTERM and waits for the process to exit. Returns false if it had to be killed. */

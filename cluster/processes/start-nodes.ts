@@ -8,11 +8,11 @@ import { permanentRefusal, type FulcrumError } from '../../src/core/errors.js';
 import type { NodeTopology } from '../../src/core/cluster-file/topology.js';
 import { runningNode } from './run-file.js';
 
-/** Another program may take a port between the moment it was free and the moment the node binds it. */
+/** Maximum startup attempts after port conflicts. Another program may take a free port before the node binds it. */
 export const PORT_ATTEMPTS = 5;
 
 interface StartOptions extends SpawnOptions {
-  /** Called for each process, before it is ready. */
+  /** Called for each node process as soon as it is spawned, before the node is ready. */
   readonly spawned?: ((child: NodeChild) => void) | undefined;
 }
 

@@ -73,7 +73,7 @@ export function wholeNumber(least: number, most: number): (text: string) => numb
   return (text) => {
     const number = Number(text);
     if (/^[0-9]+$/.test(text) && number >= least && number <= most) return number;
-    throw new InvalidArgumentError(`It must be a whole number from ${least} to ${most}.`);
+    throw new InvalidArgumentError(`The value must be a whole number from ${least} to ${most}.`);
   };
 }
 
@@ -85,7 +85,7 @@ export function parseDuration(text: string): number {
   const [, amount, unit] = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(text) ?? [];
   const ms = Math.round(Number(amount) * (MS_OF[unit ?? ''] ?? NaN));
   if (Number.isSafeInteger(ms) && ms > 0) return ms;
-  throw new InvalidArgumentError(`It must be ${DURATIONS}.`);
+  throw new InvalidArgumentError(`The value must be ${DURATIONS}.`);
 }
 
 /** Like {@link parseDuration}, but also accepts zero. */
@@ -94,7 +94,7 @@ export function parseDurationOrZero(text: string): number {
   try {
     return parseDuration(text);
   } catch {
-    throw new InvalidArgumentError(`It must be 0, or ${DURATIONS}.`);
+    throw new InvalidArgumentError(`The value must be 0, or ${DURATIONS}.`);
   }
 }
 
@@ -105,13 +105,13 @@ export function parseBytes(text: string): number {
   const [, amount, unit] = /^(\d+(?:\.\d+)?)([kMG]?)$/.exec(text) ?? [];
   const bytes = Math.round(Number(amount) * BYTES_OF[unit ?? '']!);
   if (Number.isSafeInteger(bytes) && bytes > 0) return bytes;
-  throw new InvalidArgumentError('It must be a number of bytes such as 500k, 10M or 1G.');
+  throw new InvalidArgumentError('The size must be a number of bytes such as 500k, 10M or 1G.');
 }
 
 export function parseShare(text: string): number {
   const number = Number(text);
   if (/^[0-9.]+$/.test(text) && number >= 0 && number <= 1) return number;
-  throw new InvalidArgumentError('It must be a fraction from 0 to 1, such as 0.01.');
+  throw new InvalidArgumentError('The value must be a fraction from 0 to 1, such as 0.01.');
 }
 
 /** Parses `RATE` or `RATE:BURST`, with the rate in requests per second. */
@@ -119,7 +119,8 @@ export function parseClientLimit(text: string): ClientLimit {
   const [, rate, burst] = /^([0-9.]+)(?::([0-9]+))?$/.exec(text) ?? [];
   const ratePerSecond = Number(rate);
   const isRate = rate !== undefined && ratePerSecond > 0 && ratePerSecond < Infinity;
-  if (!isRate || burst === '0') throw new InvalidArgumentError('It must be RATE or RATE:BURST, such as 5000:10000.');
+  if (!isRate || burst === '0')
+    throw new InvalidArgumentError('The rate limit must be RATE or RATE:BURST, such as 5000:10000.');
   return burst === undefined ? { ratePerSecond } : { ratePerSecond, burst: Number(burst) };
 }
 
@@ -127,7 +128,7 @@ export function oneOf<Word extends string>(words: readonly Word[]): (text: strin
   return (text) => {
     const word = words.find((one) => one === text.toUpperCase());
     if (word !== undefined) return word;
-    throw new InvalidArgumentError(`It must be one of ${words.join(', ')}.`);
+    throw new InvalidArgumentError(`The value must be one of ${words.join(', ')}.`);
   };
 }
 
@@ -136,5 +137,5 @@ export const parsePolicy = oneOf(POLICIES);
 export function parseAddresses(text: string): readonly string[] {
   const addresses = text.split(',').map((one) => one.trim());
   if (addresses.every((one) => parseAddress(one) !== undefined)) return addresses;
-  throw new InvalidArgumentError('It must be gRPC addresses such as 127.0.0.1:7401,127.0.0.1:7402.');
+  throw new InvalidArgumentError('The list must contain gRPC addresses such as 127.0.0.1:7401,127.0.0.1:7402.');
 }

@@ -67,15 +67,11 @@ export const COMMANDS: readonly ListedCommand[] = [
   ...group('Test with faults:', [
     ['chaos', 'inject faults and run fault scenarios', () => import('./commands/chaos.js')],
     ['kill [options] <node>', 'kill a node with SIGKILL to simulate a crash', () => import('./commands/kill.js')],
-    ['check [options] <file>', 'check a history for consistency violations', () => import('./commands/check.js')],
+    ['check [options] <file>', 'check recorded operations for consistency', () => import('./commands/check.js')],
   ]),
   ...group('Other commands:', [
     ['completion [options] <shell>', 'print a shell completion script', () => import('./commands/completion.js')],
-    [
-      'version [options]',
-      'print the installed release and wire versions',
-      () => import('./commands/members/version.js'),
-    ],
+    ['version [options]', 'print the release and protocol versions', () => import('./commands/members/version.js')],
   ]),
 ];
 

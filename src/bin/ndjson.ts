@@ -12,7 +12,7 @@ export interface Line {
   readonly text: string | undefined;
 }
 
-/** Twice the maximum character count of a value in JSON form, to leave room for multi-byte UTF-8 characters. */
+/** Maximum size of an input line: twice the length of the largest value as JSON, to allow for multi-byte characters. */
 const LINE_BYTES_MAX = 64 * 1024 * 1024;
 const NEWLINE = 0x0a;
 
@@ -68,12 +68,12 @@ export interface Pair {
 export function parseLine(line: string): Pair {
   const document = parseJson(line);
   if (typeof document !== 'object' || document === null || Array.isArray(document)) {
-    throw invalidArgument('it is not an object {"key": …, "value": …}');
+    throw invalidArgument('the line is not an object {"key": …, "value": …}');
   }
   const { key, value } = document as { readonly key?: Json; readonly value?: Json };
   const problem = keyProblem(key);
   if (problem !== undefined) throw invalidArgument(problem);
-  if (value === undefined) throw invalidArgument('it has no "value"');
+  if (value === undefined) throw invalidArgument('the line has no "value"');
   return { key: key as string, value: fromJson(value) };
 }
 

@@ -50,7 +50,7 @@ function createProgram(commands: readonly ListedCommand[]): Command {
     .addHelpText('after', EXIT_CODES_HELP);
   for (const [line, about, , group = 'Commands:'] of commands)
     program.command(nameIn(line)).description(about).helpGroup(group);
-  // Configure this last, or the subcommands would inherit it.
+  // Set the help formatter after adding the subcommands, so that they do not inherit it.
   return program.configureHelp({ subcommandTerm: (command) => listed(command, commands)[0] });
 }
 

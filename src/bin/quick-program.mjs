@@ -3,7 +3,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
 const COMMANDS = ['put', 'get', 'del', 'scan'];
-/** Exit code 1 (not found) still counts as a successful run for the code cache. */
+/** The highest exit code after which the V8 code cache is saved. Code 1 (key not found) is a normal outcome. */
 const EXIT_ANSWERED_MAX = 1;
 const root = new URL('../../', import.meta.url);
 const program = fileURLToPath(new URL('dist/src/bin/quick.cjs', root));

@@ -52,3 +52,14 @@ test('--help lists every command under a task heading', async (t) => {
   t.regex(help, /^Read and write keys:\n {2}put /m);
   t.notRegex(help, /^Commands:/m);
 });
+
+test('every subcommand has an example in its own --help', async (t) => {
+  for (const command of (await wholeProgram(COMMANDS)).commands) {
+    for (const subcommand of command.commands) {
+      let help = '';
+      subcommand.configureOutput({ writeOut: (text) => void (help += text) }).outputHelp();
+      const name = `${command.name()} ${subcommand.name()}`;
+      t.true(help.includes(`$ npx fulcrum ${name}`), name);
+    }
+  }
+});

@@ -37,7 +37,7 @@ test('types that JSON cannot represent round-trip as tagged values', (t) => {
     /a"b/giu,
     [new TypeError('wrong', { cause: new Set([1]) })],
   ]) {
-    // Pass the value through the codec, as a reader would: the codec restores error classes.
+    // Encode and decode the value as a client would, because decoding is what restores Error subclasses.
     const { bytes, encoding } = codec.encode(throughJson(value));
     t.deepEqual(codec.decode(bytes, encoding), codec.decode(codec.encode(value).bytes, encoding));
   }
@@ -60,7 +60,7 @@ test('a malformed tagged value is rejected', (t) => {
   }
 });
 
-test('a line survives export and import', (t) => {
+test('a key and value survive formatting as an NDJSON line and parsing', (t) => {
   const pair = { key: 'naïve\u2028key', value: { text: 'line\nbreak', bytes: new Uint8Array([1, 2]) } };
   const line = formatLine(pair);
   t.true(line.endsWith('\n'));
@@ -137,7 +137,7 @@ test('an endless line is rejected before it exhausts memory', async (t) => {
   });
 });
 
-test('the exit code follows from the code of an error and from whether it is definite', (t) => {
+test('the exit code depends on the error code and on whether the outcome is known', (t) => {
   const of = (code: ErrorCode, definite: boolean): number =>
     exitCodeOf(new FulcrumError({ code, message: '', definite, retryable: false }));
   t.is(of('INVALID_ARGUMENT', true), EXIT.usage);

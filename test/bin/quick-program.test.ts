@@ -31,7 +31,7 @@ async function fulcrum(root: string, ...args: readonly string[]): Promise<string
   return stdout.trim().split('\n');
 }
 
-test('put, get, del and scan run from the quick bundle without preparing the checkout', async (t) => {
+test('put, get, del and scan run from their own bundle without rebuilding the checkout', async (t) => {
   const root = await checkout(t);
   for (const command of ['get', 'put', 'del', 'scan'])
     t.deepEqual(await fulcrum(root, command, 'k'), [`quick ${command} k`]);

@@ -14,7 +14,10 @@ interface Teardown {
 
 const USUAL: StartClusterOptions = { nodes: 3, replicas: 3, policy: 'PC/EC' };
 
-/** Caches the most recent cluster. Different options replace it, so keep tests with the same options together. */
+/**
+ * Keeps one cluster running for reuse. Requesting other options starts a new one, so group tests that use the same
+ * options.
+ */
 class Shared<Options extends StartClusterOptions, Cluster extends LocalCluster> {
   #current: { readonly shape: string; readonly cluster: Cluster } | undefined;
 

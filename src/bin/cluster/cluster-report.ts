@@ -36,8 +36,8 @@ export async function buildClusterReport(
 }
 
 /**
- * Returns the reported policy with the highest epoch, marked as settled only if every responding node is settled.
- * Returns undefined if no node responded.
+ * Returns the newest consistency policy that any node reports, or undefined if no node responded. `settled` is true
+ * only if every responding node has finished applying its latest policy change.
  */
 export function latestPolicyStatus(stands: readonly (PolicyState | undefined)[]): PolicyState | undefined {
   const known = stands.filter((stand) => stand !== undefined);

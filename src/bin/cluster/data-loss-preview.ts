@@ -1,4 +1,4 @@
-/** The dry run of `fulcrum members --accept-loss`. */
+/** Previews which data `fulcrum members --accept-loss` would give up if the unavailable nodes were declared lost. */
 import { lossOf } from '../../core/members/data-loss-estimate.js';
 import type { Members } from '../../index.js';
 import type { Output } from '../terminal/output.js';
@@ -29,7 +29,10 @@ export function printLossPreview(members: Members, output: Output): void {
   );
 }
 
-/** Splits the nodes into lost and surviving ones. If no node is a voter, the first running node is the survivor. */
+/**
+ * Splits the nodes by whether their data counts as lost. Voting nodes survive; if there are none, the first running
+ * node does.
+ */
 function lostAndSurviving({ nodes }: Members): { lost: string[]; left: string[]; isProved: boolean } {
   const voting = nodes.filter(({ state }) => state === 'voting' || state === 'leaving' || state === 'joining');
   const kept = voting.length > 0 ? voting : nodes.filter(({ state }) => state !== 'down').slice(0, 1);

@@ -40,7 +40,9 @@ export async function locateNodes(options: NodesOptions): Promise<Located> {
   return { nodes: cluster.topology.nodes.map(clientAddress), ...(given ?? (await clientCredentials(cluster))) };
 }
 
-/** Like {@link locateNodes}, but FULCRUM_URL may also point to another database engine. */
+/**
+ * Returns the nodes to connect to and their credentials, or FULCRUM_URL if it names another database such as Cassandra.
+ */
 export async function locateStore(options: NodesOptions): Promise<Located | { readonly url: string }> {
   const url = process.env['FULCRUM_URL'];
   const isNamed = options.nodes !== undefined || options.cluster !== undefined;

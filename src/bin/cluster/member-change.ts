@@ -7,7 +7,7 @@ import { startProgress } from '../terminal/progress.js';
 import { withAdmin } from './with-connection.js';
 import { usesClusterFile, locateCluster } from './locate-cluster.js';
 
-/** Resolves when rebalancing is complete. `title` labels the progress bar. */
+/** Applies a membership change and resolves when rebalancing is complete. `title` labels the progress bar. */
 export async function changeMembers(title: string, change: MemberChange, options: NodesOptions): Promise<Members> {
   const progress = startProgress(title, 100, '%');
   const onProgress = (done: number): void => progress.update(Math.floor(done * 100));

@@ -1,4 +1,4 @@
-/** Finds a local node through its run file, and starts or waits for the node. */
+/** Finds a local node's process through its pid file, starts the node, and waits for it to become ready. */
 import { spawnNode } from '../../../cluster/processes/node-child.js';
 import {
   awaitReady,

@@ -1,4 +1,4 @@
-/** Determines a node's status from its run file, process state and /readyz response. */
+/** Determines a node's status from its pid file, process state and /readyz response. */
 import { processState } from '../../../cluster/processes/process-state.js';
 import { readinessAt } from '../../../cluster/processes/readiness.js';
 import { runningNode } from '../../../cluster/processes/run-file.js';
@@ -17,14 +17,14 @@ export interface ProcessStatus {
   readonly pid: number | null;
   readonly state: NodeState;
   readonly ready: boolean;
-  /** The node's membership phase. Absent if the node does not respond. */
+  /** The node's replication state, such as voting or catching up. Absent if the node does not respond. */
   readonly phase?: MemberPhase | undefined;
   /** Whether the node is still receiving its initial data. Absent if the node does not respond. */
   readonly joining?: boolean | undefined;
   /** Why the node is not ready. */
   readonly reason?: string | undefined;
   readonly peers: NodeReadiness['peers'];
-  /** The node's policy status. Absent, like `repair`, if the node does not respond. */
+  /** The node's consistency policy and the progress of any change to it. Absent if the node does not respond. */
   readonly policy?: NodeReadiness['stand'] | undefined;
   readonly repair?: NodeReadiness['repair'] | undefined;
 }

@@ -17,7 +17,9 @@ interface Plan {
   readonly moved: readonly MovedPort[];
 }
 
-/** Throws INVALID_ARGUMENT if the requested settings conflict with the existing cluster file. */
+/**
+ * Chooses a local cluster's topology and ports. Throws INVALID_ARGUMENT if `wanted` conflicts with the cluster file.
+ */
 export async function planCluster(file: string, wanted: Wanted): Promise<Plan> {
   const existing = (await readClusterFile(file))?.topology;
   // Validate the settings before searching for ports.

@@ -46,7 +46,10 @@ class Supervisor {
 
   constructor(private readonly output: Output) {}
 
-  /** Resolves at the first signal. Keeps this process alive until {@link ignoreSignals}. */
+  /**
+   * Resolves at the first shutdown signal, such as Ctrl-C. This process stays alive until {@link ignoreSignals} is
+   * called.
+   */
   listen(): Promise<undefined> {
     return new Promise((resolve) => {
       this.#onSignal = () => {
@@ -68,7 +71,7 @@ class Supervisor {
     this.#beforeStopping.push(run);
   }
 
-  /** Must be called for every spawned node process. */
+  /** Registers a spawned node process so that it is stopped at shutdown. Must be called for every node. */
   readonly spawned = (child: NodeChild): void => {
     this.#children.set(child.node.id, child);
   };

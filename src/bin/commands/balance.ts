@@ -57,7 +57,7 @@ export function setup(command: Command): void {
       'after',
       example('balance', 'balance --port 0 --strategy round-robin', 'balance --nodes a:7401,b:7401'),
     )
-    .addHelpText('after', '\nWith --json, each event is one line and the last line has the totals.')
+    .addHelpText('after', '\nWith --json, each event is printed as one line, and the last line has the traffic totals.')
     .action(perform(balance));
 }
 
@@ -122,7 +122,7 @@ interface Started {
   readonly address: string;
   readonly strategy: L4Strategy;
   readonly backends: readonly L4Backend[];
-  /** The nodes, in the order of the backends. */
+  /** Health and traffic statistics for each node, in the same order as `backends`. */
   readonly nodes: readonly L4NodeStats[];
 }
 
@@ -139,7 +139,7 @@ function startedLines({ address, strategy, backends, nodes }: Started, style: St
     '',
     `  connect({ nodes: ['${address}'], discover: false })`,
     '',
-    '  Ctrl-C stops it.',
+    '  Ctrl-C stops the load balancer.',
   ];
 }
 

@@ -26,15 +26,18 @@ export function setup(command: Command): void {
     )
     .option(
       '--buckets <number>',
-      'partitions of the key index used by scans; allow one per million keys',
+      'number of partitions in the key index that scans use; choose one per million keys',
       wholeNumber(1, BUCKETS_MAX),
       BUCKETS_DEFAULT,
     )
     .option('--tables-only', 'create the tables in an existing keyspace')
+    .addHelpText('after', example(`cassandra init ${ADDRESS} --copies eu=3,us=3`))
     .action(perform(init));
   addJson(
-    command.command('sweep <address>').description('remove deleted keys from the key index; requires every replica'),
-  ).action(perform(sweep));
+    command.command('sweep <address>').description('remove deleted keys from the key index; every replica must be up'),
+  )
+    .addHelpText('after', example(`cassandra sweep ${ADDRESS}`))
+    .action(perform(sweep));
   command.addHelpText(
     'after',
     example(`cassandra init ${ADDRESS}`, `cassandra init ${ADDRESS} --copies eu=3,us=3`, `cassandra sweep ${ADDRESS}`),
@@ -46,7 +49,7 @@ async function init(address: string, { tablesOnly = false, ...options }: InitOpt
   output.result(
     { statements },
     ...statements.map((text) => `${text};`),
-    'The keyspace is ready: connect() takes the same address.',
+    'The keyspace is ready: pass the same address to connect() in your application.',
   );
 }
 
@@ -69,5 +72,7 @@ function parseCopies(text: string): ReadonlyMap<string, number> | number {
   if (/^[1-9]$/.test(text)) return Number(text);
   const pairs = text.split(',').map((pair) => /^([\w.-]+)=([1-9])$/.exec(pair));
   if (pairs.every((pair) => pair !== null)) return new Map(pairs.map(([, name, count]) => [name!, Number(count)]));
-  throw new InvalidArgumentError('It must be a number, or one for each datacenter such as eu=3,us=3.');
+  throw new InvalidArgumentError(
+    'The replication factor must be a number, or one for each datacenter such as eu=3,us=3.',
+  );
 }

@@ -56,8 +56,12 @@ Actions (see \`chaos partition --help\` for the partition syntax):
 
 export function addRuns(chaos: Command): void {
   addJson(chaos.command('run').argument('<scenario>', 'a name from `fulcrum chaos scenarios`, or a scenario file'))
-    .description('run a workload under faults on a temporary cluster and check the history')
-    .option('--policy <policy>', 'PC/EC, PC/EL, PA/EC or PA/EL (default: every policy in the scenario)', parsePolicy)
+    .description('run a workload under faults on a temporary cluster and check for consistency violations')
+    .option(
+      '--policy <policy>',
+      'consistency policy: PC/EC, PC/EL, PA/EC or PA/EL (default: every policy in the scenario)',
+      parsePolicy,
+    )
     .option(
       '--seconds <n>',
       'duration of the run; fault times are scaled to fit (default: from the scenario)',
@@ -86,7 +90,7 @@ export function addRuns(chaos: Command): void {
       perform((scenario: string, options: ChaosRunOptions, output: Output) => chaosRun(scenario, options, output)),
     );
   addJson(chaos.command('scenarios'))
-    .description('list the built-in scenarios')
+    .description('list the built-in fault scenarios')
     .addHelpText('after', example('chaos scenarios'))
     .action(perform(listScenarios));
   addJson(chaos.command('sdk'))

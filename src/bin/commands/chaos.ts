@@ -74,7 +74,7 @@ export function setup(chaos: Command): void {
 }
 
 function addNetworkFaults(chaos: Command): void {
-  addCluster(chaos.command('partition').argument('<expression>', 'the links to block (see below)'))
+  addCluster(chaos.command('partition').argument('<expression>', 'the network links to block, such as "n1 | n2 n3"'))
     .description('partition the network, replacing any previous partition')
     .addHelpText('after', EXPRESSIONS)
     .addHelpText(
@@ -87,7 +87,7 @@ function addNetworkFaults(chaos: Command): void {
       ),
     );
   addDirection(chaos.command('latency'))
-    .argument('<time>', 'delay, such as 100ms; 0ms removes it', parseDurationOrZero)
+    .argument('<time>', 'network delay to add, such as 100ms; 0ms removes the delay', parseDurationOrZero)
     .description('delay traffic in one direction')
     .option('--jitter <time>', 'maximum random variation of the delay, such as 20ms', parseDurationOrZero)
     .addHelpText('after', example('chaos latency n1 n2 100ms', 'chaos latency "*" "*" 20ms --jitter 5ms --json'))
@@ -97,7 +97,7 @@ function addNetworkFaults(chaos: Command): void {
       ),
     );
   addDirection(chaos.command('bandwidth'))
-    .argument('<rate>', 'limit in KB/s per connection', wholeNumber(1, KB_PER_SECOND_MAX))
+    .argument('<rate>', 'bandwidth limit in KB/s per connection', wholeNumber(1, KB_PER_SECOND_MAX))
     .description('limit bandwidth in one direction')
     .addHelpText('after', example('chaos bandwidth n1 n2 100', 'chaos bandwidth clients n1 50 --json'))
     .action(
@@ -117,7 +117,11 @@ function addNetworkFaults(chaos: Command): void {
 
 function addDirection(command: Command): Command {
   const sender = 'sender: a node ID, `clients` for all clients, or `*` for all nodes';
-  return addCluster(command.argument('<from>', sender).argument('<to>', 'receiver, in the same format'));
+  return addCluster(
+    command
+      .argument('<from>', sender)
+      .argument('<to>', 'receiver: a node ID, `clients` for all clients, or `*` for all nodes'),
+  );
 }
 
 function addProcessFaults(chaos: Command): void {
@@ -146,7 +150,7 @@ function addClockAndDiskFaults(chaos: Command): void {
       ),
     );
   addNode(chaos.command('disk'))
-    .argument('<state>', '"stalled", "healthy", or a delay per write such as 200ms', parseDisk)
+    .argument('<state>', 'disk state: "stalled", "healthy", or a delay per write such as 200ms', parseDisk)
     .description("stall or slow a node's disk; delayed writes stay in memory, unacknowledged")
     .addHelpText('after', example('chaos disk n2 stalled', 'chaos disk n2 200ms', 'chaos disk n2 healthy --json'))
     .action(
@@ -165,7 +169,7 @@ function parseOffset(text: string): number {
 function parseDrift(text: string): number {
   const percent = Number(/^([+-]?\d+(?:\.\d+)?)%?$/.exec(text)?.[1]);
   if (Number.isFinite(percent) && Math.abs(percent) <= 100) return percent * PPM_OF_PERCENT;
-  throw new InvalidArgumentError('It must be a percentage such as 5% or -1%.');
+  throw new InvalidArgumentError('The clock drift must be a percentage such as 5% or -1%.');
 }
 
 function parseDisk(text: string): DiskFault {

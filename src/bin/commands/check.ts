@@ -35,8 +35,17 @@ const EXIT_OF: Readonly<Record<Outcome, ExitCode>> = {
 };
 
 export function setup(command: Command): void {
-  addJson(command.argument('<file>', 'history as NDJSON or a Jepsen register log, or "-" for standard input'))
-    .option('--replicas <n>', 'replicas per key, used to check receipts', wholeNumber(1, REPLICAS_MAX))
+  addJson(
+    command.argument(
+      '<file>',
+      'file of recorded operations (NDJSON or a Jepsen register log), or "-" for standard input',
+    ),
+  )
+    .option(
+      '--replicas <n>',
+      'replicas per key, used to verify the acknowledgement counts that responses report',
+      wholeNumber(1, REPLICAS_MAX),
+    )
     .option(
       '--budget <n>',
       'maximum states to search per key before reporting "undecided"',
@@ -48,7 +57,10 @@ export function setup(command: Command): void {
     .action(perform(checkFile));
 }
 
-/** Checks a recorded history. Unexpected errors become INVALID_ARGUMENT, because the other exit codes are verdicts. */
+/**
+ * Checks a file of recorded operations for consistency violations. Unexpected errors become INVALID_ARGUMENT (exit code
+ * 2), so that they cannot be mistaken for a result of the check.
+ */
 async function checkFile(file: string, options: CheckOptions, output: Output): Promise<ExitCode> {
   try {
     return await judge(file, options, output);
@@ -88,7 +100,7 @@ async function readLines(file: string): Promise<string[]> {
   return lines;
 }
 
-/** Throws INVALID_ARGUMENT for a file without operations. */
+/** Parses NDJSON or Jepsen log lines into history events. Throws INVALID_ARGUMENT if there are no operations. */
 function parse(lines: readonly string[], file: string): HistoryEvent[] {
   const isLog = lines.some((line) => /^INFO\s+jepsen/.test(line));
   const events = isLog ? parseJepsenRegisterLog(lines) : parseHistory(lines);

@@ -9,7 +9,7 @@ import { addJson } from '../arguments.js';
 import { perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
 
-/** The command that loads the script, for each supported shell. */
+/** The command that loads the tab completion script, for each supported shell. */
 const EVALUATED = {
   bash: 'eval "$(npx fulcrum completion bash)"',
   zsh: 'eval "$(npx fulcrum completion zsh)"',
@@ -25,7 +25,9 @@ add the line to ~/.bashrc, ~/.zshrc or ~/.config/fish/config.fish, replacing
 "npx fulcrum" with the command's full path.`;
 
 export function setup(command: Command): void {
-  addJson(command.addArgument(new Argument('<shell>', 'the shell to generate the script for').choices(SHELLS)))
+  addJson(
+    command.addArgument(new Argument('<shell>', 'the shell to generate the completion script for').choices(SHELLS)),
+  )
     .addHelpText('after', `\nExample:\n${SHELLS.map((shell) => `  $ ${EVALUATED[shell]}`).join('\n')}`)
     .addHelpText('after', HELP_DETAILS)
     .action(
@@ -46,11 +48,11 @@ export function setupLine(): string {
 const WORDS = new URL('../completion.json', import.meta.url);
 const LAUNCHER = fileURLToPath(new URL('../../../../src/bin/fulcrum.mjs', import.meta.url));
 
-/** Placeholders that the scripts expand at completion time. */
+/** Placeholders that the shell scripts replace with node IDs or file names when the user presses Tab. */
 const NODES = '@nodes';
 const FILES = '@files';
 
-/** Completions by value name, such as `node` in `--id <node>`. Other values are not completed. */
+/** Tab completion candidates for each argument placeholder, such as `node` in `--id <node>`. */
 const TAKES: Readonly<Record<string, readonly string[]>> = {
   level: LEVELS,
   policy: POLICIES,

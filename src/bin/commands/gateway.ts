@@ -24,7 +24,7 @@ interface GatewayOptions extends ClientFlags {
   readonly host: string;
   readonly insecure?: boolean;
   readonly allowHost?: readonly string[] | undefined;
-  /** Durations in milliseconds. */
+  /** How long a cached value is served as fresh. This and the next two durations are in milliseconds. */
   readonly maxAge: number;
   readonly staleWhileRevalidate: number;
   readonly staleIfError: number;

@@ -28,7 +28,7 @@ export function setup(command: Command): void {
     .option('--file <file>', 'cluster file to write', 'cluster.json')
     .option('--name <name>', 'cluster name (default: "cluster-" and a random suffix)')
     .option('--replicas <number>', 'replicas per key (default: 3)', wholeNumber(1, NODES_MAX))
-    .option('--policy <policy>', 'PC/EC, PC/EL, PA/EC or PA/EL (default: PC/EC)', parsePolicy)
+    .option('--policy <policy>', 'consistency policy: PC/EC, PC/EL, PA/EC or PA/EL (default: PC/EC)', parsePolicy)
     .addHelpText('after', example('init db1 db2 db3', 'init 10.0.0.1:7401 10.0.0.2:7401 10.0.0.3:7401 --name shop'))
     .action(perform(init));
 }
@@ -86,7 +86,10 @@ function httpPortOf(port: number): number {
   return port + distance <= 65_535 ? port + distance : port - distance;
 }
 
-/** Returns 0.0.0.0 for a host name, because many machines resolve their own name to loopback. */
+/**
+ * Returns the bind address 0.0.0.0 if `host` is a name rather than an IP address, because many machines resolve their
+ * own name to loopback.
+ */
 function listenAt(host: string): string | undefined {
   const isName = /[A-Za-z]/.test(host) && !host.includes(':') && host !== 'localhost';
   return isName ? '0.0.0.0' : undefined;
@@ -108,12 +111,12 @@ function nextSteps({ file, topology }: ClusterFile, shown: string): string[] {
   }
   const width = Math.max(...topology.nodes.map(({ address }) => address.length));
   return [
-    `Copy it and ${SECRET_FILE} to every machine, and start its node there:`,
+    `Copy the cluster file and ${SECRET_FILE} to every machine, and start that machine's node:`,
     ...topology.nodes.map(
       ({ id, address }) => `${address.padEnd(width)}   npx fulcrum node --config ${basename(file)} --id ${id}`,
     ),
     '',
-    `Then, from any of them   npx fulcrum status --cluster ${shown}`,
+    `Then, from any machine   npx fulcrum status --cluster ${shown}`,
     topology.tls === undefined
       ? `Before starting, create certificates   npx fulcrum certs create --cluster ${shown}`
       : 'Each machine needs certs/ca.pem, the certificate and key of its node, and those of its clients.',

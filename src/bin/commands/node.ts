@@ -61,6 +61,7 @@ async function join(configFile: string, id: string, output: Output): Promise<voi
 
 function parseHostPort(text: string): HostPort {
   const address = parseAddress(text);
-  if (address === undefined) throw new InvalidArgumentError('It must be the address of a node, such as 10.0.0.1:7401.');
+  if (address === undefined)
+    throw new InvalidArgumentError('The value must be the address of a node, such as 10.0.0.1:7401.');
   return address;
 }

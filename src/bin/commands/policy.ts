@@ -18,7 +18,7 @@ and receipts report its guarantee only after all divergent keys are reconciled
 its progress.`;
 
 export function setup(command: Command): void {
-  addNodes(command.argument('[policy]', 'PC/EC, PC/EL, PA/EC or PA/EL', parsePolicy))
+  addNodes(command.argument('[policy]', 'new consistency policy: PC/EC, PC/EL, PA/EC or PA/EL', parsePolicy))
     .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('policy', 'policy PA/EC', 'policy PC/EC --json'))
     .action(perform(policy));

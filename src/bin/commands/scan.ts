@@ -33,9 +33,13 @@ export function setup(command: Command): void {
     .option('--from <key>', 'start of the key range (inclusive)')
     .option('--to <key>', 'end of the key range (exclusive)')
     .option('--reverse', 'list keys in descending order')
-    .option('--limit <number>', 'maximum number of items', wholeNumber(1, ITEMS_MAX), PAGE_ITEMS)
+    .option('--limit <number>', 'maximum number of keys to list', wholeNumber(1, ITEMS_MAX), PAGE_ITEMS)
     .option('--cursor <cursor>', 'resume an earlier scan that had the same options')
-    .option('--offset <number>', 'skip this many items; costs as much as listing them', wholeNumber(0, PAGE_OFFSET_MAX))
+    .option(
+      '--offset <number>',
+      'skip this many keys first; skipping a key takes as long as listing it',
+      wholeNumber(0, PAGE_OFFSET_MAX),
+    )
     .addHelpText(
       'after',
       example(

@@ -16,7 +16,7 @@ interface TopOptions extends NodesOptions {
   readonly once?: boolean | undefined;
 }
 
-/** How long to wait for every node's first sample. Nodes send one sample per second. */
+/** How long to wait for the first statistics from every node. Nodes send statistics once per second. */
 const FIRST_SAMPLES_MS = 4 * LIVE_PERIOD_MS;
 
 /** xterm control sequences. ENTER switches to the alternate screen and hides the cursor; LEAVE reverses that. */
@@ -29,7 +29,7 @@ const CTRL_C = '\u0003';
 
 export function setup(command: Command): void {
   addNodes(command, 'of the nodes to watch instead of a cluster file')
-    .option('--once', 'print one sample and exit')
+    .option('--once', 'print the current statistics once and exit')
     .addHelpText('after', example('top', 'top --once', 'top --json | head -5'))
     .addHelpText('after', '\nWith --json, prints one line per second. On a terminal, press q to quit.')
     .action(perform(top));

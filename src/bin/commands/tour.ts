@@ -18,7 +18,7 @@ export function setup(command: Command): void {
 
 /** Runs the tour and always stops the cluster afterwards. Throws if a step fails. */
 async function tour(_options: object, output: Output): Promise<void> {
-  output.note('Starting a cluster of three nodes, with a proxy in every link …');
+  output.note('Starting a cluster of three nodes, connected through fault injection proxies …');
   await using cluster = await startChaosCluster({ nodes: 3 });
   const stage = await stageOn(cluster);
   const notes: TourState = {};

@@ -53,13 +53,13 @@ interface UpOptions extends ClusterOptions {
   readonly grpcPort?: number;
   readonly httpPort?: number;
   readonly detach?: boolean;
-  /** Set to false by --no-console. */
+  /** Whether to serve the web console. Set to false by --no-console. */
   readonly console?: boolean;
   readonly consoleHost?: string;
   readonly consolePort?: number;
   readonly insecure?: boolean;
   readonly chaos?: boolean;
-  /** Overrides --chaos, which `npm start` always passes. */
+  /** Connects the nodes without fault injection proxies. Overrides --chaos, which `npm start` always passes. */
   readonly direct?: boolean;
 }
 
@@ -69,7 +69,7 @@ export function setup(command: Command): void {
   addCluster(command)
     .option('--nodes <number>', 'number of nodes (default: 3)', wholeNumber(1, NODES_MAX))
     .option('--replicas <number>', 'replicas per key (default: 3)', wholeNumber(1, REPLICAS_MAX))
-    .option('--policy <policy>', 'PC/EC, PC/EL, PA/EC or PA/EL (default: PC/EC)', parsePolicy)
+    .option('--policy <policy>', 'consistency policy: PC/EC, PC/EL, PA/EC or PA/EL (default: PC/EC)', parsePolicy)
     .option(
       '--counterfactuals <share>',
       'fraction of requests (0 to 1) sampled to compare consistency levels (default: 0.01; npm start: 0.2)',
@@ -99,7 +99,7 @@ async function up(asked: UpOptions, output: Output): Promise<void> {
   const file = clusterPath(options.folder ?? options.cluster ?? FOLDER_DEFAULT);
   const existing = await readClusterFile(file);
   if (existing !== undefined && runningPids(existing).size > 0) return joinRunning(existing, options, output);
-  // Proxies that outlived their nodes still hold the gRPC ports.
+  // Stop any proxies left over from an earlier run, because they still occupy the gRPC ports.
   if (existing !== undefined) await endProxies(existing);
   if (options.detach === true) return upDetached(file, options, output);
   // Exit explicitly afterwards: the console may still have requests pending to the stopped nodes.
@@ -196,7 +196,7 @@ async function joinRunning(cluster: ClusterFile, options: UpOptions, output: Out
 }
 
 interface Started extends StartedCluster {
-  /** The proxies, or undefined without --chaos. */
+  /** The fault injection proxies, or undefined if the cluster was started without --chaos. */
   readonly links: ProxiedLinks | undefined;
 }
 

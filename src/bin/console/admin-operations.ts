@@ -1,4 +1,4 @@
-/** Implements the console's policy and conflict operations through the nodes' Admin service. */
+/** Lets the web console read and change the consistency policy and list write conflicts, through the Admin service. */
 import type { ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { AdminClient } from '../../adapters/grpc/admin/admin-client.js';
 import { MsgpackValueCodec } from '../../adapters/wire/value-codec.js';
@@ -10,7 +10,10 @@ import type { ReportedConflict, ReportedSide } from '../../ports/admin.js';
 import { policyStatusFromReport, latestPolicyStatus } from '../cluster/cluster-report.js';
 
 const ASK_TIMEOUT_MS = 1_000;
-/** Long, because changing to a stronger policy reconciles every key whose replicas differ. */
+/**
+ * Timeout of a policy change. It is long because a stronger policy must first reconcile every key whose replicas
+ * differ.
+ */
 const CHANGE_TIMEOUT_MS = 60_000;
 /** Number of conflicts requested from each node. */
 const PAGE = 1_000;

@@ -4,7 +4,7 @@ import { permanentRefusal, type FulcrumError } from '../../core/errors.js';
 import { connect, type Client } from '../../index.js';
 import type { Credentials } from '../../ports/tls.js';
 
-/** Short, so that the console shows failures promptly. */
+/** Request timeout, kept short so that the web console shows failures promptly. */
 const TIMEOUT_MS = 2_000;
 /** Minimum delay before reconnecting to an unreachable node. */
 const RECONNECT_MS = 500;

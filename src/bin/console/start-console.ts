@@ -29,7 +29,7 @@ interface StartConsoleOptions {
   /** The cluster's proxies, or undefined if it runs without them. */
   readonly network: Network | undefined;
   readonly host?: string | undefined;
-  /** Certificates for browsers on other machines. */
+  /** TLS certificate for serving the console over HTTPS to other machines. */
   readonly tls?: Tls | undefined;
   /** Port to listen on; 0 picks a free port. Default: the first free port from {@link CONSOLE_PORT_FIRST}. */
   readonly port?: number | undefined;
@@ -78,7 +78,7 @@ export async function startConsole(options: StartConsoleOptions): Promise<Runnin
     close: async () => {
       clearInterval(timer);
       await following;
-      // Close the server first: rolling back an unfinished tour needs the clients to be open.
+      // Close the server before the clients, because closing it uses them to undo an unfinished guided tour.
       await server.close();
       await shown.close();
     },
@@ -129,7 +129,7 @@ async function shownCluster({
   return { console, nodes: nodes.map(({ id }) => id), close };
 }
 
-/** Runs the chaos harness's linearizability checker on the history of the console's canary workload. */
+/** Checks whether the test reads and writes that the web console has recorded are linearizable. */
 export const judge: HistoryChecker = (events) => {
   const { verdict, checkedOperations, violations } = checkLinearizability(pairOperations(events), {
     budget: JUDGE_BUDGET,

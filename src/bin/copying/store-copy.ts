@@ -22,7 +22,7 @@ interface StoreCopyDeps {
 export class StoreCopy {
   readonly written: Written = { put: 0, deleted: 0 };
   readonly #end = new AbortController();
-  /** The next batch: the latest change of each key. */
+  /** Changes waiting to be written to the destination. Only the latest change of each key is kept. */
   #next = new Map<string, WatchedChange>();
   #writing: Promise<void> | undefined;
   #failure: Error | undefined;
@@ -51,7 +51,8 @@ export class StoreCopy {
   async #consume(changes: AsyncIterable<WatchedChange>): Promise<void> {
     for await (const change of changes) {
       if (this.#next.size >= BATCH_KEYS) await this.#writing;
-      // Another batch would save a cursor that lies past the keys that failed.
+      // Stop after a failed batch. A later batch would advance the checkpoint, and a resumed copy would skip the failed
+      // keys.
       if (this.#failure !== undefined) return;
       // Move the key to the end of the map, so that the last entry has the batch's newest cursor.
       this.#next.delete(change.key);

@@ -58,7 +58,10 @@ interface AssemblyOptions {
   readonly log: Log;
   /** Called on a disk failure. The process must exit. */
   readonly onFatal: (error: Error) => void;
-  /** Called when a peer reveals that this node has lost data. The node must restart as a learner. */
+  /**
+   * Called when a peer reveals that this node has lost data. The node must restart and recover the data before it
+   * votes.
+   */
   readonly onDoubt: (doubt: string) => void;
   /** Called when this node has been removed from the cluster. */
   readonly onRemoved: () => void;
@@ -91,7 +94,7 @@ export class NodeAssembly {
   readonly #platform: NodePlatform;
   /** Cleanup callbacks for the completed startup steps, in startup order. */
   readonly #undo: Step[] = [];
-  /** Recent changes, served to watches. */
+  /** Log of recent key changes, streamed to clients that watch keys. */
   readonly #changes: ChangeLog;
   #stopping = false;
   #stamper: FolderStamper | undefined;

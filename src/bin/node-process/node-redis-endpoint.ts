@@ -36,9 +36,9 @@ export function openNodeRedisEndpoint(
         ]);
         const connectAs = (token: string): ReturnType<typeof connectOwn> =>
           connectOwn({ self, nodes, tls, pipes }, 'redis', token);
-        // Probe before listening, because a node rejects all requests just after it starts.
+        // Test a read before opening the Redis port, because a node rejects all requests just after it starts.
         const endpoint = await openRedisDoor({ connectAs, ...where }, (nobody) => nobody?.get(PROBED).then(nothing));
-        log.info({ redis }, 'The node speaks Redis');
+        log.info({ redis }, "The node's Redis endpoint is listening");
         return endpoint;
       } catch (error) {
         // The cluster may still be starting. Retry, and log only when the error changes.

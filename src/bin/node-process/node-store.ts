@@ -18,11 +18,14 @@ export interface NodeStoreOptions extends Pick<
   WalStoreOptions,
   'clock' | 'random' | 'log' | 'frames' | 'segmentBytes' | 'took'
 > {
-  /** The data folder. */
+  /** Path of the node's data folder, which holds the LevelDB store and the write-ahead log. */
   readonly folder: string;
 }
 
-/** Throws {@link FulcrumError} if the folder is locked, not writable, corrupt or in a newer format. */
+/**
+ * Opens a node's store. Throws {@link FulcrumError} if the folder is locked, not writable, corrupt or in a newer
+ * format.
+ */
 export async function openNodeStore({ folder, ...options }: NodeStoreOptions): Promise<WalStore> {
   const store = await openLevelStore({ folder: join(folder, 'store') });
   const logFolder = join(folder, 'log');

@@ -27,7 +27,7 @@ export async function loadUsers(folder: string, secret: Uint8Array, given: Given
   });
 }
 
-/** Writes the users for a node that has not been started yet. */
+/** Writes the user accounts to users.json in the data folder of a node that has not been started yet. */
 export function writeUsers(folder: string, users: string): Promise<void> {
   return writeFileAtomic(join(folder, FILE), users);
 }

@@ -26,7 +26,7 @@ import { openNodeRedisEndpoint } from './node-redis-endpoint.js';
 interface RunNodeOptions {
   readonly configFile: string;
   readonly id: string;
-  /** Default `info`. */
+  /** Minimum severity to log. Default: `info`. */
   readonly logLevel?: 'debug' | 'info' | 'warn' | 'error' | undefined;
   /** Accept connections from other machines without TLS. */
   readonly insecure?: boolean | undefined;
@@ -42,7 +42,9 @@ interface RunningNode {
   readonly ended: Promise<number>;
 }
 
-/** Resolves once the node listens. Throws a StartFailure with the reason and an exit code. */
+/**
+ * Starts a node and resolves once it is listening. On failure, throws a StartFailure with the reason and an exit code.
+ */
 export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
   // LevelDB sets no restrictive file mode, so its files would otherwise be world-readable.
   process.umask(0o077);

@@ -13,7 +13,7 @@ const PHASE_LINES: Readonly<Record<Exclude<RunPhase, 'running'>, string>> = {
   starting: 'starting the cluster',
   healing: 'healing',
   converging: 'waiting for the replicas to converge',
-  checking: 'checking the history',
+  checking: 'checking the history for consistency violations',
 };
 
 export class ChaosProgress implements RunWatcher {

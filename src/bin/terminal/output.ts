@@ -25,7 +25,7 @@ export class Output {
     else if (lines.length > 0) process.stdout.write(`${lines.join('\n')}\n`);
   }
 
-  /** Prints intermediate text. Does nothing with --json. */
+  /** Prints human-readable lines ahead of a command's final result. Prints nothing with --json. */
   lines(...lines: readonly string[]): void {
     if (!this.json && lines.length > 0) process.stdout.write(`${lines.join('\n')}\n`);
   }

@@ -65,7 +65,10 @@ interface Received {
   readonly receipt: { readonly missing: readonly string[]; readonly hinted: number };
 }
 
-/** Retries until a receipt lists at least `count` missing replicas, because nodes take time to detect a partition. */
+/**
+ * Retries a call until its response reports at least `count` unreachable replicas. Nodes take time to detect a
+ * partition.
+ */
 export async function untilMissing<T extends Received>(count: number, call: () => Promise<T>): Promise<T> {
   for (;;) {
     const answer = await call().catch((error: unknown) => {

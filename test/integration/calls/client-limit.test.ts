@@ -31,7 +31,7 @@ test.serial('a node rate-limits each client separately, and the SDK respects the
   const other = await connect({ nodes, name: 'other', timeoutMs: 1_000 });
   t.teardown(() => other.close());
   const results = await Promise.allSettled(Array.from({ length: 200 }, (_, index) => other.put(`o${index}`, index)));
-  // Ignore indefinite errors: a timeout on a busy machine is unrelated to the rate limit.
+  // Ignore errors with an unknown outcome: a timeout on a busy machine is unrelated to the rate limit.
   const errors = results.flatMap((result) => {
     const error = result.status === 'rejected' ? (result.reason as FulcrumError) : undefined;
     return error?.definite ? [error] : [];

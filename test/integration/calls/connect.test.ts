@@ -1,4 +1,4 @@
-/** Finding a cluster, waiting for one that is starting, and running under a test framework's fake timers. */
+/** Tests that `connect` finds a cluster, waits for one that is starting, and works under fake timers. */
 import { execFile } from 'node:child_process';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';

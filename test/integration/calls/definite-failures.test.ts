@@ -1,4 +1,4 @@
-/** Checks that a write that fails with a definite error is never applied, even during node failures. */
+/** Checks that a write whose error says "not applied" (`definite`) never takes effect, even during node failures. */
 import test, { type ExecutionContext } from 'ava';
 import { check, renderVerdicts } from '../../../chaos/check.js';
 import type { HistoryEvent } from '../../../chaos/history.js';
@@ -71,7 +71,7 @@ async function recorded(t: ExecutionContext, cluster: LocalCluster, into: Histor
   );
 }
 
-test.serial('a write that fails definitely is never visible while nodes are killed and paused', async (t) => {
+test.serial('a write reported as not applied is never visible while nodes are killed and paused', async (t) => {
   const cluster = await startCluster({ nodes: 3, replicas: 3 });
   t.teardown(() => cluster.stop());
   const history: HistoryEvent[] = [];

@@ -7,7 +7,7 @@ import { connectToEachNode, untilAnswered } from './client-helpers.js';
 
 const WAIT_MS = 60_000;
 
-/** Uses a cluster reserved for this file, so that other tests do not affect the sweep counts. */
+/** Uses a cluster reserved for this file, so that other tests do not affect the count of expired values removed. */
 async function start(
   t: { teardown: (run: () => Promise<void>) => void },
   policy: Policy = 'PC/EC',
@@ -16,7 +16,7 @@ async function start(
   return { cluster, client: await clientOf(t, cluster) };
 }
 
-/** Returns the total number of expired values that the nodes have swept since they started. */
+/** Returns the total number of expired values that the nodes have removed since they started. */
 async function swept(cluster: LocalCluster): Promise<number> {
   const pages = await Promise.all(
     cluster.nodes.map(async ({ http }) => (await fetch(`http://${http}/metrics`)).text()),
@@ -74,7 +74,7 @@ test.serial('a value that expires while all nodes are down is swept after they r
   for (const { id } of cluster.nodes) await cluster.kill(id);
   await Promise.all(cluster.nodes.map(({ id }) => cluster.restart(id)));
   t.true(await waitUntil(async () => (await swept(cluster)) === 1, WAIT_MS));
-  // A sweep is counted once a majority has it, and the third node may still list the key.
+  // An expired value counts as removed once a majority has deleted it, so the third node may still list the key.
   t.true(await waitUntil(async () => !(await untilAnswered(() => keysLeft(client))).includes('short'), WAIT_MS));
   t.deepEqual(await untilAnswered(() => keysLeft(client)), lasting);
 });

@@ -87,7 +87,7 @@ test.serial('PA/EL: an unacknowledged write at ONE is resolved once all replicas
   const client = await clientOf(t, cluster);
   const lost = await putThenDie(cluster, ['k', 'v', 'ONE'], ['n1', 'n2', 'n3']);
   t.like(lost, { code: 'OUTCOME_UNKNOWN', definite: false });
-  // The outcome is unknown only until every home replica answers again.
+  // The write's outcome stays unknown until every replica of the key is reachable again.
   const resolution = await waitFor(async () => {
     const latest = await resolved(client, 'k', lost.operation!);
     return latest.outcome === 'unknown' ? undefined : latest;

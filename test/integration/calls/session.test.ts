@@ -30,7 +30,7 @@ class User {
   readonly events: HistoryEvent[] = [];
   #token: string | undefined;
 
-  /** `scope` is a key prefix that separates this history from others on the same cluster. */
+  /** `scope` is a key prefix that keeps this user's keys apart from those of other tests on the same cluster. */
   constructor(
     private readonly scope: string,
     private readonly name: string,

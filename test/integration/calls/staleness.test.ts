@@ -9,7 +9,10 @@ import { connect } from '../../../src/index.js';
 
 const WAIT_MS = 90_000;
 const SLOW_MS = 150;
-/** Nodes track the last 8 acknowledged writes of a key. Those 8 writes must span more than the link delay. */
+/**
+ * Nodes measure staleness against a key's last 8 acknowledged writes, so the test paces its writes to make 8 of them
+ * take longer than the injected network delay.
+ */
 const BETWEEN_WRITES_MS = 40;
 const BETWEEN_READS_MS = 5;
 

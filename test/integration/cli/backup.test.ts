@@ -141,7 +141,8 @@ test('a backup taken under load with a node down restores identical records into
     await restored.create('new', 1);
   }
 
-  // The third node is not restored. Its WAL ID differs from the one in the membership configuration, so it catches up.
+  // The third node starts without restored data. Its write-ahead log ID is not the expected one, so it copies its
+  // peers' data.
   const file = join(folder, 'three', 'cluster.json');
   await writeClusterFile(file, localTopology({ name: 'three', nodes: 3 }));
   for (const id of ['n1', 'n2']) await saidBy(t, run('restore', 'b', '--cluster', 'three', '--id', id, '--json'));

@@ -26,7 +26,7 @@ function get(process: string, time: number, value: string): HistoryEvent[] {
 
 const GOOD = [...put('c1', 0, 'a'), ...put('c1', 2, 'b'), ...get('c2', 4, 'b')];
 const STALE = [...put('c1', 0, 'a'), ...put('c1', 2, 'b'), ...get('c2', 4, 'a')];
-/** A history with enough overlapping operations to exhaust a search budget of 1. */
+/** Recorded operations that overlap enough for the linearizability checker to give up under `--budget 1`. */
 const HARD = Array.from({ length: 6 }, (_, index) => put(`c${index}`, 0, String(index)))
   .flatMap(([invoke]) => [invoke!])
   .concat(

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 
 const WORDS = '/usr/share/dict/words';
-/** Sampling step through the word list. The sample is large enough for many batches and pages. */
+/** The test data uses every Nth word of the word list, which still fills many write batches and scan pages. */
 const EACH = 8;
 const GENERATED = 13_000;
 

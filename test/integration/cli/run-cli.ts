@@ -50,7 +50,7 @@ export class RunningCli {
   }
 }
 
-/** More nodes than any test starts. */
+/** Length of each port range reserved for a test cluster. It exceeds the number of nodes that any test starts. */
 const NODES_MAX = 8;
 
 /**

@@ -1,4 +1,4 @@
-/** Conformance cases for features that only a Fulcrum cluster has, and for large counts. */
+/** SDK conformance tests for features that the Cassandra engine lacks, and for large numbers of calls. */
 import { waitUntil } from '../../../cluster/processes/wait.js';
 import type { Cases } from '../engines/cases.js';
 

@@ -1,4 +1,7 @@
-/** The client knows one address and discovers the rest. With four nodes, no node holds every key. */
+/**
+ * Runs the SDK conformance suite with a client that is given one address and must discover the other three nodes. No
+ * node holds every key.
+ */
 import { startCluster } from '../../../cluster/index.js';
 import { testConnectionMode } from './suite.js';
 

@@ -12,7 +12,7 @@ import { nativeCases, refusedWatchCases, watchCases } from './native-cases.js';
 
 const CLOSE_APP = fileURLToPath(new URL('./close-app.js', import.meta.url));
 
-/** Starts a cluster and returns the options that reach it. `onEnd` registers cleanup. */
+/** Starts a cluster and returns the client options for connecting to it. `onEnd` registers cleanup. */
 type SetUp = (onEnd: (cleanUp: () => unknown) => void) => Promise<ConnectOptions>;
 
 interface CloseReport {

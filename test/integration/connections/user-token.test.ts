@@ -1,4 +1,4 @@
-/** The client has no cluster secret, no admin permission and no permission on the whole key space. */
+/** Runs the SDK conformance suite as an unprivileged user whose token grants access to some key prefixes only. */
 import { startCluster } from '../../../cluster/index.js';
 import { connect, type FulcrumError } from '../../../src/index.js';
 import { until } from '../calls/client-helpers.js';

@@ -82,7 +82,7 @@ test('fulcrum balance prints its backends, health changes and final traffic tota
   const nodes = [await startNode(t, 'a', echoUpperCase), await startNode(t, 'b', echoUpperCase)];
   const addresses = nodes.map(({ backend }) => `${backend.address.host}:${backend.address.port}`);
   const cli = startBalance(t, '--nodes', addresses.join(','), '--drain', '1ms');
-  await cli.waitForOutput(/Ctrl-C stops it/);
+  await cli.waitForOutput(/Ctrl-C stops the load balancer/);
   t.regex(cli.out, /listens at 127\.0\.0\.1:\d+, least-connections/);
   for (const address of addresses) t.regex(cli.out, new RegExp(`${address} +${address} +a TCP connection +ready`));
   const port = Number(/listens at 127\.0\.0\.1:(\d+)/.exec(cli.out)![1]);

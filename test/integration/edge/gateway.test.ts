@@ -1,4 +1,4 @@
-/** `fulcrum gateway` as a process, in front of a cluster of processes. */
+/** Tests the HTTP gateway (`fulcrum gateway`) as a child process in front of a real cluster. */
 import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
 import { until, untilAnswered } from '../calls/client-helpers.js';

@@ -1,4 +1,4 @@
-/** `fulcrum redis` as a process. */
+/** Test helper that runs `fulcrum redis` as a child process. */
 import type { LocalCluster } from '../../../cluster/index.js';
 import { RunningCli } from '../cli/run-cli.js';
 

@@ -195,7 +195,7 @@ test.serial('a node serves the Redis protocol if the cluster file sets its redis
   await writeFile(join(folder, 'cluster.json'), JSON.stringify({ name: 'door', nodes }));
   const node = new RunningCli(folder, ['node', '--id', 'n1']);
   t.teardown(() => node.child.kill('SIGKILL'));
-  await node.waitForOutput(/The node speaks Redis/);
+  await node.waitForOutput(/The node's Redis endpoint is listening/);
   const client = ioredis(t, first + 2);
   t.is(await client.set('own/door', 'open'), 'OK');
   t.is(await client.get('own/door'), 'open');

@@ -1,4 +1,4 @@
-/** Mutual TLS on real processes. */
+/** Tests mutual TLS between clients and real node processes. */
 import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -172,7 +172,7 @@ test.serial('invalid certificates are rejected before connecting or starting nod
 test.serial('network faults can be injected and observed in a TLS cluster', async (t) => {
   const hurt = await startChaosCluster({ tls: files.tls, toxiproxy: 'embedded' });
   t.teardown(() => hurt.stop());
-  // A target that a user assembles may have `tls` and no `credentials`.
+  // Fault injection must also work if the caller describes the cluster with only `tls` and no `credentials`.
   const target = { targets: hurt.targets, network: hurt.network, processes: hurt.processes, tls: hurt.tls };
   const along = (to: string): ReturnType<typeof probeLink> =>
     probeLink(target, 'n1', to, { timeoutMs: PROBE_TIMEOUT_MS });

@@ -43,7 +43,7 @@ export async function assertLiveCopy(t: ExecutionContext, url: string): Promise<
   t.true(await waitUntil(() => readdirSync(folder).some((name) => name.endsWith('.cursor')), WAIT_MS), first.err);
   first.child.kill('SIGKILL');
   await first.finished;
-  // Change and delete keys on both sides of the copy's checkpoint.
+  // Change and delete both keys that were already copied and keys that the interrupted copy has not reached.
   for (const key of [keys[0]!, keys[KEYS - 1]!]) await here.delete(key, QUORUM);
   for (const key of [keys[1]!, keys[KEYS - 2]!]) await here.put(key, 'changed', QUORUM);
   const second = await begin().finished;

@@ -38,7 +38,7 @@ export async function assertRecoversFrom(t: ExecutionContext, loss: Loss): Promi
   // With n2 down, n3 must detect the loss from its own disk.
   const isReady = async (): Promise<boolean> => (await readinessAt(n3.http))?.ready === true;
   const hasVoted = await waitUntil(isReady, DECIDES_WITHIN_MS);
-  // The evidence of the damage must survive another restart.
+  // Restart n3 again to check that it still remembers having lost data.
   await cluster.kill('n3');
   await cluster.processes.start('n3');
   const hasVotedThen = await waitUntil(isReady, DECIDES_WITHIN_MS);

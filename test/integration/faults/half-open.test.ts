@@ -5,7 +5,7 @@ import { FulcrumError, type Client, type NodeMetrics } from '../../../src/index.
 import { clientOf, sharedChaosCluster } from '../shared-cluster.js';
 
 const WAIT_MS = 60_000;
-/** Two seconds, plus an allowance for a busy machine. */
+/** Time limit for the client to recover: two seconds, plus an allowance for a busy machine. */
 const USED_AGAIN_WITHIN_MS = 2_000 + 6_000;
 
 function nodeOf(client: Client, node: string): NodeMetrics {

@@ -9,7 +9,7 @@ const N1_ALONE = 'n1 | n2 n3';
 
 interface Sides {
   readonly cluster: ChaosCluster;
-  /** `minority` connects only to n1, and `majority` only to n2. */
+  /** One client for each side of a partition: `minority` connects only to n1, and `majority` only to n2. */
   readonly minority: Client;
   readonly majority: Client;
 }
@@ -77,7 +77,8 @@ async function minorityRefuses(t: ExecutionContext, sides: Sides, policy: Policy
   t.is((await untilAnswered(() => majority.get(key, { level: 'QUORUM' }))).value, 'after', cut);
   await cluster.heal();
   t.is(await agree(t, sides, key), 'after', cut);
-  // Under EL, sequential writes may be listed as possible conflicts, because blind writes carry no causal history.
+  // Low-latency (EL) policies write without reading the previous version, so even sequential writes may be listed as
+  // possible conflicts.
   const { conflicts } = await cluster.conflicts();
   t.deepEqual(
     conflicts.filter(({ certain }) => certain),

@@ -1,4 +1,4 @@
-/** Failures in cleanup, polling and reloading reach the user. */
+/** Tests that errors during cleanup, polling and certificate reloading are reported rather than swallowed. */
 import { once } from 'node:events';
 import { mkdir, mkdtemp, rm, utimes, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -36,7 +36,7 @@ test('an invalid replacement certificate causes a warning, and the previous one 
   t.is(tls.cert, cert);
 });
 
-test('an unreadable damage marker does not pass for healthy data', async (t) => {
+test('an unreadable corruption marker file is not treated as a sign of healthy data', async (t) => {
   const folder = await tempFolder(t);
   await mkdir(join(folder, 'damaged.txt'));
   await t.throwsAsync(readDamageMarker(folder), { message: /damaged, but cannot be read/ });
@@ -62,12 +62,12 @@ test('a membership change that cannot be observed is not reported as still movin
   await t.throwsAsync(change, { code: 'TIMEOUT', message: /unknown: no node answers/ });
 });
 
-test('a failed fault that cannot be healed reports both errors', async (t) => {
+test('if injecting a fault and undoing it both fail, both errors are reported', async (t) => {
   const fault = { description: 'cut', inject: failing('first'), probe: failing('unused'), heal: failing('second') };
   await t.throwsAsync(confirmed(fault), { message: /first.*second.*may still be active/ });
 });
 
-test('a failed scenario step that cannot be healed reports both errors', async (t) => {
+test('if a scenario step and undoing it both fail, both errors are reported', async (t) => {
   const states = ['running', 'paused'];
   const processes = { state: () => states.shift(), pause: failing('first'), resume: failing('second') };
   const player = new StepPlayer({ targets: [{ id: 'n1' }], processes } as never);

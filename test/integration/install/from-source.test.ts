@@ -18,7 +18,7 @@ for (const [source, specifierOf] of Object.entries(SOURCES)) {
     const folder = await temporaryFolder(t);
     const clone = await unbuiltClone(join(folder, 'clone'));
     const project = await Project.install(join(folder, 'project'), specifierOf(clone));
-    // Checked first, because the command would build a linked clone that the installation left unbuilt.
+    // Check the library before the CLI, because running `fulcrum` builds the clone and would hide a missing build.
     t.is(await project.node('--print', `typeof require('fulcrum-kv').connect`), 'function\n');
     await project.npx('fulcrum', 'up', '--detach', ...(await ownPorts()));
     t.teardown(async () => {

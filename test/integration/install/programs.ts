@@ -4,7 +4,7 @@ export interface Program {
   /** The imported names, by module. */
   readonly imports: Readonly<Record<string, string>>;
   readonly main: string;
-  /** The result of `main`. */
+  /** The value that the program's `main` function is expected to return. */
   readonly expected: object;
 }
 
@@ -41,7 +41,10 @@ export function sdkProgram(packageName: string, clusterFolder: string): Program 
   };
 }
 
-/** Starts both kinds of cluster, and passes clients and errors between the entry points. */
+/**
+ * A program that starts a plain cluster and a fault injection cluster, and passes clients and errors between the
+ * package's entry points.
+ */
 export const HARNESS_PROGRAM: Program = {
   imports: {
     'fulcrum-kv': 'connect, FulcrumError',

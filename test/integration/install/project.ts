@@ -4,7 +4,7 @@ import { cp, mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CHECKOUT, run, withOutput } from '../cli/consumer-project.js';
 
-/** These variables would point commands at the developer's own cluster or repository. */
+/** Environment variables to unset, because they would point commands at the developer's own cluster or repository. */
 const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(FULCRUM|GIT)_/.test(name)));
 
 export class Project {
@@ -43,7 +43,8 @@ export async function unbuiltClone(folder: string): Promise<string> {
   const clone = new Project(folder);
   await mkdir(folder);
   await clone.run('git', 'init');
-  // Listed through the new repository, so that the sources need not be a git checkout.
+  // List the source files with the new repository's git directory, so that the source folder need not be a git
+  // checkout.
   const files = await clone.run('git', '--work-tree', CHECKOUT, 'ls-files', '-z', '--others', '--exclude-standard');
   for (const file of files.split('\0')) {
     if (file !== '' && existsSync(join(CHECKOUT, file)))

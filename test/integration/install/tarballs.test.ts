@@ -1,4 +1,7 @@
-/** Both packed packages under Node, Jest, TypeScript and esbuild. The tests share one installation and one cluster. */
+/**
+ * Tests the fulcrum-kv and fulcrum-client tarballs under Node, Jest, TypeScript and esbuild. The tests share one
+ * installation and one cluster.
+ */
 import { existsSync, mkdtempSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -13,7 +13,7 @@ test('all nodes are exchanged behind the gateway and the balancer, and no call f
   const { url } = await startGatewayProcess(t, cluster);
   const balancer = new RunningCli('.', ['balance', '--port', '0', '--cluster', cluster.file]);
   t.teardown(() => void balancer.child.kill('SIGKILL'));
-  await balancer.waitForOutput(/Ctrl-C stops it/);
+  await balancer.waitForOutput(/Ctrl-C stops the load balancer/);
   const address = /listens at (127\.0\.0\.1:\d+)/.exec(balancer.out)![1]!;
   const client = await connect({ nodes: [address], discover: false, timeoutMs: 30_000, attemptTimeoutMs: 5_000 });
   t.teardown(() => client.close());

@@ -70,7 +70,8 @@ test.serial('a node crash during rebalancing fails no call, and the rebalance co
   const isOver = (): boolean => cluster.nodes.length === 3;
 
   const removing = cluster.remove('n4');
-  // Under load the settling phase outlasts the polling interval. If polling misses it, n2 is killed after the change.
+  // Try to kill n2 during rebalancing. Under load that phase outlasts the polling interval; if polling misses it, n2 is
+  // killed after the membership change.
   await until(async () => isOver() || (await admin.status()).some(({ report }) => report?.members.isSettling === true));
   t.log(isOver() ? 'killed after the change' : 'killed during rebalancing');
   await cluster.kill('n2');

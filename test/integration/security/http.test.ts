@@ -1,4 +1,4 @@
-/** The gateway with certificates and users. */
+/** Tests the HTTP gateway with TLS, user authentication and permissions. */
 import { request as ask, type IncomingMessage } from 'node:http';
 import { request as askSecurely } from 'node:https';
 import { text } from 'node:stream/consumers';

@@ -1,4 +1,4 @@
-/** The Redis endpoint with certificates and users. */
+/** Tests the Redis endpoint with TLS, user authentication and permissions. */
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { until } from '../calls/client-helpers.js';

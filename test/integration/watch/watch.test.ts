@@ -109,7 +109,8 @@ test.serial('caughtUp resolves after the backlog is delivered, from a snapshot o
   const { cursor } = all.at(-1)!;
   await toTheEnd({ cursor });
   await db.delete('caught/2');
-  // The other keys may come again, in any order: the slowest replica logs its puts after they were acknowledged.
+  // The watch may repeat the other keys in any order, because the slowest replica records puts after they are
+  // acknowledged.
   const ofTheKey = told(await toTheEnd({ cursor })).filter(([key]) => key === 'caught/2');
   t.deepEqual(ofTheKey, [['caught/2', undefined]]);
 

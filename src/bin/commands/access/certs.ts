@@ -40,11 +40,14 @@ export function setup(command: Command): void {
     .option('--for <host,…>', 'host of each node, in order (default: from the cluster file)', (text) =>
       text.split(',').map((host) => host.trim()),
     )
+    .addHelpText('after', example('certs create', 'certs create --for 10.0.0.1,10.0.0.2,10.0.0.3'))
     .action(perform(createAll));
-  subcommand(command, 'client <name>', 'create a client certificate for a user').action(perform(addClient));
-  subcommand(command, 'renew', 'renew all certificates with their existing keys; no restart is needed').action(
-    perform(renew),
-  );
+  subcommand(command, 'client <name>', 'create a client certificate for a user')
+    .addHelpText('after', example('certs client ada --days 90'))
+    .action(perform(addClient));
+  subcommand(command, 'renew', 'renew all certificates with their existing keys; no restart is needed')
+    .addHelpText('after', example('certs renew --cluster cluster.json'))
+    .action(perform(renew));
   command
     .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('certs create --for 10.0.0.1,10.0.0.2,10.0.0.3', 'certs client ada', 'certs renew'));
@@ -54,7 +57,7 @@ function subcommand(command: Command, line: string, about: string): Command {
   const days = wholeNumber(1, DAYS_MAX);
   return addCluster(command.command(line).description(about)).option(
     '--days <number>',
-    'validity period in days',
+    'number of days for which the certificates are valid',
     days,
     DAYS_DEFAULT,
   );

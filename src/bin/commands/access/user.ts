@@ -21,15 +21,23 @@ export function setup(command: Command): void {
   for (const [right, what] of [
     ['read', 'allow reading keys with this prefix'],
     ['write', 'allow writing and deleting keys with this prefix'],
-    ['admin', 'allow reading and writing keys with this prefix; on all keys, also cluster administration'],
+    ['admin', 'allow reading and writing keys with this prefix; an empty prefix also allows cluster administration'],
   ] as const) {
     add.option(`--${right} <prefix>`, `${what} (repeatable; "" means all keys)`, collect);
   }
-  add.action(perform(addUser));
-  subcommand(command, 'list', 'list users and their permissions').action(perform(list));
-  subcommand(command, 'remove <name>', 'remove a user and close its open streams').action(perform(remove));
-  subcommand(command, 'rotate <name>', "revoke a user's token and print a new one").action(perform(rotate));
-  subcommand(command, 'open', 'turn authentication off; all users must be removed first').action(perform(open));
+  add.addHelpText('after', example('user add ada --read shop/ --write shop/carts/')).action(perform(addUser));
+  subcommand(command, 'list', 'list users and their permissions')
+    .addHelpText('after', example('user list'))
+    .action(perform(list));
+  subcommand(command, 'remove <name>', 'remove a user and close its open streams')
+    .addHelpText('after', example('user remove ada'))
+    .action(perform(remove));
+  subcommand(command, 'rotate <name>', "revoke a user's token and print a new one")
+    .addHelpText('after', example('user rotate ada'))
+    .action(perform(rotate));
+  subcommand(command, 'open', 'turn authentication off; all users must be removed first')
+    .addHelpText('after', example('user open'))
+    .action(perform(open));
   command
     .addHelpText('after', HELP_DETAILS)
     .addHelpText('after', example('user add ada --read shop/ --write shop/carts/', 'user list', 'user remove ada'));
@@ -81,8 +89,8 @@ async function list(options: NodesOptions, output: Output): Promise<void> {
       : textTable(['user', 'reads', 'writes', 'administers'], rows, output.style),
     output.style.dim(
       confirmed === null
-        ? 'possibly out of date: the node has not reached a majority since it started'
-        : `confirmed by a majority at ${confirmed}`,
+        ? 'This user list is possibly out of date: the node has not reached a majority since it started'
+        : `This user list was confirmed by a majority at ${confirmed}`,
     ),
   );
 }

@@ -27,7 +27,9 @@ interface BackupOptions extends NodesOptions {
   readonly verify?: boolean;
 }
 
-/** How long to wait for a slow node's key listing. That node may hold the only copy of a write at level ONE. */
+/**
+ * How long a backup waits for a slow node to list its keys. That node may hold the only copy of a write at level ONE.
+ */
 const STRAGGLER_GRACE_MS = 5_000;
 
 const HELP_DETAILS = `
@@ -42,7 +44,7 @@ export function setup(command: Command): void {
     .option('--rate <bytes>', 'maximum bytes read per second, such as 10M', parseBytes)
     .option(
       '--level <level>',
-      'QUORUM, or ALL to fail if any node is missing (default: QUORUM)',
+      'consistency level: QUORUM, or ALL to fail if any node is unreachable (default: QUORUM)',
       oneOf(['QUORUM', 'ALL']),
     )
     .option('--verify', 'check an existing backup and list its damaged or missing files')
@@ -135,7 +137,7 @@ class ManifestCapture {
   }
 }
 
-/** Yields the users record and then every key's record, in pages. Reads one page ahead. */
+/** Yields the records to back up, in batches: first the user accounts, then every key. Prefetches one batch. */
 async function* entriesOf(
   listing: AsyncIterable<readonly string[]>,
   reader: RecordReader,
@@ -145,7 +147,7 @@ async function* entriesOf(
   let keys = 0;
   const readAhead = (some: readonly string[]): Promise<readonly BackupEntry[]> => {
     const entries = reader.read(some);
-    // Prevent an unhandled rejection if the listing fails before this read is awaited.
+    // Prevent an unhandled rejection: if listing the keys fails first, this prefetch is never awaited.
     entries.catch(() => undefined);
     return entries;
   };
@@ -163,7 +165,7 @@ async function* entriesOf(
   yield await page();
 }
 
-/** Throws UNAVAILABLE as soon as a node is missing, before the previous backup is replaced. */
+/** Passes batches through, but throws UNAVAILABLE once any node is unreachable, so that the previous backup is kept. */
 async function* fromAllNodes<Page>(pages: AsyncIterable<Page>, nodes: ReadonlySet<string>): AsyncGenerator<Page> {
   for await (const page of pages) {
     if (nodes.size > 0) {

@@ -65,7 +65,7 @@ async function copyAll(from: Client, to: Client, options: CopyOptions, output: O
   const place = new CopyCheckpoint(from.cluster.name, options.to);
   const isResumed = (await place.read()) !== undefined;
   const follow = options.follow === true ? untilStopped() : undefined;
-  // The total is unknown when resuming or following.
+  // The progress bar has no total when the copy resumes from a checkpoint or runs with --follow.
   const total = isResumed || follow !== undefined ? undefined : await countOf(from);
   const since = performance.now();
   const progress = startProgress('copy', total, 'keys');

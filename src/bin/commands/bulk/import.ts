@@ -37,7 +37,9 @@ export function setup(command: Command): void {
     .action(perform(importFile));
 }
 
-/** Imports the lines with concurrent writes. Stops at the first line that fails, unless it may be skipped. */
+/**
+ * Imports an NDJSON file with concurrent writes. Stops at the first failed line, unless --skip-invalid applies to it.
+ */
 async function importFile(file: string, options: ImportOptions, output: Output): Promise<void> {
   const bytes = file === '-' ? undefined : await sizeOf(file);
   const since = performance.now();
@@ -94,7 +96,7 @@ async function importLines(
 /** Parses a line. Returns undefined if the line is empty or skipped. */
 function usable({ number, text }: Line, skip: Skip): Pair | undefined {
   try {
-    if (text === undefined) throw invalidArgument('it is not UTF-8');
+    if (text === undefined) throw invalidArgument('the line is not UTF-8');
     return text.trim() === '' ? undefined : parseLine(text);
   } catch (cause) {
     const problem = `Line ${number} cannot be used: ${withoutFinalPeriod((cause as Error).message)}.`;

@@ -57,7 +57,7 @@ export function setup(command: Command): void {
       wholeNumber(1, NODES_MAX),
     )
     .option('--replicas <number>', 'replicas per key (default: 3)', wholeNumber(1, REPLICAS_MAX))
-    .option('--policy <policy>', 'PC/EC, PC/EL, PA/EC or PA/EL (default: PC/EC)', parsePolicy)
+    .option('--policy <policy>', 'consistency policy: PC/EC, PC/EL, PA/EC or PA/EL (default: PC/EC)', parsePolicy)
     .option('--id <node>', 'restore only this node of a multi-machine cluster')
     .option('--rate <bytes>', 'maximum bytes read per second, such as 10M', parseBytes)
     .addHelpText('after', HELP_DETAILS)
@@ -184,9 +184,10 @@ async function write(entries: readonly BackupEntry[], nodes: readonly RestoredNo
 }
 
 /**
- * Builds each restored node's initial metadata. The ballot floor covers all ballots issued before the backup ended,
- * because tombstones may have been purged (docs/protocol.md rule 17). The membership configuration records every node's
- * WAL ID (rule 18), so a node that was not restored sees a mismatch and catches up before it votes.
+ * Builds each restored node's initial metadata. Backups may lack tombstones, so the node's minimum acceptable ballot is
+ * set above all ballots issued before the backup ended (docs/protocol.md rule 17). The metadata also lists every node's
+ * expected write-ahead log ID (rule 18): a node that was not restored has a different ID, so it catches up before it
+ * votes.
  */
 function initialMetadata(manifest: Manifest, { topology }: ClusterFile, ring: Ring): (id: string) => MetadataChange[] {
   const time = manifest.clock + CLOCK_BOUND_MS * 1_000;

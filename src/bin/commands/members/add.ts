@@ -64,7 +64,7 @@ async function planned(
   const known = topology.nodes.find((node) => node.id === id);
   if (known !== undefined) return { cluster: { file, topology }, node: known };
   const grown = withNewNode(topology, await portsForNewNode(withWellKnownPorts(topology).nodes, LOOPBACK), id);
-  // A removed node of the same name may still be running, on ports that the new entry does not have.
+  // A previously removed node with this ID may still be running on its old ports. Stop it before reusing its folder.
   const removed = runningNode(folderOf({ file, topology }, grown.node));
   if (removed !== undefined) await stopProcess(removed);
   const proxies = readChaosFile({ file, topology });

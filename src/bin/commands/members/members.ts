@@ -8,7 +8,7 @@ import type { Output, Style } from '../../terminal/output.js';
 import { textTable } from '../../terminal/text-table.js';
 
 interface MembersOptions extends NodesOptions {
-  /** Comma-separated node IDs, or `true` for a dry run. */
+  /** Comma-separated IDs of the nodes whose data is declared lost, or `true` to only preview the loss. */
   readonly acceptLoss?: string | true;
 }
 
