@@ -20,14 +20,15 @@ export interface NodeView {
   readonly state: NodeDisplayState;
   /** The node's reported reason for not being ready. Absent if the node is ready or does not respond. */
   readonly reason?: string | undefined;
-  /** Latency injected into every link of the node, or 0. */
+  /** Latency injected into all of this node's network links, in milliseconds; 0 if there is none. */
   readonly slowMs: number;
   /** Description of the node's injected clock or disk faults. */
   readonly inside?: string | undefined;
 }
 
 /**
- * `cut` and `hurt` (degraded) are injected faults. `lost` means that heartbeats fail without an injected link fault.
+ * State of the network link between two nodes. `cut` means blocked by an injected fault, and `hurt` degraded by one.
+ * `lost` means that heartbeats fail although no link fault was injected.
  */
 export type LinkState = 'up' | 'cut' | 'hurt' | 'lost';
 
@@ -43,7 +44,7 @@ export interface LinkView {
 
 export interface FaultView {
   readonly id: number;
-  /** `policy` marks a policy change, which lasts until the new policy has settled. */
+  /** Whether this timeline entry is an injected fault or a change of the cluster's consistency policy. */
   readonly kind: 'fault' | 'policy';
   readonly label: string;
   /** Start time, in Unix milliseconds. */
@@ -58,7 +59,7 @@ export interface LoadSettings {
   readonly ratePerSecond: number;
   /** Share of reads, 0 to 1; the rest are writes. */
   readonly readShare: number;
-  /** `EACH` cycles through the consistency levels. */
+  /** Consistency level of the generated requests. `EACH` cycles through all levels. */
   readonly level: Level | 'EACH';
 }
 
@@ -66,9 +67,12 @@ export interface LoadSettings {
 export interface LevelMetrics {
   readonly answered: number;
   readonly failed: number;
-  /** Successful requests whose receipt is marked `degraded`. */
+  /** Number of successful requests that reached fewer replicas than their consistency level requires. */
   readonly degraded: number;
-  /** Successful requests that were not linearizable because the key was last written at ONE. */
+  /**
+   * Number of successful requests that were not linearizable because their key was last written at consistency level
+   * ONE.
+   */
   readonly afterLatencyWrites: number;
   readonly reads: number;
   /** Reads that missed a write acknowledged before the read started. */
@@ -81,7 +85,7 @@ export interface LevelMetrics {
   readonly p90?: number | undefined;
   readonly p99?: number | undefined;
   readonly errors: Readonly<Partial<Record<ErrorCode, number>>>;
-  /** Number of receipts per guarantee. */
+  /** Number of successful requests, grouped by the consistency guarantee that they received. */
   readonly guarantees: Readonly<Partial<Record<Guarantee, number>>>;
 }
 
@@ -89,7 +93,7 @@ export type PerLevel<T> = Readonly<Record<Level, T>>;
 
 /** Chart data for one second. */
 export interface SecondView {
-  /** End of the second, in Unix milliseconds. */
+  /** End of the one-second measurement interval, in Unix milliseconds. */
   readonly atMs: number;
   readonly levels: PerLevel<LevelMetrics>;
 }
@@ -101,7 +105,7 @@ export interface ExpectedGuarantee {
   readonly reasons: readonly string[];
 }
 
-/** Counterfactual statistics: the results that recently sampled reads would have had at one consistency level. */
+/** Estimated latency, staleness and success rate of recently sampled reads, had they used a given consistency level. */
 export interface CounterfactualView {
   /** Number of sampled reads. */
   readonly asked: number;
@@ -138,9 +142,9 @@ export interface ConflictView {
 export type CanaryVerdict = 'valid' | 'invalid' | 'undecided' | 'idle';
 
 export interface CanaryView {
-  /** Verdict for the operations whose receipts claimed linearizability. */
+  /** Result of the linearizability check for only those operations that the cluster reported as linearizable. */
   readonly claims: CanaryVerdict;
-  /** Verdict for all operations, checked as if every receipt had claimed linearizability. */
+  /** Result of the linearizability check for all operations, including those that were promised a weaker guarantee. */
   readonly plain: CanaryVerdict;
   /** Total number of operations. `vouched` counts those claimed linearizable, `failed` those that returned an error. */
   readonly operations: number;
@@ -156,7 +160,10 @@ export interface ClusterSummary {
   readonly name: string;
   readonly replicas: number;
   readonly policy: Policy;
-  /** True during a change to a stronger policy, when no receipt claims linearizability. */
+  /**
+   * True while the cluster is switching to a stronger consistency policy. No request is reported as linearizable
+   * meanwhile.
+   */
   readonly settling: boolean;
   /** Whether links run through fault-injection proxies, so that they can be cut and delayed. */
   readonly canCut: boolean;
@@ -175,7 +182,7 @@ export interface ConsoleView {
   readonly apart: readonly string[];
   readonly faults: readonly FaultView[];
   readonly load: LoadSettings;
-  /** Number of seconds that `levels` covers, at most ten. */
+  /** Length of the period that the request statistics in `levels` cover, at most ten seconds. */
   readonly measuredSeconds: number;
   readonly levels: PerLevel<LevelMetrics>;
   readonly promises: PerLevel<ExpectedGuarantee>;
@@ -208,8 +215,11 @@ export type Control =
   | { readonly do: 'policy'; readonly policy: Policy }
   | { readonly do: 'load'; readonly settings: LoadSettings }
   | { readonly do: 'tour'; readonly step: number; readonly page: string }
-  /** Tour heartbeat and exit. The tour ends when its last page leaves or stops sending heartbeats. */
+  /** Sent by a browser tab to keep the guided tour alive or to leave it. The tour ends when no tab remains in it. */
   | { readonly do: 'tour-stay' | 'tour-leave'; readonly page: string };
 
-/** Names of the server-sent events. `notice` is sent just before a slow page is disconnected. */
+/**
+ * Names of the server-sent events. The server sends `notice` just before it disconnects a browser tab that reads events
+ * too slowly.
+ */
 export type EventName = 'view' | 'seconds' | 'notice';

@@ -14,7 +14,7 @@ import type { PinnedClient, CanaryEvent, ConsoleClock, HistoryChecker, HistoryVe
 
 /** Mean pause between two operations of a client. */
 const PAUSE_MS = 120;
-/** Maximum duration of one key's history. */
+/** How long the clients use one key before they start a new operation history on a fresh key. */
 const EPOCH_MS = 60_000;
 const EVENTS_MAX = 3_000;
 
@@ -54,7 +54,7 @@ export class Canary {
     if (this.#isOn) return;
     this.#isOn = true;
     this.#round += 1;
-    // Start a new history, because no operations were recorded while the canary was stopped.
+    // Start a new operation history on a fresh key, because nothing was recorded while this monitor was stopped.
     this.#epoch = this.#newEpoch();
     this.#finished = this.#running = undefined;
     for (const caller of this.parts.callers) void this.#call(caller, this.#round);
@@ -64,7 +64,10 @@ export class Canary {
     this.#isOn = false;
   }
 
-  /** Checks the current history and switches keys if it is full. Takes up to tens of milliseconds. */
+  /**
+   * Checks the recorded operations for linearizability, which can take tens of milliseconds. Starts a new history on a
+   * fresh key once the current one reaches its size or age limit.
+   */
   judge(): void {
     const { events, beganMs } = this.#epoch;
     if (events.length === 0) return;
@@ -109,7 +112,9 @@ export class Canary {
     };
   }
 
-  /** Runs one client's request loop. Each operation is recorded in the epoch in which it started. */
+  /**
+   * Runs one client's loop of random reads and writes, recording each operation in the history of the key that it used.
+   */
   async #call(caller: PinnedClient, round: number): Promise<void> {
     const { clock, random } = this.parts;
     for (let number = 1; this.#isOn && this.#round === round; number += 1) {
@@ -119,7 +124,8 @@ export class Canary {
       const value = `${caller.node}-${round}-${number}`;
       events.push({ type: 'invoke', time: clock.monotonicMs(), ...common, ...(kind === 'put' ? { value } : {}) });
       const end = await this.#perform(caller, key, kind, value);
-      // If the epoch has ended meanwhile, its final check has already treated this operation as incomplete.
+      // Record the completion. If the clients have moved to a new key meanwhile, this event is ignored: the old key's
+      // last linearizability check treated the operation as incomplete.
       events.push({ time: clock.monotonicMs(), ...common, ...end });
       await new Promise((resolve) => setTimeout(resolve, PAUSE_MS * (0.5 + random())).unref());
     }

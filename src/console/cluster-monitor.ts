@@ -66,7 +66,7 @@ export class ClusterMonitor {
     ]);
     const after = this.#policy.value?.policy;
     const isExternalChange = before !== undefined && after !== before && this.underWay.policyWanted === undefined;
-    // Mark a policy change made outside this console on the charts, even if it has already settled.
+    // Mark a policy change made outside this console on the charts, even if it finished between two polls.
     this.#timeline.observe([...this.#faults(), ...(isExternalChange ? [policyChange(after!)] : [])]);
   }
 
@@ -102,7 +102,8 @@ export class ClusterMonitor {
     return [
       ...new LinkFaultSummary(this.#ids, this.#linkFaults.value).labels().map(fault),
       ...processes.map(({ id, state }) => fault(`${id} ${state}`)),
-      // A drifting clock changes the label on every poll, so `about` provides a stable identity.
+      // The label of a clock-drift fault changes on every poll, so identify the fault by the fixed `about` string
+      // instead.
       ...[...this.#nodeFaults.value].map(([id, text]) => ({ ...fault(`${id}: ${text}`), about: `inside ${id}` })),
       ...(this.#isSettling ? [policyChange(policyWanted ?? this.#policy.value!.policy)] : []),
     ];

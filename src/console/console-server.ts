@@ -25,9 +25,9 @@ interface ConsoleServerOptions extends ServedConsole {
   readonly token: string;
   /** Bind address, loopback by default. Any other address allows remote access. */
   readonly host?: string | undefined;
-  /** 0 selects a free port. */
+  /** TCP port to listen on; 0 selects a free port. */
   readonly port: number;
-  /** Omit to serve only plain HTTP. */
+  /** TLS certificates for HTTPS. If omitted, only plain HTTP is served. */
   readonly tls?: Tls | undefined;
 }
 
@@ -35,7 +35,10 @@ interface ConsoleServer {
   /** The console's URL. The token is in the fragment, which browsers never send in requests. */
   readonly url: string;
   readonly port: number;
-  /** Switches to a new console after a membership change. The caller must close the previous console. */
+  /**
+   * Replaces the `Console` instance being served, after nodes join or leave. The caller must close the previous
+   * instance.
+   */
   show(shown: ServedConsole): void;
   close(): Promise<void>;
 }
@@ -67,7 +70,8 @@ export async function startConsoleServer(options: ConsoleServerOptions): Promise
     port,
     show: (shown) => {
       site.shown = shown;
-      // Disconnected pages reconnect automatically and then subscribe to the new console.
+      // Close the event streams. Browsers reconnect automatically and then receive updates from the new `Console`
+      // instance.
       watchers.close();
     },
     close: async () => {
@@ -165,7 +169,8 @@ const NOT_SECURE: HttpRefusal = {
 };
 
 function refuse(response: ServerResponse, { status, code, reason }: HttpRefusal): void {
-  // Challenge only GET requests. On a POST, the browser's password prompt would hide the page's own error message.
+  // Ask for Basic authentication only on GET. On a POST, the browser's password prompt would hide the console's own
+  // error message.
   if (status === 401 && response.req.method === 'GET')
     response.setHeader('www-authenticate', 'Basic realm="fulcrum console"');
   sendJson(response, status, { error: { code, message: reason } });
@@ -173,7 +178,9 @@ function refuse(response: ServerResponse, { status, code, reason }: HttpRefusal)
 
 function wrongMethod(response: ServerResponse, allowed: string): void {
   response.setHeader('allow', allowed);
-  sendJson(response, 405, { error: { code: 'wrong_method', message: `Use ${allowed}.` } });
+  sendJson(response, 405, {
+    error: { code: 'wrong_method', message: `This HTTP method is not allowed for this path. Use ${allowed}.` },
+  });
 }
 
 function sendJson(response: ServerResponse, status: number, body: unknown): void {

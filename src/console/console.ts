@@ -17,7 +17,10 @@ const POLL_INTERVAL_MS = 400;
 /** Polling interval while an operator action is running. */
 const FAST_POLL_INTERVAL_MS = 100;
 const SECOND_MS = 1_000;
-/** Interval for polling the policy, conflict ledger, clocks and disks, and for checking the canary. */
+/**
+ * Interval for the less frequent work: polling the policy, write conflicts, and clock and disk faults, and checking
+ * linearizability.
+ */
 const DETAILS_POLL_INTERVAL_MS = 2_000;
 /** Maximum time that `close` waits for the tour's changes to be undone. */
 const CLOSE_TIMEOUT_MS = 10_000;
@@ -123,7 +126,7 @@ export class Console {
       case 'load':
         return this.#enqueue(async () => void (this.#load.settings = control.settings));
       case 'heal':
-        // Skip the queue: an earlier action may be waiting for a majority that only healing can restore.
+        // Remove faults without waiting for queued actions, because one of them may be blocked by those very faults.
         return this.#enqueue(() => this.#controls.heal(), Promise.resolve());
       default:
         return this.#enqueue(() => this.#controls.perform(control));
@@ -134,7 +137,9 @@ export class Console {
   async close(): Promise<void> {
     this.#listeners.clear();
     this.#stop();
-    const late = sleep(CLOSE_TIMEOUT_MS, `No answer within ${CLOSE_TIMEOUT_MS} ms.`, { ref: false });
+    const late = sleep(CLOSE_TIMEOUT_MS, `Undoing the tour's changes timed out after ${CLOSE_TIMEOUT_MS} ms.`, {
+      ref: false,
+    });
     const detail = await Promise.race([this.#tour.end(), late]).catch(String);
     if (detail === undefined) return;
     const message = "The tour's changes were not undone. Run `fulcrum chaos heal` and check `fulcrum policy`.";
@@ -200,7 +205,10 @@ export class Console {
     if (shape() !== before) this.#publish();
   }
 
-  /** Routes the tour's actions through the operator controls, so that they appear in the view. */
+  /**
+   * Builds the cluster interface for the guided tour. It uses the same controls as an operator, so the console displays
+   * the tour's actions.
+   */
   #stage(callers: readonly PinnedClient[]): TourCluster {
     const { nodes, operator } = this.parts.cluster;
     return {

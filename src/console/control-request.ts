@@ -37,7 +37,7 @@ export function parseControl(body: unknown, nodes: readonly string[]): Control {
       return { do: fields['do'], page: pageName(fields['page']) };
     default:
       if (isProcessControl(fields['do'])) return { do: fields['do'], node: node('node') };
-      return refuse(`"do" is not a known action: ${show(fields['do'])}`);
+      return refuse(`the "do" field is not a known action: ${show(fields['do'])}`);
   }
 }
 
@@ -49,7 +49,7 @@ function isProcessControl(name: unknown): name is (typeof PROCESS_CONTROLS)[numb
 
 function linkOf(node: (name: string) => string): { a: string; b: string } {
   const [a, b] = [node('a'), node('b')];
-  return a === b ? refuse('"a" and "b" must be two nodes') : { a, b };
+  return a === b ? refuse('the link ends "a" and "b" must be two nodes that differ') : { a, b };
 }
 
 function settingsOf(value: unknown): LoadSettings {

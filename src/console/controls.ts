@@ -13,7 +13,10 @@ interface ControlsDeps {
   readonly look: () => Promise<void>;
 }
 
-/** Each action resolves once it has taken effect, or rejects with a FulcrumError. */
+/**
+ * Runs operator actions, such as cutting a link or killing a node. Each resolves once it has taken effect, or rejects
+ * with a FulcrumError.
+ */
 export class Controls implements PendingActions {
   readonly starting = new Set<string>();
   policyWanted: Policy | undefined;
@@ -25,10 +28,10 @@ export class Controls implements PendingActions {
     switch (control.do) {
       case 'cut':
         await this.requireLinks().cut(control.a, control.b);
-        return this.#done(`${control.a}—${control.b} cut`);
+        return this.#done(`link ${control.a}—${control.b} cut`);
       case 'mend':
         await this.requireLinks().restore(control.a, control.b);
-        return this.#done(`${control.a}—${control.b} restored`);
+        return this.#done(`link ${control.a}—${control.b} restored`);
       case 'slow':
         await this.requireLinks().slow(control.node, control.ms);
         return this.#done(`every link of ${control.node} ${control.ms > 0 ? `+${control.ms} ms` : 'at full speed'}`);

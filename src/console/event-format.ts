@@ -16,10 +16,12 @@ export function formatReceiptEvent(receipt: Receipt): string {
   const parts = [
     `${operation} at ${coordinator}, ${level}: ${GUARANTEE_LABELS[guarantee]}`,
     `${acks} of ${required} acks (${replicas.join(', ')})`,
-    ...(receipt.degraded ? ['degraded, the level could not be met'] : []),
-    ...(receipt.missing.length > 0 ? [`missing ${receipt.missing.join(', ')}`] : []),
-    ...(receipt.afterLatencyWrite ? ['last written at ONE, linearizable again after a write at QUORUM'] : []),
-    ...(receipt.hinted > 0 ? [`${receipt.hinted} hinted`] : []),
+    ...(receipt.degraded ? ['degraded: too few replicas responded for the consistency level'] : []),
+    ...(receipt.missing.length > 0 ? [`no response from ${receipt.missing.join(', ')}`] : []),
+    ...(receipt.afterLatencyWrite
+      ? ['the key was last written at ONE, so it is not linearizable until written at QUORUM']
+      : []),
+    ...(receipt.hinted > 0 ? [`copies stored for hinted handoff: ${receipt.hinted}`] : []),
     ...(rounds > 0 ? [`${rounds} ${rounds === 1 ? 'round' : 'rounds'}`] : []),
   ];
   return parts.join('; ');

@@ -1,20 +1,25 @@
-/** Streams updates to a limited number of pages as server-sent events, and disconnects pages that fall behind. */
+/**
+ * Streams console updates to a limited number of browser tabs as server-sent events, and disconnects tabs that read too
+ * slowly.
+ */
 import type { ServerResponse } from 'node:http';
 import type { ConsoleView, EventName, SecondView } from './api.js';
 import type { Console } from './console.js';
 
 export const PAGES_MAX = 16;
-/** Maximum number of unsent bytes per page. */
+/** Maximum number of unsent bytes buffered for one browser tab before it is disconnected. */
 const BACKLOG_BYTES_MAX = 2 * 1024 * 1024;
 const CLOSE_GRACE_MS = 5_000;
 
 export class EventStreams {
   readonly #responses = new Set<ServerResponse>();
 
-  /** `present` returns the console to which new pages subscribe. */
+  /** `present` returns the current `Console` instance, whose updates are sent to newly connected browser tabs. */
   constructor(private readonly present: () => Console) {}
 
-  /** Starts an event stream. Returns false, without writing a response, if the page limit is reached. */
+  /**
+   * Starts a server-sent event stream. Returns false, without writing a response, if too many streams are already open.
+   */
   add(response: ServerResponse, headers: Readonly<Record<string, string>>): boolean {
     if (this.#responses.size >= PAGES_MAX) return false;
     this.#responses.add(response);
@@ -43,7 +48,8 @@ export class EventStreams {
     if (response.writableLength > BACKLOG_BYTES_MAX) {
       const text = 'This page did not keep up with updates and was disconnected. Reload it.';
       response.end(event('notice', { text }));
-      // A client that has stopped reading would otherwise hold the connection open indefinitely.
+      // Force the connection closed after a grace period, because a client that has stopped reading would hold it open
+      // indefinitely.
       return void setTimeout(() => response.destroy(), CLOSE_GRACE_MS).unref();
     }
     response.write(event(name, data));

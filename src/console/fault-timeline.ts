@@ -3,7 +3,10 @@ import type { FaultView } from './api.js';
 import type { ConsoleClock } from './ports.js';
 
 const KEPT_MAX = 100;
-/** Shorter faults are discarded: they are intermediate states seen while proxies are updated one by one. */
+/**
+ * Faults shorter than this are left off the timeline. They are transient states, observed while a partition is being
+ * applied link by link.
+ */
 const MIN_DURATION_MS = 500;
 
 export interface SeenFault extends Pick<FaultView, 'kind' | 'label'> {

@@ -41,7 +41,7 @@ export class LevelStats {
     tally.errors[code] = (tally.errors[code] ?? 0) + 1;
   }
 
-  /** Ends the current second and returns it. */
+  /** Ends the current one-second measurement interval, adds it to the history and returns its statistics. */
   closeSecond(atMs: number): SecondView {
     const closed = { atMs, levels: this.#current };
     this.#current = emptySecond();
@@ -54,9 +54,9 @@ export class LevelStats {
     return this.#past.map(viewOf);
   }
 
-  /** Aggregates up to the last ten seconds. */
+  /** Returns request statistics per consistency level for the last ten seconds, or less if fewer were measured. */
   summary(nowMs: number): { readonly seconds: number; readonly levels: PerLevel<LevelMetrics> } {
-    // The extra 500 ms allows for late timers.
+    // Select the samples of the last ten seconds, with 500 ms of tolerance for a late sampling timer.
     const recent = this.#past
       .slice(-SUMMARY_SECONDS)
       .filter(({ atMs }) => nowMs - atMs < SUMMARY_SECONDS * 1_000 + 500);

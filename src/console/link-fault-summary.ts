@@ -16,7 +16,7 @@ export class LinkFaultSummary {
   between(a: string, b: string): { readonly isCut: boolean; readonly text: string } | undefined {
     const [there, back] = [this.#along(a, b), this.#along(b, a)];
     const isCut = [...there, ...back].some((fault) => fault.isCut);
-    // A cut hides the link's other faults, such as latency.
+    // If the link is cut, leave its other faults, such as added latency, out of the description.
     const said = (faults: readonly LinkFault[]): string =>
       [...new Set(faults.filter((one) => one.isCut || !isCut).map(({ text }) => text))].join(', ');
     const [one, other] = [said(there), said(back)];
@@ -33,7 +33,10 @@ export class LinkFaultSummary {
     return ways.length === 0 ? 0 : Math.min(...ways.map((way) => Math.max(0, ...way.map(({ slowMs }) => slowMs))));
   }
 
-  /** Returns the nodes to draw as isolated: `drawn` if it matches the partition, otherwise all but the largest side. */
+  /**
+   * Returns the nodes that the diagram shows as isolated. Uses the operator's selection (`drawn`) if it matches the
+   * actual network partition, and otherwise all nodes outside the largest connected group.
+   */
   apart(drawn: readonly string[]): readonly string[] {
     if (this.sides.length < 2) return [];
     const isWhole = this.sides.every((side) => new Set(side.map((node) => drawn.includes(node))).size === 1);
@@ -43,7 +46,10 @@ export class LinkFaultSummary {
     return this.sides.filter((side) => side !== rest).flat();
   }
 
-  /** Returns a label for the partition (`n1 | n2 n3`), then one for each group of other links with the same fault. */
+  /**
+   * Returns display labels for the link faults: first the network partition, if any (`n1 | n2 n3`), then one label per
+   * remaining kind of fault.
+   */
   labels(): string[] {
     const parties = [...new Set([...this.nodes, ...this.faults.flatMap(({ from, to }) => [from, to])])];
     const byText = new Map<string, (readonly [string, string])[]>();

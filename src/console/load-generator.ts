@@ -15,7 +15,7 @@ const KEYS = 24;
 const TICK_MS = 20;
 /** Maximum number of requests in flight. Requests beyond the limit are skipped. */
 const IN_FLIGHT_MAX = 256;
-/** After a stall, catch up on at most this much missed time, to avoid a burst. */
+/** If the timer fires late, send at most this many milliseconds' worth of overdue requests, to avoid a burst. */
 const CATCH_UP_MS = 100;
 
 const LOAD_DEFAULT: LoadSettings = { running: true, ratePerSecond: 60, readShare: 0.6, level: 'EACH' };

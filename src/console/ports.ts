@@ -12,14 +12,14 @@ export interface ConsoleCluster {
   readonly nodes: readonly { readonly id: string; readonly address: string }[];
   readonly observer: Observer;
   readonly processes: ProcessFaults;
-  /** Undefined if the cluster has no fault-injection proxies. Only process faults are available then. */
+  /** Injects network faults between nodes. Undefined if the cluster was started without fault-injection proxies. */
   readonly links: LinkFaults | undefined;
   readonly operator: Operator;
   /** Removes all link, process, clock and disk faults. Resolves once all nodes can reach each other. */
   heal(): Promise<void>;
   /** Returns the merged live statistics that the nodes report every second. */
   live(): ClusterLive;
-  /** Returns a client pinned to this node. */
+  /** Returns a client that sends all its requests to the given node. */
   caller(node: string): PinnedClient;
 }
 
@@ -53,7 +53,7 @@ export interface ProcessFaults {
 
 /** A fault injected into one direction of a link. */
 export interface LinkFault {
-  /** A node id, or `clients`. */
+  /** The sending end of the link: a node id, or `clients` for client traffic. */
   readonly from: string;
   readonly to: string;
   readonly isCut: boolean;
@@ -72,20 +72,23 @@ export interface LinkFaults {
   restore(a: string, b: string): Promise<void>;
   /** Sets the delay in each direction of every link of the node, replacing any previous delay. */
   slow(node: string, ms: number): Promise<void>;
-  /** Replaces all cuts with a partition between these nodes and the rest. An empty list removes all cuts. */
+  /**
+   * Partitions the given nodes from the rest of the cluster and reconnects every other cut link. An empty list
+   * reconnects all links.
+   */
   isolate(nodes: readonly string[]): Promise<void>;
 }
 
 export interface PolicyStatus {
   readonly policy: Policy;
-  /** Whether the policy change is complete, so that receipts claim the policy's full guarantees. */
+  /** Whether the last policy change is complete, so that the policy's full consistency guarantees apply. */
   readonly isSettled: boolean;
 }
 
 /** Administrative calls. Each rejects if no node is reachable. */
 export interface Operator {
   policy(): Promise<PolicyStatus>;
-  /** Resolves once the whole cluster has the new policy and it has settled. */
+  /** Changes the cluster's consistency policy, and resolves once the change is complete on all nodes. */
   changePolicy(policy: Policy): Promise<void>;
   /** Returns the newest conflict ledger entries across all nodes, and the total count. */
   conflicts(limit: number): Promise<{ readonly conflicts: readonly ConflictView[]; readonly count: number }>;
@@ -117,7 +120,7 @@ export interface PinnedClient {
   put(key: string, value: unknown, options: { readonly level?: Level; readonly ttlMs?: number }): Promise<Written>;
 }
 
-/** The invocation or completion of a canary operation, in the chaos harness's history format. */
+/** The start or end of a read or write, recorded as input for the linearizability checker. */
 export interface CanaryEvent {
   readonly type: 'invoke' | 'ok' | 'fail' | 'unknown';
   readonly process: string;

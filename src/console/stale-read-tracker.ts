@@ -15,7 +15,7 @@ interface Acknowledged {
 interface KeyWrites {
   lastNumber: number;
   isBeingWritten: boolean;
-  /** Ordered by sequence number, oldest first. */
+  /** The key's acknowledged writes, oldest first. */
   readonly acknowledged: Acknowledged[];
 }
 
@@ -46,8 +46,8 @@ export class StaleReadTracker {
   }
 
   /**
-   * Returns the lag of a read that returned write `shown` after `newest` was acknowledged, or undefined if it was
-   * fresh.
+   * Returns how far behind a read was, in versions and milliseconds, or undefined if it was not stale. `shown` is the
+   * sequence number that the read returned, and `newest` the highest one acknowledged before the read began.
    */
   lagOf(key: string, shown: number, newest: number, beganMs: number): Lag | undefined {
     if (shown >= newest) return undefined;

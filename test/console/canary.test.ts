@@ -9,7 +9,10 @@ import { receiptOf } from './scripted-cluster.js';
 const WAIT_MS = 60_000;
 const clock = { wallMs: () => Date.now(), monotonicMs: () => performance.now() };
 
-/** Creates a canary whose clients use one shared register or separate ones, with receipts claiming `guarantee`. */
+/**
+ * Creates a linearizability monitor with fake clients that either share one value or each keep their own. Every
+ * response reports `guarantee`.
+ */
 function canaryOver(isShared: boolean, guarantee: Guarantee): Canary {
   const shared = { value: undefined as unknown };
   const caller = (node: string): PinnedClient => {
@@ -40,19 +43,19 @@ async function judgedBy(canary: Canary, holds: () => boolean): Promise<boolean> 
   return isSo;
 }
 
-test('the canary reports a shared register as linearizable', async (t) => {
+test('the linearizability monitor accepts clients that read and write one shared value', async (t) => {
   const canary = canaryOver(true, 'linearizable');
   t.true(await judgedBy(canary, () => canary.view().vouched >= 20));
   t.like(canary.view(), { claims: 'valid', plain: 'valid', failed: 0 });
 });
 
-test('the canary detects diverging replicas that claim linearizability', async (t) => {
+test('the linearizability monitor detects diverging replicas that claim linearizability', async (t) => {
   const canary = canaryOver(false, 'linearizable');
   t.true(await judgedBy(canary, () => canary.view().claims === 'invalid'));
   t.truthy(canary.view().explanation);
 });
 
-test('diverging replicas that claim eventual consistency fail only the full-history check', async (t) => {
+test('diverging replicas that promise only eventual consistency are reported as non-linearizable, but not as breaking a promise', async (t) => {
   const canary = canaryOver(false, 'eventual');
   t.true(await judgedBy(canary, () => canary.view().plain === 'invalid'));
   t.is(canary.view().claims, 'idle');

@@ -20,7 +20,7 @@ test('a pause in measurement leaves a gap in the chart', (t) => {
   t.deepEqual(columns, [[5, 6, null, 7, 8]]);
 });
 
-test('a second without responses at a level has a null value', (t) => {
+test('a chart series has a null value for a second without responses at its consistency level', (t) => {
   const seconds = [second(1_000, 5), second(2_000), second(3_000, 6)];
   t.deepEqual(columnsOf(seconds, ['ONE', 'QUORUM'], [p50]).columns, [
     [null, null, null],
@@ -28,7 +28,7 @@ test('a second without responses at a level has a null value', (t) => {
   ]);
 });
 
-test('values without neighbours are drawn as points', (t) => {
+test('a chart value with a gap on both sides is drawn as a point', (t) => {
   t.deepEqual(isolatedPoints([5, null, 6, 7, null, 8]), [0, 5]);
   t.deepEqual(isolatedPoints([]), []);
 });

@@ -39,7 +39,7 @@ test('a partition can be changed and removed', async (t) => {
   t.deepEqual(linkStates(console.view()), { 'n1-n2': 'up', 'n1-n3': 'up', 'n2-n3': 'up' });
 });
 
-test('isolating all nodes together creates no partition', async (t) => {
+test('putting every node on the same side of a partition cuts no link', async (t) => {
   const { console } = started(t);
   await console.control({ do: 'partition', apart: ['n1', 'n2', 'n3'] });
   t.deepEqual(console.view().apart, []);
@@ -84,7 +84,7 @@ test('a failed fault injection is reported and not shown as active', async (t) =
   t.deepEqual(inForce(console.view()), []);
 });
 
-test('with a listener, the load runs and produces statistics for every level', async (t) => {
+test('while the console has a subscriber, it generates load and reports statistics for every consistency level', async (t) => {
   const { console } = started(t);
   const leave = console.listen({ view: () => undefined, second: () => undefined });
   const isSeen = await waitUntil(() => {
@@ -96,7 +96,7 @@ test('with a listener, the load runs and produces statistics for every level', a
   t.true(console.history().length > 0);
 });
 
-test('the policy and its change are shown', async (t) => {
+test('the console shows the current consistency policy and updates it after a change', async (t) => {
   const { console, cluster } = started(t);
   await console.control({ do: 'policy', policy: 'PA/EL' });
   t.is(cluster.policyNow, 'PA/EL');

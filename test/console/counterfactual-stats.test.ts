@@ -2,12 +2,12 @@ import test from 'ava';
 import { counterfactualViewOf } from '../../src/console/level-stats.js';
 import { clusterLive } from '../../src/core/live/cluster-stats.js';
 
-test('counterfactual statistics are empty before any read is sampled', (t) => {
+test('the estimates per consistency level are empty before any read is sampled', (t) => {
   const { ONE, QUORUM, ALL } = counterfactualViewOf(clusterLive([]));
   for (const level of [ONE, QUORUM, ALL]) t.like(level, { asked: 0, p50: undefined, staleShare: undefined });
 });
 
-test('counterfactual statistics report latency, staleness and success rate per level', (t) => {
+test('sampled reads yield an estimated latency, staleness and success rate for each consistency level', (t) => {
   const live = clusterLive([]);
   const reads = {
     asked: 10,

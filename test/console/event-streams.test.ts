@@ -16,7 +16,7 @@ class DeadEnd extends Writable {
   writeHead(): void {}
 }
 
-test('a page that stops reading its event stream is disconnected', async (t) => {
+test('a browser tab that stops reading its event stream is disconnected', async (t) => {
   const cluster = new ScriptedCluster();
   const long = 'x'.repeat(3_000_000);
   cluster.operator.conflicts = async () => ({

@@ -15,7 +15,7 @@ function figures(receipts: readonly Partial<Receipt>[], errors: readonly ErrorCo
   return stats.closeSecond(0).levels.QUORUM;
 }
 
-test('no explanation is shown if a level meets its usual guarantee', (t) => {
+test('the console shows no warning for a consistency level whose requests received their usual guarantee', (t) => {
   t.deepEqual(reasonsOf('QUORUM', figures([]), SETTLED), []);
   t.deepEqual(reasonsOf('QUORUM', figures([{}, {}]), SETTLED), []);
   t.deepEqual(reasonsOf('ONE', figures([{ guarantee: 'eventual' }]), SETTLED), []);

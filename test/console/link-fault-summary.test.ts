@@ -14,7 +14,7 @@ function pictured(...faults: readonly string[]): LinkFaultSummary {
   return new LinkFaultSummary(NODES, parsed);
 }
 
-test('a cluster without link faults has one side and no labels', (t) => {
+test('a cluster without link faults is shown as one connected group with no fault labels', (t) => {
   const picture = pictured();
   t.deepEqual(picture.sides, [NODES]);
   t.deepEqual(picture.labels(), []);
@@ -30,14 +30,14 @@ test('indirectly connected nodes are on the same side of a partition', (t) => {
   t.deepEqual(split.labels(), ['n1 n2 | n3 n4', 'n1—n2 +20 ms']);
 });
 
-test('the nodes chosen by the operator are drawn as isolated, or otherwise the smaller sides', (t) => {
+test('the diagram shows the nodes selected by the operator as isolated, defaulting to the smaller sides of the partition', (t) => {
   const alone = pictured('n2 | n1 cut', 'n2 | n3 cut', 'n2 | n4 cut');
   t.deepEqual(alone.apart([]), ['n2']);
   t.deepEqual(alone.apart(['n1', 'n3', 'n4']), ['n1', 'n3', 'n4']);
   t.deepEqual(alone.apart(['n1']), ['n2'], 'an outdated choice is ignored');
 });
 
-test('one-way faults show their direction, and a cut hides latency', (t) => {
+test('the label of a one-way fault shows its direction, and the label of a cut link omits added latency', (t) => {
   t.deepEqual(pictured('n1 > n2 cut').between('n2', 'n1'), { isCut: true, text: 'n1 > n2 cut' });
   t.deepEqual(pictured('n1 | n2 +5 ms', 'n1 | n2 cut').between('n1', 'n2'), { isCut: true, text: 'cut' });
   t.deepEqual(pictured('n1 > n2 cut').labels(), ['n1 > n2 cut']);

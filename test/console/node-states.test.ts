@@ -17,19 +17,22 @@ async function start(t: ExecutionContext) {
   return { cluster: running.cluster, shown, shows };
 }
 
-test.serial('a node whose disk was lost is shown as learning, with the reason, until it votes', async (t) => {
-  const { cluster, shown, shows } = await start(t);
-  await (await cluster.connect()).put('key', 'value', { level: 'ALL' });
-  // Kill n2 so that n3 cannot finish recovering.
-  const lost = loseDisk(cluster, 'n3');
-  await Promise.all([cluster.kill('n2'), lost.inject()]);
-  await lost.heal();
-  await shows('n3', 'learning');
-  t.regex((await shown('n3'))!.reason!, /may have lost data/);
-  await cluster.heal();
-  await shows('n3', 'up');
-  t.is((await shown('n3'))!.reason, undefined);
-});
+test.serial(
+  'a node that lost its disk is shown in the "learning" state, with the reason, until it has recovered',
+  async (t) => {
+    const { cluster, shown, shows } = await start(t);
+    await (await cluster.connect()).put('key', 'value', { level: 'ALL' });
+    // Kill n2 so that n3 cannot finish recovering.
+    const lost = loseDisk(cluster, 'n3');
+    await Promise.all([cluster.kill('n2'), lost.inject()]);
+    await lost.heal();
+    await shows('n3', 'learning');
+    t.regex((await shown('n3'))!.reason!, /may have lost data/);
+    await cluster.heal();
+    await shows('n3', 'up');
+    t.is((await shown('n3'))!.reason, undefined);
+  },
+);
 
 test.serial('a new node is shown as joining until it has its keys', async (t) => {
   const { cluster, shown, shows } = await start(t);

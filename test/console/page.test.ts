@@ -143,27 +143,30 @@ withBrowser('clicking a link cuts it within two seconds, and a second click rest
   await close();
 });
 
-withBrowser('dragging a node out isolates it, and its requests fail under PC until healed', async (t) => {
-  const { page, problems, close } = await open();
-  const box = (await page.locator('[data-node=n1] .body').boundingBox())!;
-  const [x, y] = [box.x + box.width / 2, box.y + box.height / 2];
-  await page.mouse.move(x, y);
-  await page.mouse.down();
-  await page.mouse.move(x, y - 30, { steps: 4 });
-  await page.mouse.move(x, y - 60, { steps: 4 });
-  await page.mouse.up();
-  await page.locator('#health', { hasText: 'Partition: n1 | n2 n3' }).waitFor();
-  t.is(await page.locator('.link.cut').count(), 2);
-  await page.locator('.recent .error', { hasText: 'UNAVAILABLE' }).first().waitFor();
-  await page.locator('[data-node=n1].not-ready').waitFor();
-  await shoot(page, 'partition-pc');
-  await heal(page);
-  t.is(await page.locator('.link.cut').count(), 0);
-  t.deepEqual(problems, []);
-  await close();
-});
+withBrowser(
+  'dragging a node out of the diagram isolates it, and under a consistency-first policy its requests fail until it is reconnected',
+  async (t) => {
+    const { page, problems, close } = await open();
+    const box = (await page.locator('[data-node=n1] .body').boundingBox())!;
+    const [x, y] = [box.x + box.width / 2, box.y + box.height / 2];
+    await page.mouse.move(x, y);
+    await page.mouse.down();
+    await page.mouse.move(x, y - 30, { steps: 4 });
+    await page.mouse.move(x, y - 60, { steps: 4 });
+    await page.mouse.up();
+    await page.locator('#health', { hasText: 'Partition: n1 | n2 n3' }).waitFor();
+    t.is(await page.locator('.link.cut').count(), 2);
+    await page.locator('.recent .error', { hasText: 'UNAVAILABLE' }).first().waitFor();
+    await page.locator('[data-node=n1].not-ready').waitFor();
+    await shoot(page, 'partition-pc');
+    await heal(page);
+    t.is(await page.locator('.link.cut').count(), 0);
+    t.deepEqual(problems, []);
+    await close();
+  },
+);
 
-withBrowser('the policy switch works, both ways', async (t) => {
+withBrowser('the policy selector changes the cluster policy and changes it back', async (t) => {
   const { page, problems, close } = await open();
   for (const policy of ['PA/EL', 'PC/EC']) {
     await page.locator(`[data-policy="${policy}"]`).click();
@@ -188,7 +191,7 @@ withBrowser('a node can be paused and resumed with the keyboard', async (t) => {
   t.pass();
 });
 
-withBrowser('a node that lost its disk is shown as learning, with the reason', async (t) => {
+withBrowser('a node that lost its disk is shown in the "learning" (recovering) state, with the reason', async (t) => {
   const { page, close } = await open();
   const { cluster } = running;
   const lost = loseDisk(cluster, 'n3');
@@ -203,7 +206,7 @@ withBrowser('a node that lost its disk is shown as learning, with the reason', a
   await close();
 });
 
-withBrowser('the load form stops and starts the load and sets its level', async (t) => {
+withBrowser('the load generator form stops and starts traffic and sets its consistency level', async (t) => {
   const { page, close } = await open();
   await page.locator('#load-level').selectOption('ONE');
   await holds(page, `fetch('/api/state').then((answer) => answer.json()).then(({ load }) => load.level === 'ONE')`);

@@ -118,7 +118,10 @@ export class ScriptedCluster implements ConsoleCluster {
     };
   }
 
-  /** An isolated node rejects requests under PC and serves them degraded under PA. */
+  /**
+   * An isolated node rejects requests under a consistency-first (PC) policy, and serves them marked as degraded under
+   * an availability-first (PA) policy.
+   */
   #answer(operation: 'get' | 'put', coordinator: string): Receipt {
     const reachesNobody = NODES.every(
       (id) =>

@@ -43,7 +43,7 @@ test('closing the tour halfway restores the cluster', async (t) => {
   t.is(console.view().tour.step, undefined);
 });
 
-test('the tour ends only when the last page leaves it', async (t) => {
+test('the guided tour ends only when the last browser tab leaves it', async (t) => {
   const { console, take, isBack } = started(t);
   await take(CUT_UNDER_PA);
   await console.control({ do: 'tour-stay', page: 'other' });
@@ -68,7 +68,7 @@ test('the tour ends when its heartbeats stop, even if the console has other list
 test('leaving the tour aborts a waiting step', async (t) => {
   const { console, cluster, take, isBack } = started(t);
   cluster.policyNow = 'PA/EC';
-  // The step waits for a rejection, which never happens under PA.
+  // This tour step stays blocked: it waits for a rejected request, and an availability-first (PA) policy rejects none.
   const step = take(CUT_UNDER_PC);
   t.true(await waitUntil(() => cluster.linkFaults.length > 0, WAIT_MS));
   await console.control({ do: 'tour-leave', page: 'mine' });
@@ -77,7 +77,7 @@ test('leaving the tour aborts a waiting step', async (t) => {
   t.false(isBack(), 'a policy that the tour did not set is kept');
 });
 
-test('a failed step restores the cluster and reports the error', async (t) => {
+test('a failed tour step undoes the changes to the cluster and reports the error', async (t) => {
   const { console, cluster, take, isBack } = started(t);
   const links = cluster.links!;
   const real = links.isolate.bind(links);
@@ -90,7 +90,7 @@ test('a failed step restores the cluster and reports the error', async (t) => {
   t.regex(console.view().tour.problem ?? '', /The proxies said no\. .*healed.*policy/);
 });
 
-test('a failed restore is retried', async (t) => {
+test('undoing the changes of the guided tour is retried after a failure', async (t) => {
   const { console, cluster, take, isBack } = started(t);
   await take(CUT_UNDER_PA);
   const real = cluster.heal.bind(cluster);

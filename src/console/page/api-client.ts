@@ -12,7 +12,10 @@ interface Listener {
   notice(text: string): void;
 }
 
-/** Subscribes to the event stream. Reconnects automatically, unless the server dropped this page for being slow. */
+/**
+ * Subscribes to the console's server-sent events. Reconnects automatically, unless the server disconnected this browser
+ * tab for reading too slowly.
+ */
 export function subscribeToConsole(listener: Listener): void {
   const source = new EventSource('/api/events');
   const on = (name: string, use: (data: unknown) => void): void => {

@@ -4,10 +4,10 @@ import { byId, el } from './dom.js';
 import { plural } from './format.js';
 
 const CLAIMS: Readonly<Record<CanaryVerdict, readonly [mark: string, text: string]>> = {
-  valid: ['✓', 'All “linearizable” receipts verified.'],
-  invalid: ['✕', 'A “linearizable” receipt was violated. This is a bug.'],
-  undecided: ['?', 'The check timed out.'],
-  idle: ['–', 'No receipt currently claims linearizability.'],
+  valid: ['✓', 'All operations reported as linearizable passed the check.'],
+  invalid: ['✕', 'An operation reported as linearizable failed the check. This is a bug.'],
+  undecided: ['?', 'The linearizability check timed out.'],
+  idle: ['–', 'No recent operation was reported as linearizable.'],
 };
 const PLAIN: Readonly<Record<CanaryVerdict, string>> = {
   valid: 'The full history is linearizable.',

@@ -50,7 +50,7 @@ export class Levels {
   }
 }
 
-/** Maps each distinct reason to the levels that it applies to. */
+/** Groups the consistency levels by explanation, so that each reason for a missed guarantee is displayed only once. */
 function reasonsIn(promises: PerLevel<ExpectedGuarantee>): Map<string, Level[]> {
   const levelsOf = new Map<string, Level[]>();
   for (const level of LEVELS) {
@@ -154,7 +154,7 @@ class Meter {
     setText(this.#remark, remark);
   }
 
-  /** Draws the counterfactual estimate as an outline over the bar. */
+  /** Draws an estimated value as an outline over the bar that shows the measured value. */
   ghost(from: number | undefined, to: number | undefined, text: string): void {
     const isKnown = from !== undefined && to !== undefined;
     set(this.#ghost, { hidden: !isKnown || to === 0 });
@@ -183,7 +183,7 @@ function mainError({ errors, failed }: LevelMetrics): string {
   return first === undefined ? '' : `${failed} ${first[0].toLowerCase().replaceAll('_', ' ')}`;
 }
 
-/** Describes the receipts that were not linearizable. */
+/** Returns a short label for the weaker guarantees that the non-linearizable requests received. */
 function restOf({ answered, degraded, afterLatencyWrites, guarantees }: LevelMetrics): string {
   if (degraded > 0) return `${Math.round((100 * degraded) / answered)} % degraded`;
   if (afterLatencyWrites > 0) return 'others: quorum (last written at ONE)';

@@ -34,7 +34,7 @@ export class PolicySelector {
       const isChosen = policy === cluster.policy;
       set(cell, { 'aria-checked': String(isChosen), tabindex: isChosen ? 0 : -1 });
     }
-    setText(this.#note, cluster.settling ? 'changing: not linearizable yet' : '');
+    setText(this.#note, cluster.settling ? 'policy is changing: requests are not linearizable yet' : '');
   }
 
   /** Arrow keys only move the focus. Selecting needs Enter or Space, because a policy change is expensive. */

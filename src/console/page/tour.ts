@@ -2,10 +2,10 @@
 import type { ConsoleView, TourView } from '../api.js';
 import { button, byId, el, set } from './dom.js';
 
-/** Heartbeat interval. The server ends a tour when its pages stop sending heartbeats. */
+/** Interval between this browser tab's heartbeats. The server ends the guided tour when no tab sends any. */
 const STAY_EVERY_MS = 3_000;
 
-/** Tour requests to the server. `page` is this page's random id. */
+/** Requests that control the guided tour on the server. `page` is a random id for this browser tab. */
 interface TourActions {
   perform(step: number, page: string): void;
   stay(page: string): void;
@@ -18,7 +18,7 @@ export class TourPanel {
   readonly #page = Math.random().toString(36).slice(2);
   #saidMs = 0;
   #view: ConsoleView | undefined;
-  /** The step that is shown, which may be ahead of the one that was performed last. */
+  /** Index of the tour step on screen. The user may not have run that step yet. */
   #step = 0;
   #shown = '';
 

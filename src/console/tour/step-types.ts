@@ -4,7 +4,7 @@ import type { PinnedClient, Operator } from '../ports.js';
 
 export interface TourCluster {
   readonly nodes: readonly string[];
-  /** Returns a client pinned to this node. */
+  /** Returns a client that sends all its requests to the given node. */
   caller(node: string): PinnedClient;
   /** Cuts every link between these nodes and the others. */
   isolate(nodes: readonly string[]): Promise<void>;

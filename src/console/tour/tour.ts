@@ -1,6 +1,6 @@
 /**
- * Runs the guided tour and tracks the pages that have it open. The tour's changes are undone when a step fails, or when
- * the last page leaves or stops sending heartbeats.
+ * Runs the guided tour and tracks the browser tabs that have it open. The tour's changes to the cluster are undone when
+ * a step fails, or when the last tab leaves or stops sending heartbeats.
  */
 import type { TourView } from '../api.js';
 import { failureOf } from '../event-format.js';
@@ -9,7 +9,7 @@ import { TourUndo } from './undo.js';
 import type { TourState, TourCluster } from './step-types.js';
 import { TOUR_STEPS } from './steps.js';
 
-/** A page that sends no heartbeat for this long is considered closed. */
+/** A browser tab that sends no heartbeat for this long is considered closed. */
 export const HEARTBEAT_TIMEOUT_MS = 15_000;
 const CHECK_INTERVAL_MS = 1_000;
 const RESTORED_MESSAGE = 'The network was healed and the original policy restored.';
@@ -24,7 +24,7 @@ interface TourDeps {
 }
 
 export class Tour {
-  /** Time of each page's last heartbeat, in monotonic milliseconds. */
+  /** Time of each browser tab's last heartbeat, in monotonic milliseconds. */
   readonly #pages = new Map<string, number>();
   #changes: TourUndo | undefined;
   #notes: TourState = {};
@@ -38,12 +38,12 @@ export class Tour {
     return { steps: TOUR_STEPS.map(({ title, lead }) => ({ title, lead })), ...this.#now };
   }
 
-  /** Records a heartbeat from a page. */
+  /** Records that the browser tab with id `page` still has the tour open. */
   heartbeat(page: string): void {
     this.#pages.set(page, this.parts.stage.clock.monotonicMs());
   }
 
-  /** Runs a step. A failure is reported in the view instead of being thrown. */
+  /** Runs one step of the guided tour. A failure is displayed in the console instead of being thrown. */
   async perform(step: number): Promise<void> {
     const { stage, note, changed } = this.parts;
     const changes = (this.#changes ??= new TourUndo(stage, note));
@@ -63,7 +63,10 @@ export class Tour {
     }
   }
 
-  /** Removes a page. If it was the last one, ends the tour and waits for the cluster to be restored. */
+  /**
+   * Records that a browser tab closed the tour. If no tab remains, ends the tour and waits for its cluster changes to
+   * be undone.
+   */
   async leave(page: string): Promise<void> {
     if (this.#pages.delete(page) && this.#pages.size === 0) await this.end();
   }

@@ -11,11 +11,11 @@ import { pickNode, type L4Strategy } from './l4-strategy.js';
 
 export interface L4Options {
   readonly host: string;
-  /** 0 selects a free port. */
+  /** TCP port to listen on; 0 selects a free port. */
   readonly port: number;
   /** The initial nodes: at least one, with unique names. */
   readonly backends: readonly L4Backend[];
-  /** `least-connections` by default. */
+  /** How the balancer picks a node for each new connection. Defaults to `least-connections`. */
   readonly strategy?: L4Strategy | undefined;
   /** Maximum number of client connections, 1024 by default. Excess connections are closed immediately. */
   readonly connectionsMax?: number | undefined;
@@ -173,7 +173,10 @@ export class L4Balancer {
     this.#notifyIfDrained();
   }
 
-  /** Tries each healthy node once. Retries are invisible to the client, because no data has been forwarded yet. */
+  /**
+   * Tries the healthy nodes one by one until a connection succeeds. The client does not notice failed attempts, because
+   * no data has been forwarded yet.
+   */
   async #connectSomewhere(client: Socket): Promise<{ node: L4Node; socket: Socket } | undefined> {
     const tried = new Set<L4Node>();
     for (let node = this.#pick(client, tried); node !== undefined; node = this.#pick(client, tried)) {

@@ -8,8 +8,8 @@ import type { L4CheckResult } from './l4-health.js';
 const OK: L4CheckResult = { kind: 'ok' };
 
 /**
- * Checks a node once and never rejects. Returns undefined if a local failure prevented the check. A node that is down
- * must also accept a TCP connection to pass.
+ * Runs one health check and never rejects. To pass, a node currently marked down must also accept a TCP connection on
+ * its data port. Returns undefined if the balancer itself lacked the resources for the check.
  */
 export async function checkNode(
   backend: L4Backend,
@@ -18,8 +18,8 @@ export async function checkNode(
 ): Promise<L4CheckResult | undefined> {
   if (backend.http === undefined) return checkConnection(backend, timeoutMs);
   const finding = await askReadiness(backend.http, timeoutMs);
-  // Otherwise a node with a working /readyz and a closed data port would flap. `isDown` is called after the HTTP
-  // request, because a connection may have been refused in the meantime.
+  // Before marking a down node up, test its data port too: a node with a working /readyz and a closed data port would
+  // otherwise flap. `isDown` is read only now, because the node may have been marked down during the /readyz request.
   return finding.kind === 'ok' && isDown() ? checkConnection(backend, timeoutMs) : finding;
 }
 
@@ -30,7 +30,10 @@ async function checkConnection({ address }: L4Backend, timeoutMs: number): Promi
   return OK;
 }
 
-/** Requests /readyz. A refused connection counts as an ordinary failure, because this is not the data port. */
+/**
+ * Checks a node through its /readyz endpoint. A refused connection counts as just one failed check; only a refusal on
+ * the data port marks a node down immediately.
+ */
 function askReadiness(http: HostPort, timeoutMs: number): Promise<L4CheckResult> {
   return new Promise((resolve) => {
     const finish = (problem?: string): void => {

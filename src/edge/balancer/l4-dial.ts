@@ -3,7 +3,10 @@ import { connect, type Socket } from 'node:net';
 import type { HostPort } from '../../core/cluster-file/address.js';
 import type { L4CheckResult } from './l4-health.js';
 
-/** Result of a connection attempt. `finding` is undefined for a local failure, which does not affect node health. */
+/**
+ * Result of connecting to a node. A failure counts against the node's health through `finding`, which is undefined if
+ * the balancer itself ran out of resources.
+ */
 export type L4DialResult =
   | { readonly kind: 'connected'; readonly socket: Socket }
   | { readonly kind: 'failed'; readonly finding: Exclude<L4CheckResult, { kind: 'ok' }> | undefined };
@@ -23,7 +26,10 @@ export function dialNode(address: HostPort, timeoutMs: number): Promise<L4DialRe
     };
     const connected = (): void => finish({ kind: 'connected', socket });
     const cancel = afterDeadline(timeoutMs, () => {
-      finish({ kind: 'failed', finding: { kind: 'failed', reason: `no connection within ${timeoutMs} ms` } });
+      finish({
+        kind: 'failed',
+        finding: { kind: 'failed', reason: `connecting to the node timed out after ${timeoutMs} ms` },
+      });
     });
     socket.once('connect', connected);
     // Keep this listener, so that an error cannot crash the process before the caller adds its own.
@@ -37,7 +43,7 @@ function findingOf({
 }: NodeJS.ErrnoException): Exclude<L4CheckResult, { kind: 'ok' }> | undefined {
   if (LOCAL_FAILURES.includes(code)) return undefined;
   if (code === 'ECONNREFUSED') return { kind: 'refused', reason: 'connection refused' };
-  return { kind: 'failed', reason: `no connection: ${message === '' ? code : message}` };
+  return { kind: 'failed', reason: `cannot connect to the node: ${message === '' ? code : message}` };
 }
 
 /**

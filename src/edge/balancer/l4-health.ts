@@ -17,7 +17,7 @@ export type L4CheckResult =
 
 export const UNCHECKED: L4Health = { kind: 'unchecked' };
 
-/** Returns the next health state. For an unchecked node, the first result decides. */
+/** Returns a node's health state after a health check. The very first check marks the node up or down immediately. */
 export function healthAfter(health: L4Health, finding: L4CheckResult): L4Health {
   if (finding.kind === 'ok') {
     if (health.kind !== 'down') return { kind: 'up', failures: 0 };

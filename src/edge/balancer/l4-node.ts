@@ -120,7 +120,10 @@ function sum(one: L4Bytes, other: L4Bytes): L4Bytes {
 export class L4Relay {
   #openSockets = 2;
 
-  /** Requires sockets with `allowHalfOpen` and an unread client socket. Calls `over` when both have closed. */
+  /**
+   * Both sockets must have `allowHalfOpen` set, and no data may have been read from `client` yet. The `over` callback
+   * runs once both sockets have closed.
+   */
   constructor(
     private readonly client: Socket,
     private readonly node: Socket,

@@ -75,8 +75,8 @@ export function freshnessOf({ freshMs, refreshMs, fallbackMs }: FreshnessOptions
 }
 
 /**
- * Returns the Cache-Control of a value that expires in `ttlMs`, with every window cut off at the expiry. The response's
- * age is not added, so the header is also safe for caches that ignore Age.
+ * Returns the Cache-Control header for a value that expires in `ttlMs`, capping every cache lifetime so that the value
+ * is never served after it expires. Lifetimes count from now, so this also holds for caches that ignore the Age header.
  */
 export function cacheControlWithin(freshness: Freshness, ttlMs: number): string {
   if (ttlMs === Infinity) return freshness.cacheControl;
@@ -84,7 +84,8 @@ export function cacheControlWithin(freshness: Freshness, ttlMs: number): string 
   const refreshMs = Math.min(freshness.refreshMs, ttlMs - freshMs);
   const fallbackMs = Math.min(freshness.fallbackMs, ttlMs);
   const { cacheControl } = freshnessOf({ freshMs, refreshMs, fallbackMs });
-  // must-revalidate forbids every stale response (RFC 9111, 5.2.2.2), so it would cancel the stale windows.
+  // Add must-revalidate only if neither stale-while-revalidate nor stale-if-error is sent, because it would override
+  // both (RFC 9111, 5.2.2.2).
   const hasStaleWindow = seconds(Math.max(refreshMs, fallbackMs - freshMs)) > 0;
   return hasStaleWindow ? cacheControl : `${cacheControl}, must-revalidate`;
 }

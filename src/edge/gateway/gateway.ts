@@ -35,17 +35,23 @@ import type { UserClients } from './user-clients.js';
 import { RequestBodies } from './request-bodies.js';
 
 interface GatewayOptions extends FreshnessOptions {
-  /** A client whose near cache is configured with the same lifetimes. The caller must close it. */
+  /**
+   * SDK client whose in-process cache must use the same `freshMs`, `refreshMs` and `fallbackMs` as the gateway. The
+   * caller must close the client.
+   */
   readonly client: Client;
   /** Per-user clients. If omitted, the `Authorization` header is ignored. */
   readonly users?: UserClients | undefined;
-  /** Whether the cluster requires authentication at startup. The gateway also detects a first user added later. */
+  /**
+   * Whether the cluster requires authentication when the gateway starts. If authentication is enabled later, the
+   * gateway detects that automatically.
+   */
   readonly isClosed?: boolean | undefined;
-  /** Omit to serve only plain HTTP. */
+  /** TLS certificates for HTTPS. If omitted, only plain HTTP is served. */
   readonly tls?: Tls | undefined;
   /** Bind address. */
   readonly host: string;
-  /** 0 selects a free port. */
+  /** TCP port to listen on; 0 selects a free port. */
   readonly port: number;
   /** Additional accepted Host names, such as that of a reverse proxy. */
   readonly allowedHosts?: readonly string[] | undefined;
@@ -116,7 +122,8 @@ class GatewayHandler {
   async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const gone = new AbortController();
     response.once('close', () => {
-      // Skip the abort for completed responses, because it allocates an error with a stack trace.
+      // Signal cancellation only if the client disconnected early. Calling `abort()` for every response would be
+      // costly, because it captures a stack trace.
       if (!response.writableFinished) gone.abort();
     });
     const { status, headers, body, pieces } = this.#isPrivate(request)
@@ -126,7 +133,7 @@ class GatewayHandler {
         });
     this.#answers.set(status, (this.#answers.get(status) ?? 0) + 1);
     if (response.destroyed) return;
-    // Close the connection instead of draining an unread body, and also during shutdown.
+    // Disable keep-alive during shutdown, or if the request body is unread and would otherwise have to be drained.
     if (!request.complete || this.isEnding) response.setHeader('connection', 'close');
     try {
       const all = { 'x-content-type-options': 'nosniff', ...headers };
@@ -136,7 +143,8 @@ class GatewayHandler {
       this.#options.log.error({ error, path: request.url }, 'Failed to send a response');
       response.destroy();
     }
-    // Ends the watch of a HEAD request, whose stream is never read.
+    // Stop the source of a streamed response. A HEAD request never reads the stream, so its subscription to key changes
+    // would otherwise leak.
     if (pieces !== undefined) gone.abort();
   }
 
@@ -247,7 +255,7 @@ function exchangeOf(request: IncomingMessage, bodies: RequestBodies, signal: Abo
 }
 
 function wrongMethod(allow: string): GatewayResponse {
-  return problem(405, `Use ${allow}.`, { definite: true }, { allow });
+  return problem(405, `This HTTP method is not allowed for this path. Use ${allow}.`, { definite: true }, { allow });
 }
 
 function json(status: number, document: object): GatewayResponse {

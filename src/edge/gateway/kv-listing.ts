@@ -8,7 +8,10 @@ import { checkNames, flagOf, levelOf, numberOf } from './kv-query.js';
 
 const NAMES = ['from', 'to', 'limit', 'cursor', 'offset', 'reverse', 'level'] as const;
 
-/** Returns one page. Every page except the last has a `Link: <…>; rel="next"` header (RFC 8288). */
+/**
+ * Lists one page of the keys and values under a prefix. Every page except the last has a `Link: <…>; rel="next"` header
+ * (RFC 8288).
+ */
 export async function listUnder(
   client: Pick<Client, 'page'>,
   prefix: string,

@@ -47,9 +47,11 @@ export async function readKey(parts: ReadDeps, key: string, exchange: GatewayReq
     const nowMs = clock.monotonicMs();
     analytics.record({ key, outcome, heldAgeMs, bytes, tookMs: nowMs - startedMs }, nowMs);
   };
-  // An explicit level always goes to the cluster, because a cached value is only eventually consistent.
+  // A read that specifies a consistency level must query the cluster (maximum age 0), because cached values are only
+  // eventually consistent.
   const asked = level === undefined ? ageAllowedMs(directives, freshness.freshMs) : 0;
-  // For only-if-cached, an explicit age limit also prevents a background refresh.
+  // An only-if-cached request must not contact the cluster. Always pass it a maximum age, because the cache then skips
+  // its background refresh.
   const allowedMs = directives.onlyIfCached ? (asked ?? freshness.freshMs + freshness.refreshMs) : asked;
   if (directives.onlyIfCached && !(heldAgeMs !== undefined && heldAgeMs <= allowedMs!)) {
     record('failed', 0);

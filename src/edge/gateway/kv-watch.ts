@@ -10,7 +10,10 @@ import { checkNames, flagOf } from './kv-query.js';
 const NAMES = ['watch', 'from', 'to', 'cursor', 'snapshot'] as const;
 /** Delay before a browser reconnects and resumes from its last event. */
 const RETRY_MS = 1_000;
-/** Both are below the 60 s after which nginx, by default, closes a silent upstream connection. */
+/**
+ * The heartbeat interval and the start timeout must stay below 60 s, after which nginx by default closes a silent
+ * upstream connection.
+ */
 const HEARTBEAT_MS = 10_000;
 const START_TIMEOUT_MS = 30_000;
 const NOT_STARTED = 'The watch did not start because too few nodes are reachable. Retry when the cluster is available.';
@@ -55,7 +58,8 @@ async function* eventsOf(watch: Watcher): AsyncGenerator<string, void, undefined
       const wait = timedWait(watch.next(), HEARTBEAT_MS);
       let next = await wait();
       while (next === 'timeout') {
-        // The fresh id keeps the cursor of an idle stream from expiring.
+        // Each heartbeat carries the current resume cursor as its event id, so that an idle client does not reconnect
+        // with an expired cursor.
         yield `: heartbeat\nid: ${watch.cursor}\n\n`;
         next = await wait();
       }

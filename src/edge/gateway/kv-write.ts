@@ -61,7 +61,7 @@ function written(status: 200 | 201, { key, version, existed, receipt }: MutateRe
     'cache-control': 'no-store',
     ...receiptHeaders(receipt),
   };
-  // A superseded write is not the current version, so it gets no ETag.
+  // Omit the ETag if a newer write has already replaced this one.
   const tag = receipt.superseded ? undefined : entityTag(version);
   if (tag !== undefined) headers['etag'] = tag;
   if (receipt.replayed) headers['idempotency-replayed'] = 'true';
@@ -73,7 +73,10 @@ function putOptionsOf({ query, headers }: GatewayRequest): PutOptions {
   return { ...mutateOptionsOf(query, headers), ttlMs: numberOf(query, 'ttlMs') };
 }
 
-/** Omits the abort signal: cancelling a write when the client disconnects would leave its outcome unknown. */
+/**
+ * Builds the SDK options for a write. They include no abort signal, because cancelling a write when the HTTP client
+ * disconnects would leave its outcome unknown.
+ */
 function mutateOptionsOf(query: URLSearchParams, headers: IncomingHttpHeaders): MutateOptions {
   return { level: levelOf(query), opId: idempotencyKeyOf(headers) };
 }

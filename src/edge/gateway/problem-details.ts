@@ -3,8 +3,9 @@ import { FulcrumError, type ErrorCode } from '../../core/errors.js';
 import { TooLarge, type GatewayResponse } from './exchange.js';
 
 /**
- * HTTP status by error code. TIMEOUT and OUTCOME_UNKNOWN share 504 and differ in `definite`. LEVEL_NOT_MET is a 503
- * although the write was applied. A 5xx without `definite: true` is safe to retry only with the same Idempotency-Key.
+ * HTTP status for each error code. A 5xx does not imply that a write had no effect: after LEVEL_NOT_MET (503) it was
+ * applied, and after OUTCOME_UNKNOWN (504) it may have been. Unless the response body has `definite: true`, retry only
+ * with the same Idempotency-Key.
  */
 const STATUSES: Readonly<Record<ErrorCode, number>> = {
   INVALID_ARGUMENT: 400,

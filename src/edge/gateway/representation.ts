@@ -44,7 +44,10 @@ function refuse(message: string, cause: unknown): never {
   throw invalidArgument(`${message} Nothing was stored.`, cause);
 }
 
-/** Returns the headers that carry the guarantee and the full receipt, as ASCII-only JSON. */
+/**
+ * Returns the response headers that report a request's consistency guarantee and its receipt (replication details, as
+ * ASCII-only JSON).
+ */
 export function receiptHeaders(receipt: Receipt): Record<string, string> {
   return { 'fulcrum-guarantee': receipt.guarantee, 'fulcrum-receipt': ascii(JSON.stringify(receipt)) };
 }

@@ -4,7 +4,10 @@ import { VALUE_BYTES_MAX } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
 import { TooLarge } from './exchange.js';
 
-/** Twice the value limit, because a value's JSON can be larger than its stored form. */
+/**
+ * Maximum size of a request body: twice the maximum value size, because a value's JSON can be larger than its stored
+ * form.
+ */
 const BODY_BYTES_MAX = 2 * VALUE_BYTES_MAX;
 const ALL_BYTES_MAX = 128 * 1024 * 1024;
 

@@ -5,7 +5,7 @@ import { FulcrumError } from '../../core/errors.js';
 /** Maximum number of pooled clients. */
 const USERS_MAX = 64;
 
-/** A token that no user has. */
+/** Authentication token for anonymous connections. Its name and secret are empty, so it matches no user. */
 const ANONYMOUS_TOKEN = ':';
 
 interface PooledClient {

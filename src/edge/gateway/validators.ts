@@ -36,7 +36,8 @@ export function isNotModified(
   const noneMatch = headers['if-none-match'];
   if (noneMatch !== undefined) return tag !== undefined && matches(noneMatch, tag);
   const since = Date.parse(headers['if-modified-since'] ?? '');
-  // Do not require equality, because the client's date need not come from a Last-Modified header.
+  // Accept any If-Modified-Since date at or after the last write, because clients need not echo the exact Last-Modified
+  // value.
   return modifiedMs !== undefined && !Number.isNaN(since) && modifiedMs <= since;
 }
 
@@ -59,7 +60,7 @@ export function expectedVersion(headers: IncomingHttpHeaders): string | undefine
   return version;
 }
 
-/** Uses weak comparison, as If-None-Match requires. */
+/** Whether an If-None-Match header matches the ETag. Ignores `W/` prefixes (weak comparison), as RFC 9110 requires. */
 function matches(header: string, tag: string): boolean {
   if (header.trim() === '*') return true;
   return header.split(',').some((one) => one.trim().replace(/^W\//, '') === tag);

@@ -19,7 +19,10 @@ import type { RedisSession } from './session.js';
 import type { QueuedCommand } from './transaction.js';
 
 const MEBIBYTE = 1024 * 1024;
-/** The argument limit is above the 1 MiB value limit, so a slightly oversized value gets a specific error. */
+/**
+ * Parser limits for authenticated clients. An argument may exceed the 1 MiB value limit, so that a slightly oversized
+ * value gets a size error instead of a protocol error.
+ */
 const LIMITS: ReaderLimits = { words: 262_144, wordBytes: 4 * MEBIBYTE, commandBytes: 64 * MEBIBYTE };
 /** Limits for unauthenticated clients, as in Redis. */
 const UNAUTHENTICATED_LIMITS: ReaderLimits = { words: 10, wordBytes: 16_384, commandBytes: 65_536 };
@@ -30,9 +33,14 @@ const FIRST_ANSWER_BYTES = 256 * 1024;
 /** Buffered replies are written to the socket when they reach this size. */
 const WRITE_BYTES = 256 * 1024;
 const REPLY_SIZE_DECAY = 0.9;
-/** A multi-key command with more arguments than this runs as a pipeline barrier. */
+/**
+ * A multi-key command with more arguments than this does not run concurrently with other commands of its connection.
+ */
 const BARRIER_ARGUMENTS = 64;
-/** Signs of an HTTP request. The connection is closed, because a web page could hide commands in the body. */
+/**
+ * Command names that reveal an HTTP request sent to the Redis port. Such a connection is closed, because a malicious
+ * web page could put Redis commands in the request body.
+ */
 const HTTP_WORDS = ['POST', 'HOST:'];
 const NO_WORDS = CommandArgs.of([]);
 
@@ -75,9 +83,9 @@ export class Connection {
   #first: Pending | undefined;
   #last: Pending | undefined;
   #inFlight = 0;
-  /** A barrier command that is waiting for earlier commands to finish. */
+  /** A command that must run alone and is waiting for this connection's earlier commands to finish. */
   #waitingBarrier: CommandArgs | undefined;
-  /** The running barrier command, which blocks later commands. */
+  /** The command that is currently running exclusively. Later commands on this connection wait for it. */
   #runningBarrier: Pending | undefined;
   #lastName: Uint8Array | undefined;
   #lastCommand: Command | undefined;
@@ -227,7 +235,10 @@ export class Connection {
     this.#inFlight += 1;
   }
 
-  /** Queues a push message behind pending replies, so that an invalidation cannot overtake the read it invalidates. */
+  /**
+   * Queues a push message behind the pending replies, so that a client never receives a cache invalidation before the
+   * value that it applies to.
+   */
   #push(reply: RespReply): void {
     if (this.#socket.destroyed) return;
     // Disconnect slow consumers, as Redis does.

@@ -13,11 +13,11 @@ import { ReplyWriter } from './resp/reply-writer.js';
 import { RedisSession } from './session.js';
 
 interface RedisServerOptions extends ServerDeps {
-  /** Omit to serve only plaintext. */
+  /** TLS certificates. If omitted, only unencrypted connections are served. */
   readonly tls?: Tls | undefined;
   /** Bind address. */
   readonly host: string;
-  /** 0 selects a free port. */
+  /** TCP port to listen on; 0 selects a free port. */
   readonly port: number;
   readonly log: Log;
 }
@@ -28,7 +28,7 @@ export interface RedisServer {
   close(): Promise<void>;
 }
 
-/** The default of `maxclients` in Redis. */
+/** Maximum number of client connections, equal to the default `maxclients` of Redis. */
 const CONNECTIONS_MAX = 10_000;
 const KEEP_ALIVE_MS = 300_000;
 /** Time limit for a connection's first byte, which distinguishes TLS from plaintext. */
@@ -106,7 +106,10 @@ class ConnectionManager implements FlushQueue {
     });
   }
 
-  /** Schedules a flush for the end of this event loop iteration. Connections are flushed in the order added. */
+  /**
+   * Schedules the connection's completed replies to be sent at the end of this event loop iteration. Connections are
+   * served in the order added.
+   */
   add(connection: Connection): void {
     if (connection.isDue) return;
     connection.isDue = true;

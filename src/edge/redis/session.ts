@@ -26,10 +26,13 @@ export class RedisSession {
   libraryVersion = '';
   /** Consistency level set by FULCRUM LEVEL. If undefined, the endpoint's default applies. */
   level: Level | undefined;
-  /** Receipt of the last command that accessed the cluster. */
+  /** Replication details of the last command that accessed the cluster, as returned by FULCRUM RECEIPT. */
   receipt: Receipt | undefined;
   lastWrite: Receipt | undefined;
-  /** CLIENT REPLY mode. `skip` suppresses the current reply and then becomes `skipNext`. */
+  /**
+   * Reply mode set by the CLIENT REPLY command. `skip` suppresses the reply to CLIENT REPLY SKIP itself, and `skipNext`
+   * the reply to the command after it.
+   */
   replies: 'on' | 'off' | 'skip' | 'skipNext' = 'on';
   /** The commands queued since MULTI. */
   transaction: Transaction | undefined;
@@ -42,7 +45,7 @@ export class RedisSession {
   tracking: Tracking | undefined;
   #unsubscribe: (() => void) | undefined;
   #untrack: (() => void) | undefined;
-  /** Undefined while the connection still needs to authenticate. */
+  /** The connection's user and SDK client. Undefined while the connection still needs to authenticate. */
   #entry: UserEntry | undefined;
 
   constructor(
@@ -119,7 +122,10 @@ export class RedisSession {
     this.transaction = undefined;
   }
 
-  /** Redis clients assume that they miss no notification while the connection is open, so a gap must close it. */
+  /**
+   * Sends an error and closes the connection after key notifications were lost. Redis clients assume that they miss no
+   * notification while the connection stays open.
+   */
   #disconnect(reason: string): void {
     this.tracking?.missed();
     this.unsubscribe();

@@ -20,7 +20,8 @@ export class LiveEvents {
       onSample: (sample) => (mayWatch() ? response.write(this.#textOf(sample)) : response.end()),
       onEnd: (message) => {
         response.end(message && `event: dropped\ndata: ${JSON.stringify({ message })}\n\n`);
-        // Also close the socket, because a dropped subscriber may never read the rest of the stream.
+        // When ending the stream of a slow subscriber, also close its socket, because it may never read the remaining
+        // data.
         if (message !== undefined) response.socket?.destroySoon();
       },
     });

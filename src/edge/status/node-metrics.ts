@@ -14,7 +14,7 @@ export function nodeMetrics(stats: NodeStats, bounds: readonly number[] = LATENC
     requestDurations(stats, bounds),
     counters(
       'fulcrum_degraded_requests_total',
-      'Requests served under PA although their level could not be met.',
+      'Requests served with fewer replicas than their consistency level requires, under an availability-first (PA) policy.',
       stats.requests
         .filter(({ outcome }) => outcome === 'ok')
         .map(({ operation, level, degraded }) => sample(degraded, { operation, level })),
@@ -22,16 +22,17 @@ export function nodeMetrics(stats: NodeStats, bounds: readonly number[] = LATENC
     gauge('fulcrum_ready', 'Whether the node is ready to serve (1) or not (0).', Number(stats.ready)),
     gauge('fulcrum_in_flight_requests', 'Requests in flight.', stats.inFlightRequests),
     gauge('fulcrum_in_flight_bytes', 'Bytes held by requests in flight.', stats.inFlightBytes),
-    gauge('fulcrum_cached_bytes', 'Size of the in-memory register cache, in bytes.', stats.cachedBytes),
+    gauge('fulcrum_cached_bytes', 'Size of the in-memory cache of keys and values, in bytes.', stats.cachedBytes),
     counter('fulcrum_forwarded_requests_total', 'Requests forwarded to a replica of their key.', stats.forwarded),
-    counter('fulcrum_commits_total', 'Batches synced to disk.', stats.commits),
+    counter('fulcrum_commits_total', 'Write batches synced to disk.', stats.commits),
     counter('fulcrum_committed_records_total', 'Records synced to disk.', stats.recordsCommitted),
-    counters('fulcrum_rounds_total', 'Consensus rounds started by this node, by path.', [
-      sample(stats.ownerRounds, { path: 'owner' }),
-      sample(stats.slowRounds, { path: 'slow' }),
-    ]),
+    counters(
+      'fulcrum_rounds_total',
+      'Consensus rounds started by this node, by path: "owner" skips the prepare phase and "slow" includes it.',
+      [sample(stats.ownerRounds, { path: 'owner' }), sample(stats.slowRounds, { path: 'slow' })],
+    ),
     counter('fulcrum_expired_values_swept_total', 'Tombstones written for expired values.', stats.expiredSwept),
-    counters('fulcrum_cache_lookups_total', 'Lookups in the register cache, by result.', [
+    counters('fulcrum_cache_lookups_total', 'Lookups in the in-memory cache of keys and values, by hit or miss.', [
       sample(stats.cacheHits, { result: 'hit' }),
       sample(stats.cacheMisses, { result: 'miss' }),
     ]),
@@ -88,10 +89,11 @@ function repairMetrics({ repair, peers }: NodeStats): MetricFamily[] {
     ]),
     gauge('fulcrum_hints', 'Writes stored for hinted handoff to unreachable nodes.', kept('hints')),
     gauge('fulcrum_hint_bytes', 'Size of the stored hints, in bytes.', kept('hintBytes')),
-    counters('fulcrum_hints_ended_total', 'Hints that were delivered or expired.', [
-      sample(repair.hintsDelivered, { how: 'delivered' }),
-      sample(repair.hintsExpired, { how: 'expired' }),
-    ]),
+    counters(
+      'fulcrum_hints_ended_total',
+      'Writes stored for hinted handoff that have since been delivered or have expired.',
+      [sample(repair.hintsDelivered, { how: 'delivered' }), sample(repair.hintsExpired, { how: 'expired' })],
+    ),
     counter('fulcrum_conflicts_total', 'Entries added to the conflict ledger by this node.', repair.conflicts),
     gauge('fulcrum_conflicts', 'Entries currently in the conflict ledger of this node.', repair.conflictsKept),
     counter(
@@ -108,19 +110,25 @@ function peerGauges(peers: readonly PeerStats[]): MetricFamily[] {
   const family = gaugesOf(peers, ({ id }) => ({ peer: id }));
   return [
     family('fulcrum_peer_reachable', 'Whether the peer responded recently (1) or not (0).', (p) => Number(p.reachable)),
-    family('fulcrum_peer_phi', 'Phi-accrual suspicion level of the peer; unreachable from 8.', (p) => p.phi),
+    family(
+      'fulcrum_peer_phi',
+      'Phi-accrual failure detector score of the peer. At 8 or more, the peer counts as unreachable.',
+      (p) => p.phi,
+    ),
     family('fulcrum_peer_silent_seconds', 'Time since the last response from the peer.', (p) => seconds(p.heardMsAgo)),
-    family('fulcrum_peer_round_trip_seconds', 'Last heartbeat round trip.', (p) => seconds(p.roundTripMs)),
+    family('fulcrum_peer_round_trip_seconds', 'Round-trip time of the last heartbeat to the peer.', (p) =>
+      seconds(p.roundTripMs),
+    ),
     family('fulcrum_peer_clock_offset_seconds', "The peer's clock minus this node's.", (p) => seconds(p.clockOffsetMs)),
     family('fulcrum_peer_queued_bytes', 'Bytes queued towards the peer.', (p) => p.queuedBytes),
     gauges(
       'fulcrum_peer_state',
-      'Whether the peer is in this state (1) or not (0).',
+      'Whether the peer is in the labelled state (alive, suspected or dead): 1 or 0.',
       peers.flatMap(({ id, verdict }) => STATES.map((state) => sample(Number(state === verdict), { peer: id, state }))),
     ),
     gauges(
       'fulcrum_target_hints',
-      'Stored hints, by target node.',
+      'Writes stored for hinted handoff, by target node.',
       peers.filter(({ hints }) => hints > 0).map(({ id, hints }) => sample(hints, { target: id })),
     ),
   ];
@@ -147,12 +155,12 @@ function counterfactualCounters({ counterfactual, share }: LiveStats): MetricFam
   return [
     gauge(
       'fulcrum_counterfactual_share',
-      'Share of requests sampled for counterfactual statistics; 0 if disabled.',
+      'Share of requests sampled to estimate their results at other consistency levels; 0 if disabled.',
       share,
     ),
     counters(
       'fulcrum_checked_reads_total',
-      'Sampled reads, by actual level and by whether the result was stale.',
+      'Sampled reads, by the consistency level used and by whether the result was stale.',
       LEVELS.flatMap((level) => {
         const { fresh, stale } = counterfactual.actual[level];
         return [sample(fresh, { level, result: 'fresh' }), sample(stale, { level, result: 'stale' })];
@@ -160,7 +168,7 @@ function counterfactualCounters({ counterfactual, share }: LiveStats): MetricFam
     ),
     counters(
       'fulcrum_counterfactual_reads_total',
-      'Sampled reads, by the result that each level would have returned.',
+      'Sampled reads, by whether they would have been fresh, stale or unanswered at each consistency level.',
       LEVELS.flatMap((level) => readResults(counterfactual.levels[level].reads, { level })),
     ),
     counters(
@@ -170,7 +178,7 @@ function counterfactualCounters({ counterfactual, share }: LiveStats): MetricFam
     ),
     counters(
       'fulcrum_counterfactual_writes_total',
-      'Sampled writes by whether a level was reached.',
+      'Sampled writes, by whether enough replicas acknowledged them to satisfy each consistency level.',
       LEVELS.flatMap((level) => {
         const { asked, latency } = counterfactual.levels[level].writes;
         return [
@@ -203,7 +211,7 @@ function counterfactualDurations({ counterfactual }: LiveStats, bounds: readonly
   return {
     kind: 'histogram',
     name: 'fulcrum_counterfactual_duration_seconds',
-    help: 'Time that each level would have taken in the coordinator, for sampled requests.',
+    help: 'Coordinator latency that sampled requests would have had at each consistency level.',
     bounds,
     series: LEVELS.flatMap((level) => [series('read', level), series('write', level)]),
   };
@@ -224,7 +232,7 @@ function stalenessGauges({ staleness }: LiveStats): MetricFamily[] {
     ),
     family(
       'fulcrum_staleness_calibration_error_ratio',
-      'Mean error of the staleness prediction across write ages.',
+      'Mean difference between the predicted and measured share of stale reads, with reads grouped by time since the last write.',
       (e) => e.calibrationError,
     ),
   ];

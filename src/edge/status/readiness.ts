@@ -10,7 +10,7 @@ export interface NodeReadiness extends NodeIdentity {
   readonly peers: readonly Pick<PeerStats, 'id' | 'reachable' | 'roundTripMs' | 'clockOffsetMs'>[];
   /** The node's membership phase, which determines whether it votes. */
   readonly phase: MemberPhase;
-  /** Catch-up progress, from 0 to 1. */
+  /** Progress of this node in copying the data that it lacks from its peers, from 0 to 1. */
   readonly learnt: number;
   /** Whether the node is new and has not yet received its first keys. */
   readonly joining: boolean;
@@ -20,7 +20,7 @@ export interface NodeReadiness extends NodeIdentity {
 
 /** Status of anti-entropy and hinted handoff. */
 interface RepairReadiness extends Pick<RepairStats, 'treesComplete' | 'keysScanned' | 'progress' | 'mended'> {
-  /** Number of stored hints, by target node. */
+  /** Number of writes stored for hinted handoff, by target node. */
   readonly hints: Readonly<{ [node: string]: number }>;
   /** The peer in the current anti-entropy comparison, or null. */
   readonly comparing: string | null;

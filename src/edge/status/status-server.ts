@@ -14,7 +14,7 @@ interface StatusServerOptions {
   readonly host: string;
   /** Additional accepted Host names. */
   readonly allowedHosts?: readonly string[] | undefined;
-  /** 0 selects a free port. */
+  /** TCP port to listen on; 0 selects a free port. */
   readonly port: number;
   /** Returns extra fields for /healthz, which succeeds whenever the process can respond. */
   readonly health: () => object;
@@ -22,7 +22,7 @@ interface StatusServerOptions {
   readonly metrics: MetricsPage;
   /** Source of the per-second statistics for /live. */
   readonly live: LiveSource;
-  /** Omit to serve only plain HTTP. */
+  /** TLS certificates for HTTPS. If omitted, only plain HTTP is served. */
   readonly tls?: Tls | undefined;
   /** Authenticates remote requests for /metrics and /live. Returns undefined if access is allowed. */
   readonly refusal?: ((headers: IncomingHttpHeaders) => ErrorDetails | undefined) | undefined;

@@ -186,7 +186,7 @@ test('a reset by the client is propagated to the node, and the balancer keeps ru
   t.is(next.text, 'HELLO');
 });
 
-test('stop refuses new connections and lets open ones finish', async (t) => {
+test('a stopping balancer refuses new connections and lets open ones finish', async (t) => {
   const node = await startNode(t, 'n1', echoUpperCase);
   const { balancer } = await startBalancer(t, [node]);
   const { port } = balancer;
@@ -212,7 +212,7 @@ test('connections still open after the drain period are reset', async (t) => {
   t.is(balancer.stats().connections.open, 0);
 });
 
-test('cut ends the drain period early', async (t) => {
+test('calling cut() during shutdown resets open connections without waiting for them to drain', async (t) => {
   const node = await startNode(t, 'n1', echoUpperCase);
   const { balancer } = await startBalancer(t, [node]);
   const caller = call(t, balancer);

@@ -8,7 +8,7 @@ const refused: L4CheckResult = { kind: 'refused', reason: 'port closed' };
 const after = (...findings: readonly L4CheckResult[]): L4Health =>
   findings.reduce((health, finding) => healthAfter(health, finding), UNCHECKED);
 
-test('the first check sets the initial health', (t) => {
+test('the first health check immediately marks a node up or down', (t) => {
   t.deepEqual(after(ok), { kind: 'up', failures: 0 });
   t.deepEqual(after(failed), { kind: 'down', successes: 0, reason: 'silence' });
 });
@@ -27,7 +27,7 @@ test('one success marks a node up and resets its failure count', (t) => {
   t.deepEqual(after(ok, failed, failed, ok), { kind: 'up', failures: 0 });
 });
 
-test('a node is up exactly if its last success was followed by no refusal and at most one failure', (t) => {
+test('a node is up if and only if its last passed health check was followed by no refused connection and at most one failed check', (t) => {
   fc.assert(
     fc.property(fc.array(fc.constantFrom(ok, failed, refused)), (findings) => {
       const kinds = findings.map(({ kind }) => kind[0]).join('');

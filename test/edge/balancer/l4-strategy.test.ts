@@ -101,7 +101,7 @@ test('round-robin skips nodes that are down', (t) => {
   t.is(pickNode('round-robin', all, draw({ lastPlace: 2 }))!.place, 0);
 });
 
-test('source-hash is stable, and removing a node moves only the hosts of that node', (t) => {
+test('source-hash keeps each client on one node, and removing a node moves only the clients of that node', (t) => {
   fc.assert(
     fc.property(candidates, fc.string(), fc.nat(), draws, (all, source, out, other) => {
       const pick = (from: readonly L4Candidate[]): L4Candidate | undefined =>

@@ -12,7 +12,7 @@ const lookup = (fields: Partial<CacheLookup>): CacheLookup => ({
   ...fields,
 });
 
-test('the report is empty before the first lookup', (t) => {
+test('the cache statistics are empty before the first lookup', (t) => {
   t.like(new CacheAnalytics().report(0), { hitRatio: 0, byteHitRatio: 0, latency: { given: undefined }, keys: [] });
 });
 
@@ -78,7 +78,7 @@ test('hot keys and prefixes are ranked by reads and include hit counts', (t) => 
   );
 });
 
-test('the sketch finds frequent keys within its capacity and its error bounds', (t) => {
+test('the hot-key tracker finds the frequent keys with limited memory, and its counts stay within their error bounds', (t) => {
   const capacity = 8;
   const streams = fc.array(
     fc.nat({ max: 30 }).map((n) => `k${Math.floor(n * Math.sqrt(n))}`),

@@ -49,7 +49,7 @@ test('a conditional GET returns 304 if the value is unchanged', async (t) => {
   t.deepEqual([other.status, await other.text()], [200, 'w']);
 });
 
-test('a read with an explicit level queries the cluster and is marked no-cache', async (t) => {
+test('a read with an explicit consistency level queries the cluster and is marked no-cache', async (t) => {
   const { ask, registers, gets } = await served(t);
   registers.store('k', Buffer.from('v'));
   await ask('/kv/k');

@@ -16,7 +16,7 @@ for (const [ttlMs, expected] of [
   [15_500, 'max-age=10, stale-while-revalidate=5, stale-if-error=5'],
   [600_000, 'max-age=10, stale-while-revalidate=20, stale-if-error=50'],
 ] as const) {
-  test(`Cache-Control ends within a TTL of ${ttlMs} ms on a miss, a hit, a 304 and a bypass`, async (t) => {
+  test(`Cache-Control lifetimes never exceed a value's TTL of ${ttlMs} ms, on a cache miss, hit, 304 or bypass`, async (t) => {
     const { ask } = await expiringIn(t, ttlMs);
     const requests: Record<string, string>[] = [{}, {}, { 'if-none-match': '*' }, { 'cache-control': 'no-store' }];
     for (const headers of requests) {

@@ -111,7 +111,7 @@ test('HEAD returns the headers of GET without the body', async (t) => {
   t.deepEqual([head.status, await head.text(), head.headers.get('content-length')], [200, '', '5']);
 });
 
-test('the report, dashboard and metrics agree, and the dashboard escapes keys', async (t) => {
+test('the JSON report, dashboard and metrics show the same cache statistics, and the dashboard HTML-escapes keys', async (t) => {
   const { ask, registers, collected } = await served(t);
   const key = '<script>alert(1)</script>/x';
   registers.store(key, Buffer.from('12345'));

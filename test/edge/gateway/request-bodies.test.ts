@@ -18,7 +18,7 @@ test('a body is read completely, and an oversized body is rejected', async (t) =
   await t.throwsAsync(bodies.read(long), { instanceOf: TooLarge });
 });
 
-test('concurrent bodies share a memory limit, and release their share however they end', async (t) => {
+test('concurrent request bodies share a memory limit, and release their memory on both success and failure', async (t) => {
   const bodies = new RequestBodies(3 * MEBIBYTE);
   const [held, refused, broken] = [new PassThrough(), new PassThrough(), new PassThrough()];
   const holding = bodies.read(held);

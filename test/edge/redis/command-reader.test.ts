@@ -75,7 +75,7 @@ for (const [what, sent, says] of [
   ['an unterminated inline command', 'x'.repeat(20_000), /too big inline request/],
   ['an unbalanced quote', 'get "a\r\n', /unbalanced quotes/],
 ] as const) {
-  test(`${what} is refused`, (t) => {
+  test(`the Redis command parser rejects ${what}`, (t) => {
     const reader = new CommandReader(LIMITS);
     reader.feed(Buffer.from(sent));
     const error = t.throws(() => reader.next(), { instanceOf: ProtocolError });

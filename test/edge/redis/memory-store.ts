@@ -13,7 +13,10 @@ interface Kept {
   readonly expiresAtMs: number | undefined;
 }
 
-/** An injected write fault. `lost` applies the write and `dropped` does not; both throw OUTCOME_UNKNOWN. */
+/**
+ * An injected write fault: `lost` loses the response after applying the write, and `dropped` loses the request. Both
+ * throw OUTCOME_UNKNOWN.
+ */
 export type WriteFault = 'lost' | 'dropped' | undefined;
 
 export class MemoryStore implements KeyStore {

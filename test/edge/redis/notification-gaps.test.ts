@@ -21,6 +21,13 @@ const disconnects = test.macro(async (t, command: string, interrupt: (listener: 
 
 const fail = (listener: KeyListener): void => listener.failed?.(new Error('too few nodes'));
 
-test('a gap disconnects a subscriber', disconnects, 'PSUBSCRIBE *', (listener) => listener.missed());
-test('a watch failure disconnects a subscriber', disconnects, 'PSUBSCRIBE *', fail);
-test('a watch failure disconnects a tracking client', disconnects, 'CLIENT TRACKING ON', fail);
+test('a Redis subscriber is disconnected if key notifications were missed', disconnects, 'PSUBSCRIBE *', (listener) =>
+  listener.missed(),
+);
+test('a Redis subscriber is disconnected if the feed of key changes fails', disconnects, 'PSUBSCRIBE *', fail);
+test(
+  'a CLIENT TRACKING connection is closed if the feed of key changes fails',
+  disconnects,
+  'CLIENT TRACKING ON',
+  fail,
+);

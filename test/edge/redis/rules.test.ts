@@ -104,7 +104,7 @@ test('replies are encoded correctly in RESP2 and RESP3', (t) => {
   t.is(written(3), `*9\r\n_\r\n${shared}%1\r\n$1\r\na\r\n:1\r\n`);
 });
 
-test('later replies do not overwrite a buffer returned by take', (t) => {
+test('later replies do not overwrite a buffer returned by ReplyWriter.take()', (t) => {
   const writer = new ReplyWriter();
   const sent = Array.from({ length: 2_000 }, (_, index) => {
     const value = Buffer.alloc((index * 37) % 900, index % 256);

@@ -44,7 +44,7 @@ function samplesIn(text: string): LiveSample[] {
   return blocks.map((block) => JSON.parse(block.slice(block.indexOf('data: ') + 6)) as LiveSample);
 }
 
-test('every subscriber receives each sample as a numbered event', async (t) => {
+test('every /live subscriber receives each statistics sample as a numbered server-sent event', async (t) => {
   const live = new FakeLive();
   const port = await serve(t, live);
   const watchers = [await listening(t, port), await listening(t, port)];

@@ -66,7 +66,7 @@ test('a failed scrape returns 500, and the server keeps running', async (t) => {
   await healthy.text();
 });
 
-test('other paths are 404, other methods 405', async (t) => {
+test('the status server returns 404 for unknown paths and 405 for unsupported methods', async (t) => {
   const base = await serve(t, {});
   const missing = await fetch(`${base}/other`);
   t.is(missing.status, 404);

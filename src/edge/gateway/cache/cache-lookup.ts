@@ -62,7 +62,8 @@ interface Ages {
 /** Builds the Cache-Status header. `freshMs` is the cache's freshness lifetime. */
 export function cacheStatus(outcome: ServedOutcome, freshMs: number, { ageMs, heldAgeMs, ttlMs }: Ages): string {
   const isAsked = outcome === 'revalidated' || outcome === 'changed';
-  // If a fresh entry was revalidated, the request must have forced it.
+  // Report why the read was forwarded to the cluster: the cached entry was stale, or the request demanded revalidation
+  // of a fresh one.
   const why = isAsked ? `fwd=${heldAgeMs !== undefined && heldAgeMs <= freshMs ? 'request' : 'stale'}; ` : '';
   const ttl = outcome === 'bypass' ? '' : `; ttl=${Math.floor(Math.min(freshMs - ageMs, ttlMs) / 1_000)}`;
   return `fulcrum; ${why}${STATUS_OF[outcome]}${ttl}`;

@@ -5,10 +5,10 @@
  */
 export interface HotKey {
   readonly name: string;
-  /** Estimated number of lookups. Exceeds the true count by 0 to `error`. */
+  /** Estimated number of lookups of the key. It is never too low, and too high by at most `error`. */
   readonly count: number;
   readonly error: number;
-  /** Cache hits since the key entered the sketch. */
+  /** Number of cache hits for this key since tracking of the key began. */
   readonly given: number;
 }
 

@@ -9,9 +9,15 @@ export interface CommandCall {
   readonly words: CommandArgs;
   readonly session: RedisSession;
   readonly door: ServerContext;
-  /** Receipt of the command's cluster request, if it made one. */
+  /**
+   * Replication details (such as the consistency guarantee) of the request that this command sent to the cluster, if
+   * any.
+   */
   receipt: Receipt | undefined;
-  /** Alternative to `receipt` for results that build their receipt lazily. */
+  /**
+   * The SDK result of the command. Set this instead of `receipt` to avoid building the receipt object until it is
+   * needed.
+   */
   result: { readonly receipt: Receipt } | undefined;
 }
 
@@ -28,7 +34,10 @@ export interface Command {
   readonly isAlone?: true;
   /** Whether the command is allowed before authentication. */
   readonly isOpen?: true;
-  /** Inside MULTI, run the command immediately or reject it. By default it is queued. */
+  /**
+   * How the command behaves between MULTI and EXEC: `atOnce` runs it immediately and `refused` rejects it. By default
+   * it is queued.
+   */
   readonly amidMulti?: 'atOnce' | 'refused';
   /** Executes the command. A thrown error becomes an error reply. */
   readonly run: (call: CommandCall) => RespReply | Promise<RespReply>;
@@ -44,7 +53,10 @@ export function writeCommand(name: string, arity: number, summary: string, run: 
   return { ...readCommand(name, arity, summary, run), isWrite: true };
 }
 
-/** Records the result's receipt on the call and returns the result. */
+/**
+ * Saves the replication details of an SDK result for later FULCRUM RECEIPT and WAIT commands, and returns the result
+ * unchanged.
+ */
 export function recordReceipt<R extends { readonly receipt: Receipt }>(call: CommandCall, result: R): R {
   call.receipt = result.receipt;
   return result;

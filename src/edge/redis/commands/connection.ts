@@ -19,7 +19,7 @@ export const CONNECTION: readonly Command[] = [
     isOpen: true,
     isAlone: true,
     amidMulti: 'refused',
-    summary: 'Chooses RESP2 or RESP3.',
+    summary: 'Selects the protocol version, RESP2 or RESP3.',
     run: hello,
   },
   {
@@ -32,7 +32,13 @@ export const CONNECTION: readonly Command[] = [
     run: auth,
   },
   { name: 'SELECT', arity: 2, isAlone: true, summary: 'Selects a database. Only database 0 exists.', run: select },
-  { name: 'WAIT', arity: 3, isAlone: true, summary: 'Counts the extra copies of the last write.', run: wait },
+  {
+    name: 'WAIT',
+    arity: 3,
+    isAlone: true,
+    summary: 'Returns how many replicas beyond the first stored the last write.',
+    run: wait,
+  },
   {
     name: 'QUIT',
     arity: -1,
@@ -119,7 +125,10 @@ function select({ words }: CommandCall): RespReply {
   throw new ErrorReply('ERR DB index is out of range: only database 0 exists. Use a key prefix instead.');
 }
 
-/** Returns the durable copies in the last write's receipt, minus one. Unlike in Redis, WAIT never blocks. */
+/**
+ * Implements WAIT: returns how many replicas beyond the first durably stored this connection's last write. Unlike in
+ * Redis, it never blocks.
+ */
 function wait({ words, session }: CommandCall): RespReply {
   parseSafeInteger(words.text(1));
   parseSafeInteger(words.text(2));

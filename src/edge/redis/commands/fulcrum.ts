@@ -32,7 +32,10 @@ function level({ words, session }: CommandCall): RespReply {
   return OK;
 }
 
-/** Returns the connection's last receipt, or null if it has made no cluster request. */
+/**
+ * Implements FULCRUM RECEIPT: returns the replication details of this connection's last cluster request, or null if
+ * there was none.
+ */
 function receipt({ session }: CommandCall): RespReply {
   if (session.receipt === undefined) return null;
   return new MapReply(

@@ -12,11 +12,18 @@ const NO_KEY = -2;
 const NO_EXPIRY = -1;
 
 export const KEYS: readonly Command[] = [
-  { name: 'DEL', arity: -2, keys: [1, -1, 1], isWrite: true, summary: 'Deletes keys independently.', run: del },
+  {
+    name: 'DEL',
+    arity: -2,
+    keys: [1, -1, 1],
+    isWrite: true,
+    summary: 'Deletes one or more keys, not atomically.',
+    run: del,
+  },
   { name: 'UNLINK', arity: -2, keys: [1, -1, 1], isWrite: true, summary: 'Alias of DEL.', run: del },
   { name: 'EXISTS', arity: -2, keys: [1, -1, 1], summary: 'Counts how many of the keys exist.', run: exists },
   { name: 'TOUCH', arity: -2, keys: [1, -1, 1], summary: 'Alias of EXISTS.', run: exists },
-  readCommand('TYPE', 2, 'Returns string, or none if the key does not exist.', type),
+  readCommand('TYPE', 2, 'Returns the type of a key: "string", or "none" if the key does not exist.', type),
   expiring('EXPIRE', 'Sets the TTL in seconds.', 'EX'),
   expiring('PEXPIRE', 'Sets the TTL in milliseconds.', 'PX'),
   expiring('EXPIREAT', 'Sets the expiry time in Unix seconds.', 'EXAT'),

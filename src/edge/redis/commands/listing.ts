@@ -29,7 +29,7 @@ export const LISTING: readonly Command[] = [
 interface ScanOptions {
   readonly pattern: string;
   readonly count: number;
-  /** True if TYPE names anything but `string`, the only type that Fulcrum has. */
+  /** True if SCAN's TYPE filter can match no key, because it names a type other than `string`. */
   readonly isEmpty: boolean;
 }
 
@@ -116,7 +116,8 @@ async function* listed(
   { after, pageSize }: Part,
 ): AsyncGenerator<readonly string[], void, undefined> {
   const prefix = literalPrefix(pattern);
-  // Only an ASCII prefix is spelled the same in UTF-8 keys and in escaped binary keys.
+  // Narrow the scan by prefix only if the prefix is ASCII. Other bytes are encoded differently in text keys and binary
+  // keys, so matches would be missed.
   const isPlain = /^[!-~ ]+$/.test(prefix) && !prefix.startsWith(BYTES_PREFIX[0]!);
   const isPastBytes = after !== undefined && !after.startsWith(BYTES_PREFIX);
   const prefixes = isPlain ? (isPastBytes ? [prefix] : [BYTES_PREFIX + prefix, prefix]) : [''];
@@ -129,6 +130,6 @@ async function* listed(
 }
 
 function unknownCursor(cursor: string): ErrorReply {
-  const why = 'it came from another endpoint, or newer scans have evicted it';
+  const why = 'the cursor came from another Redis endpoint, or newer scans have evicted it';
   return new ErrorReply(`ERR Unknown cursor ${cursor}: ${why}. Restart with SCAN 0.`);
 }

@@ -17,8 +17,8 @@ interface WithReceipt {
 }
 
 /**
- * Runs `run` for every item in batches, and records the weakest receipt. If any item fails, throws an error that
- * reports how many keys failed and how many were not tried.
+ * Runs `run` for every item in concurrent batches, and sets `call.receipt` from the result with the fewest durable
+ * copies. If any item fails, throws an error that reports how many keys failed and how many were not tried.
  */
 export async function forEach<T, R extends WithReceipt>(
   call: CommandCall,

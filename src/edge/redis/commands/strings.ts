@@ -18,16 +18,23 @@ const ABSENT: KnownValue = { held: null, version: 'absent' };
 
 export const STRINGS: readonly Command[] = [
   readCommand('GET', 2, 'Returns the value of a key.', get),
-  writeCommand('SET', -3, 'Stores a value, with conditions.', set),
-  writeCommand('SETNX', 3, 'SET with NX.', setnx),
-  writeCommand('SETEX', 4, 'SET with EX.', (call) => setFor(call, 'EX')),
-  writeCommand('PSETEX', 4, 'SET with PX.', (call) => setFor(call, 'PX')),
-  writeCommand('GETSET', 3, 'SET with GET.', getset),
+  writeCommand('SET', -3, 'Sets the value of a key, with an optional condition and expiry.', set),
+  writeCommand('SETNX', 3, 'Sets a key only if it does not exist.', setnx),
+  writeCommand('SETEX', 4, 'Sets a key with a TTL in seconds.', (call) => setFor(call, 'EX')),
+  writeCommand('PSETEX', 4, 'Sets a key with a TTL in milliseconds.', (call) => setFor(call, 'PX')),
+  writeCommand('GETSET', 3, 'Sets a key and returns its previous value.', getset),
   writeCommand('GETDEL', 2, 'Returns a value and deletes the key.', getdel),
-  writeCommand('DELIFEQ', 3, 'Removes a key that has this value.', delifeq),
+  writeCommand('DELIFEQ', 3, 'Deletes a key only if its value equals the argument.', delifeq),
   writeCommand('GETEX', -2, 'Returns a value and sets its expiry.', getex),
-  { name: 'MGET', arity: -2, keys: [1, -1, 1], summary: 'Reads several keys independently.', run: mget },
-  { name: 'MSET', arity: -3, keys: [1, -1, 2], isWrite: true, summary: 'Writes keys independently.', run: mset },
+  { name: 'MGET', arity: -2, keys: [1, -1, 1], summary: 'Reads several keys, not atomically.', run: mget },
+  {
+    name: 'MSET',
+    arity: -3,
+    keys: [1, -1, 2],
+    isWrite: true,
+    summary: 'Writes several keys, not atomically.',
+    run: mset,
+  },
   writeCommand('APPEND', 3, 'Adds to the end of a value.', append),
   readCommand('STRLEN', 2, 'Returns the length of a value in bytes.', strlen),
   readCommand('GETRANGE', 4, 'Returns a substring of a value.', getrange),
@@ -211,7 +218,10 @@ function changed(held: ExpiringValue | null, bytes: Buffer): ExpiringValue {
   return { value, expiresAtMs: held?.expiresAtMs };
 }
 
-/** Rejects an oversized value early. Otherwise it would fail all the edits that are batched with it. */
+/**
+ * Rejects an oversized value before the write is sent. Commands on one key can share a write, so a later rejection
+ * would fail them all.
+ */
 function checkSize(bytes: { readonly length: number }): void {
   const problem = valueProblem(bytes, 'bytes');
   if (problem !== undefined) throw new ErrorReply(`ERR ${problem}`);

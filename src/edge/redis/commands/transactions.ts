@@ -33,7 +33,10 @@ function discard({ session }: CommandCall): RespReply {
   return OK;
 }
 
-/** Runs the queued commands and records the weakest of their receipts. */
+/**
+ * Implements EXEC: runs the commands queued since MULTI, and sets `call.receipt` from the one with the fewest durable
+ * copies.
+ */
 async function exec(call: CommandCall): Promise<RespReply> {
   const { session } = call;
   const { transaction } = session;

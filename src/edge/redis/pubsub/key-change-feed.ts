@@ -14,7 +14,10 @@ export class KeyChangeFeed {
 
   constructor(private readonly store: Pick<Client, 'followKeys'>) {}
 
-  /** Resolves once the nodes report all changes. After that, listeners get `missed` only for real gaps. */
+  /**
+   * Resolves once the subscription to key changes is active on the nodes. From then on, a listener's `missed` callback
+   * means that changes may have been lost.
+   */
   get begun(): Promise<void> {
     return this.#following?.begun ?? Promise.resolve();
   }

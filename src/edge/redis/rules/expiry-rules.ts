@@ -12,7 +12,7 @@ export interface ExpiryUnit {
   readonly isAbsolute: boolean;
 }
 
-/** Units by SET and GETEX option name. */
+/** The time unit of each expiry option of the SET and GETEX commands. */
 export const EXPIRY_UNITS: ReadonlyMap<string, ExpiryUnit> = new Map([
   ['EX', { ms: 1_000, isAbsolute: false }],
   ['PX', { ms: 1, isAbsolute: false }],
@@ -27,7 +27,10 @@ export function parseExpiry(text: string, unit: ExpiryUnit, nowMs: number, comma
   return { atMs: timeOf(amount, unit, nowMs, command) };
 }
 
-/** Converts an amount to an expiry time. Throws the Redis error if the time is out of range. */
+/**
+ * Converts a TTL or timestamp argument to an expiry time in Unix milliseconds. Throws "invalid expire time" if it is
+ * out of range.
+ */
 export function timeOf(amount: number, { ms, isAbsolute }: ExpiryUnit, nowMs: number, command: string): number {
   const atMs = amount * ms + (isAbsolute ? 0 : nowMs);
   if (Number.isSafeInteger(atMs) && isTtl(Math.max(0, Math.ceil(atMs - nowMs)))) return atMs;

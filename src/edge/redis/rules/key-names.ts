@@ -33,7 +33,10 @@ export function latin1OfKey(key: string): string {
   return isEscaped(key) ? key.slice(BYTES_PREFIX.length) : Buffer.from(key).toString('latin1');
 }
 
-/** Whether the key is escaped. An SDK key can have the prefix too, so also check that every character is a byte. */
+/**
+ * Whether a stored key is an escaped Redis key: `$bytes:` followed only by characters up to U+00FF. The prefix alone is
+ * not enough, because SDK users can write keys that start with it.
+ */
 function isEscaped(key: string): boolean {
   // oxlint-disable-next-line no-control-regex
   return key.startsWith(BYTES_PREFIX) && /^[\u0000-\u00ff]*$/.test(key);

@@ -57,7 +57,7 @@ class KeyBatch {
   isOpen = true;
   /** The value that a `put` batch writes. */
   put: Put | undefined;
-  /** The edits that a `change` batch applies. */
+  /** The read-modify-write commands in this batch. Used only if `kind` is `change`. */
   waiting: WaitingEdit[] = NO_EDITS;
 
   constructor(
@@ -75,7 +75,7 @@ const NO_EDITS: WaitingEdit[] = [];
 export class KeyQueues {
   /** The last batch in each key's queue. */
   readonly #last = new Map<string, KeyBatch>();
-  /** Recently written keys whose write may not have reached the in-process node yet. */
+  /** Recently written keys for which the cluster node in this process may still hold an older value. */
   readonly #remoteWrites: RecentKeys;
   /** Read batches started in this event loop iteration. They are sent when it ends. */
   #unsent: KeyBatch[] = [];
@@ -94,7 +94,10 @@ export class KeyQueues {
     });
   }
 
-  /** Reads synchronously from the near cache or the in-process node. Returns undefined if `read` is needed instead. */
+  /**
+   * Reads a key synchronously from the client-side cache or from the cluster node in this process. Returns undefined if
+   * an asynchronous read is required.
+   */
   held(key: string, level: RequestedLevel): KeyRead | undefined {
     if (this.#last.has(key) || this.#remoteWrites.has(key)) return undefined;
     const { store } = this.parts;
@@ -115,7 +118,10 @@ export class KeyQueues {
     });
   }
 
-  /** Deletes a key. A last-writer-wins delete cannot report `existed`, so it is preceded by a read. */
+  /**
+   * Deletes a key and reports whether it existed. In last-writer-wins mode the cluster does not report that, so the key
+   * is read first.
+   */
   delete(key: string, level: RequestedLevel): Promise<MutateResult> {
     const turn = new KeyBatch('delete', level);
     turn.isOpen = false;
@@ -160,7 +166,10 @@ export class KeyQueues {
     return done;
   }
 
-  /** Records writes that bypassed the in-process node, because a local read at ONE could miss them. */
+  /**
+   * Remembers a key whose write was not confirmed by the cluster node in this process, so that the next reads use a
+   * quorum instead of the possibly stale local copy.
+   */
   #trackRemoteWrite(key: string, written: Partial<Written> | undefined): void {
     const { own } = this.parts.store;
     if (own === undefined) return;
@@ -176,7 +185,7 @@ export class KeyQueues {
   #read(key: string, asked: RequestedLevel): Promise<GetResult> {
     const { store } = this.parts;
     const level = this.#levelToRead(key, asked);
-    // An explicit level bypasses the near cache.
+    // Use the client-side cache only if the read specifies no consistency level.
     if (level === undefined && store.nearCache !== undefined) return store.nearCache.get(key);
     return store.get(key, { level });
   }
@@ -202,8 +211,8 @@ export class KeyQueues {
   }
 
   /**
-   * Closes a read batch at the end of this event loop iteration, when its request is sent. A read that joined after
-   * that could receive a stale result.
+   * Stops further reads from joining the batch once its request is sent, at the end of this event loop iteration. A
+   * read that joined later could receive a stale result.
    */
   #closeWhenSent(turn: KeyBatch): void {
     if (this.#unsent.push(turn) > 1) return;

@@ -19,7 +19,10 @@ export interface ExpiringValue {
   readonly expiresAtMs: number | undefined;
 }
 
-/** Computes a command's reply and the next value (null if absent). Returning `held` as `next` skips the write. */
+/**
+ * Computes a command's reply and the key's new value (`next`) from its current value (`held`). Null means that the key
+ * has no value. If `next` is `held`, nothing is written.
+ */
 export type Edit = (
   held: ExpiringValue | null,
   nowMs: number,
@@ -92,7 +95,11 @@ class ReadModifyWrite {
     }
   }
 
-  /** Makes one attempt. Returns undefined on a conflict, or if nothing changed and no read confirmed the value. */
+  /**
+   * Applies the edits to the assumed current value and writes the result with compare-and-set. Returns undefined if the
+   * caller must read the key and retry: either the write was not applied, or no write was needed and the assumed value
+   * is still unverified.
+   */
   async #try(standing: KnownValue, read?: Receipt): Promise<KnownValue | undefined> {
     const nowMs = this.#nowMs();
     const { answers, held } = applied(this.plan.waiting, standing.held, nowMs);

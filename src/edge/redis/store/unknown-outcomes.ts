@@ -13,7 +13,9 @@ interface ResolveDeps {
   readonly random: Random;
 }
 
-/** A write confirmed as applied. For a resolved write, `receipt` belongs to the read that found it. */
+/**
+ * A write that is known to have been applied. If a follow-up read had to confirm this, `receipt` describes that read.
+ */
 export interface FoundWrite {
   readonly version: string | undefined;
   readonly receipt: Receipt | undefined;
@@ -21,12 +23,12 @@ export interface FoundWrite {
 
 const PAUSE_MIN_MS = 2;
 const PAUSE_MAX_MS = 500;
-/** Time limit for resolving an outcome, well above the time needed to detect a failed node. */
+/** Time limit for finding out whether a write was applied, well above the time needed to detect a failed node. */
 const RESOLVE_TIMEOUT_MS = 2 * TOTAL_TIMEOUT_MS;
 
 /**
- * Returns the write if it was applied, or undefined if it never will be. Rethrows `error` if it is not OUTCOME_UNKNOWN
- * or the outcome cannot be determined in time.
+ * Finds out whether a write that failed with OUTCOME_UNKNOWN took effect. Returns the write if so, or undefined if it
+ * never will. Rethrows `error` if it has another code or no answer is found in time.
  */
 export async function resolveUnknownOutcome(
   parts: ResolveDeps,
@@ -38,7 +40,8 @@ export async function resolveUnknownOutcome(
   const { clock, store } = parts;
   const untilMs = clock.monotonicMs() + RESOLVE_TIMEOUT_MS;
   for (let attempt = 0; clock.monotonicMs() < untilMs; attempt += 1) {
-    // Keep trying: a replica that is unreachable at the moment may have accepted a write at ONE.
+    // Ignore lookup errors and ask again, because the only replica that stored the write may be temporarily
+    // unreachable.
     const found = await store.resolve(key, error.operation).catch(() => undefined);
     if (found?.outcome === 'applied') return found;
     if (found?.outcome === 'notApplied') return undefined;
