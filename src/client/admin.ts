@@ -1,4 +1,4 @@
-/** The admin client: node status, policy, membership, users and the conflict ledger of a cluster. */
+/** The admin client, for a cluster's node status, policy, membership, users and log of write conflicts. */
 import { snapshot } from './calls/copy-arguments.js';
 import { compareKeys } from '../core/scan/key-range.js';
 import { FulcrumError, retryableRefusal } from '../core/errors.js';
@@ -21,7 +21,10 @@ import {
 import type { SeedNode } from './nodes/node-pool.js';
 
 const STATUS_TIMEOUT_MS = 2_000;
-/** The timeout of the second status request. If every node timed out, this process was probably just busy. */
+/**
+ * The longer timeout for retrying a status request that no node answered in time, perhaps because this process was
+ * busy.
+ */
 const STATUS_RETRY_TIMEOUT_MS = 8_000;
 const PAGE_TIMEOUT_MS = 5_000;
 /** A membership change takes a quorum read and a conditional quorum write. */
@@ -172,7 +175,7 @@ export class Admin {
     return (await this.#ready()).users(PAGE_TIMEOUT_MS);
   }
 
-  /** Creates a user and returns its token, which cannot be retrieved later. All nodes accept it within a second. */
+  /** Creates a user and returns the user's token, which cannot be retrieved later. The token works within a second. */
   async addUser(name: string, rights: Partial<Grants>): Promise<string> {
     checkOptions('addUser', rights, RIGHTS);
     const { read = [], write = [], admin = [] } = rights;
@@ -300,7 +303,10 @@ function nameOf({ key, discarded }: ReportedConflict): string {
   return `${key}\n${discarded.version}`;
 }
 
-/** Merges two reports of one conflict: keeps the earlier time, all holders, and the winner that is certain. */
+/**
+ * Merges two nodes' reports of one write conflict. Keeps the earlier time and both lists of nodes, and prefers the
+ * report that is certain about which write won.
+ */
 function mergeReports(a: ReportedConflict, b: ReportedConflict): ReportedConflict {
   const [first, second] = a.seenAtMs <= b.seenAtMs ? [a, b] : [b, a];
   const surer = second.certain && !first.certain ? second : first;

@@ -33,7 +33,7 @@ export interface AttemptChannel {
   readonly largeMs: number;
   readonly breaker: CircuitBreaker;
   readonly load: LoadScore;
-  /** The end of the node's last `retryAfterMs`. Until then, reads prefer other nodes. */
+  /** The time until which the node asked this client to back off. Until then, reads prefer other nodes. */
   heldUntilMs: number;
   /** Other nodes are preferred until this time, because this one had no quorum. -Infinity after it has recovered. */
   cutOffUntilMs: number;
@@ -68,19 +68,19 @@ export abstract class Call extends ListEntry {
   /** The number of attempts that were sent and not definitely refused. Each may have been applied, or may still be. */
   unresolved = 0;
   last: Attempt | null = null;
-  /** True for a later entry of a batch that has already started. */
+  /** True if the call belongs to a batch that has already started, such as a later key of `getMany`. */
   isSequel = false;
-  /** Whether it waited in the client's queue. */
+  /** Whether the call had to wait in the client's queue before it was sent. */
   wasQueued = false;
   /** Calls in flight when this one was admitted, including itself. */
   concurrency = 0;
-  /** The number of hedges that were due, including those that could not be sent. */
+  /** How many times the call was slow enough for a hedged (duplicate) request, whether or not one was sent. */
   hedges = 0;
-  /** The number of retry budget slots that this call holds. */
+  /** How many of this call's retries and hedged requests count against the client's limit on concurrent retries. */
   extra = 0;
-  /** True until this call has used its one chance to wait for the retry budget. */
+  /** Whether the call may still wait, instead of failing, when the retry budget is exhausted. It may do so once. */
   isPatient = true;
-  /** Why its last attempt failed, while the call pauses before the next one. */
+  /** The error of the call's last attempt, kept during the backoff before the next attempt. */
   failure: FulcrumError | null = null;
   /** True if the retry budget has not yet granted this call's next retry. */
   isOwing = false;
@@ -129,9 +129,7 @@ export abstract class Call extends ListEntry {
   /** Delivers the reply to the caller. Returns false if the reply is of the wrong kind for this call. */
   abstract answer(reply: Reply): boolean;
   abstract fail(error: FulcrumError): void;
-  /**
-   * Discards the ID of a write that was definitely not applied, so the retry gets a new one. Returns false otherwise.
-   */
+  /** Discards a write's operation ID, so that its retry gets a new one. Returns false if the call is not a write. */
   startOver(): boolean {
     return false;
   }
@@ -199,9 +197,9 @@ export function oldestSentMs(call: Call): number {
 
 /** The callbacks through which a connection reports the progress of attempts. */
 export interface AttemptSink {
-  /** The attempt is being written to the stream, in a frame of `calls` requests. */
+  /** Called when the attempt is written to the stream, in a batch of `calls` requests. */
   sent(attempt: Attempt, calls: number): void;
-  /** The call's deadline passed before this attempt could be sent, so it was dropped. */
+  /** Called when the attempt is discarded unsent because its call's deadline has passed. */
   expired(attempt: Attempt): void;
   replied(attempt: Attempt, reply: Reply): void;
   /** The connection closed before a reply arrived. If `sent` is false, the node never received the attempt. */

@@ -215,8 +215,8 @@ export class Client extends KeyCalls {
   }
 
   /**
-   * Internal, for `recordHistory`: `update` and `lock` on this client's connections, with every read and write that they
-   * send reported to `tap`. They are closed with this client.
+   * Internal, for `recordHistory`: returns versions of `update` and `lock` that report each underlying read and write
+   * to `tap`. They share this client's connections and stop when it closes.
    */
   tapped(tap: CallTap): Pick<Client, 'update' | 'lock'> {
     const client = new Client({ ...this.#settings, nearCache: undefined }, this.#engine, this.#deps);

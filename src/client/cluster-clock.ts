@@ -27,9 +27,9 @@ export interface ClockExchange {
 export class ClusterClock {
   readonly #samples = new Map<string, Sample>();
   #offset = 0;
-  /** An upper bound for the offset of every node that is within the allowed skew. */
+  /** An upper bound on how far any node's clock is ahead of the local monotonic clock, capped at the allowed skew. */
   #latestOffset = 0;
-  /** The largest timestamp accepted by `follow`. */
+  /** The largest valid timestamp seen from the cluster. New operation IDs must exceed it. */
   #seen: Micros = 0;
   #minted: Micros = 0;
 
@@ -85,8 +85,8 @@ export class ClusterClock {
   }
 
   /**
-   * Resets the timestamps after the cluster's clocks were set back; otherwise replicas would refuse new operations as
-   * too far in the future. A new incarnation keeps IDs unique when timestamps repeat.
+   * Forgets past timestamps after the cluster's clocks were set back; otherwise replicas would refuse new operations as
+   * too far in the future. The client takes a new random ID, so operation IDs stay unique when timestamps repeat.
    */
   #reset(): void {
     this.client = { node: this.client.node, incarnation: this.newIncarnation() };
@@ -104,7 +104,10 @@ function sampleOf({ sentMs, receivedMs, clock }: ClockExchange): Sample {
   return { offset: clock - receivedMs * MICROS_PER_MS + error, error, takenMs: receivedMs };
 }
 
-/** A new sample replaces the known one if it is more precise, or contradicts it after a clock step or a suspend. */
+/**
+ * Returns whether a new clock offset sample should replace the known one: it is more precise, or it shows that a clock
+ * jumped.
+ */
 function replaces(sample: Sample, known: Sample): boolean {
   const drift = (sample.takenMs - known.takenMs) * DRIFT;
   const contradicts = Math.abs(sample.offset - known.offset) > sample.error + known.error + drift + MICROS_PER_MS;

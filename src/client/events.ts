@@ -28,7 +28,7 @@ export type ClientEvent =
       readonly to: string;
       readonly why: 'unreachable' | 'breaker' | 'minority';
     }
-  /** `node` again receives the calls for the keys whose primary it is. */
+  /** `node` has recovered, so calls for its keys are no longer redirected to other replicas. */
   | { readonly kind: 'failback'; readonly node: string }
   /** A call is waiting for the client's rate limit, behind `waiting` other calls. */
   | { readonly kind: 'throttle'; readonly operation: string; readonly waiting: number }

@@ -17,21 +17,21 @@ interface CallSummary {
   readonly mutates: boolean;
   /** Whether the call has an idempotency key, which makes it safe to repeat (docs/protocol.md rule 20). */
   readonly isNamed: boolean;
-  /** Attempts that were sent and not refused definitely. */
+  /** The number of attempts that may have been applied: they were sent, and no node confirmed rejecting them. */
   readonly unresolved: number;
 }
 
 /**
- * Error codes that are the final outcome of an operation. The operation was recorded in the key's deduplication window
- * (docs/protocol.md rules 7b and 7c) or applied (rule 10), so a retry would return the same error.
+ * Error codes that are the final outcome of an operation. Replicas remember the outcomes of a key's recent operations
+ * (docs/protocol.md rules 7b, 7c and 10), so a retry would return the same error.
  *
- * CONDITION_FAILED is final even after lost attempts, despite rule 21:
- * - A majority stored the failure before it was reported (7c, 7d), at a ballot above any that a lost attempt can win.
- * - A later attempt finds the failure in the window (7b), or gets TOO_OLD or OUTCOME_UNKNOWN once it was evicted.
- * - If a lost attempt had been applied, this attempt would have found it in the window and succeeded.
- * - A coordinator that already sent an accept with the write reports OUTCOME_UNKNOWN (6d, 7f), which is retried.
+ * CONDITION_FAILED is final even if the reply to an earlier attempt was lost:
+ * - A majority stores the failure before it is reported, at a Paxos ballot that the earlier attempt cannot beat.
+ * - A delayed attempt finds the stored failure, or gets TOO_OLD or OUTCOME_UNKNOWN once that record is evicted.
+ * - If the earlier attempt had been applied, the retry would have found that outcome and succeeded.
+ * - A coordinator that has already proposed the write reports OUTCOME_UNKNOWN instead.
  *
- * With an idempotency key (rule 20), all processes send the same operation, so the same argument applies.
+ * The same holds across processes that share an idempotency key, because they all send the same operation.
  */
 const ANSWERS: readonly ErrorCode[] = ['CONDITION_FAILED', 'OP_MISMATCH', 'LEVEL_NOT_MET'];
 
@@ -40,10 +40,9 @@ export function isAnswer(code: ErrorCode): boolean {
 }
 
 /**
- * Returns the final error of a call whose last attempt failed with `failure`.
- *
- * A write fails definitely only if none of its attempts can take effect (docs/protocol.md rule 21). A definitely
- * refused attempt sent no accept (rule 7f). A lost or unanswered attempt makes the outcome unknown.
+ * Returns the final error of a call whose last attempt failed with `failure`. A write is reported as not applied only
+ * if every attempt was rejected or never sent. Any unanswered attempt makes the outcome unknown (docs/protocol.md rule
+ * 21).
  */
 export function outcomeOf(call: CallSummary, failure: FulcrumError): FulcrumError {
   if (isAnswer(failure.code)) return failure;
@@ -62,7 +61,10 @@ export function outcomeOf(call: CallSummary, failure: FulcrumError): FulcrumErro
   );
 }
 
-/** Marks an error as definite. An attempt that timed out may since have been refused by a late reply. */
+/**
+ * Returns the error with `definite: true`, which tells the caller that nothing was written. This also applies to a
+ * timeout if the node's rejection arrived late.
+ */
 function asDefinite(failure: FulcrumError): FulcrumError {
   if (failure.definite) return failure;
   return new FulcrumError({ ...failure.toJSON(), definite: true }, { cause: failure.cause });
@@ -185,7 +187,9 @@ export interface OpenBreakers {
   readonly retryAfterMs: number;
 }
 
-/** Returns the error for an aborted call. It is definite unless a write was sent and may take effect. */
+/**
+ * Returns the error for an aborted call. Its `definite` flag is false if a write was sent and may still take effect.
+ */
 export function aborted(call: CallSummary, reason: unknown): FulcrumError {
   const definite = !call.mutates || call.unresolved === 0;
   const fate = definite

@@ -47,7 +47,8 @@ export async function runMemberChange(
     const seen = await cluster.look().catch((error: unknown) => void (failure = error));
     if (seen?.members.wanted === null) {
       if (isMade(change, seen.latest)) return seen.members;
-      // A newer epoch without the change means it was reverted. At the old epoch, it has not propagated yet.
+      // The membership lacks the requested change. If its epoch has advanced, another request reverted the change;
+      // otherwise the change has not propagated yet.
       if (seen.latest.epoch > before.epoch) throw changeReverted(seen.latest);
     } else if (seen !== undefined) {
       most = Math.max(most, seen.members.left);

@@ -34,7 +34,7 @@ export interface Member {
   readonly state: MemberState;
   /** Why the node is not voting. Empty if it is voting or down. */
   readonly reason: string;
-  /** The progress of a learner's data copy, from 0 to 1; 0 if the node does not report it. */
+  /** How much of its data a recovering node has copied from other replicas, from 0 to 1; 0 if it is not reported. */
   readonly learnt: number;
   /** The fraction of all keys that the node stores, from 0 to 1. */
   readonly share: number;
@@ -50,7 +50,7 @@ export interface Members {
   readonly nodes: readonly Member[];
   /** The target of the membership change in progress, or null if there is none. */
   readonly wanted: Membership | null;
-  /** The remaining work of that change, counted in nodes and replicas to add or remove. */
+  /** The remaining work of the membership change in progress, counted in nodes and replicas to add or remove. */
   readonly left: number;
   /** The highest wire version known to be supported by all members. It rises when a rolling upgrade completes. */
   readonly wireVersion: number;
@@ -87,8 +87,8 @@ export function membersOf(nodes: readonly NodeStatus[], latest: MemberReport): M
 }
 
 /**
- * Throws INVALID_ARGUMENT if any node may run a release that does not support `accept-loss`. Lost nodes that are down
- * are exempt, because nodes that started later cannot learn their wire version.
+ * Throws INVALID_ARGUMENT if any node may run a release that does not support `accept-loss`. Nodes that are down and
+ * listed in `lost` are not checked, because their version may be impossible to find out.
  */
 export function checkAcceptLossSupported({ nodes, wireVersion }: Members, lost: readonly string[]): void {
   if (supportsFeature('acceptedLoss', wireVersion)) return;
@@ -100,7 +100,10 @@ export function checkAcceptLossSupported({ nodes, wireVersion }: Members, lost: 
   }
 }
 
-/** Throws UNAVAILABLE unless the other voters are a majority for every key of this node (docs/protocol.md rule 18b). */
+/**
+ * Throws UNAVAILABLE if wiping this node would leave any key without a majority of working replicas (docs/protocol.md
+ * rule 18b).
+ */
 export function checkReplaceable(id: string, nodes: readonly NodeStatus[]): void {
   const ring = new Ring(latestReport(nodes)!.members);
   const others = nodes.filter((node) => node.id !== id);

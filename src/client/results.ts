@@ -24,7 +24,7 @@ export interface GetResult<T = unknown> {
 /** The result of a put or a delete. */
 export interface MutateResult {
   readonly key: string;
-  /** Whether the key had a value before. Undefined for a last-writer-wins write that did not check. */
+  /** Whether the key had a value before the write. Undefined if the write was applied without reading the old value. */
   readonly existed: boolean | undefined;
   /** The opaque version that this write created. */
   readonly version: string;
@@ -121,7 +121,9 @@ function unreadable(key: string, cause: unknown): FulcrumError {
   return invalidArgument(message, cause);
 }
 
-/** Returns the receipt of a near cache hit. No replica was contacted, so the guarantee is only `eventual`. */
+/**
+ * Returns the consistency report (receipt) for a cache hit. No replica was contacted, so its guarantee is `eventual`.
+ */
 export function hitReceipt(level: Level, policy: Policy, version: string | undefined): Receipt {
   return {
     operation: 'get',

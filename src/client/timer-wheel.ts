@@ -6,7 +6,7 @@ import type { Clock, Timer } from '../ports/clock.js';
 
 /** The resolution of the wheel: an entry expires up to this much later than scheduled. */
 export const TICK_MS = 10;
-/** One revolution is longer than the default timeout. Entries that are due later stay for another revolution. */
+/** The number of slots in the timing wheel, chosen so that one revolution outlasts the default call timeout. */
 const SLOTS = 1024;
 
 /** A node of an intrusive circular linked list. It is in at most one list, whose owner manages the fields. */
@@ -57,7 +57,9 @@ export class TimerWheel<T extends ListEntry> {
     if (!this.#isStopped) this.#timer ??= this.clock.setTimer(TICK_MS, this.#awake);
   }
 
-  /** Defers the sweep, so that replies that arrived while the process was busy are handled before their timeouts. */
+  /**
+   * Defers expiring timers, so that replies that arrived while the process was busy are handled before their timeouts.
+   */
   readonly #awake = (): void => {
     this.clock.defer(this.#sweep);
   };

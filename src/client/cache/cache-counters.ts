@@ -1,14 +1,14 @@
 /** Hit and miss statistics of the near cache. */
 import type { Bounds, CachedValues } from './cached-values.js';
 
-/** Each call of `get` counts as exactly one of these. */
+/** The possible outcomes of a cache lookup, each with its description for the statistics report. */
 const MEANINGS = {
   hits: 'served from the cache',
   refreshing: 'served stale, refreshed in the background',
-  shared: 'shared a read in flight',
-  revalidated: 'unchanged: no value transferred',
-  stale: 'changed: fetched again',
-  misses: 'not cached: fetched',
+  shared: 'joined a read of the same key that was in flight',
+  revalidated: 'cached value confirmed as current, no value transferred',
+  stale: 'cached value was outdated, fetched again',
+  misses: 'key was not cached, fetched from the cluster',
   fallbacks: 'served stale: cluster unavailable',
   failed: 'failed with no fallback value',
 };
@@ -22,9 +22,9 @@ export interface CacheStats {
   readonly refreshing: number;
   /** Lookups that shared another lookup's request. */
   readonly shared: number;
-  /** Lookups whose entry was too old but still current, so no value was transferred. */
+  /** Lookups whose cache entry exceeded `maxAgeMs` but was confirmed as current, so no value was transferred. */
   readonly revalidated: number;
-  /** Lookups whose entry was too old and whose key had changed. */
+  /** Lookups whose cache entry exceeded `maxAgeMs` and had been overwritten in the cluster. */
   readonly stale: number;
   /** Lookups of keys that were not cached. */
   readonly misses: number;

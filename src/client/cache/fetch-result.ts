@@ -11,7 +11,7 @@ export interface FetchResult {
   readonly lookup: Extract<Lookup, 'misses' | 'revalidated' | 'stale'>;
 }
 
-/** `known` is the cached entry whose version was sent with the read, if any. */
+/** Builds a cache entry from a read's reply. `known` is the cached entry that the read was revalidating, if any. */
 export function toFetchResult(
   { version, expiresAtMs, receipt }: GetResult,
   { value, encoding, unchanged }: ValueReply,

@@ -179,7 +179,8 @@ export class NearCache {
   watch(key: string, mutation: Mutation, waiter: Waiter<MutateResult>, hasOpId = false): Waiter<MutateResult> {
     const startedMs = this.#deps.clock.monotonicMs();
     const ttlMs = mutation.kind === 'put' ? mutation.ttlMs : 0;
-    // With an opId, the TTL counts from the first attempt, which another process may have made long ago.
+    // With an idempotency key (`opId`), the expiry time is unknown: the TTL counts from the first attempt, which
+    // another process may have made long ago.
     const isExpiryKnown = ttlMs === 0 || (ttlMs !== KEEP_EXPIRY && !hasOpId);
     const expiresAtMs = ttlMs > 0 ? this.#deps.nodes.clusterClock.estimateMs(startedMs) + ttlMs : undefined;
     this.#values.delete(key);
@@ -235,7 +236,8 @@ export class NearCache {
     if (shared !== undefined && !isFresh(clock.monotonicMs() - shared.sentMs, options.maxAgeMs)) shared = undefined;
     let fetched = await (shared ?? this.#startRead(key, level, known, deadlineMs)).answer;
     if (this.remainingTtlMs(fetched.value) === 0) {
-      // The value expired while the reply was in flight. Only a read that was sent after that moment can confirm it.
+      // The value's TTL ended while the reply was in flight, so read the key again. Share another caller's read only if
+      // that read was sent after the expiry.
       shared = options.maxAgeMs > 0 ? this.#flightAfterExpiry(key, level, fetched.value) : undefined;
       fetched = await (shared ?? this.#startRead(key, level, undefined, deadlineMs)).answer;
     }
@@ -297,7 +299,7 @@ export class NearCache {
   #fallBack<T>(key: string, level: Level, known: CachedValue | undefined, error: unknown): CachedResult<T> {
     const nowMs = this.#deps.clock.monotonicMs();
     const isSilence = error instanceof FulcrumError && UNAVAILABLE_CODES.includes(error.code);
-    // This client may have overwritten the value meanwhile.
+    // Look the cache entry up again, because this client may have overwritten the key during the failed read.
     const left = known === undefined || !isSilence ? undefined : this.#unexpired(key, nowMs);
     if (left === undefined || nowMs - left.atMs > this.#settings.fallbackMs) {
       this.#counters.count('failed');

@@ -16,7 +16,7 @@ import { Throttle, type ThrottleOptions } from '../resilience/throttle.js';
 const REFUSAL_PAUSE_MS = 100;
 /** The queue's array is compacted when more than this many slots, and more than half of all slots, are empty. */
 const EMPTY_SLOTS_MAX = 1024;
-/** An overloaded queue drops its oldest call if its newest call has this many times as much time left. */
+/** Under overload, the oldest queued call is failed if the newest call's remaining time is longer by this factor. */
 const NEWER_WORK_FACTOR = 2;
 /** The maximum number of calls that poll for a circuit breaker to close. The others stay queued and use no CPU. */
 const BLOCKED_MAX = 256;
@@ -74,7 +74,7 @@ export class AdmissionQueue {
   /** Calls that had to wait for the throttle. */
   throttled = 0;
 
-  /** Calls that wait for the throttle or for others to end. */
+  /** The number of calls that are queued because of the rate limit or the concurrency limit. */
   get waiting(): number {
     return this.#queue.size + this.#large.line.size + (this.#throttle?.waiting ?? 0);
   }
@@ -205,7 +205,8 @@ export class AdmissionQueue {
     const backlog = this.#backlog;
     const { size, lastDeadlineMs } = this.#queue;
     if (backlog === undefined || backlog.maySend(call.deadlineMs - nowMs, this.inFlight, size)) return 'send';
-    // Under sustained overload the oldest call is always short of time, and holding it would leave the cluster idle.
+    // Under sustained overload, fail the oldest call: it has too little time left to be sent, and keeping it at the
+    // front would block newer calls that can still finish.
     const lastLeftMs = lastDeadlineMs - nowMs;
     const isOverloaded = !backlog.canFinish(this.inFlight + size, lastLeftMs);
     const hasNewerWork = lastLeftMs > NEWER_WORK_FACTOR * (call.deadlineMs - nowMs);

@@ -50,7 +50,8 @@ export function report(attempt: Attempt, verdict: AttemptOutcome, nowMs: number,
   switch (verdict) {
     case 'answered':
       lease.succeed(nowMs);
-      // An earlier reply may have been produced before the node lost its quorum, so it does not prove recovery.
+      // Clear the node's "no quorum" mark only after the mark has expired. A success that arrives sooner may have been
+      // produced before the node lost its quorum.
       if (nowMs >= carrier.cutOffUntilMs) carrier.cutOffUntilMs = -Infinity;
       carrier.load.answered(latencyMs, nowMs);
       if (attempt.previous === null) hedging.observe(call, latencyMs, nowMs);

@@ -4,7 +4,10 @@ import { scaledTimeoutMs } from '../../core/limits/scaled-timeout.js';
 import { earliestTimeoutMs, oldestSentMs, type Attempt, type Call } from '../call.js';
 import { isLarge } from './admission-queue.js';
 
-/** A node times out this much earlier than the client, or a tenth of the timeout earlier if that is less. */
+/**
+ * How much shorter a node's timeout is than the client's, so that the node's error arrives in time. Capped at 10% of
+ * the timeout.
+ */
 const ANSWER_MARGIN_MS = 50;
 
 /**
@@ -16,9 +19,7 @@ export function timeoutForAttempt(call: Call, attemptTimeoutMs: number, leftMs: 
   return call.tries < RETRY_ATTEMPTS ? patienceMs : Math.max(patienceMs, leftMs);
 }
 
-/**
- * Extends the timeout of an attempt that is sent in a frame of many calls. The frame size is known only when sending.
- */
+/** Extends an attempt's timeout if it is sent in a large batch, which the node needs longer to process. */
 export function allowForBurst(attempt: Attempt, attemptTimeoutMs: number, calls: number): void {
   const patienceMs = Math.min(scaledTimeoutMs(attemptTimeoutMs, calls, 0), attempt.call.deadlineMs - attempt.sentMs);
   if (patienceMs <= attempt.patienceMs) return;

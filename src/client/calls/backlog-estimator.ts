@@ -10,7 +10,7 @@ const SAFETY_FACTOR = 3;
 const AVERAGED_SHARE = 0.25;
 
 export class BacklogEstimator {
-  /** The inverse of the throughput, by Little's law. 0 until a call has finished. */
+  /** The average time between call completions (1 / throughput, by Little's law). 0 until a call has finished. */
   #msPerCall = 0;
   #fastestMs = 0;
   #samples = 0;
@@ -24,8 +24,8 @@ export class BacklogEstimator {
   }
 
   /**
-   * Whether to send the first of `queued` calls. One call is always allowed in flight, so that an estimate that was made
-   * during a stall is corrected. A backlog that is on course to finish needs no safety margin.
+   * Returns whether the next queued call is likely to finish within `leftMs`. The safety factor is skipped if the whole
+   * queue can finish in that time. An idle client always sends, so that a pessimistic estimate gets corrected.
    */
   maySend(leftMs: number, inFlight: number, queued: number): boolean {
     return inFlight === 0 || this.canFinish(Math.min((inFlight + 1) * SAFETY_FACTOR, inFlight + queued), leftMs);

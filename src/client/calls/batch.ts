@@ -47,7 +47,8 @@ export function runBatch<R>(
       const key = keys[index]!;
       const startedMs = now();
       const concurrency = started - ended;
-      // Once an entry is in flight, the others wait for a half-open breaker instead of failing at once.
+      // Once part of the batch has been sent, the remaining entries wait for an open circuit breaker instead of failing
+      // fast.
       isSequel ||= concurrency > 1;
       const end = (entry: Entry<R>): void => {
         // An entry that is refused while it is being started says nothing about the cluster's speed.
@@ -116,7 +117,7 @@ export function putMany(
   const values: (EncodedValue | FulcrumError | undefined)[] = Array.from(entries, (entry) => encoded(dispatch, entry));
   const start: StartEntry<MutateResult> = (index, waiter) => {
     const value = values[index]!;
-    // Lets the bytes be collected as soon as this entry has ended.
+    // Drop the reference, so that the encoded value can be garbage collected as soon as its write has ended.
     values[index] = undefined;
     if (value instanceof FulcrumError) throw value;
     const mutation = { kind: 'put', value: value.bytes, encoding: value.encoding, ttlMs, expect: null } as const;
@@ -125,7 +126,7 @@ export function putMany(
   return runBatch(keys, start, deadline);
 }
 
-/** Returns the value of an entry as bytes that the caller cannot change, or the error of that entry. */
+/** Returns an encoded copy of a `putMany` entry's value, or the error if the entry is invalid. */
 function encoded(dispatch: Dispatch, entry: unknown): EncodedValue | FulcrumError {
   try {
     if (typeof entry !== 'object' || entry === null) refuse('each putMany entry must be an object { key, value }');

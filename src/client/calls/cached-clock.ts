@@ -22,7 +22,7 @@ export class CachedClock {
     return this.#nowMs;
   }
 
-  /** Reads the clock even if the last reading has uses left. */
+  /** Returns a fresh reading of the clock, bypassing the cached time. */
   exactNow(): number {
     this.#usesLeft = 0;
     return this.now();

@@ -27,7 +27,7 @@ export interface Waiter<R> {
   /** `reply` is the wire reply from which `result` was built. */
   resolve(result: R, reply: Reply): void;
   reject(error: FulcrumError): void;
-  /** See {@link Call.isSequel}. */
+  /** True if the call belongs to a batch that has already started. */
   readonly isSequel?: boolean;
 }
 
@@ -114,7 +114,7 @@ export class MutateCall extends Call {
     return this.write.level;
   }
 
-  /** Every attempt carries the same operation, so that it takes effect once however often it is sent. */
+  /** Builds the write request. All retries carry the same operation ID, so the write is applied at most once. */
   request(timeoutMs: number, nowMs: number, clock: ClusterClock): Request {
     const { level, form, mutation, name, above } = this.write;
     this.#operation ??= makeOperation(clock.mint(nowMs), form, mutation);
@@ -197,7 +197,9 @@ export class ListCall extends Call {
   }
 }
 
-/** A version may have been re-accepted under a later ballot. A new write must exceed both timestamps to win. */
+/**
+ * Returns the later of the value's creation time and the time of its last Paxos ballot. A new write must exceed both.
+ */
 function newestTime({ version, accepted }: ValueReply | MutateReply): Micros {
   return Math.max(version.time, accepted.time);
 }

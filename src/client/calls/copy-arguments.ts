@@ -1,4 +1,4 @@
-/** Copies arguments that a call uses after it has returned, so that the caller may change or reuse them at once. */
+/** Copies the arguments of asynchronous calls, so that the caller may modify its objects while a call is pending. */
 import { NESTING_MAX } from '../../core/defaults.js';
 
 /** Copies the named options, including inherited ones and getters, which a spread would drop. */
@@ -20,7 +20,7 @@ export function snapshot<T>(value: T): T {
 }
 
 function copyOf(value: unknown, copies: Map<object, object>, depth: number): unknown {
-  // The codec refuses deeper values.
+  // Stop copying at the nesting limit, because the value encoder rejects deeper values anyway.
   if (typeof value !== 'object' || value === null || depth > NESTING_MAX) return value;
   if (copies.has(value)) return copies.get(value);
   if (ArrayBuffer.isView(value)) return copyOfView(value);
@@ -39,7 +39,10 @@ function copyOf(value: unknown, copies: Map<object, object>, depth: number): unk
   return copy;
 }
 
-/** Returns a copy without the items and fields, or undefined for a class instance. Works across realms. */
+/**
+ * Creates the object that a deep copy starts from, such as an empty array or Map. Returns undefined for unsupported
+ * classes.
+ */
 function shellOf(value: object): object | undefined {
   if (Array.isArray(value)) return new Array<unknown>(value.length);
   const prototype = Object.getPrototypeOf(value) as object | null;

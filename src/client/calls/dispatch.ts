@@ -119,7 +119,7 @@ export class Dispatch {
     return this.engine.exactNow() + allowedMs;
   }
 
-  /** The clock that deadlines refer to. */
+  /** Returns the current time on the monotonic clock that call deadlines use. */
   now(): number {
     return this.engine.now();
   }
@@ -129,7 +129,7 @@ export class Dispatch {
     this.engine.start(call, signal);
   }
 
-  /** Returns a copy of the value as it is stored. Throws INVALID_ARGUMENT. */
+  /** Encodes a value for storage. Throws INVALID_ARGUMENT if the value is unsupported or too large. */
   encode(value: unknown): EncodedValue {
     let encoded: EncodedValue;
     try {

@@ -56,7 +56,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
   readonly #stragglers = new Stragglers();
   #closed: Promise<void> | undefined;
   #drained: (() => void) | undefined;
-  /** The last event loop iteration in which replica liveness was updated from a receipt. */
+  /** The last event loop iteration in which a reply was used to mark replicas as alive. */
   #noticedTurn = -1;
 
   constructor(options: EngineOptions, parts: EngineDeps) {
@@ -176,7 +176,8 @@ export class Engine implements AttemptSink, AdmissionHandler {
     const refusal = this.nodes.refusal(call, now);
     // A new call fails fast on open breakers. A call that has already started waits for them until its deadline.
     if (refusal.code === 'CIRCUIT_OPEN' && call.last === null && !call.isSequel) {
-      // A burst can open the breakers of healthy nodes. Its queued calls wait for them, unless the nodes are gone.
+      // A burst of calls can open the circuit breakers of healthy nodes. So a call that was queued waits for the
+      // breakers to close, unless those nodes are disconnected.
       if (!call.wasQueued || !this.#areConnected(refusal.missing)) return this.#reject(call, refusal);
       this.#admission.block(call);
     }
@@ -220,8 +221,9 @@ export class Engine implements AttemptSink, AdmissionHandler {
   }
 
   /**
-   * Handles TOO_OLD (docs/protocol.md rule 7c): the key's deduplication window no longer covers this operation. If no
-   * attempt can have been applied, retries with a new operation ID above the window's floor. Otherwise the call fails.
+   * Handles TOO_OLD, which means that the operation ID is older than the history that replicas keep to detect
+   * duplicates (docs/protocol.md rule 7c). Retries with a newer ID if no attempt can have been applied, and otherwise
+   * fails the call.
    */
   #startOver(call: Call, failure: FulcrumError): void {
     const isAbove = failure.floor === undefined || this.#time.follow(failure.floor, this.now());
@@ -335,7 +337,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
     return report(attempt, verdict, now, this.#hedging);
   }
 
-  /** Marks the replicas named in the reply's receipt as alive. Runs once per event loop iteration. */
+  /** Marks the replicas that took part in this reply as alive. Runs at most once per event loop iteration. */
   #recordLiveReplicas(reply: Reply): void {
     this.#noticedTurn = this.#clock.turn;
     if (reply.kind === 'value' || reply.kind === 'mutated') this.nodes.answeredBy(reply.receipt.replicas, this.now());

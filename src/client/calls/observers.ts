@@ -79,7 +79,10 @@ function startOf({ operation, level, key }: Call): CallStart {
   return { name: kind.name, key, attributes: kind.attributes };
 }
 
-/** Builds the attributes lazily, because they are most of the cost of a hook. */
+/**
+ * The outcome of a call, as passed to the `onCall` hook. Its tracing attributes are expensive, so they are built
+ * lazily.
+ */
 class Ended implements CallEnd {
   constructor(
     private readonly call: Call,

@@ -9,7 +9,10 @@ import { THROTTLE_OPTIONS } from '../resilience/throttle.js';
 import type { CallHook } from '../telemetry.js';
 
 export interface ClientOptions {
-  /** The default consistency level of calls. Default: QUORUM under an EC policy, ONE under an EL policy. */
+  /**
+   * The default consistency level of calls. Default: QUORUM if the cluster's policy favors consistency (EC), ONE if it
+   * favors latency (EL).
+   */
   readonly level?: Level | undefined;
   /** The total timeout of a call including retries, in milliseconds. Default: 5000. Maximum: 30000. */
   readonly timeoutMs?: number | undefined;
@@ -123,7 +126,10 @@ export interface CallOptions {
 }
 
 export interface GetOptions extends CallOptions {
-  /** Under a PC policy, accepts one node's value if no majority is reachable (guarantee `eventual`). Default: false. */
+  /**
+   * Returns one node's possibly stale value instead of failing when no majority is reachable. Matters only if the
+   * cluster's policy favors consistency during partitions (PC). Default: false.
+   */
   readonly allowStale?: boolean | undefined;
   /**
    * The version of a value that the caller already has. If the read finds this version, the result has `unchanged:

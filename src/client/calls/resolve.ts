@@ -26,7 +26,7 @@ export interface Resolution {
   readonly outcome: Fate;
   /** The version that the write created, or undefined unless it was applied. */
   readonly version: string | undefined;
-  /** The receipt of the lookup, or undefined if the outcome is unknown. */
+  /** Which replicas answered the lookup and with what guarantee. Undefined if the write's outcome is unknown. */
   readonly receipt: Receipt | undefined;
   /** The explanation of an `unknown` outcome. */
   readonly reason: string | undefined;
@@ -51,7 +51,9 @@ export function parseWriteRef(key: string, operation: unknown): WriteRef {
 
 /** One lookup of a write's outcome at one consistency level. */
 export class ResolveCall extends Call {
-  /** A lookup is safe to repeat, but counts as a write so that it is not hedged like a read. */
+  /**
+   * Looking up a write's outcome is itself classed as a write, so that read hedging does not send it to a second node.
+   */
   readonly mutates = true;
   readonly operation = 'resolve';
 
@@ -65,7 +67,7 @@ export class ResolveCall extends Call {
     super(key, deadlineMs, key.length, null, level === 'ALL' ? 'write ALL' : 'write QUORUM');
   }
 
-  /** A lookup is idempotent, like a write with an `opId`. */
+  /** Always true, because looking up a write's outcome is safe to repeat, like a write with an idempotency key. */
   override get isNamed(): boolean {
     return true;
   }
@@ -86,7 +88,10 @@ export class ResolveCall extends Call {
     return true;
   }
 
-  /** If the lookup itself was lost, reports the underlying error instead of an unknown outcome of the write. */
+  /**
+   * Delivers an error that describes the original write's outcome as a result. Rejects if the lookup request itself
+   * failed.
+   */
   fail(error: FulcrumError): void {
     const told = error.code === 'OUTCOME_UNKNOWN' && error.cause instanceof FulcrumError ? error.cause : error;
     if (isOutcome(told)) this.waiter.resolve(told);

@@ -19,7 +19,8 @@ import { RetryBudget, type RetryBudgetOptions, type RetryCause } from '../resili
 export type FailureReason = 'refused' | 'cutOff' | 'elsewhere' | 'late' | 'unsent' | 'nobody' | 'owed';
 
 /**
- * The minimum time that a retry needs. With less, it would probably turn a definite failure into an unknown outcome.
+ * The least remaining time for which a retry is sent. A later retry would probably time out in flight, leaving a
+ * write's outcome unknown.
  */
 const RETRY_MIN_TIME_MS = 30;
 /** The polling interval of a call that is waiting for any node to become available. */
@@ -36,9 +37,9 @@ export class Retries {
   }
 
   /**
-   * Returns the delay before the next attempt in milliseconds, or undefined if the call must fail. If the budget is
-   * exhausted, a refused call waits for it once. A call that timed out or may have been applied waits until its
-   * deadline.
+   * Returns the delay before the next attempt in milliseconds, or undefined if the call must fail. If the retry budget
+   * is exhausted, a call that a node refused waits one backoff period for a refill. A call that timed out or may have
+   * been applied keeps waiting until its deadline.
    */
   next(call: Call, failure: FulcrumError, why: FailureReason, nowMs: number, underWay: number): number | undefined {
     const leftMs = call.deadlineMs - nowMs;

@@ -97,7 +97,10 @@ function observerOptionsOf({ metrics = true, onCall }: ClientOptions): ObserverO
   return { metrics, onCall };
 }
 
-/** The breaker, retry budget, hedge and throttle classes validate their own numeric options. */
+/**
+ * Applies the defaults for load balancing, circuit breakers, retries, hedging and throttling. Most numeric ranges are
+ * validated later, by the classes that use them.
+ */
 function resilienceOf(options: ClientOptions): Resilience {
   const attemptTimeoutMs = checkTimeout('attemptTimeoutMs', options.attemptTimeoutMs ?? ATTEMPT_TIMEOUT_MS);
   const { breaker = {}, retryBudget = {} } = options;

@@ -122,7 +122,7 @@ export class Collection<Input = unknown, Output = Input> {
     try {
       return { ...result, key, value: await this.#check.read(stored, result.value, result.version) };
     } catch (error) {
-      // A schema error is definite, so it would report an applied update as not applied.
+      // The update was applied, so do not throw the schema error: the caller would conclude that nothing was written.
       if (result.changed) return { ...result, key, value: undefined };
       throw error;
     }
@@ -148,7 +148,7 @@ export class Collection<Input = unknown, Output = Input> {
     const keys = Array.from(entries, (entry) => (isObject(entry) ? entry.key : ''));
     const captured = copyOf(options);
     const checks = Array.from(entries, (entry) => this.#entryToPut(entry));
-    // Entries that are already checked wait for the others, and the caller may change their values meanwhile.
+    // If any validation is asynchronous, copy the entries, because the caller may modify their values during the wait.
     const pending = allOf(checks.some((check) => check instanceof Promise) ? checks.map(snapshot) : checks);
     const checked = pending instanceof Promise ? await pending : pending;
     const fit = checked.filter((entry): entry is PutEntry => !(entry instanceof FulcrumError));
@@ -232,7 +232,7 @@ async function entryOf<R>(key: string, read: () => Promise<R>): Promise<Entry<R>
   }
 }
 
-/** An async schema delays the write, and the caller may reuse its options meanwhile. The client refuses non-objects. */
+/** Copies an options object, because the caller may modify it while asynchronous validation delays the write. */
 function copyOf<Options>(options: Options): Options {
   return isObject(options) && !Array.isArray(options) ? { ...options } : options;
 }

@@ -1,6 +1,6 @@
 /**
- * A value or a promise of it. Synchronous steps stay synchronous, so that a value is encoded before the call returns
- * and the caller can change it.
+ * A value or a promise of it. Lets synchronous validation stay synchronous, so that a value is encoded before the
+ * caller has a chance to modify it.
  */
 export type MaybePromise<T> = T | Promise<T>;
 

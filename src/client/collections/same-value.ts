@@ -20,7 +20,7 @@ function timeOf(value: object): number | undefined {
   return 'getTime' in value && typeof value.getTime === 'function' ? Number(value.valueOf()) : undefined;
 }
 
-/** Uses the tag, because `instanceof` fails for objects of another realm. */
+/** Detects a Map or Set by `Symbol.toStringTag`, because `instanceof` fails for objects from another VM context. */
 function isMapOrSet(value: object): value is Map<unknown, unknown> | Set<unknown> {
   const tag: unknown = Reflect.get(value, Symbol.toStringTag);
   return tag === 'Map' || tag === 'Set';

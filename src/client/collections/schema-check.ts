@@ -46,7 +46,8 @@ export class SchemaCheck<Output> {
     if (!this.#isAsync) {
       const result = this.#written(key, given);
       if (!(result instanceof Promise)) return result;
-      // The caller may change the value before this check ends, so a copy is checked instead.
+      // The schema turned out to be asynchronous. Discard this result and validate a copy, which the caller cannot
+      // modify.
       result.catch(() => undefined);
       this.#isAsync = true;
     }
@@ -73,7 +74,7 @@ function checked<Output>(schema: StandardSchema<unknown, Output>, value: unknown
     refuse(`the schema itself failed while it checked a value: ${messageOf(cause)}`, cause);
   try {
     const result = schema['~standard'].validate(value);
-    // The promise may belong to another realm. Callers rely on getting a local one.
+    // Wrap the schema's promise, which may come from another VM context, so that `instanceof Promise` recognizes it.
     return 'then' in result ? Promise.resolve(result).catch(failed) : result;
   } catch (cause) {
     return failed(cause);

@@ -18,9 +18,13 @@ import { WaitQueue } from './wait-queue.js';
 /** A waiter wakes at least this often, to refresh its queue entry. */
 const SLEEP_MAX_MS = 1_000;
 const CONFLICT_BACKOFF_MS = 50;
-/** Tokens are microseconds, so that incrementing them cannot outrun the clock. */
+/**
+ * Fencing tokens are based on the time in microseconds, so adding 1 per acquisition never puts them ahead of the clock.
+ */
 const TOKENS_PER_MS = 1_000;
-/** Errors that are not retryable as such, but which the next read resolves. */
+/**
+ * Write errors after which acquisition continues, because the next read of the lock shows whether the write succeeded.
+ */
 const RESOLVED_BY_READ: ReadonlySet<string> = new Set(['OUTCOME_UNKNOWN', 'TOO_OLD']);
 
 /** A version of the lock record, and when this call first read it (monotonic clock). */
@@ -72,7 +76,7 @@ export class Acquisition {
     return this.context.clock.monotonicMs();
   }
 
-  /** Returns the lease, or the milliseconds until the next attempt. */
+  /** Tries once to acquire the lock. Returns the lease, or the milliseconds to wait before the next attempt. */
   async #attempt(): Promise<Lease | number> {
     const { calls, clusterClock } = this.context;
     const { key, signal, deadlineMs } = this.request;
@@ -93,8 +97,9 @@ export class Acquisition {
   }
 
   /**
-   * Returns how long the holder's lease may still last. A record that stays unchanged for its TTL has expired whatever
-   * the wall clocks say, so timestamps are used only if the caller cannot wait that long and saw no write.
+   * Returns how long the current holder's lease may still last. Normally the TTL is counted from when this client first
+   * saw the lock record, which is immune to clock skew. The stored expiry time is used only if the caller cannot wait
+   * that long and the record has not changed.
    */
   #remainingMs(record: LockRecord, seen: Observation): number {
     const nowMs = this.#nowMs;
@@ -116,12 +121,14 @@ export class Acquisition {
   async #claim(read: GetResult, previous: LockRecord | undefined): Promise<Lease | number> {
     const { calls, clock, clusterClock } = this.context;
     const { key, ttlMs, signal } = this.request;
-    // The last token of a deleted lock is unknown, and may have come from a clock that is ahead of this client's.
+    // The lock's key was deleted, so its last time-based fencing token is unknown. Wait out the maximum clock skew to
+    // make sure that the new token is higher.
     if (!read.found && read.version !== undefined)
       await pause(clock, Math.max(0, this.#seen!.atMs + this.#clockMarginMs() - this.#nowMs), signal);
     signal?.throwIfAborted();
     const sinceMs = this.#nowMs;
-    // A restore or a deletion resets the record, but not the time.
+    // Base the fencing token on the clock, so that it keeps increasing even if the lock is deleted or restored from a
+    // backup.
     const token = Math.max((previous?.token ?? 0) + 1, clusterClock.estimateMs(sinceMs) * TOKENS_PER_MS);
     const record: LockRecord = { holder: this.#id, token, ttlMs, expiresAtMs: clusterClock.latestMs(sinceMs) + ttlMs };
     const expect = read.found ? read.version! : 'absent';
@@ -135,7 +142,7 @@ export class Acquisition {
     throw new FulcrumError({ code: 'TIMEOUT', message, definite: true, retryable: true });
   }
 
-  /** Rethrows an error that waiting cannot fix. */
+  /** Returns the delay before trying to acquire the lock again. Rethrows an error that waiting cannot fix. */
   #retryDelay(error: unknown): number {
     if (isConflict(error)) return this.context.random.unit() * CONFLICT_BACKOFF_MS;
     if (!(error instanceof FulcrumError) || !(error.retryable || RESOLVED_BY_READ.has(error.code))) throw error;
@@ -143,7 +150,10 @@ export class Acquisition {
     return POLL_MS;
   }
 
-  /** Frees a claim that the caller never received. If that fails too, the claim expires like a dead holder's. */
+  /**
+   * Releases the lock if this failed call had in fact acquired it. If the release fails, the lock expires after its
+   * TTL.
+   */
   async #undoClaim(): Promise<void> {
     if (!this.#mayHaveClaimed) return;
     const { calls } = this.context;
@@ -154,7 +164,7 @@ export class Acquisition {
       if (record?.holder === this.#id)
         await calls.compareAndSet(read.key, freed(record), { expect: read.version!, timeoutMs });
     } catch {
-      // The caller receives the error that ended the acquisition.
+      // Ignore cleanup errors, so that the caller receives the original error of the `lock` call.
     }
   }
 }

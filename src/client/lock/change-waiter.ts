@@ -1,4 +1,4 @@
-/** Sleeps until a key changes. The watch only shortens the sleep: without one, the caller polls. */
+/** Waits for a key to change by watching it. Falls back to polling if the watch is unavailable. */
 import { keyAfter } from '../../core/scan/key-range.js';
 import { pause } from '../calls/aborts.js';
 import type { Watcher } from '../watch/watcher.js';
@@ -18,7 +18,7 @@ export class ChangeWaiter {
     private readonly key: string,
   ) {}
 
-  /** Returns at once if the key has changed since the previous call. */
+  /** Waits up to `maxMs` for the key to change. Returns immediately if it has changed since the previous call. */
   async wait(maxMs: number, signal: AbortSignal | undefined): Promise<void> {
     if (!this.#hasStarted) void this.#follow();
     this.#hasStarted = true;
@@ -38,13 +38,13 @@ export class ChangeWaiter {
       this.#watch = this.context.calls.watch({ from: this.key, to: keyAfter(this.key) });
       await this.#watch.begun;
       this.#isWatching = true;
-      // The first pass covers a change made before the watch began.
+      // Wake the waiter once before any event arrives, in case the key changed before the watch was established.
       do {
         this.#hasChanged = true;
         this.#wake?.();
       } while ((await this.#watch.next()).done !== true);
     } catch {
-      // Polling takes over, and its reads report any lasting error.
+      // The watch failed, so fall back to polling. A persistent error will surface in the polling reads.
     }
     this.#isWatching = false;
   }

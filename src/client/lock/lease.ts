@@ -51,7 +51,7 @@ export class Lease implements AsyncDisposable {
 
   /** Aborted when the lock is lost or the client is closed, but not by `release`. */
   get signal(): AbortSignal {
-    // Timers are late in a process that was blocked or suspended.
+    // Check the lease's expiry here too, because its timer fires late if the process was blocked or suspended.
     if (this.#leftMs <= 0) this.#expire();
     return this.#lost.signal;
   }
@@ -122,7 +122,8 @@ export class Lease implements AsyncDisposable {
 
   #close(): Promise<void> {
     const wasHeld = this.#isHeld;
-    // The release is sent asynchronously, so abort listeners run first.
+    // `release` sends its write asynchronously, so the holder's abort listeners run before another client can take the
+    // lock.
     const released = this.release();
     if (wasHeld) this.#abort('its client was closed');
     return released;

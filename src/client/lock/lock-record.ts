@@ -8,7 +8,7 @@ export interface LockRecord {
   readonly holder: string | null;
   readonly token: number;
   readonly ttlMs: number;
-  /** The cluster time by which the holder gives up unless it renews. Older SDKs omit and ignore this field. */
+  /** When the lease expires unless it is renewed, on the cluster's clock. Older SDKs omit and ignore this field. */
   readonly expiresAtMs?: number;
 }
 

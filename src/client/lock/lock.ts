@@ -29,19 +29,19 @@ export interface LockContext {
 export interface LockRequest {
   readonly key: string;
   readonly ttlMs: number;
-  /** On the monotonic clock; Infinity if the caller set no `waitMs`. */
+  /** When to stop waiting for the lock, on the monotonic clock. Infinity if the caller set no `waitMs`. */
   readonly deadlineMs: number;
   readonly signal: AbortSignal | undefined;
 }
 
 /** The largest difference between two node clocks that are each within the allowed skew. */
 export const SKEW_MARGIN_MS = 2 * CLOCK_BOUND_MS;
-/** The timeout for removing state that would otherwise expire by itself. */
+/** The timeout for best-effort removal of an abandoned lock or wait queue entry. Both expire anyway. */
 export const CLEANUP_TIMEOUT_MS = 2_000;
 
 const LOCK: OptionNames<LockOptions> = { ttlMs: true, waitMs: true, signal: true };
 const TTL_MS = 10_000;
-/** Leaves time for three renewals, each of which may be retried. */
+/** The shortest allowed lock TTL. It leaves time for three lease renewals, each of which may be retried. */
 const TTL_MIN_MS = 1_000;
 const TTL_MAX_MS = 24 * 3_600_000;
 
@@ -69,7 +69,10 @@ export function notAcquired(
   return new FulcrumError({ code, message, definite: true, retryable: code === 'TIMEOUT' }, { cause });
 }
 
-/** `failure` is the error of the last attempt, if that attempt did not simply find the lock taken. */
+/**
+ * Returns the error for a lock wait that timed out. `failure` is the last request's error, or undefined if the lock was
+ * just busy.
+ */
 export function timedOut(key: string, failure: FulcrumError | undefined): FulcrumError {
   const reason =
     failure === undefined

@@ -8,7 +8,10 @@ import { refuse } from '../calls/settings.js';
 import { CLEANUP_TIMEOUT_MS, isConflict, SKEW_MARGIN_MS, type LockContext } from './lock.js';
 
 const QUEUE_SUFFIX = '#lock-queue';
-/** An entry lasts longer in a long queue, which bounds the total rate of refreshes. */
+/**
+ * The base TTL of a waiter's queue entry. The TTL grows with the queue's length, to limit the total rate of refresh
+ * writes.
+ */
 const ENTRY_TTL_MS = 4_000;
 const ENTRY_TTL_PER_WAITER_MS = 100;
 const ENTRY_TTL_MAX_MS = 60_000;
@@ -36,7 +39,10 @@ const EMPTY: QueueRecord = { waiters: [], inferred: null };
 
 export class WaitQueue {
   readonly #key: string;
-  /** False if the lock's key leaves no room for the suffix. Such a lock works without a queue. */
+  /**
+   * False if the queue's key (the lock's key plus a suffix) would exceed the key size limit. The lock then has no
+   * queue.
+   */
   readonly #isEnabled: boolean;
   #record = EMPTY;
   #version = 'absent';
@@ -70,7 +76,7 @@ export class WaitQueue {
     this.#version = found ? version! : 'absent';
   }
 
-  /** Adds this contender, or refreshes its entry if that is due. */
+  /** Adds this caller to the lock's wait queue, or extends the TTL of its entry if a refresh is due. */
   async join(): Promise<void> {
     const nowMs = this.context.clock.monotonicMs();
     if (this.#isListed && nowMs < this.#refreshAtMs) return;
@@ -83,12 +89,14 @@ export class WaitQueue {
     this.#refreshAtMs = nowMs + ttlMs / 4;
   }
 
-  /** Stores an expiry for later contenders, unless that version already has one. */
+  /**
+   * Stores the estimated expiry time of a lock record that lacks one, so that later callers need not wait a full TTL.
+   */
   async infer(inferred: InferredExpiry): Promise<void> {
     if (this.inferred?.version !== inferred.version) await this.#write({ ...this.#record, inferred });
   }
 
-  /** Removes this contender. Never rejects: an entry that cannot be removed expires. */
+  /** Removes this caller from the lock's wait queue. Never rejects, because an entry that is left behind expires. */
   async leave(hasLock: boolean): Promise<void> {
     const { clock, random } = this.context;
     const hasObsoleteExpiry = (): boolean => hasLock && this.inferred !== null;
@@ -110,7 +118,10 @@ export class WaitQueue {
     return this.#record.waiters.some(({ id }) => id === this.id);
   }
 
-  /** Returns the other live waiters. An expiry too far ahead dates from before the clocks were set back. */
+  /**
+   * Returns the other unexpired waiters. Ignores entries with an impossibly late expiry, written before a clock was set
+   * back.
+   */
   #others(): Waiter[] {
     const nowMs = this.context.clusterClock.estimateMs(this.context.clock.monotonicMs());
     const limitMs = nowMs + ENTRY_TTL_MAX_MS + SKEW_MARGIN_MS;
@@ -127,7 +138,8 @@ export class WaitQueue {
       await calls.delete(this.#key, { expect, timeoutMs: CLEANUP_TIMEOUT_MS });
       this.#version = 'absent';
     } else {
-      // An inferred expiry must last until the next contender, which may be a monthly job.
+      // A record that holds the lock's estimated expiry gets no TTL, because the next caller to need it may come weeks
+      // later.
       const ttlMs = record.inferred === null ? ENTRY_TTL_MAX_MS : Infinity;
       this.#version = (await calls.compareAndSet(this.#key, record, { expect, ttlMs })).version;
     }

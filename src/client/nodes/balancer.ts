@@ -93,7 +93,8 @@ export class Balancer {
   }
 
   /**
-   * Avoids replicas in slow start. Calls at ONE are exempt: they are cheap, and need the primary to see recent writes.
+   * Picks a replica while avoiding recently restarted nodes, whose traffic is still being ramped up. Skips calls at
+   * level ONE, which are cheap and must go to the key's primary to see recent writes.
    */
   #pickWarm(call: Call, homes: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
     const { slowStart, linger } = this;
@@ -119,7 +120,7 @@ export class Balancer {
     return this.linger.isUponAnswer && !this.#written.has(key, nowMs);
   }
 
-  /** Returns the replica with the largest pending frame that is not yet full. */
+  /** Returns the replica with the largest unsent batch of requests that still has room for this call. */
   #filling(call: Call, homes: readonly NodeChannel[], nowMs: number): NodeChannel | undefined {
     const { frameCalls } = this.linger;
     let fullest: NodeChannel | undefined;
@@ -167,7 +168,7 @@ export function noteFailover(
   if (primary === undefined || primary.isPassedOver === (picked !== primary)) return;
   // Skipping a healthy primary for load balancing is not a failover.
   if (picked !== primary && isHealthy(primary, nowMs)) return;
-  // Probing a primary that had lost its quorum is not yet a failback.
+  // Do not report a primary that had lost its quorum as recovered until it has served a call.
   if (picked === primary && primary.cutOffUntilMs > -Infinity) return;
   primary.isPassedOver = picked !== primary;
   if (!events.isHeard) return;

@@ -12,7 +12,7 @@ import { perLevel } from '../../core/level.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Attempt, Call } from '../call.js';
 
-/** Queued calls are sent once they outnumber the unanswered calls by this factor. */
+/** A batch is sent once it holds this many times as many calls as are still awaiting replies. */
 const OUTNUMBER = 8;
 /** A frame with this fraction of all pending calls is sent immediately, so that node and client work in parallel. */
 const FRAME_SHARE = 1 / 3;
@@ -32,7 +32,7 @@ interface Lane {
 
 export class FrameBatcher {
   readonly #lanes = perLevel((): Lane => ({ open: 0, queued: 0, latencyMs: 0 }));
-  /** The lanes that have queued attempts. */
+  /** The counters of each consistency level that has requests queued for sending. */
   #waiting: Lane[] = [];
   /** One callback per connection with queued attempts. Each sends one frame. */
   #flushes: (() => void)[] = [];
@@ -50,13 +50,16 @@ export class FrameBatcher {
     private readonly clock: Clock,
   ) {}
 
-  /** The number of calls to put in a frame before starting one for another node, or 0 if the client is not busy. */
+  /** The target number of calls per batch sent to one node, or 0 if there is too little traffic for batching. */
   get frameCalls(): number {
     const callers = this.#open + Math.max(0, this.#answered);
     return this.mostMs === 0 || callers < LINGER_FROM_CALLS / 2 ? 0 : Math.max(FULL_FRAME_CALLS, callers / 2);
   }
 
-  /** Whether the next call follows a reply that arrived in this event loop iteration. */
+  /**
+   * Whether more replies than new calls were seen in this event loop iteration, so a reply probably triggered the next
+   * call.
+   */
   get isUponAnswer(): boolean {
     return this.#answered > 0;
   }
@@ -107,7 +110,7 @@ export class FrameBatcher {
     return this.#queued >= this.#flushes.length * calls;
   }
 
-  /** A key listing has no level. It involves one node, so it uses the lane of ONE. */
+  /** Returns the batching counters for the call's consistency level. Key listings have no level and count as ONE. */
   #laneOf({ level }: Call): Lane {
     const lanes = this.#lanes;
     return level === 'QUORUM' ? lanes.QUORUM : level === 'ALL' ? lanes.ALL : lanes.ONE;

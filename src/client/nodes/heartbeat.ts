@@ -12,7 +12,9 @@ interface HeartbeatTarget {
 }
 
 export class PipeHeartbeat {
-  /** Excludes pauses of this process, so that they are not mistaken for unresponsive nodes. */
+  /**
+   * A clock that stops while this process is paused, so that a local pause is not mistaken for an unresponsive node.
+   */
   readonly #awake = new PauseAwareClock(2 * PIPE_BEAT_MS);
   #timer: Timer | undefined;
 
@@ -23,7 +25,7 @@ export class PipeHeartbeat {
 
   start(): void {
     this.#timer = this.clock.setTimer(PIPE_BEAT_MS, () => {
-      // Defer, so that frames that have already arrived are processed first.
+      // Defer the liveness check, so that replies that have already arrived are processed first.
       this.clock.defer(this.#beat);
     });
   }

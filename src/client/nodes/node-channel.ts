@@ -60,7 +60,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   heldUntilMs = -Infinity;
   cutOffUntilMs = -Infinity;
   largeMs = -Infinity;
-  /** True while calls for this node's primary keys fail over to other nodes. */
+  /** True while calls that would normally go to this node are redirected to other nodes. */
   isPassedOver = false;
   /** The state reported in the last `connection` event. */
   isToldConnected: boolean | undefined;
@@ -137,8 +137,9 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   }
 
   /**
-   * Returns whether the node should be counted as a failed replica: its breaker is open and no receipt has named it
-   * since. A node that was named just before the breaker opened gets a grace period of SUSPECT_AFTER_MS.
+   * Returns whether the node counts as a failed replica: its circuit breaker is open, and no reply from another node
+   * has since shown it working. A node seen working just before the breaker opened gets a grace period of
+   * SUSPECT_AFTER_MS.
    */
   isBroken(nowMs: number): boolean {
     const state = this.breaker.stateAt(nowMs);
@@ -187,7 +188,8 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   }
 
   heard(batch: readonly PipeReply[]): void {
-    // Large values are sent in separate frames, so checking the first reply is enough.
+    // Check whether the batch holds a large value. Nodes never batch those with small ones, so the first reply is
+    // enough.
     const isLarge = isLargeValue(batch[0]?.reply);
     if (!isLarge && !this.#isTroubled) return;
     const nowMs = this.#deps.clock.monotonicMs();

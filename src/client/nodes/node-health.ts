@@ -37,6 +37,6 @@ export function describeProblems(pipes: readonly NodeChannel[]): string {
 
 function problemOf(pipe: NodeChannel): string {
   if (pipe.problem !== undefined) return withoutFinalPeriod(pipe.problem.message);
-  if (pipe.isSilent) return 'not responding';
-  return pipe.open ? 'its send queue is full' : 'not connected yet';
+  if (pipe.isSilent) return 'the node is not responding';
+  return pipe.open ? 'the send queue for the node is full' : 'the node is not connected yet';
 }

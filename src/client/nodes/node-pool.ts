@@ -163,7 +163,7 @@ export class NodePool implements NodeChannelOwner {
    * another replica is available, so that the call can be retried immediately.
    */
   noteCutOff({ call, carrier }: Attempt, { code, ...error }: ErrorDetails, nowMs: number): boolean {
-    // A node with wire version 8 omits `received` while it is shutting down.
+    // Older nodes (wire version 8) omit the count of responding replicas while shutting down. Treat that as 0.
     const received = error.received ?? (code === 'UNAVAILABLE' ? 0 : undefined);
     const needed = majority(this.#ring.homeReplicas(call.key).length);
     if (failures.isAnswer(code) || received === undefined || received >= needed) return false;
@@ -172,14 +172,14 @@ export class NodePool implements NodeChannelOwner {
     return call.target === null && this.routeHedge(call, nowMs) !== undefined;
   }
 
-  /** Marks the replicas named in a receipt as alive. */
+  /** Marks the replicas that took part in a successful request as alive. */
   answeredBy(replicas: readonly string[], nowMs: number): void {
     for (const id of replicas) this.#byId.get(id)?.seenAsReplica(nowMs);
   }
 
   opened(pipe: NodeChannel, hello: Hello, exchange: ClockExchange): void {
     if (this.#hello !== undefined && hello.cluster !== this.#hello.cluster) {
-      pipe.refuse(new Error(`it belongs to cluster ${hello.cluster}, not to ${this.#hello.cluster}`));
+      pipe.refuse(new Error(`the node belongs to cluster ${hello.cluster}, not to ${this.#hello.cluster}`));
       return;
     }
     if (!this.#claim(pipe, hello.process.node)) return;
@@ -217,12 +217,14 @@ export class NodePool implements NodeChannelOwner {
     if (pipe.id !== undefined) this.#time.learn(pipe.id, exchange);
   }
 
-  /** Registers `pipe` under the node's ID. Returns false and closes it if that node already has an open connection. */
+  /**
+   * Registers a connection under its node's ID. If the node is already connected, closes the new one and returns false.
+   */
   #claim(pipe: NodeChannel, id: string): boolean {
     const holder = this.#byId.get(id);
     if (holder !== undefined && holder !== pipe) {
       const spare = holder.open ? pipe : holder;
-      this.#remove(spare, `another address of node ${id} is in use`);
+      this.#remove(spare, `this client is already connected to node ${id} at another address`);
       if (spare === pipe) return false;
     }
     if (pipe.id !== undefined && pipe.id !== id) this.#byId.delete(pipe.id);
@@ -311,7 +313,7 @@ export class NodePool implements NodeChannelOwner {
       : brokenBy(broken, required, replicas - broken.length, nowMs);
   }
 
-  /** After routing has failed, returns the connected nodes, which only their breakers can have excluded. */
+  /** For a call that could not be routed, returns the nodes that are connected but blocked by open circuit breakers. */
   #blockedByBreakers(call: Call, nowMs: number): failures.OpenBreakers | undefined {
     const ready = this.#pipes.filter((pipe) => pipe.ready && (call.target === null || pipe === call.target));
     return ready.length === 0 ? undefined : brokenBy(ready, 1, 0, nowMs);

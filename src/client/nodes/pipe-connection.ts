@@ -56,7 +56,7 @@ export class PipeConnection implements PipeEvents {
     const { transport, clock, client } = this.parts;
     this.#startedMs = clock.monotonicMs();
     this.#connectTimer = clock.setTimer(timeoutMs, () => {
-      if (this.#phase === 'opening') this.close(new Error(`it did not answer within ${timeoutMs} ms`));
+      if (this.#phase === 'opening') this.close(new Error(`the node did not answer within ${timeoutMs} ms`));
     });
     try {
       this.#pipe = transport.open(address, client, this);
@@ -163,7 +163,7 @@ export class PipeConnection implements PipeEvents {
     const queue = this.#queue;
     this.#queue = [];
     const nowMs = this.parts.clock.monotonicMs();
-    // A late answer to an earlier attempt may have ended the call meanwhile.
+    // Skip queued requests whose call has timed out, or was completed by a late reply to an earlier attempt.
     const batch = queue.filter((attempt) => isWanted(attempt) && nowMs < attempt.call.deadlineMs);
     if (batch.length > 0) this.#transmit(this.#pipe, batch, nowMs);
     if (batch.length === queue.length) return;
@@ -184,7 +184,9 @@ export class PipeConnection implements PipeEvents {
     }
   }
 
-  /** Learns the node's clock from the last reply, which waited least for the rest of its batch. */
+  /**
+   * Samples the node's clock offset. Uses the round trip of the batch's last reply, which batching delayed the least.
+   */
   #sampleClock(batch: readonly PipeReply[], clock: Micros): void {
     const attempt = this.#unanswered.get(batch[batch.length - 1]?.id ?? 0);
     if (attempt === undefined) return;

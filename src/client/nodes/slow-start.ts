@@ -1,42 +1,52 @@
 /**
- * Ramps up traffic to a restarted node, like HAProxy's `slowstart`. Such a node is still catching up, owns no keys, and
- * has a cold JIT. With its full share of traffic, all callers of a busy client would end up waiting for it.
+ * Ramps up traffic to a restarted node, like HAProxy's `slowstart`. Such a node is slow: it is catching up on missed
+ * writes, needs an extra round trip for each key's first write, and has a cold JIT. A full share of traffic would stall
+ * a busy client.
  */
 import { SLOW_START_MS } from '../../core/defaults.js';
 import { hashText } from '../../core/hash.js';
 import type { ProcessId } from '../../core/register/ballot.js';
 
-/** The initial fraction of keys. It is above 0 so that the client notices when the node starts to serve requests. */
+/**
+ * The fraction of keys first routed to a restarted node. It is above 0 so that the client notices when the node is
+ * ready.
+ */
 const SHARE_LEAST = 0.01;
 const BUCKETS = 1_000;
 
 export class SlowStart {
   readonly #incarnations = new Map<string, string>();
-  /** When each node's slow start ends. */
+  /** When the traffic ramp-up of each restarted node ends, by node ID. */
   readonly #endsMs = new Map<string, number>();
   #lastEndsMs = -Infinity;
 
-  /** Returns whether any node is in slow start. */
+  /** Returns whether traffic to any restarted node is still being ramped up. */
   isActive(nowMs: number): boolean {
     return nowMs < this.#lastEndsMs;
   }
 
-  /** Records a node's hello message. A new incarnation means a restart, which begins a slow start. */
+  /**
+   * Records a node's process ID from its handshake. A changed ID means that the node restarted, so its traffic is
+   * ramped up.
+   */
   recordHello({ node, incarnation }: ProcessId, nowMs: number): void {
     if ((this.#incarnations.get(node) ?? incarnation) !== incarnation) this.#begin(node, nowMs);
     this.#incarnations.set(node, incarnation);
   }
 
-  /** Restarts the ramp of a node that is still refusing requests. */
+  /** Starts the traffic ramp-up over if a restarted node is still refusing requests. */
   refused(node: string, nowMs: number): void {
     if (this.#leftMs(node, nowMs) > 0) this.#begin(node, nowMs);
   }
 
-  /** Returns whether calls for this key should avoid the node. The node's set of keys only grows during the ramp. */
+  /**
+   * Returns whether calls for this key should still avoid a restarted node. The share of keys sent to it grows over
+   * time.
+   */
   shouldAvoid(node: string, key: string, nowMs: number): boolean {
     const leftMs = this.#leftMs(node, nowMs);
     if (leftMs <= 0) return false;
-    // The ramp is quadratic, because calls are most expensive just after a restart.
+    // The node's share of traffic grows quadratically, because the node is slowest just after its restart.
     const share = (1 - leftMs / SLOW_START_MS) ** 2 + SHARE_LEAST;
     return (hashText(key) % BUCKETS) / BUCKETS >= share;
   }

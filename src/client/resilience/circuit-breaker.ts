@@ -18,7 +18,7 @@ import { SlidingCounts } from './sliding-counts.js';
 export interface CircuitBreakerOptions {
   /** The length of the sliding window of outcomes, in milliseconds. Default: 10000. */
   readonly windowMs?: number | undefined;
-  /** The number of buckets in the window, which expire one at a time. Default: 10. */
+  /** The number of time buckets in the sliding window of call outcomes. They expire one at a time. Default: 10. */
   readonly buckets?: number | undefined;
   /** The minimum number of calls in the window before the breaker can open. Default: 20. */
   readonly callsMin?: number | undefined;
@@ -30,7 +30,10 @@ export interface CircuitBreakerOptions {
   readonly openMaxMs?: number | undefined;
   /** The number of probe calls allowed while half-open. All must succeed to close the breaker. Default: 3. */
   readonly probes?: number | undefined;
-  /** How long a probe may stay unreported, in milliseconds. Set it above your call timeout. Default: 2000. */
+  /**
+   * How long a half-open breaker waits for a probe call's outcome before it allows another probe, in milliseconds. Set
+   * it above your call timeout. Default: 2000.
+   */
   readonly probeLeaseMs?: number | undefined;
   /** Called after every state change. Must not throw. */
   readonly onChange?: ((change: BreakerChange) => void) | undefined;

@@ -16,7 +16,7 @@ export interface HedgeDelayOptions extends LatencyDigestOptions {
   /** `minMs` and `maxMs` bound the delay, in milliseconds. Defaults: 10 and 500. */
   readonly minMs?: number | undefined;
   readonly maxMs?: number | undefined;
-  /** The minimum number of latency samples in the window before calls are hedged. Default: 100. */
+  /** The minimum number of recent latency samples needed before calls are hedged. Default: 100. */
   readonly samplesMin?: number | undefined;
   /** The maximum number of hedged requests per call. Default: 1. */
   readonly hedgesMax?: number | undefined;

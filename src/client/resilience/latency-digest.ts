@@ -6,9 +6,9 @@ import { LATENCY_BUCKETS } from '../../core/live/latency-counts.js';
 import { SlidingCounts } from './sliding-counts.js';
 
 export interface LatencyDigestOptions {
-  /** The length of the window, in milliseconds. Default: 30000. */
+  /** How long a latency sample counts toward the quantiles, in milliseconds. Default: 30000. */
   readonly windowMs?: number | undefined;
-  /** The number of slices in the window, which expire one at a time. Default: 6. */
+  /** The number of time slices in the sliding window of samples. They expire one at a time. Default: 6. */
   readonly slices?: number | undefined;
 }
 

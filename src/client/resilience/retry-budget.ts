@@ -10,7 +10,7 @@ import {
 import { checkedNumbers } from '../../core/limits/numeric-options.js';
 
 export interface RetryBudgetOptions {
-  /** The initial and maximum number of tokens. Default: 500. This default and the costs follow the AWS SDKs. */
+  /** The initial and maximum number of tokens in the retry budget. Default: 500, as in the AWS SDKs. */
   readonly tokens?: number | undefined;
   /** The tokens charged for a retry or hedge. Default: 5. */
   readonly cost?: number | undefined;

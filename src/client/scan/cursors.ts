@@ -20,8 +20,8 @@ export class Cursors {
     secret: string | undefined,
   ) {
     this.#secret = macKey('cursor', cluster, secret);
-    // Release ecadb32 sealed cursors without the cluster name. Accepting them is safe: they still prove knowledge of the
-    // secret, and a scan cursor holds only a key, which means the same in every cluster.
+    // Also accept cursors from release ecadb32, whose signing key omitted the cluster name. That is safe: they still
+    // prove knowledge of the secret, and hold only a key, which means the same in every cluster.
     this.#acceptedSecrets =
       secret === undefined ? [this.#secret] : [this.#secret, `fulcrum cursor by secret ${secret}`];
   }

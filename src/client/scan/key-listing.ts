@@ -15,7 +15,7 @@ import { rangeOf, type RangeOptions } from './scan-options.js';
 interface StragglerOptions {
   /** How long to wait for a slow node after enough others have replied, in milliseconds. Default: 100. */
   readonly graceMs?: number | undefined;
-  /** Called for each node that the listing skips, possibly more than once. */
+  /** Called for each failed or slow node that is skipped while keys are listed, possibly more than once per node. */
   readonly onMissing?: ((node: string) => void) | undefined;
 }
 
@@ -46,7 +46,8 @@ export async function* listKeys(
       await listing.feed(pageSize, parts.engine.exactNow() + timeoutMs);
     } catch (error) {
       if (listing.through === undefined) throw error;
-      // Retry with a new deadline: a hung node may have used up the time needed to retry nodes that failed earlier.
+      // Resume after the last listed key with a new deadline, because one hung node may have used up the previous
+      // deadline.
       range = restAfter(range, listing.through);
       listing = new KeyListing(parts, range, 'QUORUM', options);
       continue;
@@ -71,15 +72,15 @@ export class KeyListing {
   #pipes!: ReadonlyMap<string, NodeChannel | undefined>;
   #homeSets!: readonly (readonly string[])[];
   #merge!: ScanMerge;
-  /** The nodes excluded from the listing, each with its error. */
+  /** The nodes that are no longer asked for keys, each with the error that excluded it. */
   #problems!: Map<string, Error>;
-  /** The membership epoch at the last (re)start of the merge. */
+  /** The version of the cluster membership under which the nodes' key lists are being merged. */
   #epoch!: number;
   /** True if a node reported another membership epoch, so its pages cannot be merged with the others. */
   #isOutdated = false;
-  /** The last key consumed before the merge was restarted. */
+  /** The last key consumed before the scan was restarted after a node failure or membership change. */
   #before: string | undefined;
-  /** The ABORTED error, if the caller cancelled the listing. */
+  /** The ABORTED error, if the caller cancelled the scan. */
   #aborted: FulcrumError | undefined;
 
   constructor(
@@ -102,7 +103,7 @@ export class KeyListing {
     return this.#merge.through ?? this.#before;
   }
 
-  /** Returns up to `count` candidate keys in order; fewer if `feed` is needed or the range ends. */
+  /** Returns the next `count` keys in order, or fewer if the fetched pages run out or the range ends. */
   take(count: number): Candidate[] {
     const taken: Candidate[] = [];
     while (taken.length < count) {
@@ -118,7 +119,8 @@ export class KeyListing {
     const wereAllThere = this.#problems.size === 0;
     await this.#refillBuffers(limit, { deadlineMs, signal });
     const isShort = !this.#isOutdated && this.#uncovered([]) !== undefined;
-    // Retry the nodes that were excluded earlier, so that only simultaneous failures fail the listing.
+    // Too few nodes are left to cover all keys. Before giving up, retry the nodes that failed earlier and may have
+    // recovered.
     if (isShort && !wereAllThere && this.parts.engine.now() < deadlineMs) {
       this.#begin(this.#merge.through);
       await this.#refillBuffers(limit, { deadlineMs, signal });
@@ -138,7 +140,7 @@ export class KeyListing {
     if (this.#aborted !== undefined) throw this.#aborted;
   }
 
-  /** Starts or restarts the merge with the current membership, after the key `through`. */
+  /** Starts or restarts merging the key lists of the current cluster members, resuming after the key `through`. */
   #begin(through?: string): void {
     if (through !== undefined) {
       this.#before = through;
@@ -152,7 +154,7 @@ export class KeyListing {
     this.#homeSets = ring.callersHomes;
     this.#merge = new ScanMerge([...this.#pipes.keys()], this.#range, (key) => ring.homeReplicas(key), this.options);
     const leaving = this.#homeSets.flat().filter((home) => !this.#pipes.has(home));
-    this.#problems = new Map(leaving.map((home) => [home, new Error('its keys are being rebalanced')]));
+    this.#problems = new Map(leaving.map((home) => [home, new Error("the node's keys are being rebalanced")]));
   }
 
   /** Restarts after a membership change. Keys that were fetched but not consumed are fetched again. */
@@ -168,12 +170,12 @@ export class KeyListing {
     return uncovered(this.#homeSets, new Set([...this.#problems.keys(), ...lost]), this.level);
   }
 
-  /** Excludes disconnected nodes if the others cover every replica set. */
+  /** Skips disconnected nodes, provided that the remaining nodes hold enough replicas of every key. */
   #leaveOutUnreachable(): void {
     const gone = [...this.#pipes].filter(([, pipe]) => pipe?.open !== true);
     if (this.#uncovered(gone.map(([node]) => node)) !== undefined) return;
     for (const [node, pipe] of gone)
-      this.#lose(node, pipe?.problem ?? new Error('this client has no connection to it'));
+      this.#lose(node, pipe?.problem ?? new Error('this client has no connection to the node'));
   }
 
   /** Waits for all nodes, but no longer than `graceMs` after enough of them have replied. */
@@ -183,7 +185,8 @@ export class KeyListing {
     const suffices = (): boolean => this.#isOutdated || this.#uncovered(pending) === undefined;
     return new Promise((resolve) => {
       const giveUp = (): void => {
-        for (const node of pending) this.#lose(node, new Error('it took much longer than the others'));
+        for (const node of pending)
+          this.#lose(node, new Error('the node took much longer than the others to list its keys'));
         resolve();
       };
       let grace: { cancel(): void } | undefined;
@@ -226,17 +229,17 @@ export class KeyListing {
 
   #page(node: string, range: KeyRange, limit: number, { deadlineMs, signal }: Bounds): Promise<KeyPage> {
     const pipe = this.#pipes.get(node);
-    if (pipe === undefined) return Promise.reject(new Error('this client has no connection to it'));
+    if (pipe === undefined) return Promise.reject(new Error('this client has no connection to the node'));
     const whole = { members: this.#epoch, level: this.level };
     return new Promise((resolve, reject) => {
       this.parts.engine.start(new ListCall(deadlineMs, pipe, range, limit, whole, { resolve, reject }), signal);
     });
   }
 
-  /** Throws if a page did not advance the position, which would cause an endless loop. An empty page may advance it. */
+  /** Throws if a node's page does not end after its previous page, because the scan would then loop forever. */
   #checkProgress(before: string | undefined, { through }: KeyPage): void {
     if (through === null || before === undefined || compareIn(this.#range, through, before) > 0) return;
-    throw new Error('it returned a page that did not advance the listing');
+    throw new Error('the node returned a page of keys that did not advance past its previous page');
   }
 
   #lose(node: string, problem: Error): void {

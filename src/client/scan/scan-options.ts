@@ -30,7 +30,10 @@ export interface PageOptions extends RangeOptions, CallOptions {
   readonly limit?: number | undefined;
   /** The `nextCursor` of the previous page. The range and level must be the same as for that page. */
   readonly cursor?: string | undefined;
-  /** The number of items to skip, 0 to 100000. Skipped keys are still listed. Cannot be combined with `cursor`. */
+  /**
+   * The number of items to skip, 0 to 100000. Skipped keys are still fetched, so large offsets are slow. Cannot be
+   * combined with `cursor`.
+   */
   readonly offset?: number | undefined;
 }
 
@@ -43,7 +46,7 @@ export interface ScanItem<T = unknown> {
   readonly value: T;
   /** The opaque version, as returned by `get`. */
   readonly version: string;
-  /** Receipt of the read of this key. */
+  /** Which replicas served the read of this key, and with what consistency guarantee. */
   readonly receipt: Receipt;
 }
 
@@ -78,7 +81,9 @@ export function pageItems({ limit = PAGE_ITEMS }: PageOptions): number {
 
 /** Returns the validated `limit` of a scan. Throws INVALID_ARGUMENT. */
 export function scanItems({ limit = Infinity }: ScanOptions): number {
-  return limit === Infinity ? limit : whole('limit', limit, 1, Number.MAX_SAFE_INTEGER, 'omit it to scan all keys');
+  return limit === Infinity
+    ? limit
+    : whole('limit', limit, 1, Number.MAX_SAFE_INTEGER, 'omit the limit to scan all keys');
 }
 
 /** Returns the validated `offset`, or undefined if there is none. Throws INVALID_ARGUMENT. */

@@ -25,7 +25,7 @@ export interface PagePlan {
   readonly skip: number;
   /** The deadline of the page, on the monotonic clock. */
   readonly deadlineMs: number;
-  /** A soft deadline, after which a partial page is returned if the position has advanced. */
+  /** A soft deadline, after which a partial page is returned if at least one key has been processed. */
   readonly hurryMs: number;
   readonly signal: AbortSignal | undefined;
 }
@@ -81,7 +81,7 @@ class PageReader {
     }
   }
 
-  /** Skips `plan.skip` items. Reads a key only if the listing leaves it unclear whether the key has a value. */
+  /** Skips `plan.skip` items. Reads a key only if the nodes' key lists leave it unclear whether the key has a value. */
   async #skip(): Promise<void> {
     for (let left = this.plan.skip; left > 0;) {
       const candidates = this.#listing.take(Math.min(left, LIST_BATCH_MAX));

@@ -52,9 +52,9 @@ export class SeenVersions {
   }
 
   /**
-   * Records an acknowledged write. A superseded write is ignored, because readers never see it. A write that reached
-   * every replica needs no tracking. Returns false if the write's ballot is below one that the session has seen, which
-   * means it will be overwritten although the replicas that accepted it do not know that yet.
+   * Records an acknowledged write, so that the session's later reads reflect it. Writes that already lost to a newer
+   * write or reached every replica need no tracking. Returns false if the session has seen a newer state of the key,
+   * which will overwrite this write.
    */
   wrote(key: string, isDelete: boolean, reply: MutateReply, replicas: number): boolean {
     const { accepted, version, receipt } = reply;
@@ -72,7 +72,8 @@ export class SeenVersions {
     const known = this.all.get(hash);
     const order = known === undefined ? 1 : compareBallots(standing.accepted, known.accepted);
     if (order > 0) this.all.set(hash, standing);
-    // With equal ballots, either the value has expired or both operations were accepted in one batch.
+    // Two states of a key share a Paxos ballot if the value has since expired, or if two writes were committed in one
+    // batch.
     else if (order === 0) this.all.set(hash, standing.absent ? { ...known!, absent: true } : standing);
   }
 }

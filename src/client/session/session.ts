@@ -139,7 +139,8 @@ export class Session {
   }
 
   /**
-   * Returns the highest ballot seen for the key. A consensus write must exceed it, even on a node that has not seen it.
+   * Returns the highest Paxos ballot that this session has seen for the key. The session's next write is ordered after
+   * it.
    */
   #seen(key: string): Ballot | undefined {
     return this.#seenVersions.of(key)?.accepted;

@@ -1,13 +1,14 @@
 /**
- * `update` with an `opId`, built from named writes (protocol rule 20), so that nodes need no support for it.
+ * Applies an `update` with an idempotency key (`opId`) at most once, using only idempotent writes (docs/protocol.md
+ * rule 20).
  *
- * A name stands for one fixed write, but an update may need several compare-and-sets. Every process therefore derives
- * the same sequence of names, called slots, from the opId, and uses a slot only after the cluster has confirmed that all
- * earlier slots failed. A slot's outcome is final, so at most one slot is ever applied.
+ * An idempotency key identifies one fixed write, but an update may need several compare-and-set attempts. Every process
+ * therefore derives the same sequence of idempotency keys, called slots, from the opId. A slot is used only after the
+ * cluster has confirmed that all earlier slots failed, so at most one is ever applied.
  *
- * Looking up an unused name binds the name to the key of the look-up. Binding a name to the marker key, which is never
- * written, sets a flag: on the opId itself, "this is an update"; on a slot, "`resolve` ended the sequence here". An SDK
- * that knows nothing of slots gets OP_MISMATCH from `resolve`, never a false `notApplied`.
+ * Looking up an unused idempotency key permanently ties it to the data key of the lookup. Tying it to a marker key,
+ * which is never written, serves as a flag. On the opId, the flag means "this is an update", so `resolve` in an older
+ * SDK gets OP_MISMATCH instead of a false `notApplied`. On a slot, it means "`resolve` has forbidden further attempts".
  *
  * Slot names and the marker key are a stored format: all SDK versions must derive the same ones.
  */
@@ -21,12 +22,18 @@ import type { MutateResult } from '../results.js';
 import { unusedVersion, type KeyRequests, type UpdateContext } from './key-requests.js';
 import { earlierOutcomeUnknown, hasCode, opIdUnavailable } from './update-errors.js';
 
-/** Starts with the key, so that every prefix grant for the key covers it. */
+/**
+ * Returns the auxiliary key used to track idempotent updates of `key`. It starts with `key`, so the same prefix
+ * permissions apply.
+ */
 function markerKey(key: string): string {
   return `${key}\0`;
 }
 
-/** Hashed, because an opId may already have the maximum length of a name. */
+/**
+ * Derives the idempotency key for attempt number `slot` of an update. The opId is hashed to stay within the length
+ * limit.
+ */
 function slotName(seal: CursorSigner, opId: string, slot: number): string {
   return `update/${seal.toText(seal.mac('fulcrum-update', new TextEncoder().encode(opId)))}/${slot}`;
 }
@@ -37,12 +44,14 @@ interface AppliedSlot {
   readonly isOwnValue: boolean;
 }
 
-/** One call's position in the sequence of slots. */
+/**
+ * Sends the write attempts of one `update` call, each under the next idempotency key derived from the call's `opId`.
+ */
 export class IdempotentUpdate {
   #slot = 0;
   #isMarked = false;
 
-  /** Throws INVALID_ARGUMENT. */
+  /** Throws INVALID_ARGUMENT if `key` is too long to take a one-byte suffix. */
   constructor(
     private readonly context: UpdateContext,
     private readonly key: string,
@@ -53,7 +62,10 @@ export class IdempotentUpdate {
     }
   }
 
-  /** Sends `mutation` in the first free slot, unless an earlier slot was applied. Rejects like a compare-and-set. */
+  /**
+   * Sends `mutation` under the update's next unused idempotency key. If an earlier attempt was applied, returns that
+   * result instead. Rejects like a compare-and-set.
+   */
   async write(requests: KeyRequests, mutation: Mutation): Promise<AppliedSlot> {
     if (!this.#isMarked && (await this.#outcome(requests, this.opId, markerKey(this.key))) !== undefined) {
       throw opIdUnavailable(this.key, this.opId);
@@ -72,7 +84,10 @@ export class IdempotentUpdate {
     }
   }
 
-  /** Returns the slot that another call applied, if any. Uses up one slot with a condition that cannot hold. */
+  /**
+   * Returns the result of an earlier call with the same opId, if one was applied. Probes with a write whose condition
+   * always fails.
+   */
   async findApplied(requests: KeyRequests): Promise<AppliedSlot | undefined> {
     try {
       return await this.write(requests, { kind: 'delete', expect: unusedVersion(this.context) });
@@ -82,7 +97,7 @@ export class IdempotentUpdate {
     }
   }
 
-  /** Returns the write that was applied under `name`, or undefined if none ever will be. */
+  /** Returns the write that was applied with the idempotency key `name`, or undefined if none ever will be. */
   async #outcome(requests: KeyRequests, name: string, key: string): Promise<MutateResult | undefined> {
     const found = await requests.lookUp({ name }, key).catch((error: unknown) => {
       if (hasCode(error, 'OP_MISMATCH')) throw opIdUnavailable(this.key, this.opId);
@@ -95,14 +110,14 @@ export class IdempotentUpdate {
     throw earlierOutcomeUnknown(this.key, this.opId, found);
   }
 
-  /** Callers must resolve the opId, not one of its slots. */
+  /** Replaces the internal per-attempt ID in `error.operation` with the caller's opId, which `client.resolve` needs. */
   #withOpId(error: unknown): unknown {
     if (!(error instanceof FulcrumError) || error.definite) return error;
     return new FulcrumError({ ...error.toJSON(), operation: this.opId }, { cause: error.cause });
   }
 }
 
-/** Resolves the opId of any write, including an update. `resolveName` resolves a single named write. */
+/** Determines the outcome of the write or update with this `opId`. `resolveName` looks up a single idempotency key. */
 export async function resolveOpId(
   seal: CursorSigner,
   key: string,
@@ -121,7 +136,8 @@ export async function resolveOpId(
   for (let slot = 0; ; slot += 1) {
     const name = slotName(seal, opId, slot);
     try {
-      // Ends the sequence if the slot is free.
+      // If this attempt's idempotency key is unused, the lookup reserves it, which blocks all further attempts of the
+      // update.
       return { ...(await resolveName(marker, name)), key };
     } catch (error) {
       if (!hasCode(error, 'OP_MISMATCH')) throw error;

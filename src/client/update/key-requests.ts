@@ -1,4 +1,4 @@
-/** The requests that updates send. */
+/** Sends the reads, conditional writes and outcome lookups that `client.update` needs. */
 import type { Level } from '../../core/level.js';
 import type { Mutation } from '../../core/register/operation.js';
 import type { Version } from '../../core/register/version.js';
@@ -19,12 +19,12 @@ export interface UpdateContext {
   readonly dispatch: Dispatch;
 }
 
-/** A state of the key. The value stays encoded, so that every function gets a copy of its own. */
+/** A key's value and version. The value stays encoded, so that each update callback decodes its own copy. */
 export interface Snapshot extends Omit<GetResult, 'value'> {
   readonly encoded: EncodedValue | undefined;
 }
 
-/** Returns a unique, well-formed version that no stored value has: its incarnation belongs to no process. */
+/** Returns a random, well-formed version that matches no stored value. */
 export function unusedVersion({ clock, random }: UpdateContext): Version {
   return {
     time: Math.max(1, Math.floor(clock.physicalMicros())),
@@ -40,7 +40,10 @@ interface Caller {
   readonly signal: AbortSignal | null;
 }
 
-/** Requests on behalf of updates with the same key and level. They last until the latest deadline, or until cancelled. */
+/**
+ * Sends requests shared by several `update` calls on one key. The requests time out at the latest of the calls'
+ * deadlines.
+ */
 export class KeyRequests {
   readonly #key: string;
   readonly #level: Level;
@@ -55,7 +58,7 @@ export class KeyRequests {
     this.#key = plan.key;
     this.#level = plan.level;
     this.#deadlineMs = callers.reduce((latest, { deadlineMs }) => Math.max(latest, deadlineMs), -Infinity);
-    // Signals are expensive, and a single caller without one ends only at the deadline of the request.
+    // An AbortController is expensive, so skip it for a single caller with no abort signal, which never cancels early.
     if (callers.length > 1 || signal !== null) this.#controller = new AbortController();
   }
 
@@ -82,7 +85,10 @@ export class KeyRequests {
     });
   }
 
-  /** Returns the outcome of a write. A write that has not been applied is fenced, and reported as CONDITION_FAILED. */
+  /**
+   * Looks up a write's outcome. A write that was not applied is blocked from applying later, and reported as
+   * CONDITION_FAILED.
+   */
   lookUp(sought: WriteRef, key = this.#key): ReturnType<Dispatch['look']> {
     return this.dispatch.look(key, sought, this.#level, { signal: this.#controller?.signal }, this.#deadlineMs);
   }

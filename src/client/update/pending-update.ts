@@ -9,7 +9,7 @@ import type { Snapshot, UpdateContext } from './key-requests.js';
 import type { Change, UpdateResult } from './types.js';
 import { timedOut } from './update-errors.js';
 
-/** A request with the same deadline gets this long to fail first, because its error names the cause. */
+/** Delays an update's generic timeout error, so that a request in flight can fail first with a more specific error. */
 const DEADLINE_GRACE_MS = 3 * TICK_MS;
 
 /** The arguments of a call, validated and copied when the call is made. */
@@ -29,16 +29,21 @@ export type ChangeOutcome =
   | { readonly kind: 'unchanged' }
   | { readonly kind: 'threw'; readonly error: unknown };
 
-/** One invocation of the function. Its outcome stays usable for as long as the key has `inputVersion`. */
+/**
+ * One run of the caller's update callback. Its result can be reused while the key's version is still `inputVersion`.
+ */
 export interface Invocation {
   inputVersion: string;
   readonly startedMs: number;
   outcome: ChangeOutcome | undefined;
-  /** Resolves when the function returns or the update settles. */
+  /** Resolves when the update callback returns, or when the `update` call ends first. */
   readonly ended: Promise<void>;
 }
 
-/** Returns the `expect` of a compare-and-set that replaces this state. */
+/**
+ * Returns the version that a compare-and-set must expect in order to replace this value, or `absent` if there is no
+ * value.
+ */
 export function expectedVersion({ found, version }: Snapshot): string {
   return found && version !== undefined ? version : 'absent';
 }
@@ -53,7 +58,10 @@ export class PendingUpdate {
   invocation: Invocation | undefined;
   /** The timeout or abort that ends this update. */
   interruption: FulcrumError | undefined;
-  /** Set while a request is in flight. The handler becomes responsible for settling an interrupted update. */
+  /**
+   * Handles a timeout or abort while a request is in flight. If set, it must see that the update is resolved or
+   * rejected.
+   */
   onInterrupt: (() => void) | undefined;
   readonly #timer: Timer;
   #resolve!: (result: UpdateResult) => void;
@@ -83,7 +91,7 @@ export class PendingUpdate {
     this.#submitTask(task);
   }
 
-  /** Starts the function on a private copy of `input`. */
+  /** Starts the caller's update callback on a private copy of `input`. */
   invoke(input: Snapshot): Invocation {
     let end: () => void;
     const invocation: Invocation = {
@@ -110,7 +118,10 @@ export class PendingUpdate {
     else this.onInterrupt();
   }
 
-  /** Reports the function's outcome. `state` is the state of the key right after this update. */
+  /**
+   * Resolves or rejects the `update` call with its callback's outcome. `state` is the key's state right after this
+   * update.
+   */
   complete(outcome: ChangeOutcome, state: Snapshot): void {
     if (outcome.kind === 'threw') this.fail(outcome.error);
     else if (outcome.kind === 'changed') this.succeed(true, outcome.value, state);
@@ -143,7 +154,7 @@ export class PendingUpdate {
     }
   }
 
-  /** A promise callback runs in the async context in which it was registered. */
+  /** Waits for the next task in a promise callback, which preserves the caller's AsyncLocalStorage context. */
   #awaitTask(): void {
     void new Promise<() => void>((resolve) => (this.#submitTask = resolve)).then((task) => {
       this.#awaitTask();

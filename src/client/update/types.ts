@@ -10,7 +10,7 @@ export type Change<T> = (value: T | undefined, read: GetResult<T>) => T | undefi
 
 export interface UpdateResult<T = unknown> {
   readonly key: string;
-  /** False if the function returned undefined, so that this update wrote nothing. */
+  /** False if the update callback returned undefined, so nothing was written. */
   readonly changed: boolean;
   /**
    * The key's value right after this update. Undefined if an earlier call with the same `opId` applied the update and
@@ -19,8 +19,11 @@ export interface UpdateResult<T = unknown> {
   readonly value: T | undefined;
   /** The opaque version of `value`. A compare-and-set that expects it succeeds only until `value` is replaced. */
   readonly version: string | undefined;
-  /** How many times the function ran. */
+  /** How many times the update callback ran, including retries after conflicts. */
   readonly attempts: number;
-  /** The receipt of the write, which several updates may share, or of the read if there was no write. */
+  /**
+   * The replicas and consistency guarantee of the write, or of the read if nothing was written. Batched updates share
+   * it.
+   */
   readonly receipt: Receipt;
 }

@@ -1,4 +1,4 @@
-/** The outcomes of consecutive update functions, committed with one compare-and-set. */
+/** Combines the results of consecutive `update` calls on one key and commits them with one compare-and-set. */
 import { FulcrumError } from '../../core/errors.js';
 import { KEEP_EXPIRY, type Mutation } from '../../core/register/operation.js';
 import { formatVersion, type Version } from '../../core/register/version.js';
@@ -17,12 +17,18 @@ interface Step {
   readonly state: Snapshot;
 }
 
-/** Updates that a batch does not settle stay in their queue for the next batch. */
+/**
+ * Updates of one key that are written together. Any update that is neither resolved nor rejected stays queued for the
+ * next batch.
+ */
 export class UpdateBatch {
-  /** The next update in the queue, if its function is still working on the last value of this batch. */
+  /** The next queued update, if its callback was given this batch's final value and has not returned yet. */
   successor: PendingUpdate | undefined;
   readonly #steps: Step[] = [];
-  /** Intermediate values are never stored, so they get versions that no compare-and-set can match. */
+  /**
+   * A placeholder version for the values between a batch's updates. They are never stored, so no compare-and-set may
+   * match it.
+   */
   readonly #intermediate: Version;
 
   constructor(
@@ -32,7 +38,7 @@ export class UpdateBatch {
     this.#intermediate = unusedVersion(context);
   }
 
-  /** The input of the next function. */
+  /** The key's state after the updates batched so far, which is passed to the next update callback. */
   get state(): Snapshot {
     return this.#steps.at(-1)?.state ?? this.stored;
   }
@@ -48,7 +54,7 @@ export class UpdateBatch {
       const version = formatVersion({ ...this.#intermediate, index: this.#steps.length });
       state = { ...state, found: true, encoded: outcome.encoded, version, expiresAtMs: this.#expiry(ttlMs) };
     } else if (this.isEmpty && idempotent === undefined) {
-      // The function saw the stored value, so its outcome depends on no write.
+      // The callback saw the stored value and changed nothing, so the update can finish without waiting for a write.
       return update.complete(outcome, state);
     }
     this.#steps.push({ update, outcome, state });
@@ -74,7 +80,7 @@ export class UpdateBatch {
       if (!(error instanceof FulcrumError)) throw error;
       this.#failInterrupted(writers, error);
       if (hasCode(error, 'CONDITION_FAILED', 'TOO_OLD')) return this.#conflict(error);
-      // ABORTED is the error of the interrupted updates only.
+      // ABORTED means that one update cancelled the shared write. The other updates stay queued and are retried.
       if (error.code !== 'ABORTED') for (const update of writers) update.fail(error);
     } finally {
       for (const update of writers) update.onInterrupt = undefined;
@@ -83,8 +89,8 @@ export class UpdateBatch {
   }
 
   /**
-   * A timeout or abort of one writer cancels the request, whose error says whether the write was sent. If it was, the
-   * other writers look up its outcome.
+   * Sends the write that the batched updates share. If one update times out or is aborted, the request is cancelled. If
+   * the write was already sent by then, its outcome is looked up for the remaining updates.
    */
   async #write(writers: readonly PendingUpdate[]): Promise<MutateResult> {
     try {
@@ -112,7 +118,10 @@ export class UpdateBatch {
     throw hasCode(found, 'CONDITION_FAILED', 'LEVEL_NOT_MET') ? found : sharedOutcomeUnknown(key, operation, found);
   }
 
-  /** A function that throws or returns undefined may be reacting to its own earlier effect, so that is checked too. */
+  /**
+   * Commits an update that has an idempotency key. Checks whether an earlier call applied the update even if the
+   * callback threw or changed nothing, because the callback may have seen the already updated value.
+   */
   async #commitOnce({ update, outcome }: Step, idempotent: IdempotentUpdate): Promise<void> {
     const requests = this.#requests([update]);
     const applied = await (outcome.kind === 'changed'
@@ -132,7 +141,9 @@ export class UpdateBatch {
     return requests;
   }
 
-  /** The last `ttlMs` wins, as it would if each update were written separately. */
+  /**
+   * Builds the batch's conditional write. The last update that sets `ttlMs` decides the TTL, as with separate writes.
+   */
   #mutation(writers: readonly PendingUpdate[]): Mutation {
     const { bytes, encoding } = this.state.encoded!;
     const expect = expectationOf(expectedVersion(this.stored));

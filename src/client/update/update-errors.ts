@@ -40,7 +40,9 @@ export function tooManyAttempts(key: string, attempts: number, cause?: FulcrumEr
   return new FulcrumError({ ...details, currentVersion, receipt }, { cause });
 }
 
-/** Replaces `interruption`, a timeout or an abort, if the write had been sent by then. */
+/**
+ * Returns the error for an update that timed out or was aborted after its write was sent, and so may have been applied.
+ */
 export function interruptedInFlight(
   key: string,
   interruption: FulcrumError,

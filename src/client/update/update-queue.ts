@@ -1,4 +1,7 @@
-/** The pending updates of one key. Each round reads the key, runs the functions in order, and commits them together. */
+/**
+ * Queues the `update` calls of one key. Repeatedly reads the key, runs the queued callbacks in order, and writes the
+ * result.
+ */
 import { exponentialBackoffMs } from '../../core/backoff.js';
 import { pause } from '../calls/aborts.js';
 import { KeyRequests, type Snapshot, type UpdateContext } from './key-requests.js';
@@ -6,15 +9,23 @@ import { expectedVersion, type Invocation, type PendingUpdate } from './pending-
 import { UpdateBatch } from './update-batch.js';
 import { timedOut, tooManyAttempts } from './update-errors.js';
 
-/** Must not exceed VERSION_INDEX_MAX, because intermediate versions are numbered by step. */
+/**
+ * The maximum number of updates per batch. Each gets its own version index, so this must not exceed VERSION_INDEX_MAX.
+ */
 const BATCH_UPDATES_MAX = 10_000;
-/** How long a round runs functions before it commits. Conflicts shorten the slice, or faster writers would always win. */
+/**
+ * Bounds on the time spent running update callbacks before their batch is written. The time is halved after a write
+ * conflict, so that faster clients do not always win.
+ */
 const SLICE_MIN_MS = 2;
 const SLICE_MAX_MS = 100;
 /** Bounds of the exponential backoff, with full jitter, after a conflict. */
 const BACKOFF_MIN_MS = 2;
 const BACKOFF_MAX_MS = 1_000;
-/** A write is sent only with this much time left, plus twice the duration of the previous write. */
+/**
+ * The time that must remain before an update's deadline for its write to be sent. Twice the last write's duration is
+ * added.
+ */
 const WRITE_RESERVE_MS = 50;
 /** The largest share of an update's timeout that is reserved for its write. */
 const WRITE_RESERVE_SHARE = 0.25;
@@ -22,7 +33,7 @@ const WRITE_RESERVE_SHARE = 0.25;
 export class UpdateQueue {
   /** The pending updates, in call order. */
   readonly #updates = new Set<PendingUpdate>();
-  /** Updates whose function is so slow that later updates may overtake them until it returns. */
+  /** Updates with a very slow callback. Later updates may run ahead of them until the callback returns. */
   readonly #stalled = new Set<PendingUpdate>();
   #endBackoff: (() => void) | undefined;
   #isRunning = false;
@@ -69,7 +80,8 @@ export class UpdateQueue {
   }
 
   async #runRound(): Promise<void> {
-    // Members are chosen before the read, so that no function sees a value older than its call.
+    // Choose the batch's updates before reading the key, so that no update sees a value that was read before it was
+    // called.
     const members = this.#nextMembers();
     try {
       if (members.length === 0) return;
@@ -100,7 +112,7 @@ export class UpdateQueue {
     return members;
   }
 
-  /** Reads the key. The read is cancelled once every member has timed out or been aborted. */
+  /** Reads the key for a batch of updates. The read is cancelled once all of them have timed out or been aborted. */
   async #read(members: readonly PendingUpdate[]): Promise<Snapshot> {
     const requests = new KeyRequests(this.context.dispatch, members);
     let waiting = members.length;
@@ -118,7 +130,10 @@ export class UpdateQueue {
     }
   }
 
-  /** Runs the members' functions in order, until all have returned or the batch is due. */
+  /**
+   * Runs the updates' callbacks in order and adds their results to the batch, until all are done or the time limit is
+   * reached.
+   */
   async #fill(batch: UpdateBatch, members: readonly PendingUpdate[]): Promise<void> {
     let dueMs = this.#nowMs + this.#sliceMs;
     for (const update of members) {
@@ -137,7 +152,10 @@ export class UpdateQueue {
     }
   }
 
-  /** Reuses an invocation from an earlier round if its input is still current. Returns undefined if the update ended. */
+  /**
+   * Runs the update's callback, or reuses an earlier run that had the same input. Returns undefined if the update has
+   * ended.
+   */
   #invoke(update: PendingUpdate, input: Snapshot): Invocation | undefined {
     if (!this.#checkDeadline(update)) return undefined;
     if (update.invocation?.inputVersion === expectedVersion(input)) return update.invocation;
@@ -146,7 +164,10 @@ export class UpdateQueue {
     return undefined;
   }
 
-  /** Waits for a function, but only until it has used half of the time that another update had left. */
+  /**
+   * Waits for an update's callback. If the wait uses half of another update's remaining time, lets later updates go
+   * first.
+   */
   async #awaitOrStall(update: PendingUpdate, invocation: Invocation): Promise<void> {
     do {
       await pause(this.context.clock, SLICE_MAX_MS, undefined, invocation.ended);
@@ -177,7 +198,7 @@ export class UpdateQueue {
     await pause(clock, random.unit() * boundMs, undefined, emptied);
   }
 
-  /** Fails an update whose write would probably end with an unknown outcome. Returns whether it is still pending. */
+  /** Fails an update that has too little time left to complete a write. Returns whether the update is still pending. */
   #checkDeadline(update: PendingUpdate): boolean {
     if (!update.isSettled && this.#nowMs >= this.#sendByMs(update)) update.fail(timedOut(this.key));
     return !update.isSettled;

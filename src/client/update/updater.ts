@@ -24,7 +24,7 @@ export class Updater {
     private readonly context: UpdateContext,
   ) {}
 
-  /** Throws if the call is refused before it is queued. */
+  /** Queues an update. Throws synchronously if it is invalid or aborted, or if the client is closed or overloaded. */
   run<T>(key: string, change: Change<T>, options: UpdateOptions): Promise<UpdateResult<T>> {
     const plan = this.#plan(key, change as Change<unknown>, options);
     const signal = signalOf(options);

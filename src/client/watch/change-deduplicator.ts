@@ -14,8 +14,11 @@ interface DeliveredState {
 }
 
 /**
- * `news`: to be delivered. `known`: already delivered. `early`: a majority answered, and has not accepted the change.
- * `failed`: no majority answered, which says nothing about the change.
+ * The result of reading a key that a node reported as changed.
+ * - `news`: the read found a new state, which must be delivered to the watcher.
+ * - `known`: the state was already delivered.
+ * - `early`: the change has not reached a majority of replicas yet.
+ * - `failed`: too few replicas answered.
  */
 export type ReadOutcome =
   | { readonly kind: 'news'; readonly result: GetResult }
@@ -38,11 +41,11 @@ export class ChangeDeduplicator {
   }
 
   /**
-   * Reads a key. Rejects if a retry cannot help.
+   * Reads a changed key and decides whether its state is new to the watcher. Rejects only with non-retryable errors.
    *
-   * @param change - the ballot that the read must reflect; none for a snapshot
-   * @param isLast - accept an older state. A write that never reached a majority can hide an acknowledged one in a
-   * node's log, and a purged deletion has no ballot.
+   * @param change - the Paxos ballot of the reported change, or NO_BALLOT when scanning current values
+   * @param isLast - true on the final retry, which accepts a state older than `change`. The reported write may never
+   * reach a majority, or may be a deletion whose tombstone was purged.
    */
   async look(key: string, change: Ballot, isLast = false): Promise<ReadOutcome> {
     try {

@@ -32,7 +32,9 @@ interface ChangeStreamsEvents {
   begun(): void;
   /** Called when changes may have been missed and cannot be replayed. */
   broken(): void;
-  /** Access is denied, or too few nodes of a working cluster are reachable. Repeats until that ends, or `stop()`. */
+  /**
+   * Called repeatedly while access is denied, or while the cluster works but this client can stream from too few nodes.
+   */
   refused(reason: Error): void;
 }
 
@@ -47,7 +49,7 @@ export class ChangeStreams {
   readonly #routes = new StreamRoutes();
   #probe: IsolationProbe | undefined;
   #lastError: Error | undefined;
-  /** Whether the open streams include a node of every majority. */
+  /** Whether enough streams are open to see every write that reaches a majority of its replicas. */
   #isConnected = false;
   #heardAtMs: number | undefined;
 
@@ -69,7 +71,9 @@ export class ChangeStreams {
     return this.#coverage.places;
   }
 
-  /** Wall-clock time of the last message received while enough streams were open. */
+  /**
+   * The wall-clock time of the last message received while the watch was connected to enough nodes to miss no change.
+   */
   get heardAtMs(): number | undefined {
     return this.#heardAtMs;
   }
@@ -79,14 +83,17 @@ export class ChangeStreams {
     return this.#isBegun && this.#coverage.isRead(this.#deps.nodes.ring.callersHomes);
   }
 
-  /** Opens the missing streams at their last positions, and schedules the next check. */
+  /**
+   * Opens a change stream to each node that has none, resuming at its last position, and schedules itself to run again.
+   */
   start(): void {
     this.#timer?.cancel();
     this.#timer = this.#deps.clock.setTimer(POLL_MS, () => this.start());
     const { members } = this.#deps.nodes;
     for (const node of [...this.#streams.keys()]) if (members.every(({ id }) => id !== node)) this.#leave(node);
     const nowMs = this.#deps.clock.monotonicMs();
-    // A first attempt at a connected node counts as reachable, however long a busy process takes to open the stream.
+    // A connected node counts as reachable until opening its stream fails, because a busy process can be slow to open
+    // streams.
     const unreachable = members
       .filter(({ id, pipe }) => !this.#isOpen(id) && (pipe?.open !== true || this.#routes.hasFailed(id)))
       .map(({ id }) => id);
@@ -147,7 +154,7 @@ export class ChangeStreams {
       page: (page) => {
         if (!isCurrent()) return;
         if (stream.isOpen) return this.#onPage(node, page);
-        // A load balancer chose another node. The next poll tries again.
+        // The stream reached the wrong node, through a load balancer. Close it; the periodic check will reconnect.
         if (!isLogOf(page, node)) return this.#failed(node);
         stream.isOpen = true;
         this.#routes.opened(node, address);
@@ -177,13 +184,15 @@ export class ChangeStreams {
   }
 
   #opened(node: string, { log, position, end }: ChangePage): void {
-    // This node's log has a gap that the other logs must cover. Reopen their streams to learn their current ends.
+    // If this node's change log has a gap, the missed changes must come from the other nodes. Reopen their streams to
+    // learn how far their logs must be read.
     if (this.#coverage.opened(node, { log, position }, end)) {
       for (const other of [...this.#streams.keys()]) if (other !== node) this.#leave(other);
       this.start();
     } else this.#checkCoverage();
     this.#noteHeard();
-    // Notify the watcher, because an idle node sends nothing more until its next heartbeat.
+    // Wake the watcher with an empty change list so that it sees the new position. An idle node would not wake it until
+    // the next heartbeat.
     this.#events.changed([]);
   }
 

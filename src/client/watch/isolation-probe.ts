@@ -6,15 +6,22 @@ import { FulcrumError } from '../../core/errors.js';
 import type { SharedReads } from './shared-reads.js';
 
 const PROBE_INTERVAL_MS = 5_000;
-/** The number of positive probes required. Several give the client time to reconnect to restarted nodes. */
+/**
+ * How many probe reads must show that an unreachable node is running before the watch fails. Requiring several gives
+ * the client time to reconnect to a restarted node.
+ */
 const CONFIRMATIONS = 3;
 
-/** A new instance is created for each period in which too few streams are open. */
+/**
+ * Detects whether nodes that this client cannot stream from are still serving requests. Use a new instance per outage.
+ */
 export class IsolationProbe {
   #probes = 0;
   #confirmations = 0;
 
-  /** @param prefix - start of the watched range, which the user is most likely allowed to read */
+  /**
+   * @param prefix - the prefix for probe keys. Pass the start of the watched range, which the user can probably read.
+   */
   constructor(
     private readonly reads: Pick<SharedReads, 'read'>,
     private readonly prefix: string,
@@ -35,7 +42,8 @@ export class IsolationProbe {
       const { receipt } = (await this.reads.read(`${this.prefix}~probe${this.#probes}`)).result;
       if (receipt.replicas.some((node) => unreachable.includes(node))) this.#confirmations += 1;
     } catch (error) {
-      // If the probe is not permitted, an outage cannot be established, and failing is the safe choice.
+      // After a permanent error, such as denied access, assume that the nodes are up: failing the watch is safer than
+      // missing writes.
       if (!(error instanceof FulcrumError) || !error.retryable) this.#confirmations += 1;
     }
   }

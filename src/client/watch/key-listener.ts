@@ -5,6 +5,6 @@ export interface KeyListener {
   changed(changes: readonly KeyChange[]): void;
   /** Called at the start and after a gap in the streams: any key may have changed without being reported. */
   missed(): void;
-  /** Changes are not being reported. Called repeatedly for as long as that lasts. */
+  /** Called repeatedly while an error prevents changes from being reported. */
   failed?(reason: Error): void;
 }

@@ -4,7 +4,7 @@ import type { NodePool } from '../nodes/node-pool.js';
 
 type Members = NodePool['members'];
 
-/** Consecutive failures after which attempts through the seed address back off. */
+/** The number of consecutive failures to reach a node through a seed address before retries slow down. */
 const EAGER_ATTEMPTS = 10;
 const BACKOFF_MS = 5_000;
 
@@ -15,13 +15,13 @@ export class StreamRoutes {
   #hasBalancer = false;
 
   /**
-   * Returns undefined if the node is not worth trying now. The client's connection detects when a node is back, so
-   * thousands of watches do not each dial a node that is down.
+   * Returns the address for a node's change stream, or undefined if no attempt should be made now. A node that is down
+   * is not dialed until the client's main connection to it recovers, so thousands of watches do not each keep retrying.
    *
-   * @param isNeeded - whether too few streams are open
+   * @param isNeeded - true if the watch could miss changes without more streams
    */
   addressOf({ id, pipe }: Members[number], members: Members, isNeeded: boolean, nowMs: number): string | undefined {
-    // If the node rejects the token, the stream fails with that error and reports it to the application.
+    // Also dial a node that rejected the client's credentials, so that the watch fails with the authentication error.
     if (pipe !== undefined && (pipe.open || isAuthFailure(pipe.problem))) return pipe.address;
     if (!isNeeded && !this.#hasBalancer) return undefined;
     const { count = 0, atMs = 0 } = this.#failures.get(id) ?? {};

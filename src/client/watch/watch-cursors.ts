@@ -7,8 +7,8 @@ import type { CursorSigner } from '../../ports/cursor-signer.js';
 import { refuse } from '../calls/settings.js';
 
 /**
- * How long a cursor is valid. It is shorter than the tombstone grace period (G in docs/protocol.md rule 17) by more
- * than the clock skew, because older deletions may have been purged.
+ * How long a watch cursor is valid. It must expire before tombstones are purged (docs/protocol.md rule 17), even with
+ * clock skew, or a resumed watch could miss deletions.
  */
 export const CURSOR_LIFETIME_MS = 3 * 3_600_000;
 

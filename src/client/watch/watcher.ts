@@ -26,9 +26,8 @@ const READ_CONCURRENCY = 100;
 const REREAD_MIN_MS = 10;
 const REREAD_MAX_MS = 1_000;
 /**
- * After this many successful QUORUM reads without the change, only a minority has accepted it, and the majority's
- * state is delivered. If the change spreads later, the nodes that receive it report it again.
- * Failed reads do not count: they are retried without limit.
+ * How many successful QUORUM reads may miss a reported change before the watch delivers the majority's state instead.
+ * If the change reaches more replicas later, they report it again. Failed reads are retried without limit.
  */
 const REREADS_MAX = 12;
 const LISTING_TIMEOUT_MS = 10_000;
@@ -51,7 +50,7 @@ interface PromiseEnds {
 
 interface Waiting {
   readonly accepted: Ballot;
-  /** Successful reads that did not reflect the change. */
+  /** The number of successful reads of the key that did not yet show the reported change. */
   readonly looks: number;
   readonly failures: number;
 }
@@ -89,7 +88,10 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   readonly #onEnd: () => void;
   readonly #startedAtMs: number;
   #waiting = new Map<string, Waiting>();
-  /** Keys that must be read again, with their retry timers. They hold the cursor back. */
+  /**
+   * Changed keys that must be read again, with their retry timers. The watch's cursor does not advance while any
+   * remain.
+   */
   readonly #early = new Map<string, { readonly change: Waiting; readonly timer: Timer }>();
   #snapshot: Snapshot | undefined;
   /** The change log positions up to which all changes have been delivered. */
@@ -126,8 +128,8 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   }
 
   /**
-   * A cursor that resumes after every change returned so far, even if there was none. Await `begun` first: an earlier
-   * cursor resumes with a snapshot.
+   * A cursor for resuming the watch after the changes delivered so far. Await `begun` first: a cursor taken before then
+   * makes the resumed watch scan the whole range.
    */
   get cursor(): string {
     const known = { places: this.#positions ?? new Map(), through: this.#snapshot?.through };
@@ -169,7 +171,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     this.#wake();
   }
 
-  /** Keeps the newest change of each key. */
+  /** Queues a changed key for reading and delivery. If the key is already queued, the newer change is kept. */
   #enqueue(key: string, change: Waiting): void {
     const queued = this.#waiting.get(key);
     if (queued === undefined || compareBallots(change.accepted, queued.accepted) > 0) this.#waiting.set(key, change);
@@ -274,10 +276,10 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     if (places !== undefined && this.#positions !== undefined && this.#early.size === 0) this.#positions = places;
   }
 
-  /** Schedules another read unless this one settled the change. */
+  /** Schedules another read of the key if the last read failed or did not yet show the reported change. */
   #scheduleReread(key: string, change: Waiting, { kind }: ReadOutcome): void {
     const pending = this.#early.get(key);
-    // A lagging node reported an older change. The retry of the newer one covers both.
+    // A re-read is already scheduled for a newer change of this key, and it also covers this older change.
     if (pending !== undefined && compareBallots(pending.change.accepted, change.accepted) > 0) return;
     pending?.timer.cancel();
     this.#early.delete(key);
@@ -326,7 +328,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
     }
   }
 
-  /** Discards the listing and pauses. The next listing resumes after the last delivered key. */
+  /** Waits before retrying a failed scan of the watched range. The retry resumes after the last delivered key. */
   #listAgain(snapshot: Snapshot): Promise<void> {
     snapshot.listing = undefined;
     return pause(this.#deps.clock, REREAD_MAX_MS, this.#end.signal);

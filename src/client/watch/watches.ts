@@ -23,7 +23,7 @@ interface WatchesDeps extends Omit<WatcherDeps, 'cursors' | 'reads'> {
 }
 
 const EVERY_KEY = { from: '', to: '' };
-/** Open watches per client. Each holds one stream to every node. */
+/** The maximum number of open watches per client. Each watch holds one stream to every node. */
 export const WATCHES_MAX = 16_000;
 const TOO_MANY =
   `this client has reached its limit of ${WATCHES_MAX} open watches. The watch was not started. ` +
@@ -42,7 +42,10 @@ export class Watches {
     this.#reads = new SharedReads(parts.dispatch, parts.codec);
   }
 
-  /** Throws INVALID_ARGUMENT, OVERLOADED at the limit, or UNAVAILABLE after `close()`. */
+  /**
+   * Starts a watch. Throws INVALID_ARGUMENT for bad options, OVERLOADED for too many watches, or UNAVAILABLE after
+   * `close()`.
+   */
   begin(options: WatchOptions): Watcher {
     checkOptions('watch', options, WATCH);
     if (this.#isClosed) throw permanentRefusal('UNAVAILABLE', CLOSED);
