@@ -14,7 +14,7 @@ import { isSamePair, type Pair, type PlacedToxic } from './network.js';
 import { healAllFaults } from './heal-cluster.js';
 
 const PARTITION = 'partition';
-/** The label for each toxic type. */
+/** The name under which each type of Toxiproxy fault (toxic) is installed on the proxies. */
 const LABELS = { latency: 'latency', bandwidth: 'bandwidth', reset_peer: 'resets' } as const;
 
 export class ChaosControls {
@@ -75,7 +75,7 @@ export class ChaosControls {
     if (fault !== undefined) await confirmed(fault);
   }
 
-  /** Removes the toxics of this type from the matching links, regardless of their label. */
+  /** Removes every Toxiproxy fault (toxic) of this type from the links that `isMeant` selects. */
   async #clear(type: PlacedToxic['type'], isMeant: (way: Pair) => boolean): Promise<void> {
     const { network } = this.target;
     const doomed = (await network.toxics()).filter((toxic) => toxic.type === type && isMeant(toxic));

@@ -11,7 +11,7 @@ import type { ChosenToxiproxy, ToxiproxyKind } from './toxiproxy/toxiproxy-choic
 
 export interface ChaosFile {
   readonly kind: ToxiproxyKind;
-  /** http://host:port of the API. */
+  /** The URL of the Toxiproxy HTTP API. */
   readonly url: string;
   /** The server process, if it was started for this cluster. */
   readonly process?: ProcessIdentity | undefined;
@@ -22,9 +22,9 @@ export async function writeChaosFile(cluster: ClusterFile, { kind, url, process 
   await writeFileAtomic(fileOf(cluster), `${JSON.stringify({ kind, url, ...started })}\n`);
 }
 
-/** Returns undefined if the cluster has no proxies. */
+/** Reads the cluster's chaos.json. Returns undefined if the cluster has no proxies or the file is unreadable. */
 export function readChaosFile(cluster: ClusterFile): ChaosFile | undefined {
-  // The file may be left over from an earlier start of the same cluster.
+  // If no node connects through a proxy, any chaos.json is left over from an earlier start and must be ignored.
   if (cluster.topology.nodes.every(({ dial }) => dial === undefined)) return undefined;
   try {
     return JSON.parse(readFileSync(fileOf(cluster), 'utf8')) as ChaosFile;

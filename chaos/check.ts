@@ -1,4 +1,4 @@
-/** Runs all checkers over one history. */
+/** Runs all consistency checkers over a recorded history of client operations. */
 import { checkConvergence, type ReplicaDump } from './checkers/convergence.js';
 import { coverageProblem } from './checkers/coverage.js';
 import { checkDefiniteFailures } from './checkers/definite-failures.js';
@@ -19,11 +19,11 @@ export type { Counterexample, Outcome, Verdict, Violation } from './checkers/ver
 export interface CheckOptions {
   /** Maximum number of search states per key before the key is reported as undecided. Default: 300,000. */
   readonly budget?: number;
-  /** The replication factor. If omitted, receipts are not checked. */
+  /** The replication factor. If omitted, the acknowledgement counts and guarantees in receipts are not validated. */
   readonly replicas?: number;
-  /** The replicas that had each version on disk when its receipt was issued. */
+  /** For each written version, the replicas that had it on disk when the write was acknowledged. */
   readonly copies?: readonly DurableCopies[];
-  /** Writes listed in the conflict ledger. These do not count as lost. */
+  /** Writes that the cluster reported as discarded by conflict resolution. The checkers do not count them as lost. */
   readonly discarded?: readonly DiscardedWrite[];
   /** Each node's records after healing and repair. If omitted, convergence is not checked. */
   readonly dumps?: readonly ReplicaDump[];
@@ -91,7 +91,7 @@ export function check(history: readonly HistoryEvent[], options: CheckOptions = 
   return undecidedIf(result, coverageProblem(operations, verdicts));
 }
 
-/** Downgrades a `valid` result if there is a reason why it proves nothing. */
+/** Changes a `valid` verdict to `undecided` if `reason` is set. The reason says why the run proves nothing. */
 export function undecidedIf(result: CheckResult, reason: string | undefined): CheckResult {
   return reason === undefined || result.verdict !== 'valid' ? result : { ...result, verdict: 'undecided', reason };
 }

@@ -30,7 +30,8 @@ export async function healAllFaults(target: HealTarget): Promise<void> {
   );
   const waitOptions = { timeoutMs: RECONNECT_TIMEOUT_MS, all: true } as const;
   if (await awaitLinks(targets, waitOptions)) {
-    // Check twice: a node may not have noticed yet that healing closed its partitioned connections.
+    // Wait and check again: removing a partition closes the affected connections, and a node may still report them as
+    // up.
     await sleep(NOTICE_MS);
     if (await awaitLinks(targets, waitOptions)) return;
   }

@@ -5,7 +5,7 @@ import type { GetResult, MutateResult } from '../src/client/results.js';
 import { FulcrumError } from '../src/core/errors.js';
 import type { HistoryEvent, HistoryKind, HistoryReceipt } from './history.js';
 
-/** The request fields of an invoke event. */
+/** The request fields that a history records when an operation starts. */
 export interface InvokeFields extends Pick<HistoryEvent, 'value' | 'expect' | 'op' | 'named' | 'ttlMs' | 'final'> {
   /** The write inherits the expiry of the value that it replaces. */
   readonly keepExpiry?: boolean;
@@ -58,7 +58,10 @@ export class HistoryWriter {
     return { succeeded: freed(begun.succeeded), failed: freed(begun.failed) };
   }
 
-  /** Records a read that began at `sinceMs`. It needs a new process, because a free one may have been busy since then. */
+  /**
+   * Records a finished read that began at `sinceMs`. It gets a new process name, because one process's operations must
+   * not overlap and any existing name may have been in use since then.
+   */
   completedRead(key: string, result: ReadResult, sinceMs: number): void {
     this.#beginAs(this.#newSlot(), sinceMs, key, 'get').succeeded(result);
   }
@@ -82,7 +85,10 @@ export class HistoryWriter {
     };
   }
 
-  /** Checkers let a value disappear only if its own write has a TTL, so an inherited TTL is recorded again. */
+  /**
+   * Fills in the TTL of a write that keeps the previous expiry. Otherwise the checkers would treat the expiry as data
+   * loss.
+   */
   #withTtl(key: string, { keepExpiry = false, ...asked }: InvokeFields): InvokeFields {
     const ttls = ttlsOf.get(this.events);
     const ttlMs = keepExpiry ? ttls?.get(key) : asked.ttlMs;
@@ -106,8 +112,8 @@ function read({ found, value, version, unchanged = false, receipt }: ReadResult)
 }
 
 /**
- * Returns the fields of a write's `ok` event. Only linearizable and session writes record their version, because a
- * last-writer-wins write gets a second version if it falls back to a prepare round.
+ * Returns the history fields of a successful write. Only linearizable and session writes record their version, because
+ * a last-writer-wins write gets a second version if the node retries it through consensus.
  */
 function written({ existed, version, receipt }: MutateResult, inSession: boolean): Partial<HistoryEvent> {
   const before = existed === undefined ? {} : { existed };
@@ -145,7 +151,10 @@ function withoutVersion({ version: _, ...rest }: HistoryReceipt): HistoryReceipt
 const LABEL_LENGTH_MAX = 64;
 const codec = new MsgpackValueCodec();
 
-/** Converts a value for a history: short strings stay unchanged, other scalars get parentheses, the rest is hashed. */
+/**
+ * Converts a value to the string stored in a history. Short strings stay unchanged; numbers, booleans and null are put
+ * in parentheses; anything else is hashed.
+ */
 export function labelOf(value: unknown): string {
   if (typeof value === 'string' && value.length <= LABEL_LENGTH_MAX) return value;
   if (value === null || ['number', 'boolean', 'bigint'].includes(typeof value)) return `(${String(value)})`;

@@ -23,13 +23,13 @@ export type EventType = (typeof EVENT_TYPES)[number];
 const HISTORY_KINDS = ['get', 'put', 'cas', 'create', 'delete'] as const;
 export type HistoryKind = (typeof HISTORY_KINDS)[number];
 
-/** A recorded receipt. Only `guarantee` is required; other fields are checked if present. */
+/** The consistency metadata (receipt) returned with an operation. Only `guarantee` is required in a history. */
 export type HistoryReceipt = { readonly guarantee: Guarantee } & Partial<Omit<Receipt, 'guarantee'>>;
 
 export interface HistoryEvent {
   readonly type: EventType;
   readonly process: string;
-  /** Milliseconds, monotonic. */
+  /** When the event occurred, in milliseconds on a monotonic clock. */
   readonly time: number;
   readonly key: string;
   readonly kind: HistoryKind;

@@ -18,7 +18,7 @@ export function isSamePair(one: Pair, other: Pair): boolean {
 
 /** The proxy through which `from` connects to `to`. */
 interface Path extends Pair {
-  /** host:port to dial. */
+  /** The host:port on which the proxy listens. */
   readonly address: string;
 }
 
@@ -55,7 +55,7 @@ interface ListedProxy {
   }[];
 }
 
-/** A proxy and the stream of it that carries data in one direction. */
+/** One direction of traffic (upstream or downstream) through one proxy. */
 interface Stream {
   readonly proxy: string;
   readonly stream: ToxicDirection;
@@ -93,7 +93,7 @@ export class Network {
       upstream: upstream(from, nodeNamed(topology, to)),
       enabled: true,
     }));
-    // A proxy with another upstream belonged to a removed node of the same name; populate replaces it.
+    // Also recreate any proxy that points to the wrong address: it belonged to a removed node with the same name.
     const missing = wanted.filter((proxy) => existing.get(proxy.name) !== proxy.upstream);
     if (missing.length > 0) await asked(url, new Toxiproxy(url).populate(missing));
     return Network.attach(url, topology);
@@ -110,10 +110,10 @@ export class Network {
     return new Network(url, topology, paths);
   }
 
-  /** The address at which `from` dials `to`. */
+  /** Returns the address of the proxy through which `from` connects to `to`. */
   address(from: string, to: string): string {
     const path = this.paths.find((one) => isSamePair(one, { from, to }));
-    if (path === undefined) throw new Error(`there is no path from ${from} to ${to}`);
+    if (path === undefined) throw new Error(`there is no proxy for connections from ${from} to ${to}`);
     return path.address;
   }
 
@@ -142,7 +142,7 @@ export class Network {
     );
   }
 
-  /** Removes toxics, optionally only those with this label or on this directed link. */
+  /** Removes Toxiproxy faults (toxics): all of them, or only those with this label or on this directed link. */
   async remove(label?: string, from?: string, to?: string): Promise<void> {
     const within = from === undefined || to === undefined ? undefined : this.#streams(from, to);
     const proxies = await proxiesOf(this.url, this.#cluster);
@@ -155,7 +155,9 @@ export class Network {
     await Promise.all(doomed.map((path) => asked(this.url, this.#toxiproxy.api.delete(path))));
   }
 
-  /** Returns the active toxics. A node-to-node toxic is listed once, although it is installed on two proxies. */
+  /**
+   * Returns the active Toxiproxy faults. A node-to-node fault is listed once, although it is installed on two proxies.
+   */
   async toxics(): Promise<PlacedToxic[]> {
     const proxies = await proxiesOf(this.url, this.#cluster);
     const placed = proxies.flatMap(({ name, toxics }) =>
@@ -226,7 +228,9 @@ function lost(url: string, why: string, cause?: unknown): FulcrumError {
   return new FulcrumError({ code: 'UNAVAILABLE', message, definite: false, retryable: true }, { cause });
 }
 
-/** Describes a toxic, such as `cut` or `+20 ms ± 5 ms`, with the percentage of connections if it is below 100. */
+/**
+ * Describes a network fault, such as `cut` or `+20 ms ± 5 ms`. Adds a percentage if only some connections are affected.
+ */
 export function toxicText({ type, attributes, toxicity }: PlacedToxic): string {
   const share = toxicity < 1 ? ` for ${Math.round(toxicity * 100)} %` : '';
   return `${effectText(type, attributes)}${share}`;

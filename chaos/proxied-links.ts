@@ -36,7 +36,7 @@ export class ProxiedLinks {
     return new ProxiedLinks(toxiproxy, janitor, upstream);
   }
 
-  /** The proxies of the last {@link rewire}. */
+  /** The cluster's current proxies. Throws if {@link rewire} has not created them yet. */
   get network(): Network {
     if (this.#network === undefined) throw new Error('the proxies have not been created yet');
     return this.#network;
@@ -50,12 +50,12 @@ export class ProxiedLinks {
     return this.#network.rewire(topology);
   }
 
-  /** Removes the proxies and keeps the server. */
+  /** Deletes the cluster's proxies to free their ports. The Toxiproxy server keeps running. */
   async releasePorts(): Promise<void> {
     await this.#network?.close();
   }
 
-  /** Updates the links after a membership change. */
+  /** Creates proxies for nodes that joined the cluster, and returns the topology with the proxy addresses. */
   async extend(topology: Topology): Promise<Topology> {
     this.#network = await Network.extend(this.toxiproxy.url, topology, this.upstream);
     return this.#network.rewire(topology);

@@ -46,7 +46,7 @@ export function recordHistory(client: Client, options: RecordOptions = {}): Reco
   callersOf.set(history, number);
   const process = options.process ?? `c${number}`;
   const writer = new HistoryWriter(history, process, options.session);
-  // Created on first use: most recorders never call update or lock.
+  // Only `update` and `lock` need a client that intercepts each request, so it is created on first use.
   let tappedClient: ReturnType<Client['tapped']> | undefined;
   const tapped = (): ReturnType<Client['tapped']> => (tappedClient ??= client.tapped(historyTap(writer)));
   let [sessions, watches] = [0, 0];

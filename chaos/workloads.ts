@@ -133,7 +133,7 @@ export function isWorkload(name: string): name is WorkloadName {
   return Object.hasOwn(WORKLOADS, name);
 }
 
-/** Half reads, half writes, all at one level. */
+/** Returns a workload of 50 % reads and 50 % writes at one consistency level. */
 export function halfAndHalf(level: Level, keys: readonly string[], name: string, timeoutMs: number): Workload {
   return readsAndWrites(name, keys, 0.5, { level, timeoutMs });
 }

@@ -20,7 +20,7 @@ import { DATACENTER, javaArguments, settingsOf, type CassandraNode, type Cassand
 
 /** A node needs about 6 s of CPU time to start; the rest is margin for busy machines. */
 const START_TIMEOUT_MS = 180_000;
-/** Cassandra retries a peer that it marked as down only every few seconds. */
+/** Generous, because Cassandra waits several seconds between attempts to reach a peer that it marked as down. */
 const CONNECT_TIMEOUT_MS = 90_000;
 /** Time allowed for the JVM to write its class data sharing (CDS) archive on exit. */
 const ARCHIVE_TIMEOUT_MS = 60_000;

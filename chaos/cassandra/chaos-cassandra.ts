@@ -23,7 +23,7 @@ import type { CassandraPlan } from './node-settings.js';
 const ROUTER_SCRIPT = fileURLToPath(new URL('./connection-router.js', import.meta.url));
 
 interface ChaosCassandraOptions {
-  /** The policy with which clients connect. */
+  /** The PACELC consistency policy that clients put in their connection string. */
   readonly policy: Policy;
   /** The Toxiproxy server to use; see `startChaosCluster`. */
   readonly toxiproxy?: 'installed' | 'embedded' | undefined;
@@ -171,7 +171,7 @@ function routesOf(plan: CassandraPlan, wired: Topology): Route[] {
   });
 }
 
-/** Starts the connection router process. The janitor stops it together with the nodes. */
+/** Starts the connection router process and registers it with the janitor, which kills it when the cluster stops. */
 async function startRouter(routes: readonly Route[], janitor: Janitor): Promise<void> {
   const child = spawn(process.execPath, [ROUTER_SCRIPT, JSON.stringify(routes)], {
     detached: true,

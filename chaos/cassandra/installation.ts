@@ -17,9 +17,9 @@ export interface Installation {
 const VERSION = '5.0.6';
 /** Java versions that Cassandra 5 supports. It needs the security manager, which Java 18 and later disable. */
 const JAVA = [11, 17];
-/** The download is about 100 jars, 66 MB in total. */
+/** Timeout for one Maven download of Cassandra, which is about 100 jars (66 MB). */
 const FETCH_TIMEOUT_MS = 240_000;
-/** A single jar may time out. Maven caches the others, so a retry is cheap. */
+/** The Maven download is retried because a single jar may time out. Jars that were already fetched stay cached. */
 const FETCH_ATTEMPTS = 3;
 
 const run = promisify(execFile);

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 
 export interface CassandraNode {
-  /** n1, n2, … */
+  /** The node's name, such as `n1`. */
   readonly id: string;
   /** The loopback address on which the node listens. */
   readonly host: string;
@@ -118,8 +118,8 @@ export function javaArguments(lib: string, settings: string): string[] {
     'cassandra.skip_wait_for_gossip_to_settle': 0,
     'cassandra.ring_delay_ms': 1_000,
     'cassandra.shutdown_announce_in_ms': 0,
-    // Gossip evicts a tokenless node that is silent for half of this delay, which by default derives from the ring
-    // delay. A slow-starting node rejoins after eviction, but may then miss all schema changes.
+    // Raised so that Cassandra's gossip does not evict a slow-starting node, which could then miss all schema changes.
+    // Eviction happens after half of this delay, and the default is derived from the short ring delay above.
     'cassandra.gossip_quarantine_delay_ms': 600_000,
   };
   return [

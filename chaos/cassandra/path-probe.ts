@@ -16,7 +16,7 @@ export function cassandraProbe({ nodes, port, storagePort }: CassandraPlan): Pat
       const question = frame(OPCODE.options, Buffer.alloc(padding));
       return ask({ host: from === undefined ? host : told, port }, question, options);
     }
-    // The internode handshake cannot carry padding.
+    // Bandwidth probes send extra bytes, which Cassandra's internode handshake cannot carry, so skip those probes.
     if (padding > 0) return undefined;
     return ask({ host: told, port: storagePort }, handshake(sender, storagePort), options);
   };
@@ -56,7 +56,7 @@ const CRC_SEED = crc32(Buffer.from([0xfa, 0x2d, 0x55, 0xca]));
 function handshake(sender: string, port: number): Buffer {
   const words = Buffer.alloc(19);
   words.writeUInt32BE(MAGIC, 0);
-  // Maximum version, minimum version, version for legacy nodes, connection type.
+  // The four handshake bytes: maximum, minimum and legacy protocol version, then the connection type.
   words.set([MESSAGING_VERSION, MESSAGING_VERSION, MESSAGING_VERSION, SMALL_MESSAGES], 4);
   words.set([6, ...sender.split('.').map(Number)], 8);
   words.writeUInt16BE(port, 13);

@@ -1,10 +1,13 @@
-/** Converts one key's operations into the required and optional calls that the linearizability search orders. */
+/**
+ * Converts one key's operations into calls for the linearizability search. A required call must appear in the order
+ * that the search finds; an optional call, such as a timed-out write, may be left out.
+ */
 import { groupBy, isFailedCondition, isLinearizable, isMutation, type Operation } from './operation.js';
 
 export interface Call {
   readonly operation: Operation;
   readonly start: number;
-  /** Infinity for an optional call. */
+  /** When the call completed, or Infinity if it may take effect at any later time, as a timed-out write may. */
   readonly end: number;
   /** True if the linearization must include the call. An optional call may apply any time after its start, or never. */
   readonly binding: boolean;
@@ -41,7 +44,10 @@ function merge(group: readonly Operation[]): Call {
   };
 }
 
-/** Ranks an attempt's outcome: 3 linearizable success, 2 failed condition, 1 weaker success, 0 unknown. */
+/**
+ * Ranks attempts of one operation by how much their outcome proves: 3 for a linearizable success, 2 for a failed
+ * condition, 1 for a non-linearizable success and 0 for an unknown outcome.
+ */
 function strength(attempt: Operation): number {
   if (isFailedCondition(attempt)) return 2;
   if (attempt.outcome !== 'ok') return 0;

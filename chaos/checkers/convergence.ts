@@ -3,7 +3,7 @@ import { verdictOf, type Verdict, type Violation } from './verdict.js';
 
 /** One node's record for one key. */
 export interface ReplicaRecord {
-  /** The accepted ballot as a string. It is only compared for equality. */
+  /** The ballot (Paxos proposal number) under which the node accepted the record. It is only compared for equality. */
   readonly ballot: string;
   readonly version: string;
   /** Digest of the value; null for a tombstone. */
@@ -15,7 +15,7 @@ export interface ReplicaDump {
   readonly records: ReadonlyMap<string, ReplicaRecord>;
 }
 
-/** Compares the dumps. `homes` returns a key's replicas and defaults to every dumped node. */
+/** Checks that all replicas of each key hold the same record. `homes` returns a key's replicas (default: all nodes). */
 export function checkConvergence(dumps: readonly ReplicaDump[], homes?: (key: string) => readonly string[]): Verdict {
   const keys = new Set(dumps.flatMap(({ records }) => [...records.keys()]));
   const violations: Violation[] = [];

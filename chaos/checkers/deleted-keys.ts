@@ -18,7 +18,7 @@ export function checkDeletedKeys(operations: readonly Operation[]): Verdict {
       const existedBy = read.version === undefined ? Infinity : order.existedBy(read.version);
       const removal = deletes.find((one) => existedBy < one.start && one.end < read.start);
       if (removal === undefined) return [];
-      const explanation = `${describe(read)} was deleted before: ${describe(removal)}`;
+      const explanation = `${describe(read)} returned a value that was deleted before the read began, by ${describe(removal)}`;
       return [{ explanation, operations: [removal, read] }];
     });
     return { checked: deletes.length, violations };

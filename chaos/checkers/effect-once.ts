@@ -21,7 +21,7 @@ export function checkEffectOnce(operations: readonly Operation[]): Verdict {
 
 /** Finds operation ids that created several versions, or that both applied and reported a failed condition. */
 function severalEffects(answered: readonly Operation[]): Finding['violations'] {
-  // A weak result may come from an uncommitted attempt that a retry later replaced.
+  // Ignore results that no majority confirmed: they may come from an uncommitted attempt that a retry later replaced.
   const strong = answered.filter((one) => !isWeak(one));
   const byId = groupBy(strong, (one) => (isMutation(one) ? one.op : one.writer));
   return [...byId].flatMap(([id, shown]) => {

@@ -10,8 +10,8 @@ import { zonesOf } from './version-zones.js';
 export type Before = 'absent' | 'any value';
 
 /**
- * Searches for a linearization, and returns `undecided` after `budget` search states. If `before` is `any value`, an
- * optional call that started before `from` may have written the initial value.
+ * Searches for a linearization of the calls, and returns `undecided` after `budget` search states. If `before` is `any
+ * value`, the key's initial value may come from a write with an uncertain outcome that started before time `from`.
  */
 export function explain(
   calls: readonly Call[],

@@ -10,8 +10,8 @@ import { versionFacts } from './version-facts.js';
 import { verdictOf, type Counterexample, type Verdict, type Violation } from './verdict.js';
 
 /**
- * Maximum number of search states per key, which takes 5 to 30 seconds. A state that tracks many optional calls counts
- * as several, which also limits memory to a few hundred megabytes.
+ * Default limit on the states that the linearizability search visits per key; reaching it takes 5 to 30 seconds. Large
+ * states count as several, which also limits memory to a few hundred megabytes.
  */
 const BUDGET_DEFAULT = 300_000;
 

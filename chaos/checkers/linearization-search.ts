@@ -20,7 +20,7 @@ export interface SearchResult {
   readonly visited: number;
 }
 
-/** This many pool counters (a few kilobytes) use as much of the budget as one search state. */
+/** Makes the search budget limit memory too: storing this many counters costs as much as visiting one search state. */
 const COUNTS_OF_ONE_CONFIGURATION = 256;
 
 type Choice =
@@ -36,10 +36,13 @@ interface Frame {
   next: number;
 }
 
-/** Value of `#before` when the last linearized call was not optional. */
+/** Sentinel for `#before`, meaning that no earlier register state is saved. */
 const NOTHING = -1;
 
-/** Runs the search, trying states in ascending `order`. Returns `undecided` after `budget` search states. */
+/**
+ * Searches for a linearization, trying register states with the lowest `order` value first. Returns `undecided` after
+ * visiting `budget` search states.
+ */
 export function searchLinearization(
   model: RegisterModel,
   initial: number,
@@ -58,21 +61,32 @@ class LinearizationSearch {
   readonly #byEnd: readonly number[];
   readonly #unique: readonly boolean[];
   readonly #demand: number[];
-  /** For each pool: how many of its calls took effect. */
+  /**
+   * For each pool (a group of interchangeable writes that may or may not have applied), how many the search has
+   * applied.
+   */
   readonly #used: number[];
-  /** Pools whose usage count cannot be derived from the register state and the linearized calls. */
+  /**
+   * Indexes of the pools (groups of interchangeable uncertain writes) whose number of applied writes must be stored
+   * with each visited search state, because the rest of that state does not imply it.
+   */
   readonly #counted: readonly number[];
   readonly #wanted: OptionalCallIndex;
-  /** The pool usage counts of each visited search state. A revisit that has used at least as many calls is pruned. */
+  /**
+   * For each visited search state, how many uncertain writes of each kind had been used to reach it. Reaching the state
+   * again with at least as many used offers no new options, so that branch is pruned.
+   */
   readonly #visited = new Map<string, (readonly number[])[]>();
   #visits = 0;
-  /** The budget cost of one visit. */
+  /** How much of the search budget each visited state uses. States that need more memory cost more. */
   readonly #weight: number;
   readonly #frames: Frame[] = [];
-  /** Undo log. Each entry is a step index, or `-1 - pool` for an optional call. */
+  /** Undo log for backtracking. An entry is an index into `model.steps`, or `-1 - index` for one into `model.pools`. */
   readonly #trail: number[] = [];
   #state: number;
-  /** The register state before the latest optional call. Cleared when a required call follows. */
+  /**
+   * If the last linearized call was a write with an uncertain outcome, the register state before it; otherwise NOTHING.
+   */
   #before = NOTHING;
   /** Index in `#byEnd` of the first call that is not yet linearized. */
   #ended = 0;
@@ -112,8 +126,9 @@ class LinearizationSearch {
   }
 
   /**
-   * Returns whether a pool's usage can be derived. If its only call writes a unique state that other calls need, it was
-   * used exactly when that state is current or no longer needed.
+   * Returns whether the search can tell without a counter if this group of uncertain writes was applied. That holds for
+   * a single write of a unique value that other calls observe: it was applied if that value is current or all of those
+   * calls are linearized.
    */
   #isImplied({ targets, starts }: Pool): boolean {
     return targets.length === 1 && starts.length === 1 && this.#unique[targets[0]!]! && this.#demand[targets[0]!]! > 0;
@@ -186,7 +201,7 @@ class LinearizationSearch {
   }
 
   #isNew(open: readonly number[]): boolean {
-    // The candidate calls uniquely identify the set of linearized calls.
+    // Build the key for the visited set. The calls that could come next determine which calls are already linearized.
     const name = `${this.#ended} ${this.#state} ${this.#before} ${open.join(' ')}`;
     const used = this.#counted.map((pool) => this.#used[pool]!);
     const visits = this.#visited.get(name);
@@ -223,12 +238,17 @@ class LinearizationSearch {
     });
   }
 
-  /** Returns false if the previous call was optional and this precondition already held without it. */
+  /**
+   * Returns false if the search has just applied an uncertain write needlessly, because `need` already held before it.
+   */
   #uses(need: Precondition): boolean {
     return this.#before === NOTHING || !this.#satisfied(need, this.#before);
   }
 
-  /** Returns false if the current state cannot recur and another remaining call still needs it. */
+  /**
+   * Returns whether the register's value may be overwritten: not if a remaining call needs it and it cannot be
+   * rewritten.
+   */
   #mayLeave(need: Precondition, binding: boolean): boolean {
     if (!this.#unique[this.#state]) return true;
     const own = binding && need.test === 'is' && need.state === this.#state ? 1 : 0;
@@ -251,7 +271,10 @@ class LinearizationSearch {
     return choices;
   }
 
-  /** Returns a state's search priority: its version order, or else the earliest end of a call that needs it. */
+  /**
+   * Returns the sort key that decides how early the search tries a write of `target`. Uses the order inferred from
+   * versions if there is one, or else the earliest end of a call that needs that value.
+   */
   #placeOf(target: number, waiting: readonly Step[]): number {
     if (this.order[target]! < Infinity) return this.order[target]!;
     return Math.min(...waiting.map(({ need, call }) => (this.#satisfied(need, target) ? call.end : Infinity)));

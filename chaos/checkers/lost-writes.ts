@@ -29,7 +29,7 @@ export function checkLostWrites(
 ): Verdict {
   return verdictByKey('lost-writes', operations, (ofKey, key) => {
     const listed = listedOf(key, ofKey, options.discarded ?? []);
-    // A write is not lost if the ledger lists it, or lists a write that may have overwritten it.
+    // A write is not lost if the cluster reported discarding it, or discarding a write that may have overwritten it.
     const isAccounted = (one: Operation): boolean => listed.some((other) => other === one || other.end > one.start);
     const acknowledged = ofKey.filter((one) => isAcknowledged(one) && !isAccounted(one));
     const lastEnd = Math.max(-1, ...acknowledged.map(({ end }) => end));
@@ -41,7 +41,10 @@ export function checkLostWrites(
   });
 }
 
-/** Returns the writes that the ledger lists. An entry with an unknown version matches every write without a version. */
+/**
+ * Returns the key's writes that the cluster reported as discarded. If a reported version is not in the history, any
+ * write whose version was not recorded could be the one, so all of those are returned.
+ */
 function listedOf(key: string, ofKey: readonly Operation[], discarded: readonly DiscardedWrite[]): Operation[] {
   const versions = new Set(discarded.filter((one) => one.key === key).map(({ version }) => version));
   const known = new Set(ofKey.filter(({ kind }) => kind !== 'get').map(({ version }) => version));

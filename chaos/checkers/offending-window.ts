@@ -11,10 +11,12 @@ import { isMutation, writtenValue } from './operation.js';
 import type { VersionFacts } from './version-facts.js';
 import type { Counterexample, WindowOperation } from './verdict.js';
 
-/** Windows with more calls are not minimized further: it would be slow, and the result would still be unreadable. */
+/**
+ * Counterexamples with more calls are not minimized further: it would be slow, and the result would still be too long.
+ */
 const THIN_CALLS_MAX = 120;
 const SLIDE_CALLS_MAX = 60;
-/** Search budget for each shrinking attempt. An undecided attempt keeps the larger window. */
+/** Limit on search states for each attempt to shrink a counterexample. If it is reached, the larger one is kept. */
 const ATTEMPT_BUDGET = 20_000;
 
 /** Returns a minimal counterexample for calls that are not linearizable from the initial state `before`. */
@@ -49,7 +51,7 @@ class Shrinker {
     this.#ends = binding.map(({ end }) => end).sort((a, b) => a - b);
   }
 
-  /** Returns the end of the shortest non-linearizable prefix. */
+  /** Returns the end time of the shortest prefix of the history that is not linearizable. */
   firstEnd(before: Before): number {
     const place = firstIndexWhere(this.#ends.length - 1, (at) =>
       this.#isInvalid({ from: -Infinity, to: this.#ends[at]!, before }),
@@ -57,7 +59,10 @@ class Shrinker {
     return this.#ends[place]!;
   }
 
-  /** Returns the latest start at which the window is invalid from any initial value, or undefined if there is none. */
+  /**
+   * Returns the latest time from which the calls up to `to` are non-linearizable whatever the key's initial value, or
+   * undefined if there is none.
+   */
   lastStart(to: number): number | undefined {
     if (!this.#isInvalid({ from: -Infinity, to, before: 'any value' })) return undefined;
     const last = this.#starts.length - 1;
@@ -67,7 +72,9 @@ class Shrinker {
     return this.#starts[last - dropped]!;
   }
 
-  /** Returns a shorter invalid window later in the history, or `found` if there is none. */
+  /**
+   * Looks later in the history for a non-linearizable time range with fewer calls. Returns `found` if there is none.
+   */
   slide(found: TimeWindow): TimeWindow {
     let best = found;
     let size = this.#inside(found).length;
@@ -83,7 +90,7 @@ class Shrinker {
     return best;
   }
 
-  /** Labels each operation in the window with its role in the violation. */
+  /** Builds the counterexample for a time range, marking which of its operations are needed to show the violation. */
   thin(key: string, stretch: TimeWindow): Counterexample {
     const kept = this.#cut(stretch);
     const binding = kept.filter((call) => call.binding);
@@ -112,7 +119,9 @@ class Shrinker {
     return { key, before: stretch.before, operations };
   }
 
-  /** Returns the shortest window that starts at call `first` and contains `size` required calls. */
+  /**
+   * Returns the shortest time range that starts at call number `first` and fully contains `size` linearizable calls.
+   */
   #stretchOf(first: number, size: number): TimeWindow | undefined {
     const from = this.#starts[first]!;
     const ends: number[] = [];
@@ -136,7 +145,8 @@ class Shrinker {
   }
 
   /**
-   * Restricts the calls to a window. A mutation that crosses an edge may have applied outside, so it becomes optional.
+   * Restricts the calls to a time range. A write that lies partly outside the range may have applied there, so the
+   * search is allowed to omit it.
    */
   #cut({ from, to }: TimeWindow): Call[] {
     return this.calls.flatMap((call) => {

@@ -17,7 +17,10 @@ export interface Operation extends Omit<HistoryEvent, 'type' | 'time'> {
   readonly final: boolean;
 }
 
-/** Throws INVALID_ARGUMENT if a completion has no invocation, or a process has two operations in flight. */
+/**
+ * Pairs each invocation event with its completion. Throws INVALID_ARGUMENT if a completion has no invocation, or a
+ * process has two operations in flight.
+ */
 export function pairOperations(events: readonly HistoryEvent[]): Operation[] {
   const ordered = events
     .map((event, line) => ({ event, line }))
@@ -91,8 +94,8 @@ export function expectsAbsence({ kind, expect, expectValue }: Operation): boolea
 }
 
 /**
- * Removes the version from a mutation whose receipt is not linearizable. Under PA, one operation can get two versions:
- * one from a coordinator in degraded mode and one from consensus through another coordinator.
+ * Removes the version from a non-linearizable write, because the version may not be unique. Under an availability-first
+ * (PA) policy, a retried write can get one version from a node without a majority and another through consensus.
  */
 export function withoutWeakVersion(operation: Operation): Operation {
   const { outcome, version, receipt } = operation;
@@ -105,7 +108,10 @@ export function isLinearizable(operation: Operation): boolean {
   return operation.receipt?.guarantee === 'linearizable';
 }
 
-/** Returns whether this is a failed condition with a linearizable receipt, which constrains the order like a read. */
+/**
+ * Returns whether this is a conditional write whose condition failed under a linearizable guarantee. It observed the
+ * key's state, so the checkers treat it like a read.
+ */
 export function isFailedCondition(operation: Operation): boolean {
   return (
     operation.outcome === 'fail' &&

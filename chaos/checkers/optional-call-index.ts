@@ -1,4 +1,7 @@
-/** Finds the optional calls worth trying, by working backwards from the unmet preconditions of candidate calls. */
+/**
+ * Tells the linearizability search which optional calls (writes that may or may not have applied) are worth trying:
+ * those that lead to a register state that a pending call needs.
+ */
 import { groupBy } from './operation.js';
 import type { RegisterModel } from './register-model.js';
 import type { Precondition } from './register-states.js';
@@ -11,7 +14,10 @@ export interface PoolChoice {
 interface SearchContext {
   /** Returns whether the current register state satisfies a precondition. */
   satisfied(need: Precondition): boolean;
-  /** Whether a pool has a call left that began early enough. */
+  /**
+   * Returns whether this group of interchangeable uncertain writes has an unused one that started early enough to apply
+   * next.
+   */
   usable(pool: number): boolean;
 }
 
@@ -28,7 +34,10 @@ export class OptionalCallIndex {
     this.#byTarget = groupBy(this.#all, ({ target }) => target);
   }
 
-  /** Returns the applicable optional calls that satisfy one of `needs`, directly or through further optional calls. */
+  /**
+   * Returns the uncertain writes that can apply now and that satisfy one of the preconditions in `needs`, either
+   * directly or by enabling further uncertain writes.
+   */
   choices(needs: readonly Precondition[], moment: SearchContext): PoolChoice[] {
     if (this.#all.length === 0) return [];
     const { pools } = this.model;

@@ -64,7 +64,8 @@ function countsProblem(receipt: HistoryReceipt, homeReplicas: number): string | 
   const { acks = 0, missing, hinted = 0, durableCopies = 0, rounds, degraded } = receipt;
   if (acks > homeReplicas) return `${acks} acknowledgements of ${homeReplicas} home replicas`;
   if (durableCopies > homeReplicas) return `${durableCopies} durable copies at ${homeReplicas} home replicas`;
-  // In a degraded write, a replica that responds late is not listed as missing, but its hint is still stored.
+  // A degraded write (one acknowledged by too few replicas) is exempt: it may store a hinted-handoff copy for a slow
+  // replica that then responds and so is not listed as missing.
   if (hinted > 0 && missing?.length === 0 && degraded !== true) return 'hints kept although no replica was missing';
   if (hinted >= homeReplicas) return `${hinted} hints for ${homeReplicas} home replicas, one of which answered`;
   return rounds === 0 && acks > 1 ? `${acks} acknowledgements with no round trip` : undefined;

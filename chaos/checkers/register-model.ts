@@ -28,7 +28,10 @@ export interface Step {
 }
 export const READ_ONLY = -1;
 
-/** Equivalent optional calls. Each may move the register to one of `targets`, once, at any time after its start. */
+/**
+ * A group of interchangeable writes that may or may not have applied. Each can set the register to one of `targets`,
+ * once, at any time after its start.
+ */
 export interface Pool {
   readonly need: Precondition;
   readonly targets: readonly number[];
@@ -38,7 +41,7 @@ export interface Pool {
 
 export interface RegisterModel {
   readonly table: StateTable;
-  /** Ordered by their start. */
+  /** The calls that the linearization must include, sorted by start time. */
   readonly steps: readonly Step[];
   readonly pools: readonly Pool[];
 }
@@ -79,7 +82,10 @@ function needOf(call: Call, table: StateTable): Precondition {
   return operation.existed ? PRESENCE : ABSENCE;
 }
 
-/** Returns the precondition of a failed conditional write: the state it reported, or else any but the expected one. */
+/**
+ * Returns the register state that explains a failed conditional write: the version that the failure reported or, if
+ * that is unknown, any state other than the one that the write expected.
+ */
 function needOfFailure(operation: Operation, table: StateTable): Precondition {
   const wanted = table.needOfCondition(operation);
   const wantedAbsent = expectsAbsence(operation);

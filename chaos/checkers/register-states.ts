@@ -10,12 +10,12 @@ export interface Precondition {
   readonly state: number;
 }
 
-/** The key before anything was written. */
+/** The register state of a key that has never been written. */
 export const INITIAL_ABSENT = 0;
 /** Catch-all states for values and tombstones that no call refers to. */
 export const OTHER_PRESENT = 1;
 export const OTHER_ABSENT = 2;
-/** An unreachable state. */
+/** A register state that no write produces. It is the precondition of calls whose result is impossible. */
 export const IMPOSSIBLE = 3;
 
 export const ANY: Precondition = { test: 'any', state: -1 };
@@ -24,7 +24,7 @@ export const PRESENCE: Precondition = { test: 'present', state: -1 };
 export const NEVER: Precondition = { test: 'is', state: IMPOSSIBLE };
 
 export class StateTable {
-  /** For each state, the number of required calls that need it. */
+  /** For each register state, the number of linearizable calls whose result is possible only in that state. */
   readonly demand: number[] = [0, 0, 0, 0];
   /** For each state, the number of calls known to write it. */
   readonly writers: number[] = [0, 0, 0, 0];
@@ -33,12 +33,12 @@ export class StateTable {
   readonly #forged: boolean[] = [false, false, false, true];
   readonly #referred = new Set<number>();
   readonly #numbers = new Map<string, number>();
-  /** Versions without a known writer. */
+  /** Versions that were observed in the history, but that no recorded write reported creating. */
   readonly #unresolved: { readonly state: number; readonly writer: string | undefined }[] = [];
   /** True if each tombstone that was read gets its own state, because exactly one delete must have written it. */
   readonly #namesTombstones: boolean;
 
-  /** @param hasExpiry - whether there may be tombstones that no call wrote */
+  /** @param hasExpiry - whether any write has a TTL, in which case the key can become absent without a delete */
   constructor(
     private readonly facts: VersionFacts,
     readonly versioned: boolean,
@@ -78,7 +78,7 @@ export class StateTable {
     return isShown ? this.#ofVersion(version) : this.#numbers.get(version);
   }
 
-  /** Registers a version that is known only because a conditional write matched it. */
+  /** Registers a version that appears in the history only as the expected version of a successful conditional write. */
   addMet(version: string, isTombstone: boolean): void {
     if (!this.versioned || this.#numbers.has(version)) return;
     const state = this.#ofVersion(version);
@@ -128,7 +128,9 @@ export class StateTable {
     return this.facts.values.get(expect) === null ? ABSENCE : ANY;
   }
 
-  /** Returns the states that an optional mutation may have written, limited to those that some call needs. */
+  /**
+   * Returns the register states that a write with an uncertain outcome may have produced and that some call depends on.
+   */
   targetsOf(call: Call, others: readonly number[]): number[] {
     const { operation } = call;
     const value = writtenValue(operation);

@@ -74,8 +74,8 @@ function isBehind(read: Operation, earlier: Operation, order: VersionOrder, ofKe
 }
 
 /**
- * Compares the timestamps of two versions. Last-writer-wins writes are ordered by timestamp rather than by real time
- * (docs/protocol.md rule 12).
+ * Returns whether `version` has a later timestamp than `than`. Last-writer-wins writes are ordered by timestamp rather
+ * than by real time (docs/protocol.md rule 12).
  */
 function isMintedLater(version: string, than: string): boolean {
   const [one, other] = [parseVersion(version), parseVersion(than)];

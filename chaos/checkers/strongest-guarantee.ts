@@ -26,7 +26,9 @@ interface GuaranteeClaim {
   readonly alwaysConsensus: boolean;
 }
 
-/** Returns `impossible` if the request should not have succeeded at all. */
+/**
+ * Returns the strongest consistency guarantee that the request can have had, or `impossible` if it should have failed.
+ */
 export function strongestGuarantee(claim: GuaranteeClaim): Guarantee | 'impossible' {
   const { policy, level, acks, replicas, degraded, alwaysConsensus } = claim;
   const hasMajority = acks >= majority(replicas);

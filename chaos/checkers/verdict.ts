@@ -4,7 +4,10 @@ import { byKey, type Operation } from './operation.js';
 /** `undecided` means that the search budget ran out or nothing could be checked. It is not a pass. */
 export type Outcome = 'valid' | 'invalid' | 'undecided';
 
-/** Why an operation is drawn in a counterexample. */
+/**
+ * An operation's part in a linearizability violation: it has the impossible result (`offending`), conflicts with that
+ * result (`needed`), may or may not have applied (`possible`), or is unrelated (`bystander`).
+ */
 export type Role = 'offending' | 'needed' | 'possible' | 'bystander';
 
 export interface WindowOperation {
@@ -15,7 +18,7 @@ export interface WindowOperation {
 /** The shortest non-linearizable window of one key's history. */
 export interface Counterexample {
   readonly key: string;
-  /** The register's assumed state at the start of the window. */
+  /** The key's assumed state before the first operation of the counterexample. */
   readonly before: 'absent' | 'any value';
   readonly operations: readonly WindowOperation[];
 }
@@ -30,10 +33,10 @@ export interface Violation {
 export interface Verdict {
   readonly checker: string;
   readonly verdict: Outcome;
-  /** Number of operations (keys, for dumps) that were checked. If 0, the verdict proves nothing. */
+  /** Number of operations checked (the convergence checker counts keys instead). If 0, the verdict proves nothing. */
   readonly checkedOperations: number;
   readonly violations: readonly Violation[];
-  /** Keys that could not be decided within the budget. */
+  /** Keys for which the linearizability search reached its state limit without an answer. */
   readonly undecidedKeys: readonly string[];
 }
 

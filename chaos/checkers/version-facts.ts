@@ -20,17 +20,23 @@ export function versionFacts(operations: readonly Operation[]): VersionFacts {
   return { values, writers };
 }
 
-/** A version that is known only because a conditional write matched it. */
+/** A version that appears in the history only as the expected version of a successful conditional write. */
 export interface MatchedVersion {
   readonly version: string;
   /** True if a delete with an unknown outcome is assumed to have written the version. */
   readonly isTombstone: boolean;
 }
 
-/** Maximum number of such versions to try as both value and tombstone. Further ones do not constrain the search. */
+/**
+ * A version that no operation returned could be a value or a tombstone, and trying both doubles the search. Only this
+ * many such versions are tried both ways; the rest are ignored.
+ */
 const TRIED_MAX = 3;
 
-/** Returns every combination of value and tombstone for the versions that are known only from conditions. */
+/**
+ * Finds the versions that appear only as a conditional write's expected version. Each could be a value or a tombstone,
+ * so this returns every combination.
+ */
 export function matchedVersions(calls: readonly Call[], facts: VersionFacts): readonly (readonly MatchedVersion[])[] {
   const shown = new Set(calls.flatMap(({ looks, operation: { version } }) => (looks ? [] : (version ?? []))));
   const met = new Set<string>();

@@ -18,7 +18,8 @@ export class VersionOrder {
   /** The moment before which a version certainly did not exist. */
   readonly #bornAfter = new Map<string, number>();
   /**
-   * Depth-first intervals in the tree of conditional writes. A version's interval contains those of its descendants.
+   * Versions form a tree in which a compare-and-set creates a child of the version that it replaced. This stores each
+   * version's depth-first entry and exit number, so that ancestry can be tested in constant time.
    */
   readonly #spans = new Map<string, { readonly from: number; to: number }>();
 
@@ -51,7 +52,10 @@ export class VersionOrder {
     return outer !== undefined && inner !== undefined && outer.from < inner.from && inner.to <= outer.to;
   }
 
-  /** Assigns intervals depth-first from the root versions. Skips cycles, which the linearizability checker reports. */
+  /**
+   * Assigns depth-first entry and exit numbers to the version tree. Skips cycles; the linearizability checker reports
+   * them.
+   */
   #measure(parents: ReadonlyMap<string, string>): void {
     const children = new Map<string, string[]>();
     for (const [child, parent] of parents) children.set(parent, [...(children.get(parent) ?? []), child]);

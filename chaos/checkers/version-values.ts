@@ -1,4 +1,4 @@
-/** Checks that each version has one value, one writer and at most one conditional successor. */
+/** Checks that each version has one value and one writer, and is replaced by at most one compare-and-set. */
 import { describe, groupBy, isAcknowledged, isMutation, writtenValue, type Operation } from './operation.js';
 import { verdictByKey, type Finding, type Verdict } from './verdict.js';
 

@@ -16,19 +16,22 @@ import { IMPOSSIBLE } from './register-states.js';
 interface Zones {
   /** False if the history is certainly not linearizable. */
   readonly possible: boolean;
-  /** The sort key of each state's block, or Infinity if it is unconstrained. */
+  /** For each register state, a sort key that tells the search which to try first; Infinity if nothing is known. */
   readonly order: Float64Array;
 }
 
 interface Block {
-  /** The earliest end and the latest start of the block's operations. */
+  /** The earliest end and the latest start among the operations that wrote or read this chain of versions. */
   firstEnd: number;
   lastStart: number;
-  /** True if the order within the block contradicts real time. */
+  /**
+   * True if the operations on this chain of versions contradict real time, such as a read that ends before its write
+   * starts.
+   */
   broken: boolean;
 }
 
-/** Operations within a block that may occur in any order. */
+/** The time bounds of operations that may occur in any order, such as all reads of one version. */
 interface Group {
   firstEnd: number;
   firstStart: number;
@@ -58,7 +61,7 @@ export function zonesOf(model: RegisterModel, initial: number): Zones {
     for (const member of block.states) order[member] = keyOf(block);
     if (block.firstEnd !== Infinity || block.lastStart !== -Infinity) blocks.push(block);
   }
-  // States that belong to no block form a cycle of compare-and-sets.
+  // A version that the loop above did not reach is part of a cycle of compare-and-sets, which is not linearizable.
   const ring = [...uses.keys()].some((state) => !placed.has(state));
   return { possible: !ring && !overlapping(blocks), order };
 }
@@ -84,7 +87,7 @@ function usesOf(model: RegisterModel, initial: number): Map<number, VersionUse> 
   return uses;
 }
 
-/** Adds optional calls as possible writers of the states that required calls need. */
+/** Registers writes with an uncertain outcome as possible writers of the versions that linearizable calls observed. */
 function addAlternatives(
   uses: ReadonlyMap<number, VersionUse>,
   { table, pools }: RegisterModel,
@@ -108,14 +111,19 @@ function grow(group: Group | undefined, start: number, end: number): Group {
   };
 }
 
-/** Adds a possible writer to a group, keeping the earliest start because it is the weakest constraint. */
+/**
+ * Adds another possible writer of a version. Any one of them may be the real writer, so only the earliest start counts.
+ */
 function alternative(group: Group | undefined, start: number): Group {
   if (group === undefined) return { firstEnd: Infinity, firstStart: start, lastStart: start };
   const least = Math.min(group.lastStart, start);
   return { firstEnd: group.firstEnd, firstStart: least, lastStart: least };
 }
 
-/** Builds the block that starts at `first`. Returns undefined if a version has no writer or two successors. */
+/**
+ * Follows the chain of compare-and-sets from version `first` and returns the time bounds of all its operations. Returns
+ * undefined if a version has no writer or was replaced twice.
+ */
 function walk(
   first: number,
   uses: ReadonlyMap<number, VersionUse>,
@@ -144,7 +152,10 @@ function extend(block: Block, group: Group): void {
   block.lastStart = Math.max(block.lastStart, group.lastStart);
 }
 
-/** Returns a block's sort key. The 0.25 breaks ties in favour of a block whose operations all overlap. */
+/**
+ * Returns the sort key of a chain of versions. Subtracting 0.25 breaks ties in favour of a chain whose operations all
+ * overlap in time.
+ */
 function keyOf(block: Block): number {
   return block.firstEnd < block.lastStart ? block.firstEnd : block.lastStart - 0.25;
 }

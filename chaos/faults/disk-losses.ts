@@ -54,12 +54,12 @@ export function rollbackDisk(cluster: WithFolders & Pick<LocalCluster, 'kill' | 
       await copyRunningFolder(folder, copyOf(folder));
       isCopied = true;
     },
-    probe: () => Promise.resolve(isCopied ? undefined : `the folder of ${id} is not copied`),
+    probe: () => Promise.resolve(isCopied ? undefined : `the data folder of ${id} has not been copied yet`),
     async heal() {
       if (!isCopied) return;
       isCopied = false;
       const folder = cluster.nodes.find((node) => node.id === id)?.folder;
-      // The node was removed after the copy was made.
+      // The node left the cluster after its data was copied, so there is nothing to roll back.
       if (folder === undefined) return;
       await cluster.kill(id);
       await rm(folder, { recursive: true });

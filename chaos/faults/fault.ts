@@ -18,7 +18,7 @@ export interface TargetNode {
   readonly id: string;
   /** The direct host:port of the node's gRPC server, bypassing the proxies. */
   readonly address: string;
-  /** host:port of /healthz and /readyz. */
+  /** The host:port of the node's HTTP server, which serves /healthz and /readyz. */
   readonly http: string;
 }
 
@@ -75,7 +75,7 @@ export interface ChaosTarget {
   readonly credentials?: Credentials | undefined;
   /** The client certificate. `credentials.tls` takes precedence. */
   readonly tls?: Tls | undefined;
-  /** Replaces the HTTP/2 probe for other stores, whose nodes send nothing until they receive a request. */
+  /** A custom connectivity probe for stores that do not speak HTTP/2, such as Cassandra. Default: the HTTP/2 probe. */
   readonly look?: PathProbe | undefined;
 }
 
@@ -115,7 +115,7 @@ export async function confirmed(fault: Fault): Promise<void> {
 
 let labels = 0;
 
-/** Returns a unique label for a fault's toxics, so that healing it does not remove those of other faults. */
+/** Returns a unique name for the Toxiproxy rules (toxics) of one fault, so that healing it removes only those rules. */
 export function newLabel(kind: string): string {
   labels += 1;
   return `${kind}-${process.pid}-${labels}`;

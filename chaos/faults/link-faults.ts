@@ -10,7 +10,7 @@ interface Link {
   readonly from: string;
   /** The receiver, in the same format as `from`. */
   readonly to: string;
-  /** The label of the fault's toxics. Default: a unique label. */
+  /** The name under which the fault is installed in Toxiproxy. Default: a generated unique name. */
   readonly label?: string | undefined;
 }
 
@@ -21,7 +21,7 @@ const PROBE_TIMEOUT_MS = 5_000;
 
 interface LinkFault {
   readonly description: string;
-  /** The label of the fault's toxics. */
+  /** The name under which the fault is installed in Toxiproxy. */
   readonly label: string;
   readonly toxic: NewToxic;
   readonly look: PathProbeOptions;
@@ -29,7 +29,7 @@ interface LinkFault {
   readonly missing: (sight: LinkProbeResult, pair: Pair) => string | undefined | Promise<string | undefined>;
 }
 
-/** Returns a fault that adds the toxic to each of the directed links. */
+/** Returns a fault that installs one Toxiproxy rule (toxic) on each of the directed links. */
 export function pairsFault(target: ChaosTarget, pairs: readonly Pair[], fault: LinkFault): Fault {
   const { network } = target;
   const { label, description } = fault;
@@ -44,8 +44,10 @@ export function pairsFault(target: ChaosTarget, pairs: readonly Pair[], fault: L
       const placed = await network.toxics();
       const seen = await Promise.all(
         pairs.map(async (pair) => {
-          if (!isPlaced(placed, pair, label)) return `${pair.from} > ${pair.to} has no toxic for this fault`;
-          // A partition or a dead node masks the effect. In that case it is enough that the proxy lists the toxic.
+          if (!isPlaced(placed, pair, label))
+            return `Toxiproxy does not list this fault on the link ${pair.from} > ${pair.to}`;
+          // A partition or a dead node makes this fault impossible to measure. It is then enough that Toxiproxy lists
+          // the fault.
           if (isHidden(placed, pair, label)) return undefined;
           const sight = await probeLink(target, pair.from, pair.to, fault.look);
           return sight.nodesAnswer ? fault.missing(sight, pair) : undefined;
@@ -71,7 +73,7 @@ function linkFault(
   return pairsFault(target, pairs, { ...fault, description, label: label ?? newLabel(kind) });
 }
 
-/** Returns whether the link has a toxic with this label. */
+/** Returns whether a Toxiproxy fault with this label is installed on the link. */
 function isPlaced(placed: readonly PlacedToxic[], pair: Pair, label: string): boolean {
   return placed.some((toxic) => toxic.label === label && isSamePair(toxic, pair));
 }
@@ -111,10 +113,10 @@ export function latency(target: ChaosTarget, options: LatencyOptions): Fault {
     look: { timeoutMs: PROBE_TIMEOUT_MS + 2 * (ms + jitterMs) },
     missing({ asked, answered }, { from, to }) {
       if (asked !== undefined && !(Number(asked.roundTripMs) >= leastMs)) {
-        return `${to} answers ${from} after ${asked.roundTripMs?.toFixed(1)} ms`;
+        return `the round trip from ${from} to ${to} took ${asked.roundTripMs?.toFixed(1)} ms, which does not show the added latency`;
       }
       if (answered !== undefined && !(Number(answered.firstFrameMs) >= leastMs)) {
-        return `${to} receives data from ${from} after ${answered.firstFrameMs?.toFixed(1)} ms`;
+        return `data from ${from} reached ${to} in ${answered.firstFrameMs?.toFixed(1)} ms, which does not show the added latency`;
       }
       return undefined;
     },
@@ -126,7 +128,10 @@ export interface BandwidthOptions extends Link {
   readonly kbPerSecond: number;
 }
 
-/** The probe sends enough data to take this long at the limited rate. Half of that time confirms the fault. */
+/**
+ * The bandwidth probe sends enough data to take this long at the limited rate. The limit counts as confirmed if the
+ * transfer takes at least half as long.
+ */
 const PROBE_TRANSFER_MS = 200;
 
 const BANDWIDTH: OptionNames<BandwidthOptions> = { ...LINK, kbPerSecond: true };

@@ -17,7 +17,7 @@ export function pause(target: ChaosTarget, id: string): Fault {
   return processFault(target, id, 'pause', 'paused', 'resume');
 }
 
-/** `state` is the expected process state while the fault is active. */
+/** Returns a fault that kills or pauses a node. `state` is the expected process state while the fault is active. */
 function processFault(
   target: ChaosTarget,
   id: string,
@@ -26,7 +26,7 @@ function processFault(
   heal: 'start' | 'resume',
 ): Fault {
   const { processes } = target;
-  // A node that is not a member has no process, which must not count as killed.
+  // Check membership too: an unknown node is also reported as down, which would look like a successful kill.
   const isThere = (): boolean => target.targets.some((node) => node.id === id) && processes.state(id) === state;
   return {
     description: `${inject} ${id}`,
@@ -58,7 +58,7 @@ function diskFault(target: ChaosTarget, id: string, fault: DiskFault, descriptio
   });
 }
 
-/** How long a power cut waits for a write to be in flight. An idle node is killed anyway. */
+/** How long a simulated power cut waits for a disk write to be in flight before it kills the node anyway. */
 const WRITE_WAIT_MS = 2_000;
 
 /**
@@ -89,7 +89,9 @@ export interface ClockSkewOptions {
   readonly driftPpm?: number | undefined;
 }
 
-/** Fraction of the requested offset that confirms the skew. Drift may already have changed the offset. */
+/**
+ * A clock skew counts as confirmed at this fraction of the requested offset, because drift may have reduced the offset.
+ */
 const TOLERANCE = 0.5;
 
 const CLOCK_SKEW: OptionNames<ClockSkewOptions> = { offsetMs: true, driftPpm: true };

@@ -23,7 +23,10 @@ const SYNC_SAMPLES = 25;
 /** f_type of tmpfs and ramfs (statfs(2)). */
 const MEMORY_FILE_SYSTEMS = [0x01021994, 0x858458f6];
 
-/** Sample `loadAverage` before starting the cluster, so that it excludes the benchmark's own load. */
+/**
+ * Describes the benchmark machine. Sample `loadAverage` before starting the cluster, to exclude the benchmark's own
+ * load.
+ */
 export function machineFacts(folder: string, loadAverage: number): MachineFacts {
   return {
     cores: availableParallelism(),

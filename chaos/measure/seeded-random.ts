@@ -6,12 +6,12 @@ export class SeededRandom {
     this.#state = seed | 0;
   }
 
-  /** Uniform in [0, 1), with 53 bits. */
+  /** Returns a uniform random number in [0, 1) with 53 bits of precision. */
   unit(): number {
     return ((this.#word() >>> 5) * 2 ** 26 + (this.#word() >>> 6)) / 2 ** 53;
   }
 
-  /** A whole number from 0 to `bound` - 1. */
+  /** Returns a random integer from 0 to `bound` - 1. */
   below(bound: number): number {
     return Math.floor(this.unit() * bound);
   }

@@ -28,7 +28,7 @@ const TIME_MAX_MS = 30_000;
 const POLL_MS = 50;
 
 export function claimsLinearizable({ engine, policy, level }: Phase): boolean {
-  // Cassandra does not use Paxos for reads at ALL.
+  // Cassandra is linearizable only at QUORUM, because its reads at consistency level ALL do not use Paxos.
   return isConsensus(policy, level) && (engine === 'fulcrum' || level === 'QUORUM');
 }
 
@@ -36,7 +36,8 @@ export async function burst(phase: Phase, { clients, seed, wanted }: BurstOption
   const keys = keysOf(`burst-${phase.level}-${phase.condition}`, KEYS);
   const history: HistoryEvent[] = [];
   const callers = new Callers({
-    // Skip the minority side: it returns no linearizable results, and its uncertain writes make the search too slow.
+    // During a partition, skip the minority's clients: they get no linearizable results, and their writes with unknown
+    // outcomes would make the linearizability check too slow.
     clients: new Map([...clients].filter(([name]) => phase.condition !== 'partition' || isOnSide('majority', name))),
     workloads: Array.from({ length: wanted === 0 ? 0 : CALLERS }, (_, number) =>
       halfAndHalf(phase.level, keys, String(number), CALL_TIMEOUT_MS),

@@ -8,7 +8,7 @@ type Condition = (typeof CONDITIONS)[number];
 
 export type Side = 'all' | 'majority' | 'minority';
 
-/** Cuts n1 off from the other two. */
+/** The partition used in the measurements: it cuts node n1 off from n2 and n3. */
 export const PARTITION = 'n1 | n2 n3';
 const MINORITY = 'n1';
 /** One-way latency added between nodes in the `slow` condition. */
@@ -28,7 +28,7 @@ export interface Phase {
   readonly condition: Condition;
 }
 
-/** Returns all phases for one store and policy. They run on the same cluster. */
+/** Returns every combination of consistency level and network condition to measure for one store and policy. */
 export function phasesOf(engine: Engine, policy: Policy): Phase[] {
   return LEVELS.flatMap((level) => CONDITIONS.map((condition) => ({ engine, policy, level, condition })));
 }

@@ -1,4 +1,7 @@
-/** Computes the matrix rows for one phase from its history, one row per side of the partition. */
+/**
+ * Computes availability, latency, staleness and lost writes from the history of one PACELC measurement. Each side of a
+ * network partition gets its own result.
+ */
 import { GUARANTEES, type Guarantee } from '../../src/core/receipt.js';
 import type { CheckResult } from '../check.js';
 import { checkLinearizability } from '../checkers/linearizability.js';
@@ -22,20 +25,23 @@ export interface Cell extends Phase {
   /** Fraction of reads that were stale, or null if there were no reads. */
   readonly staleShare: number | null;
   readonly staleMaxMs: number;
-  /** How many of this side's `writtenKeys` lost their last acknowledged write after healing. */
+  /** Number of keys for which these clients' last acknowledged write was gone after the network healed. */
   readonly lostKeys: number;
   readonly writtenKeys: number;
-  /** Lost keys whose last write is listed in the conflict ledger. */
+  /** How many of the `lostKeys` had their lost write reported in the cluster's log of conflicts. */
   readonly listedKeys: number;
-  /** Number of receipts with each guarantee. */
+  /** Number of responses that claimed each consistency guarantee. */
   readonly claimed: Readonly<Record<Guarantee, number>>;
-  /** The combined verdict of all checkers for the whole phase, covering both sides. */
+  /** The combined verdict of all checkers for this measurement. In a partition, it covers the clients of both sides. */
   readonly verdict: Outcome;
-  /** Whether this side's results were linearizable regardless of their receipts; null if no call was served. */
+  /**
+   * Whether these clients' results were in fact linearizable, whatever guarantee was claimed; null if no call was
+   * served.
+   */
   readonly looksLinearizable: boolean | null;
 }
 
-/** Returns whether the conflict ledger lists a write. `value` is in the format of `labelOf`. */
+/** Returns whether the cluster reported this write as discarded in a conflict. `value` is formatted by `labelOf`. */
 export type IsListed = (key: string, value: string) => boolean;
 
 export function evaluateCell(
@@ -75,7 +81,10 @@ function claimsOf(answered: readonly Operation[]): Record<Guarantee, number> {
   return Object.fromEntries(GUARANTEES.map((guarantee) => [guarantee, count(guarantee)])) as Record<Guarantee, number>;
 }
 
-/** Counts the keys whose final value is older than this side's last write, or was written by the other side. */
+/**
+ * Counts the keys on which one side of a partition lost its last write: the final value is older, or is the other
+ * side's.
+ */
 function lostOf(
   operations: readonly Operation[],
   side: Side,
@@ -101,7 +110,10 @@ function lostOf(
   return { lostKeys, writtenKeys, listedKeys };
 }
 
-/** Checks one side as if all of its receipts were linearizable, treating the other side's writes as optional. */
+/**
+ * Returns whether the results on one side of a partition were linearizable, whatever guarantee they claimed. The other
+ * side's writes may or may not have applied.
+ */
 function looksLinearizable(operations: readonly Operation[], side: Side): boolean {
   const claimed = operations.map((one): Operation => {
     const isOwn = !one.final && isOnSide(side, groupOf(one.process));

@@ -12,10 +12,10 @@ interface MatrixOptions extends Pick<SubjectOptions, 'toxiproxy'> {
   /** The stores to measure. They run one at a time. */
   readonly engines: readonly Engine[];
   readonly policies: readonly Policy[];
-  /** Length of each phase. */
+  /** Duration of each measurement, in seconds. */
   readonly seconds: number;
   readonly seed: number;
-  /** Number of extra, untimed linearizable operations to check in each phase that claims linearizability. */
+  /** Number of extra operations to run after each linearizable measurement. They are checked but not timed. */
   readonly burst: number;
   readonly onPhase?: ((phase: Phase, done: number, total: number, result: PhaseResult | undefined) => void) | undefined;
 }
@@ -32,7 +32,7 @@ export interface Matrix {
   /** Violations found by any checker, including those in the extra calls that are not timed. */
   readonly violations: number;
   readonly problems: readonly string[];
-  /** The rows of the matrix. Different stores' rows for the same phase are adjacent. */
+  /** The rows of the results table. Fulcrum's and Cassandra's rows for the same settings are adjacent. */
   readonly cells: readonly Cell[];
 }
 

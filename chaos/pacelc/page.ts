@@ -5,7 +5,7 @@ import type { Cell } from './evaluate-cell.js';
 import type { Matrix } from './matrix.js';
 import { HEAD, machineText, policyText, rowOf, summaryOf } from './tables.js';
 
-/** The numeric columns of HEAD. */
+/** The index range of the results table's numeric columns, which are right-aligned. */
 const FIGURES = { from: 3, to: 8 };
 
 export function matrixPage(matrix: Matrix, command: string): string {
@@ -26,7 +26,7 @@ ${problems.length === 0 ? '' : `<ul class="bad">${problems.map((one) => `<li>${e
   return pageOf({ title: 'The PACELC matrix, measured', style: STYLE, body, data: {}, script: '' });
 }
 
-/** One panel for each policy, a bar for each of its rows. */
+/** Renders one bar chart per policy, with one bar per measurement. */
 function panels(cells: readonly Cell[], bars: (cell: Cell) => string): string {
   const policies = [...new Set(cells.map(policyText))];
   return policies

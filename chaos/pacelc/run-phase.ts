@@ -1,4 +1,7 @@
-/** Runs one phase of the PACELC matrix: applies the network condition, runs the workload, heals and checks. */
+/**
+ * Runs one PACELC measurement: applies the network condition, runs the workload, heals the network and checks the
+ * history.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '../../src/client/client.js';
 import { LEVELS } from '../../src/core/level.js';
@@ -21,7 +24,7 @@ interface PhaseOptions {
   readonly clients: ReadonlyMap<string, Client>;
   readonly seconds: number;
   readonly seed: number;
-  /** Number of extra, untimed linearizable operations to check. */
+  /** Number of extra linearizable operations to run after the measurement. They are checked but not timed. */
   readonly burst: number;
 }
 
@@ -82,7 +85,10 @@ export async function warmUp({ clients, seconds, seed }: Omit<PhaseOptions, 'clu
   await callers.stop();
 }
 
-/** Returns a lookup into the cluster's conflict ledger. Cassandra has no ledger, so its lookup is always false. */
+/**
+ * Returns a predicate that tests whether the cluster reported a write as discarded in a conflict. Cassandra does not
+ * report conflicts, so its predicate is always false.
+ */
 async function listedIn(cluster: SystemUnderTest): Promise<IsListed> {
   if (!(cluster instanceof ChaosCluster)) return () => false;
   const { conflicts } = await cluster.conflicts({ limit: CONFLICTS_MAX });

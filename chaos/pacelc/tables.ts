@@ -40,7 +40,7 @@ export function rowOf(cell: Cell): string[] {
   ];
 }
 
-/** Lists the guarantees in the row's receipts, with percentages if there are several. */
+/** Lists the consistency guarantees that a measurement's responses claimed, with percentages if there are several. */
 export function claimText({ claimed }: Cell): string {
   const total = GUARANTEES.reduce((sum, guarantee) => sum + claimed[guarantee], 0);
   if (total === 0) return 'refused';
@@ -77,7 +77,10 @@ export function machineText({ machine, toxiproxy, secondsPerPhase, seed }: Matri
 /** The heading that starts the Cassandra section of the page. */
 const COMPARISON_HEADING = '## Comparison with Cassandra';
 
-/** Replaces this matrix's section of the Markdown page and keeps the other section. */
+/**
+ * Writes the results into the text of docs/pacelc.md. Replaces either the Fulcrum section or the Cassandra comparison,
+ * depending on what was measured.
+ */
 export function withMatrix(page: string, matrix: Matrix, command: string): string {
   const at = page.indexOf(COMPARISON_HEADING);
   const [own, beside] = at < 0 ? [page, ''] : [page.slice(0, at), page.slice(at)];

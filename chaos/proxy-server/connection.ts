@@ -5,9 +5,9 @@ import { Link } from './link.js';
 import type { Direction, Toxic } from './toxics.js';
 
 interface ConnectionOptions {
-  /** Undefined if the upstream address is invalid or not loopback. */
+  /** The address to forward to; undefined if the configured address is invalid or not loopback. */
   readonly upstream: HostPort | undefined;
-  /** The proxy's toxics at this moment, in order. */
+  /** Returns the proxy's current faults (toxics), in the order in which they apply. */
   readonly toxics: () => readonly Toxic[];
   /** Called once both sockets are closed. */
   readonly closed: () => void;
@@ -15,7 +15,7 @@ interface ConnectionOptions {
 
 export class Connection {
   readonly #upstream: Socket;
-  /** Undefined until the upstream socket has connected. */
+  /** The data forwarder for each direction; undefined until the upstream socket has connected. */
   #links: Readonly<Record<Direction, Link>> | undefined;
 
   /** `client` must be paused, so that no data is read before the upstream socket connects. */
@@ -28,7 +28,7 @@ export class Connection {
       socket.setNoDelay(true);
       socket.on('error', () => undefined);
       socket.on('close', () => {
-        // The links normally propagate a close to the other socket, but they may not exist yet.
+        // Until forwarding has started, nothing else would close the other socket, so close both here.
         if (this.#links === undefined) this.close();
         if (client.destroyed && this.#upstream.destroyed) closed();
       });
@@ -54,7 +54,7 @@ export class Connection {
     const resets = toxics.some(({ kind }) => kind.resets === true);
     const link = (direction: Direction, source: Socket, target: Socket): Link => {
       const own = toxics.filter((toxic) => toxic.direction === direction);
-      // Close both directions, as Toxiproxy does, so that the opposite link also ends.
+      // When one direction ends, close the whole socket rather than half of it, as Toxiproxy does.
       return new Link(source, target, own, (socket) => (resets ? socket.resetAndDestroy() : socket.destroySoon()));
     };
     this.#links = {

@@ -6,7 +6,7 @@ import type { Proxies } from './proxies.js';
 import { viewOf } from './proxy.js';
 import { ApiError, parseBody } from './requests.js';
 
-/** Compares equal to 2.12.0, because semantic versioning ignores build metadata. */
+/** The Toxiproxy version that this server reports. Clients see it as 2.12.0, because semver ignores the `+` suffix. */
 const VERSION = '2.12.0+fulcrum';
 
 interface ApiResponse {

@@ -42,7 +42,7 @@ export class Link {
     stub.begin();
   }
 
-  /** Restarts the toxic with its new attributes. */
+  /** Restarts a fault (toxic) on this connection after its attributes have changed. */
   update(toxic: Toxic): void {
     this.#stubs.find((stub) => stub.toxic === toxic)?.begin();
   }
@@ -64,7 +64,9 @@ export class Link {
     this.end(this.target);
   }
 
-  /** Sends a chunk through `stub` and its successors, or straight to the target if `stub` is undefined. */
+  /**
+   * Sends a chunk through the chain of faults that starts at `stub`, or straight to the target socket if there is none.
+   */
   async pass(chunk: Chunk, stub: ToxicStub | undefined): Promise<void> {
     if (this.#isClosed || this.target.destroyed) return;
     if (stub !== undefined) return stub.pass(chunk);
@@ -89,10 +91,10 @@ export class Link {
   }
 }
 
-/** The state of one toxic on one link. The name comes from Toxiproxy. */
+/** The state of one fault (toxic) on one direction of a connection. The class name comes from Toxiproxy. */
 class ToxicStub implements Flow {
   readonly state: Record<string, number> = {};
-  /** The next stub in the chain. A removed stub keeps this reference, to forward the data that it still holds. */
+  /** The next fault in the chain. A removed fault keeps this reference, to forward the data that it still holds. */
   next: ToxicStub | undefined;
   #isEffective = false;
   #change = new AbortController();

@@ -1,4 +1,4 @@
-/** A TCP proxy that forwards each connection to its upstream through its toxics. */
+/** A TCP proxy that forwards each connection to an upstream server and applies the configured faults (toxics). */
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server } from 'node:net';
 import { formatAddress } from '../../src/core/cluster-file/address.js';
@@ -26,7 +26,7 @@ export class Proxy {
     return this.#server !== undefined;
   }
 
-  /** The proxy's toxics, with upstream toxics first. */
+  /** The proxy's faults (toxics), with those on client-to-server traffic first. */
   get toxics(): readonly Toxic[] {
     const rank = ({ direction }: Toxic): number => (direction === 'upstream' ? 0 : 1);
     return [...this.#toxics].sort((a, b) => rank(a) - rank(b));

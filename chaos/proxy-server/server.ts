@@ -16,7 +16,7 @@ import { serve } from './http-api.js';
 import { Proxies } from './proxies.js';
 
 interface ProxyServer {
-  /** http://host:port of the API. */
+  /** The URL of the server's Toxiproxy-compatible HTTP API. */
   readonly url: string;
   /** Stops the server and all proxies, and closes their connections. */
   close(): Promise<void>;

@@ -11,7 +11,7 @@ export interface Chunk {
   readonly atMs: number;
 }
 
-/** A toxic's interface to one direction of one connection. */
+/** The operations that a fault (toxic) can perform on one direction of one connection. */
 export interface Flow {
   /** The toxic's per-connection state. */
   readonly state: Record<string, number>;
@@ -25,9 +25,9 @@ export interface Flow {
 
 /** The implementation of one toxic type. */
 interface ToxicKind {
-  /** Every attribute with its default. */
+  /** The attributes that this fault type accepts, with their default values. */
   readonly defaults: Attributes;
-  /** Number of chunks to buffer before this toxic. Default: 1. */
+  /** Number of data chunks that may queue for this fault before the source socket is paused. Default: 1. */
   readonly capacity?: number;
   /** A background task that starts whenever the toxic is added or updated. */
   watch?(flow: Flow, attributes: Attributes): Promise<void>;
@@ -40,12 +40,12 @@ interface ToxicKind {
   readonly resets?: boolean;
 }
 
-/** A configured toxic on one stream of one proxy. */
+/** A fault (a "toxic" in Toxiproxy's terms) configured on one direction of one proxy. */
 export interface Toxic {
   readonly name: string;
   readonly type: string;
   readonly kind: ToxicKind;
-  /** The stream as it was written in the request. */
+  /** `upstream` or `downstream`, in the letter case that the API request used. */
   readonly stream: string;
   readonly direction: Direction;
   /** Fraction of connections affected, from 0 to 1. */

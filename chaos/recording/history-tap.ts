@@ -1,4 +1,4 @@
-/** Records each request that a client sends. Used for `update` and `lock`, whose results do not show their requests. */
+/** Records each request that a client sends. Needed for `update` and `lock`, which make several requests internally. */
 import { MsgpackValueCodec } from '../../src/adapters/wire/value-codec.js';
 import type { Waiter } from '../../src/client/calls/calls.js';
 import type { CallTap } from '../../src/client/calls/dispatch.js';

@@ -6,7 +6,7 @@ import type { Watcher } from '../../src/client/watch/watcher.js';
 import { historyTimeMs, type HistoryWriter } from '../history-writer.js';
 import { override } from './override.js';
 
-/** Replaces the receipt of a value that was read at an unknown time before it was delivered. */
+/** The guarantee recorded for cached and watched values, which may already be stale when they are delivered. */
 const READ_EARLIER = { guarantee: 'eventual' } as const;
 
 /** A scan reads ahead, so each read is recorded as lasting from the start of the scan until the item is delivered. */
@@ -53,7 +53,10 @@ export function recordedCache(cache: NearCache, writer: HistoryWriter): NearCach
   });
 }
 
-/** `writer` has a session of its own, so that the monotonic-reads checker verifies the order of each key's changes. */
+/**
+ * Wraps a watcher to record each change as a read. `writer` must have its own session, so that the monotonic-reads
+ * checker verifies the order of each key's changes.
+ */
 export function recordedWatch(watcher: Watcher, writer: HistoryWriter): Watcher {
   const recorded: Watcher = override(watcher, {
     async next(): ReturnType<Watcher['next']> {

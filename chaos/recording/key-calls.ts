@@ -6,7 +6,7 @@ import type { GetResult, MutateResult } from '../../src/client/results.js';
 import type { Session } from '../../src/client/session/session.js';
 import { labelOf, type InvokeFields, type PendingOperation, type HistoryWriter } from '../history-writer.js';
 
-/** The single-key methods of clients and sessions, with their kind in a history. */
+/** Maps each single-key client method to the operation kind that is recorded in the history. */
 const KINDS = { get: 'get', put: 'put', compareAndSet: 'cas', create: 'create', delete: 'delete' } as const;
 
 type KeyCall = (key: string, ...args: readonly unknown[]) => Promise<GetResult | MutateResult>;
@@ -17,7 +17,8 @@ export function recordedKeyCalls(target: Client | Session, writer: HistoryWriter
     async (key, ...args) => {
       const hasValue = kind !== 'get' && kind !== 'delete';
       const options = (args[hasValue ? 1 : 0] ?? {}) as WriteOptions;
-      // One options object may be shared by several calls, and each call ignores the options of the others.
+      // Callers may reuse one options object, but put and create ignore `expect` and `keepExpiry`, so do not record
+      // those.
       const used = kind === 'cas' ? options : { ...options, expect: undefined, keepExpiry: false };
       const asked = hasValue
         ? invokeFieldsOf(used, args[0])
@@ -36,7 +37,7 @@ export function recordedKeyCalls(target: Client | Session, writer: HistoryWriter
   return Object.fromEntries(calls);
 }
 
-/** Malformed arguments are passed on, so that the client reports them. */
+/** Wraps `getMany` and `putMany` to record one operation per key. Argument validation is left to the client. */
 export function recordedBatches(client: Client, writer: HistoryWriter): Pick<Client, 'getMany' | 'putMany'> {
   return {
     getMany<T>(keys: readonly string[], options?: GetOptions) {

@@ -8,7 +8,7 @@ import type { Scenario } from '../scenario/scenario.js';
 
 export interface ReportSpan {
   readonly title: string;
-  /** Seconds from the start of the workload. */
+  /** When the fault began, in seconds from the start of the workload. */
   readonly fromS: number;
   readonly toS: number;
   /** When the probe confirmed the fault; null if it did not, or if the action has no probe. */
@@ -35,7 +35,7 @@ export interface ReportData extends Measured, Pick<Scenario, 'title' | 'about' |
   /** True if the verdict is `valid`. */
   readonly held: boolean;
   readonly verdict: Outcome;
-  /** Why the run proves nothing, if that makes it `undecided`. */
+  /** Why the verdict is `undecided`, for example because no fault took effect. */
   readonly reason?: string | undefined;
   readonly operations: number;
   /** Milliseconds from healing until all replicas converged, or null if they did not. */

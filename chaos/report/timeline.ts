@@ -116,7 +116,7 @@ function processRows(operations: readonly WindowOperation[]): ProcessRow[] {
   return [...found.values()];
 }
 
-/** Spaces events evenly, because only their order matters. */
+/** Maps start and end times to evenly spaced positions on the timeline, because only their order matters. */
 function scaleOf(operations: readonly WindowOperation[]): {
   readonly at: (moment: number) => number;
   readonly ticks: number;

@@ -9,7 +9,7 @@ import type { Workload } from '../workloads.js';
 interface CallersOptions {
   /** Clients by group name: a node id for a client pinned to that node, or `any` for one that uses all nodes. */
   readonly clients: ReadonlyMap<string, Client>;
-  /** Each workload gets one caller per client. */
+  /** The workloads to run. Each client runs each workload in a separate concurrent loop. */
   readonly workloads: readonly Workload[];
   readonly seed: number;
   /** Mean pause between calls, in milliseconds. */

@@ -11,7 +11,7 @@ interface ReplicaReader {
   readonly clients: ReadonlyMap<string, Client>;
   readonly replicas: number;
   readonly keys: readonly string[];
-  /** Nodes that are left out of the comparison. */
+  /** Nodes that are allowed to catch up late. Their records are not compared with those of the other replicas. */
   readonly late?: readonly string[] | undefined;
 }
 
@@ -48,7 +48,10 @@ export async function awaitConvergence(reader: ReplicaReader, timeoutMs: number)
   }
 }
 
-/** Reads a node's local records at level ONE. Cassandra's receipts name no replica, so its reads are assumed local. */
+/**
+ * Reads a node's own records at consistency level ONE, ignoring answers from other replicas. Cassandra does not report
+ * which replica answered, so its answers are assumed to be local.
+ */
 async function dump(node: string, client: Client, keys: readonly string[]): Promise<ReplicaDump> {
   const options = { level: 'ONE', allowStale: true, timeoutMs: READ_TIMEOUT_MS } as const;
   const entries = await client.getMany(keys, options);
@@ -56,13 +59,17 @@ async function dump(node: string, client: Client, keys: readonly string[]): Prom
   for (const { key, ok, result } of entries) {
     if (!ok || !['', node].includes(result.receipt.replicas.join())) continue;
     const { version, found, value } = result;
-    // Compare versions rather than ballots, because repair may raise the ballot of an unchanged record.
+    // Use the version in place of the Paxos ballot, because repair can raise a record's ballot without changing its
+    // value.
     if (version !== undefined) records.set(key, { ballot: version, version, digest: found ? labelOf(value) : null });
   }
   return { node, records };
 }
 
-/** Triggers read repair by reading at ALL. Cassandra does not automatically repair a missed write without a hint. */
+/**
+ * Triggers read repair by reading from all replicas. Cassandra needs this for missed writes that hinted handoff did not
+ * cover.
+ */
 export async function repair(keys: readonly string[], client: Client): Promise<void> {
   await client.getMany(keys, { level: 'ALL', timeoutMs: READ_TIMEOUT_MS });
 }

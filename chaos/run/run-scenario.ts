@@ -56,7 +56,10 @@ export interface RunResult {
   readonly result: CheckResult;
 }
 
-/** Allows for the intervals of tombstone collection, hinted handoff and anti-entropy, plus margin for slow machines. */
+/**
+ * How long replicas may take to converge. Covers tombstone collection, hinted handoff and anti-entropy on a slow
+ * machine.
+ */
 const CONVERGENCE_TIMEOUT_MS = 90_000;
 const CALL_TIMEOUT_MS = 2_000;
 const PAUSE_MS = 8;
@@ -124,7 +127,7 @@ async function runOn(
   watcher?.phase('healing', history);
   await cluster.heal();
   watcher?.phase('converging', history);
-  // The membership may have changed during the run.
+  // Connect to each node again, because nodes may have joined or left during the run.
   const present = await pinnedClients(cluster);
   if (engine === 'cassandra') await repair(keys, any);
   const converged = await awaitConvergence({ clients: present, replicas, keys, late }, CONVERGENCE_TIMEOUT_MS);

@@ -29,7 +29,9 @@ type OnSpan = (span: Span, what: 'begins' | 'confirmed' | 'ends') => void;
 /** Faults that last at least this long must be confirmed. Shorter ones may end before the probe finishes. */
 const CONFIRM_FROM_MS = 3_000;
 const PROBE_PAUSE_MS = 100;
-/** Switching to a stronger policy needs every node, so it may have to wait until a fault is healed. */
+/**
+ * A long timeout for policy and membership changes, which may need every node and so have to wait for a fault to heal.
+ */
 const IN_TIME = { timeoutMs: 60_000 };
 
 interface Active {
@@ -66,7 +68,8 @@ export class StepPlayer {
     try {
       fault = makeFault(this.cluster, action)!;
     } catch (error) {
-      // The step names a node that is not a member at this time.
+      // Creating the fault fails if its node is not currently a member. Record that as a failed step and continue the
+      // run.
       return this.#recordAction(title, () => {
         throw error;
       });
@@ -95,7 +98,8 @@ export class StepPlayer {
       case 'restart':
         return cluster.restart(action.node);
       default:
-        // For other stores, the remaining actions were rejected before the run started.
+        // Only Fulcrum supports policy and membership changes. For Cassandra, such scenarios are rejected before the
+        // run.
         return cluster instanceof ChaosCluster ? change(cluster, action) : undefined;
     }
   }

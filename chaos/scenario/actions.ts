@@ -28,7 +28,7 @@ export type Action =
 type Field = (word: string) => string | number | undefined;
 
 const node: Field = (word) => (/^n[1-9]\d*$/.test(word) ? word : undefined);
-/** A node, `clients`, or `*` for every node. */
+/** Parses one end of a network link: a node id, `clients`, or `*` for every node. */
 const party: Field = (word) => (['clients', '*'].includes(word) ? word : node(word));
 const time: Field = (word) => durationMs(word);
 const offset: Field = (word) => {
@@ -74,7 +74,10 @@ const WORDS: Readonly<Record<Action['kind'], Word>> = {
 /** A usage example for each action. */
 export const ACTION_USAGES: readonly string[] = Object.values(WORDS).map(({ usage }) => usage);
 
-/** Returns one string per field: joins a partition expression, and defaults the jitter to 0. */
+/**
+ * Normalizes an action's arguments to one string each: joins the words of a partition expression, and adds the default
+ * jitter of 0 to a latency action.
+ */
 function fieldWords(kind: Action['kind'], words: readonly string[]): readonly string[] {
   if (kind === 'partition') return [words.join(' ')];
   if (kind !== 'latency') return words;

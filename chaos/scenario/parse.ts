@@ -22,7 +22,7 @@ interface Draft {
   steps: Step[];
 }
 
-/** Applies one directive to the draft. Returns an error message if the directive is invalid. */
+/** Applies one line of a scenario file to the scenario being built. Returns an error message if the line is invalid. */
 type Read = (draft: Draft, words: readonly string[], line: number) => string | undefined;
 
 const number =

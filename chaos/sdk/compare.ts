@@ -35,7 +35,7 @@ interface Comparison {
   readonly sides: readonly Side[];
   /** Descriptions of guarantee violations. This must be empty under any fault. */
   readonly broken: readonly string[];
-  /** The situations that could not be checked, each with the reason. */
+  /** The failure scenarios for which the consistency check was inconclusive, each with the reason. */
   readonly undecided: readonly string[];
 }
 

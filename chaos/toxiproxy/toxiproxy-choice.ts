@@ -13,14 +13,14 @@ export type ToxiproxyKind = 'given' | 'installed' | 'embedded';
 
 export interface ChosenToxiproxy {
   readonly kind: ToxiproxyKind;
-  /** http://host:port of the API. */
+  /** The URL of the Toxiproxy HTTP API. */
   readonly url: string;
   /** The server process; undefined for an external server. */
   readonly process: ToxiproxyProcess | undefined;
 }
 
 interface ChoiceOptions extends ProcessOptions {
-  /** Overrides the automatic selection. */
+  /** Forces the installed or the embedded Toxiproxy server instead of selecting one automatically. */
   readonly use?: Exclude<ToxiproxyKind, 'given'> | undefined;
   readonly env?: Readonly<Record<string, string | undefined>> | undefined;
 }

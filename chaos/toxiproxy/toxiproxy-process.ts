@@ -18,12 +18,12 @@ const START_TIMEOUT_MS = 30_000;
 const PORT_ATTEMPTS = 3;
 
 export interface ToxiproxyProcess extends ChildHandle {
-  /** http://host:port of the API. */
+  /** The URL of the Toxiproxy HTTP API. */
   readonly url: string;
 }
 
 export interface ProcessOptions {
-  /** Makes the embedded server exit with this process. An installed toxiproxy-server needs a janitor instead. */
+  /** Makes the embedded server exit with this process. Has no effect on an installed toxiproxy-server. */
   readonly withParent: boolean;
   /** The log file of an installed toxiproxy-server. */
   readonly logFile: string;

@@ -7,7 +7,7 @@ export interface Import {
   readonly specifier: string;
   /** Path of the imported file, relative to the repository root. Absent for packages and built-ins. */
   readonly file?: string;
-  /** `process` is a program that is spawned by path: `new URL('./program.js', …)`. */
+  /** How the file is referenced. `process` means that it is spawned as a program, via `new URL('./program.js', …)`. */
   readonly kind: 'types' | 'code' | 'process';
   /** The imported names, before aliasing. Undefined if the whole module is imported. */
   readonly names?: readonly string[] | undefined;

@@ -21,7 +21,7 @@ const stale = [
   ...get('c', 4, 5, 'x', 'v1'),
 ];
 
-test('under PA, a session write may be acknowledged with one version and read with another', (t) => {
+test('the checkers accept a session write that is acknowledged with one version and read with another under a PA policy', (t) => {
   const told = put('a', 0, 1, 'x', 'v1', { session: 's', ...withGuarantee('eventual') });
   const { verdict, ...result } = check([...told, ...get('b', 2, 3, 'x', 'v2', { final: true })]);
   t.is(verdict, 'valid', renderVerdicts({ verdict, ...result }));
@@ -63,14 +63,14 @@ test('one violation makes the result invalid, and the table shows the reason', (
   t.regex(table, /4 operations on 1 keys: 3 ok, 0 failed, 1 unknown\. Verdict: invalid\./);
 });
 
-test('the result is undecided if a key exceeds the search budget', (t) => {
+test('the verdict is undecided if the linearizability search for a key reaches its state limit', (t) => {
   const load = { seed: 1, clients: 12, operations: 300, versioned: false, gets: 0.3, cas: 0.2 };
   const result = check(atomicHistory(load), { budget: 20 });
   t.is(result.verdict, 'undecided');
   t.regex(renderVerdicts(result), /exceeded the search budget, first "k0"/);
 });
 
-test('receipts and convergence are checked only if replicas and dumps are provided', (t) => {
+test('the receipt checker runs only with the replicas option, and the convergence checker only with the dumps option', (t) => {
   const named = (options: object): string[] => check(stale, options).verdicts.map(({ checker }) => checker);
   t.false(named({}).includes('receipts') || named({}).includes('convergence'));
   t.true(named({ replicas: 3 }).includes('receipts'));
@@ -117,7 +117,7 @@ for (const [what, calls, reason] of [
   });
 }
 
-test('a run needs a fault that took effect, a successful write and a final read', (t) => {
+test('a chaos run is conclusive only if a fault took effect, a write succeeded and a key was read after healing', (t) => {
   const pause = { title: 'pause n1', fromMs: 0, confirmedMs: 1, toMs: 2, problem: undefined };
   const write = put('a', 0, 1, 'x', 'v1');
   t.is(runProblem([pause], operationsOf(write)), undefined);

@@ -36,7 +36,7 @@ const malformed: readonly (readonly [what: string, text: string, says: RegExp])[
   ],
 ];
 for (const [what, text, says] of malformed) {
-  test(`${what} is refused with its line and the reason`, (t) => {
+  test(`parsing a history rejects ${what}, reporting the line number and the reason`, (t) => {
     const error = t.throws(() => parseHistory(`${line(sound)}\n${text}\n`), {
       instanceOf: FulcrumError,
       message: says,

@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { startChaosCluster } from '../../chaos/index.js';
 
 const which = process.argv[2];
-/** `given` selects the server at TOXIPROXY_URL. */
+/** The kind of Toxiproxy server to use. `given` selects the external server at TOXIPROXY_URL. */
 const toxiproxy = which === 'installed' || which === 'embedded' ? which : undefined;
 const cluster = await startChaosCluster({ nodes: 3, toxiproxy });
 await cluster.partition('isolate n3');

@@ -32,7 +32,7 @@ test('Jepsen operation lines become events, and other lines are skipped', (t) =>
   );
 });
 
-test('malformed operands are rejected with their line number', (t) => {
+test('malformed operands in a Jepsen log are rejected with their line number', (t) => {
   t.throws(() => parseJepsenRegisterLog('\nINFO  jepsen.util - 0\t:ok\t:cas\t[3]\n'), { message: /line 2 .*\[3\]/ });
 });
 

@@ -1,4 +1,4 @@
-/** Fails if the SDK gains a method that is neither shown to be recorded nor listed as transferring no values. */
+/** Checks that `recordHistory` records every SDK method, except those listed here as not reading or writing values. */
 import test from 'ava';
 import { pairOperations } from '../../chaos/checkers/operation.js';
 import {
@@ -15,7 +15,10 @@ import type { Collection } from '../../src/client/collections/collection.js';
 import type { Session } from '../../src/client/session/session.js';
 import type { Client } from '../../src/index.js';
 
-/** By method: the kinds of operation that it must record, and a call of it. `key` holds a value with this `version`. */
+/**
+ * For each SDK method, the operation kinds that must be recorded and a function that calls the method. The function
+ * receives an existing key and its current version.
+ */
 type Uses<T> = Record<string, readonly [kinds: string, use: (target: T, key: string, version: string) => unknown]>;
 
 const KEY_CALLS: Uses<Client | Session | Collection> = {
@@ -61,12 +64,12 @@ function covers<T extends object>(
   uses: Uses<NoInfer<T>>,
   exempt: readonly string[],
 ): void {
-  test.serial(`every member of a ${name} is recorded or exempt`, (t) => {
+  test.serial(`every member of a ${name} is either recorded in the history or listed as exempt`, (t) => {
     const uncovered = membersOf(open(client)).filter((member) => !(member in uses) && !exempt.includes(member));
     t.deepEqual(uncovered, [], 'record these in chaos/record-history.ts, or list them here if they transfer no values');
   });
   for (const [method, [kinds, use]] of Object.entries(uses)) {
-    test.serial(`${name}.${method} is recorded`, async (t) => {
+    test.serial(`recordHistory records calls of ${name}.${method}`, async (t) => {
       const db = recordHistory(client);
       const key = `${name}/${method}/key`;
       const { version } = await db.put(name === 'collection' ? `items/${key}` : key, 'old');
@@ -93,11 +96,11 @@ covers(
     watch: ['get', (db, prefix) => first(db.watch({ prefix, snapshot: true }))],
   },
   [
-    // Covered below.
+    // These members have their own recording tests below.
     ...['session', 'collection', 'nearCache'],
-    // Transfer no values.
+    // These members do not read or write values, so there is nothing to record.
     ...['cluster', 'breakers', 'metrics', 'onEvent', 'close', 'resolve'],
-    // Internal.
+    // These members are internal to the SDK.
     ...['dispatch', 'updater', 'own', 'atHand', 'followKeys', 'listKeys', 'tapped'],
   ],
 );
@@ -113,22 +116,25 @@ covers(
   ['held', 'remainingTtlMs', 'invalidate', 'stats', 'report', 'watch'],
 );
 
-test.serial('contended locks and updates of two recorders on one client make one valid history', async (t) => {
-  const into: HistoryEvent[] = [];
-  const work = async (db: Client): Promise<void> => {
-    const increment = (): Promise<unknown> => db.update<number>('count', (n = 0) => n + 1, { timeoutMs: 30_000 });
-    await Promise.all(Array.from({ length: 20 }, increment));
-    const lease = await db.lock('mutex');
-    await increment();
-    await lease.release();
-    await db.getMany(['count', 'mutex']);
-  };
-  await Promise.all([recordHistory(client, { into }), recordHistory(client, { into })].map(work));
-  t.is(check(into).verdict, 'valid', renderVerdicts(check(into)));
-  t.is((await client.nearCache!.get('count')).value, 42);
-});
+test.serial(
+  'two recording wrappers of one client produce a valid history when they contend for locks and updates',
+  async (t) => {
+    const into: HistoryEvent[] = [];
+    const work = async (db: Client): Promise<void> => {
+      const increment = (): Promise<unknown> => db.update<number>('count', (n = 0) => n + 1, { timeoutMs: 30_000 });
+      await Promise.all(Array.from({ length: 20 }, increment));
+      const lease = await db.lock('mutex');
+      await increment();
+      await lease.release();
+      await db.getMany(['count', 'mutex']);
+    };
+    await Promise.all([recordHistory(client, { into }), recordHistory(client, { into })].map(work));
+    t.is(check(into).verdict, 'valid', renderVerdicts(check(into)));
+    t.is((await client.nearCache!.get('count')).value, 42);
+  },
+);
 
-test.serial('a watch that delivers versions out of order is invalid', async (t) => {
+test.serial('the checkers reject a history in which a watch delivers versions out of order', async (t) => {
   const db = recordHistory(client);
   await using watch = db.watch({ prefix: 'watched' });
   await watch.begun;
@@ -142,17 +148,20 @@ test.serial('a watch that delivers versions out of order is invalid', async (t) 
   t.is(check([...db.history, ...repeated.map((event) => ({ ...event, time }))]).verdict, 'invalid');
 });
 
-test.serial('an unchanged read and an expiry that an update kept are not violations', async (t) => {
-  const db = recordHistory(client);
-  const { version } = await db.put('expiring', 'a');
-  t.true((await db.get('expiring', { knownVersion: version })).unchanged);
-  await db.put('expiring', 'b', { ttlMs: 1_000 });
-  await db.update<string>('expiring', (value) => (value === undefined ? undefined : 'c'));
-  t.true(await waitUntil(async () => !(await db.get('expiring')).found, 60_000));
-  t.is(check(db.history).verdict, 'valid', renderVerdicts(check(db.history)));
-});
+test.serial(
+  'the checkers accept a "not modified" read, and the expiry of a value whose TTL an update preserved',
+  async (t) => {
+    const db = recordHistory(client);
+    const { version } = await db.put('expiring', 'a');
+    t.true((await db.get('expiring', { knownVersion: version })).unchanged);
+    await db.put('expiring', 'b', { ttlMs: 1_000 });
+    await db.update<string>('expiring', (value) => (value === undefined ? undefined : 'c'));
+    t.true(await waitUntil(async () => !(await db.get('expiring')).found, 60_000));
+    t.is(check(db.history).verdict, 'valid', renderVerdicts(check(db.history)));
+  },
+);
 
-test.serial('an update that is repeated under one opId makes a valid history', async (t) => {
+test.serial('an update that is repeated with the same idempotency key produces a valid history', async (t) => {
   const db = recordHistory(client);
   const increment = (): Promise<unknown> => db.update<number>('once', (n = 0) => n + 1, { opId: 'once' });
   await Promise.all([increment(), increment()]);

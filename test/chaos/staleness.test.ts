@@ -44,7 +44,7 @@ test('a read is not stale if the writes overlap or the newer one was not yet ack
   t.deepEqual(ages(first, unanswered, operation('r', 100, 101, 'get', 'a')), [0]);
 });
 
-test('a read is not stale if its value has an unfinished or unknown writer', (t) => {
+test('a read is not counted as stale if the write of its value is unfinished or unknown', (t) => {
   const unknown = operation('w', 0, 10, 'put', 'a').slice(0, 1);
   t.deepEqual(ages(unknown, operation('v', 20, 30, 'put', 'b'), operation('r', 100, 101, 'get', 'a')), [0]);
   t.deepEqual(ages(operation('v', 20, 30, 'put', 'b'), operation('r', 100, 101, 'get', 'z')), []);

@@ -37,7 +37,7 @@ test.serial('unknown fields in cluster.json cause one warning each and survive r
   t.like(JSON.parse(await readFile(cluster.file, 'utf8')), { ...ANNOTATED, policy: 'PA/EC', nodes: [{ rack: 'a' }] });
 });
 
-test('unknown fields stay with their node when another node is removed', (t) => {
+test("a node's unknown fields in cluster.json are kept when another node is removed", (t) => {
   const second = { id: 'n2', address: '127.0.0.1:3', http: '127.0.0.1:4', rack: 'b' };
   const text = JSON.stringify({ ...ANNOTATED, nodes: [NODE, second] });
   const topology = parseClusterFile(text, 'cluster.json');
@@ -90,8 +90,8 @@ test('a write refuses a safety option that it cannot honour', async (t) => {
   t.is((await client.get('guarded')).version, version);
 });
 
-test('a cursor sealed by ecadb32 works with the same cursorSecret only', async (t) => {
-  // Made by ecadb32 with the secret "hush", for the position page/a.
+test('a scan cursor from release ecadb32 is accepted only with the same cursorSecret', async (t) => {
+  // A scan cursor that release ecadb32 created with the secret "hush", positioned at the key page/a.
   const saved = { prefix: 'page/', cursor: 'AQFl30mpcGFnZS9hVeThZq3rmFJ5iDB9jCUd8g' };
   const client = await cluster.connect({ cursorSecret: 'hush', timeoutMs: 30_000 });
   for (const key of ['page/a', 'page/b']) await client.put(key, 1);

@@ -16,12 +16,12 @@ interface Manifest {
 }
 
 const run = promisify(execFile);
-/** FULCRUM_URL and similar variables would point commands at the developer's own cluster. */
+/** Leave out FULCRUM_URL and similar variables, which would point commands at the developer's own cluster. */
 const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('FULCRUM_')));
 
 export class Release {
   readonly folder: string;
-  /** The absolute ES module or JSON file of each export path, such as `./cluster`. */
+  /** Maps each package export, such as `./cluster`, to the absolute path of its ES module or JSON file. */
   readonly entries: ReadonlyMap<string, string>;
   readonly #bin: string;
 
@@ -61,7 +61,7 @@ export class Release {
 }
 
 export const CURRENT = new Release(fileURLToPath(new URL('../../../', import.meta.url)));
-/** Holds one folder of snapshots and stored data per release. */
+/** The directory that has one subdirectory of API snapshots and stored data per release. */
 export const RECORDINGS = join(CURRENT.folder, 'test', 'fixtures', 'releases');
 
 /** Builds a commit of this repository in an empty folder, with the dependencies of its own lock file. */

@@ -5,7 +5,9 @@ import type { Release } from './release.js';
 
 export const CURSOR_SECRET = 'fixture';
 
-/** In key order. Existing recordings contain exactly these values. */
+/**
+ * The test data, sorted by key. Do not change it: the data folders saved from earlier releases contain these values.
+ */
 export const VALUES: Readonly<Record<string, unknown>> = {
   'data/bigint': 2n ** 62n,
   'data/bytes': Buffer.from([0, 1, 255]),
@@ -18,14 +20,14 @@ export const VALUES: Readonly<Record<string, unknown>> = {
   'data/written-at-one': true,
 };
 
-/** The answers that the release returned to its client. */
+/** The results that the earlier release returned when its data was written, saved for the tests to compare against. */
 export interface Expected {
   readonly versions: Readonly<Record<string, string>>;
   readonly expiresAtMs: unknown;
   readonly lockToken: number;
   readonly userToken: string;
   readonly sessionToken: string;
-  /** Points after the first two keys. */
+  /** A scan cursor positioned after the first two keys. */
   readonly cursor: string;
 }
 
@@ -78,7 +80,7 @@ export async function trimFolders(folder: string): Promise<void> {
     if (/\/(node\.log|LOG|LOG\.old|LOCK|run\.json|cluster\.secret)$/.test(path)) await rm(path);
     if (/\/log\/\d+\.log$/.test(path)) {
       const used = (await readFile(path)).findLastIndex((byte) => byte !== 0) + 1;
-      // An entry may end in zeros, so one more block stays.
+      // Keep one extra block after the last non-zero byte, because the final log entry may itself end in zeros.
       await truncate(path, (Math.ceil(used / BLOCK_BYTES) + 1) * BLOCK_BYTES);
     }
   }

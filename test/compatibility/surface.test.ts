@@ -7,7 +7,7 @@ import { TypeSurface, type ExportShape } from './type-surface.js';
 
 const types = new TypeSurface(CURRENT.entries);
 
-/** Returns the lines of one snapshot file, from all releases. */
+/** Returns the public names of one kind that were recorded for all earlier releases. */
 function recorded(file: string): string[] {
   return readdirSync(RECORDINGS).flatMap((name) =>
     readFileSync(join(RECORDINGS, name, file), 'utf8')
@@ -17,7 +17,7 @@ function recorded(file: string): string[] {
 }
 
 for (const [kind, list] of Object.entries(SURFACES)) {
-  test(`${kind}: every released name still exists`, async (t) => {
+  test(`${kind}: every public name from an earlier release still exists`, async (t) => {
     const current = new Set(await list(CURRENT));
     t.deepEqual(
       recorded(`${kind}.txt`).filter((line) => !current.has(line)),

@@ -6,7 +6,7 @@ import protobuf from 'protobufjs';
 import { waitUntil } from '../../cluster/processes/wait.js';
 import { terminate, type Release } from './release.js';
 
-/** The keys name the snapshot files. */
+/** The functions that list each kind of public name. Each key is also the name of that kind's snapshot file. */
 export const SURFACES: Readonly<Record<string, (release: Release) => string[] | Promise<string[]>>> = {
   exports: runtimeExports,
   commands: (release) => commandsAndFlags(release, []),
@@ -24,7 +24,9 @@ async function runtimeExports(release: Release): Promise<string[]> {
   return lines;
 }
 
-/** Reads only the first column of `--help`, without the names of placeholders. */
+/**
+ * Lists the CLI's commands and flags from the first column of `--help`, ignoring the names of argument placeholders.
+ */
 async function commandsAndFlags(release: Release, path: readonly string[]): Promise<string[]> {
   const { stdout } = await release.run(...path, '--help');
   const terms = (heading: RegExp): string[] => {
@@ -73,7 +75,7 @@ function* definitionsIn(item: protobuf.ReflectionObject): Generator<string> {
   if (item instanceof protobuf.Namespace) for (const nested of item.nestedArray) yield* definitionsIn(nested);
 }
 
-/** Scrapes real nodes and a gateway after a write and a read. */
+/** Lists the Prometheus metrics by scraping real nodes and a gateway after a write and a read. */
 async function metricsAndLabels(release: Release): Promise<string[]> {
   await using cluster = await release.startCluster({ nodes: 2, counterfactuals: 0 });
   const client = await cluster.connect({ timeoutMs: 30_000 });

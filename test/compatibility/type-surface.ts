@@ -12,7 +12,7 @@ interface Shape {
 export type ExportShape = readonly [name: string, shape: Shape];
 type Step = readonly [name: string, type?: ts.Type];
 
-/** Programs get these classes from a function. Their constructors take internal dependencies. */
+/** Classes whose constructors are not public API, because users get their instances from a factory function. */
 const CONSTRUCTED_INTERNALLY = /^(Client|Admin|Session|NearCache|Collection|Lease|LocalCluster|ChaosCluster)$/;
 
 export class TypeSurface {
@@ -43,7 +43,7 @@ export class TypeSurface {
     }
   }
 
-  /** Expands each named type once: under its export if it has one, otherwise at its first use. */
+  /** Lists the structure of each named type only once: under its exported name, or else at its first use. */
   record(): ExportShape[] {
     const expanded = new Set([...this.#exports.values()].map(identityOf));
     const isNew = (type: ts.Type): boolean => {
@@ -63,7 +63,10 @@ export class TypeSurface {
     return [...this.#exports].map(([name, type]) => [name, shapeOf([type])]);
   }
 
-  /** Returns the recorded paths that do not exist in this build. */
+  /**
+   * Returns the types, members and parameters that were recorded for an earlier release but are missing from this
+   * build.
+   */
   missing(recorded: readonly ExportShape[]): string[] {
     const check = (path: string, shape: Shape, types: readonly ts.Type[]): string[] => {
       const steps = this.#steps(types);
@@ -78,7 +81,7 @@ export class TypeSurface {
     });
   }
 
-  /** Merges the steps of union members and overloads. */
+  /** Returns the members, parameters and results of the types, merged across union members and overloads. */
   #steps(types: readonly ts.Type[]): Map<string, ts.Type[]> {
     const steps = new Map<string, ts.Type[]>();
     for (const [name, next] of types.flatMap((type) => [...this.#stepsFrom(type)])) {
@@ -92,7 +95,8 @@ export class TypeSurface {
     if (type.isUnionOrIntersection()) {
       for (const member of type.types) yield* this.#stepsFrom(member);
     } else if (type.isStringLiteral()) {
-      // A literal of more than two words is prose, which may be reworded.
+      // A string literal type of more than two words is a message that may be reworded, so its text is not part of the
+      // API.
       yield [type.value.split(' ').length > 2 ? '=string' : `='${type.value}'`];
     } else if (type.flags & (ts.TypeFlags.String | ts.TypeFlags.NumberLike | ts.TypeFlags.BooleanLike)) {
       yield [`=${checker.typeToString(checker.getBaseTypeOfLiteralType(type))}`];

@@ -1,4 +1,7 @@
-/** The load of a rolling upgrade. Each SDK writes its own keys, and reads, scans and watches the keys of all SDKs. */
+/**
+ * The client workload of the rolling upgrade test. Each SDK version writes its own keys, and reads, scans and watches
+ * all keys.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { waitUntil } from '../../cluster/processes/wait.js';
 import { messageOf } from '../../src/core/errors.js';
@@ -38,7 +41,10 @@ export class UpgradeLoad {
     }
   }
 
-  /** Waits for `operations` more successes of each kind, and for the watches. Throws if any operation has failed. */
+  /**
+   * Waits until each kind of operation has succeeded `operations` more times and the watches have caught up. Throws if
+   * any operation has failed.
+   */
   async advance(operations: number): Promise<void> {
     const before = Object.entries(this.counts);
     await this.#waitFor(() =>
@@ -82,7 +88,7 @@ export class UpgradeLoad {
     this.#loops.push(loop().catch((error: unknown) => void this.#failures.push(`${name}: ${messageOf(error)}`)));
   }
 
-  /** Every other key is written only once, so that no later write can hide its loss. */
+  /** Every second write goes to a key that is written only once, so that no later write can hide a lost one. */
   async #put(sdk: string, client: Client, sequence: number): Promise<void> {
     const key = `${PREFIX}${sdk}/${sequence % 2 === 0 ? sequence % OVERWRITE_PERIOD : sequence}`;
     await client.put(key, { sequence });
@@ -118,7 +124,7 @@ export class UpgradeLoad {
     } finally {
       await lease.release();
     }
-    // An older SDK does not queue for the lock, and needs a gap to acquire it.
+    // Pause between acquisitions: an older SDK does not queue for the lock, and can take it only while it is free.
     await sleep(10 * PAUSE_MS);
   }
 

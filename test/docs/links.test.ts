@@ -10,7 +10,7 @@ const RELATIVE_LINK = /\[[^\]]+\]\((?!https?:)([^)#]*)#?([^)]*)\)/g;
 const SLASH_COMMENT = /(?<=^|\s)(?:\/\*[^]*?\*\/|\/\/.*)/gm;
 const HASH_COMMENT = /(?<=^|\s)#.*/gm;
 const DOCUMENT = /(?<![\w./-])([\w./-]*\w\.md)\b(?:#([\w-]+))?/g;
-/** URLs, and output files named in command lines. */
+/** Matches text that is not a citation of a repository document: URLs, and output files named in command lines. */
 const NOT_A_CITATION = /https?:\/\/\S+|--markdown \S+/g;
 
 const paths = new Set([

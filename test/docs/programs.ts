@@ -29,7 +29,7 @@ const PACKAGES = ['ava', '@types', '@opentelemetry', 'zod'];
 
 export interface Program {
   readonly place: string;
-  /** The sample as documented. It is saved at the path `source`. */
+  /** The code sample exactly as it appears in the documentation. It is saved at the path `source`. */
   readonly text: string;
   readonly source: string;
   /** The sample with types removed. It is run from the path `file`. */

@@ -43,7 +43,7 @@ class Kept extends Output {
   }
 }
 
-test.serial('a valid run exits with 0 and writes a history that can be checked again', async (t) => {
+test.serial('a chaos run without violations exits with 0 and writes a history that can be checked again', async (t) => {
   t.timeout(180_000);
   const { folder, scenario } = await workplace(t);
   const output = new Kept();
@@ -65,7 +65,7 @@ test.serial('a valid run exits with 0 and writes a history that can be checked a
   t.notRegex(page, /(src|href)="?https?:/, 'the page must not load external resources');
 });
 
-/** Adds a stale read with a linearizable receipt. */
+/** Injects a violation into the history: a stale read that claims to be linearizable. */
 function staleRead(history: readonly HistoryEvent[]): HistoryEvent[] {
   const reads = history.filter(
     ({ type, kind, receipt, value }) =>
@@ -101,7 +101,7 @@ test('an unknown scenario is rejected before a cluster is started', async (t) =>
   await t.throwsAsync(chaosRun('no-such-scenario', {}, new Kept()), { code: 'INVALID_ARGUMENT' });
 });
 
-test.serial('a run in which no fault took effect is exit code 3', async (t) => {
+test.serial('a chaos run in which no fault took effect exits with code 3', async (t) => {
   t.timeout(180_000);
   const { folder, scenario } = await workplace(t);
   await writeFile(scenario, 'title T\nnodes 1\nworkload register\nseconds 1\nat 0s latency * * 5ms\nat 1s heal\n');

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
 import { cassandraInstallation } from '../../../chaos/cassandra/installation.js';
 
-/** The download takes about 30 s. A much longer wait means that the Maven repository is unreachable. */
+/** Downloading Cassandra takes about 30 s. A much longer wait means that the Maven repository is unreachable. */
 const PATIENCE_MS = 120_000;
 
 const isThere = await Promise.race([

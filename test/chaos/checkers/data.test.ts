@@ -39,13 +39,13 @@ const cases: readonly Case[] = [
     [put('a', 0, 1, 'x', 'v1'), put('b', 2, 3, 'y', 'v2'), get('c', 4, 5, 'x', 'v1')],
   ],
   [
-    'a write that a final read with a weak guarantee misses',
+    'a write that a non-linearizable read misses after healing',
     checkLostWrites,
     [put('a', 0, 1, 'x', 'v1'), put('b', 2, 3, 'y', 'v2'), get('c', 4, 5, 'x', 'v1', withGuarantee('eventual'))],
     [put('a', 0, 1, 'x', 'v1'), put('b', 2, 3, 'y', 'v2'), get('c', 4, 5, 'x', 'v1', final)],
   ],
   [
-    'a weak write that disappears without being superseded',
+    'a non-linearizable write that disappears without being overwritten',
     checkLostWrites,
     [weakPut('a', 0, 1, 'x', 'v1'), weakPut('b', 2, 3, 'y', 'v2'), get('c', 4, 5, 'x', 'v1', final)],
     [weakPut('a', 0, 1, 'x', 'v1'), weakPut('b', 2, 3, 'y', 'v2'), get('c', 4, 5, null, undefined, final)],
@@ -111,7 +111,7 @@ const cases: readonly Case[] = [
     [put('a', 0, 1, 'x', 'v1'), get('b', 2, 3, 'y', 'v1', withGuarantee('eventual'))],
   ],
   [
-    'one version made twice',
+    'one version created by two writes',
     checkVersionValues,
     [put('a', 0, 1, 'x', 'v1'), put('b', 2, 3, 'x', 'v2')],
     [put('a', 0, 1, 'x', 'v1'), put('b', 2, 3, 'x', 'v1')],
@@ -123,7 +123,7 @@ const cases: readonly Case[] = [
     [del('a', 0, 1, 't1'), put('b', 2, 3, 'x', 't1')],
   ],
   [
-    'two successors of one version',
+    'two compare-and-sets that replace the same version',
     checkSuccessors,
     [cas('a', 0, 1, 'x', 'v0', 'v1'), cas('b', 2, 3, 'y', 'v1', 'v2')],
     [cas('a', 0, 1, 'x', 'v0', 'v1'), cas('b', 2, 3, 'y', 'v0', 'v2')],
@@ -139,7 +139,7 @@ for (const [what, checker, good, bad] of cases) {
   });
 }
 
-test('two attempts at one operation are one successor', (t) => {
+test('a retried compare-and-set does not count as replacing the same version twice', (t) => {
   const history = operationsOf(
     withOp(cas('a', 0, 1, 'x', 'v0', 'v1'), 'o'),
     withOp(cas('b', 2, 3, 'x', 'v0', 'v1'), 'o'),

@@ -38,7 +38,7 @@ function loadFrom(
   };
 }
 
-test('histories of an atomic register are never rejected', (t) => {
+test('the linearizability checker accepts every generated history of an atomic register', (t) => {
   fc.assert(
     fc.property(seeds, (seed) => {
       const load = loadFrom(new Seeded(seed), { clients: 8, operations: 80, keys: 2 });
@@ -69,15 +69,15 @@ test('the checker agrees with brute force on small correct and corrupted histori
   t.true(seen.valid > 400 && seen.invalid > 400);
 });
 
-/** `known` lists regression seeds. */
+/** The kinds of violation to inject. `known` lists random seeds that are kept as regression cases. */
 const plants: readonly (readonly [
   what: string,
   plant: (history: readonly HistoryEvent[], random: Seeded) => HistoryEvent[] | undefined,
   known: readonly number[],
 ])[] = [
   ['stale read', plantStaleRead, []],
-  // In these seeds, two compare-and-sets match an unread version from a write with an unknown outcome, or an observed
-  // tombstone from a delete with an unknown outcome.
+  // Regression seeds in which two compare-and-sets expect the same version, and the write or delete that created that
+  // version has an unknown outcome.
   ['lost update', plantLostUpdate, [628_990_881, 719_175_469]],
   ['write applied twice', plantDoubleApply, []],
   ['swapped order', plantSwappedOrder, []],

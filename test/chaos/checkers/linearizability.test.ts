@@ -145,7 +145,7 @@ for (const [what, good, bad] of pairs) {
   });
 }
 
-test('reads without a linearizable receipt do not constrain the order', (t) => {
+test('the linearizability checker ignores reads that do not claim to be linearizable', (t) => {
   const wrong = (receipt: Partial<HistoryEvent>): HistoryEvent[] =>
     call('b', 2, 3, 'get', {}, { value: 'never', version: 'v9', ...receipt });
   t.is(verdictOf(put('a', 0, 1, 'x', 'v1'), wrong({})), 'valid');
@@ -153,7 +153,7 @@ test('reads without a linearizable receipt do not constrain the order', (t) => {
   t.is(verdictOf(put('a', 0, 1, 'x', 'v1'), wrong(withGuarantee('linearizable'))), 'invalid');
 });
 
-test('keys are checked independently', (t) => {
+test('each key is checked for linearizability independently', (t) => {
   const verdict = checkLinearizability(
     operationsOf(
       put('a', 0, 1, 'x', 'v1'),
@@ -202,7 +202,7 @@ test('a history that exceeds the search budget is undecided, never valid', (t) =
   t.is(checkLinearizability(operationsOf(history)).verdict, 'valid');
 });
 
-test('a search state with many optional calls uses more of the budget', (t) => {
+test('the linearizability search reaches its limit sooner if many writes have an uncertain outcome', (t) => {
   const operations = operationsOf(
     atomicHistory({
       seed: 3,
@@ -218,11 +218,11 @@ test('a search state with many optional calls uses more of the budget', (t) => {
   );
   const { verdict, checkedOperations } = checkLinearizability(operations);
   t.is(verdict, 'valid');
-  // Half of this budget would suffice if every search state counted as one.
+  // Large search states are charged extra. Without that charge, half of this budget would be enough to finish.
   t.is(checkLinearizability(operations, { budget: checkedOperations }).verdict, 'undecided');
 });
 
-test('a counterexample is the shortest non-linearizable window', (t) => {
+test('a counterexample is the shortest time range of the history that is not linearizable', (t) => {
   const noise = Array.from({ length: 300 }, (_, i) => put('a', i * 10, i * 10 + 1, `x${i}`, `v${i}`));
   const late = Array.from({ length: 300 }, (_, i) => get('a', 5000 + i * 10, 5001 + i * 10, 'x299', 'v299'));
   const [violation] = checkLinearizability(

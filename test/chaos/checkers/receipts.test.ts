@@ -39,7 +39,7 @@ const degraded = {
 } as const;
 const latency = { level: 'ONE', required: 1, acks: 1, replicas: ['n1'], durableCopies: 1 } as const;
 
-test('consistent receipts are accepted', (t) => {
+test('the receipt checker accepts receipts whose replica counts, level and guarantee agree', (t) => {
   t.is(verdictOf({}), 'valid');
   t.is(verdictOf({}, 'get'), 'valid');
   t.is(verdictOf({ guarantee: 'quorum' }), 'valid');

@@ -14,7 +14,7 @@ test('a process must read its own write unless another process overwrote it', (t
   t.is(ryw(older, put('a', 2, 3, 'x', 'v1'), put('b', 4, 5, 'y', 'v2'), get('a', 6, 7, 'y', 'v2')), 'valid');
 });
 
-test('a process may find its written key absent only if a delete may have applied', (t) => {
+test('a client that wrote a key may later find it absent only if a delete may have applied', (t) => {
   t.is(ryw(put('a', 2, 3, 'x', 'v1'), get('a', 4, 5, null)), 'invalid');
   t.is(ryw(put('a', 2, 3, 'x', 'v1'), del('b', 2, 6, 't1'), get('a', 4, 5, null)), 'valid');
 });
@@ -27,7 +27,7 @@ test('a process must not read the version that its own compare-and-set replaced'
   t.is(ryw(...chain, cas('a', 0, 5, 'y', 'v9', 'v1'), get('a', 6, 7, 'z', 'v5')), 'valid');
 });
 
-test('operations with weaker receipts have session guarantees only inside a session', (t) => {
+test('non-linearizable operations are checked for session guarantees only if they belong to a session', (t) => {
   const weak = (more: object): HistoryEvent[][] => [
     older,
     put('a', 2, 3, 'x', 'v1', more),
@@ -71,7 +71,7 @@ test('non-linearizable writes are ordered by timestamp rather than by real time'
   t.is(told(earlier!, later!, {}), 'invalid', 'a linearizable write is ordered by real time');
 });
 
-test('an absent result without a version may match any delete that the session has seen', (t) => {
+test('a not-found read without a version is accepted after any delete that the session has seen', (t) => {
   const read = (from: number, more: object): HistoryEvent[] =>
     call('a', from, from + 1, 'get', { session: 's' }, withGuarantee('eventual', { value: null, ...more }));
   t.is(monotonic(read(0, { version: 't1' }), read(2, {}), read(4, { version: 't1' })), 'valid');

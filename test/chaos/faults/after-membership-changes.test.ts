@@ -18,7 +18,7 @@ const FAULTS: readonly ((cluster: chaos.ChaosCluster, id: string) => chaos.Fault
   chaos.loseDisk,
 ];
 
-test.serial('every fault follows the membership through remove, add and replace', async (t) => {
+test.serial('faults can still be injected after nodes are removed, added and replaced', async (t) => {
   const cluster = await chaos.startChaosCluster({ nodes: 4, toxiproxy: 'embedded' });
   t.teardown(() => cluster.stop());
   const client = await cluster.connect();

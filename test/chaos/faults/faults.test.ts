@@ -58,7 +58,7 @@ test.serial('a partition can be injected and healed', async (t) => {
   await comesAndGoes(t, cluster, partition(cluster, 'n1 | n2 n3'));
 });
 
-test.serial('a one-way cut lets the other direction through', async (t) => {
+test.serial('a one-way partition lets traffic through in the opposite direction', async (t) => {
   const cluster = await whole(t);
   await comesAndGoes(t, cluster, partition(cluster, 'n1 > n2'));
   await cluster.inject(partition(cluster, 'n1 > n2'));
@@ -160,7 +160,7 @@ test.serial('a node can be restarted while it is partitioned', async (t) => {
   t.true(cluster.nodes[1]!.running);
 });
 
-test.serial('an unconfirmed fault is undone and reported as an error', async (t) => {
+test.serial('a fault whose effect cannot be observed is undone and reported as an error', async (t) => {
   const cluster = await whole(t);
   const cut = partition(cluster, 'n1 > n2');
   let healed = false;

@@ -27,16 +27,16 @@ for (const [expression, expected] of [
   ['clients > n1', 'clients>n1'],
   ['clients n1 | n2 n3', 'clients>n2 clients>n3 n1>n2 n1>n3 n2>clients n2>n1 n3>clients n3>n1'],
 ] as const) {
-  test(`${expression} cuts ${expected}`, (t) => {
+  test(`the partition expression "${expression}" cuts the links ${expected}`, (t) => {
     t.is(cuts(expression), expected);
   });
 }
 
-test('a bridge of five has two halves that only the bridge reaches', (t) => {
+test('a bridge partition of five nodes separates two pairs that can both reach the bridge node', (t) => {
   t.is(cuts('bridge n3', five), 'n1>n4 n1>n5 n2>n4 n2>n5 n4>n1 n4>n2 n5>n1 n5>n2');
 });
 
-test('in a ring every node reaches its two neighbours only', (t) => {
+test('in a ring partition, every node reaches only its two neighbours', (t) => {
   t.is(cuts('ring', five), 'n1>n3 n1>n4 n2>n4 n2>n5 n3>n1 n3>n5 n4>n1 n4>n2 n5>n2 n5>n3');
 });
 

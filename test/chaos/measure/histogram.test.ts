@@ -17,7 +17,7 @@ test('percentiles are within one percent, from microseconds to minutes', (t) => 
   t.is(histogram.maxMs, durations.at(-1)!);
 });
 
-test('a percentile is a duration that so many are not above', (t) => {
+test('the p-th percentile is a duration that p percent of the samples do not exceed', (t) => {
   const histogram = new Histogram();
   for (let i = 0; i < 99; i += 1) histogram.record(1);
   histogram.record(100);
@@ -25,7 +25,7 @@ test('a percentile is a duration that so many are not above', (t) => {
   t.true(Math.abs(histogram.percentileMs(99.9) - 100) < 1);
 });
 
-test('an empty histogram, and durations beyond its range, do no harm', (t) => {
+test('a histogram returns percentiles when it is empty or has out-of-range durations', (t) => {
   const histogram = new Histogram();
   t.is(histogram.percentileMs(50), 0);
   histogram.record(0);

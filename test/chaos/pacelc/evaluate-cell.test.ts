@@ -53,13 +53,13 @@ const last = (value: string | null): Told => ({
   final: true,
 });
 
-test('the matrix has one phase per policy, level and network condition', (t) => {
+test('the PACELC matrix has one measurement per policy, consistency level and network condition', (t) => {
   const phases = POLICIES.flatMap((policy) => phasesOf('fulcrum', policy));
   t.is(phases.length, POLICIES.length * LEVELS.length * 3);
   t.is(new Set(phases.map((phase) => Object.values(phase).join())).size, phases.length);
 });
 
-test('each side of a partition has its own row, and n1 is the minority', (t) => {
+test('each side of a partition is reported separately, with n1 as the minority', (t) => {
   const [majority, minority] = cells(
     'partition',
     { by: 'n2.1', from: 0, to: 10, value: 'a' },
@@ -84,7 +84,7 @@ test('after a partition, the discarded write counts as lost and the surviving on
   t.deepEqual([minority?.lostKeys, minority?.writtenKeys], [1, 1]);
 });
 
-test('a lost write is looked up in the conflict ledger', (t) => {
+test('PACELC results count the lost writes that the cluster reported as conflicts', (t) => {
   const history = [
     { by: 'n2.1', from: 0, to: 10, value: 'a' },
     { by: 'n1.1', from: 5, to: 12, value: 'b' },
@@ -107,7 +107,7 @@ test('without a partition, a write counts as lost only if an older write survive
   t.is(cells('healthy', first, { ...second, from: 5 }, last('a'))[0]?.lostKeys, 0);
 });
 
-test('a row reports stale reads, the claimed guarantee and whether the results were linearizable', (t) => {
+test('a PACELC result reports stale reads, the claimed guarantee and whether the calls were linearizable', (t) => {
   const writes: Told[] = [
     { by: 'n1.1', from: 0, to: 10, value: 'a' },
     { by: 'n2.1', from: 20, to: 30, value: 'b' },
@@ -122,7 +122,7 @@ test('a row reports stale reads, the claimed guarantee and whether the results w
   t.is(rowOf({ ...stale!, engine: 'cassandra' })[0], 'PA/EL on Cassandra');
 });
 
-test('a row with a violation shows NO in the held column', (t) => {
+test('the PACELC table shows NO in the "held" column if a guarantee was violated', (t) => {
   const [cell] = cells(
     'healthy',
     { by: 'n1.1', from: 0, to: 10, value: 'a', guarantee: 'linearizable' },
@@ -134,7 +134,7 @@ test('a row with a violation shows NO in the held column', (t) => {
   t.is(heldText(cell!), 'NO');
 });
 
-test('a row with no successful calls shows "nothing to check" rather than a pass', (t) => {
+test('the PACELC table shows "nothing to check" rather than a pass if no call succeeded', (t) => {
   const [cell] = cells('healthy', { by: 'n1.1', from: 0, to: 1, value: 'a', fails: true });
   t.deepEqual([cell?.p50Ms, cell?.staleShare, cell?.looksLinearizable], [null, null, null]);
   t.is(claimText(cell!), 'refused');

@@ -26,7 +26,7 @@ const OWN: Matrix = {
 };
 const COMPARED: Matrix = { ...OWN, engines: ['fulcrum', 'cassandra'] };
 
-test('regenerating the Fulcrum or the Cassandra section keeps the other section', (t) => {
+test('regenerating the Fulcrum or the Cassandra section of the PACELC page keeps the other section', (t) => {
   const commandsOf = (page: string): string[] =>
     [...page.matchAll(/Written by `(.+)`/g)].map(([, command]) => command!);
   const own = withMatrix('', OWN, 'own 1');

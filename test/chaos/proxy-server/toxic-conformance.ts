@@ -89,7 +89,7 @@ export const toxicConformance: readonly Promised[] = [
     },
   ],
   [
-    'latency delays its stream, including on existing connections, until it is removed',
+    'the latency toxic delays data, including on existing connections, until it is removed',
     async (t, url) => {
       const { dial, add, change, remove } = await bench(t, url);
       const talker = await dial();
@@ -115,7 +115,7 @@ export const toxicConformance: readonly Promised[] = [
     },
   ],
   [
-    'latency does not limit the rate, and keeps the order under jitter',
+    'the latency toxic does not limit throughput, and keeps data in order under jitter',
     async (t, url) => {
       const { dial, add } = await bench(t, url);
       await add('latency', 'upstream', { latency: 100, jitter: 100 });
@@ -127,7 +127,7 @@ export const toxicConformance: readonly Promised[] = [
     },
   ],
   [
-    'bandwidth holds a stream to its rate and loses nothing',
+    'the bandwidth toxic limits throughput to its rate and loses no data',
     async (t, url) => {
       const { dial, add, remove } = await bench(t, url);
       await add('bandwidth', 'downstream', { rate: 100 });
@@ -169,7 +169,7 @@ export const toxicConformance: readonly Promised[] = [
     },
   ],
   [
-    'timeout drops data in one direction, and closes the connection only when it is removed',
+    'the timeout toxic drops data in one direction, and closes the connection only when the toxic is removed',
     async (t, url) => {
       const { dial, add, remove, echo } = await bench(t, url, { answers: false });
       const talker = await dial();
@@ -236,7 +236,7 @@ export const toxicConformance: readonly Promised[] = [
       talker.say(sent);
       const took = await talker.hears(sent.length);
       t.true(talker.received.equals(sent));
-      // More than 60 pieces, 2 ms apart.
+      // The data is sliced into more than 60 pieces sent 2 ms apart, which sets a minimum transfer time.
       t.true(took >= 80, `${took} ms`);
     },
   ],

@@ -37,7 +37,7 @@ test('a scenario is parsed into timed steps, ignoring comments and blank lines',
   );
 });
 
-test('every action is parsed with its arguments', (t) => {
+test('every scenario action is parsed with its arguments', (t) => {
   const actions = [
     ['bandwidth n1 n2 50KB/s', { kind: 'bandwidth', from: 'n1', to: 'n2', kbPerSecond: 50 }],
     ['resets * n3', { kind: 'resets', from: '*', to: 'n3' }],
@@ -61,7 +61,7 @@ test('every action is parsed with its arguments', (t) => {
     t.deepEqual(parse(`${HEAD}at 1s ${written}`).steps[0]?.action, action, written);
 });
 
-test('a repeating line expands into one step per repetition', (t) => {
+test('a scenario line with "every" expands into one step per repetition', (t) => {
   const { steps } = parse(`${HEAD}from 10s to 20s every 4s for 1s pause n1`);
   t.deepEqual(
     steps.map(({ atMs, forMs }) => [atMs, forMs]),
@@ -78,7 +78,7 @@ test('changing the duration of a run scales all step times', (t) => {
   t.deepEqual([seconds, steps[0]?.atMs, steps[0]?.forMs], [20, 10_000, 3_333]);
 });
 
-test('an error names the file, the line and what is wrong', (t) => {
+test('a scenario parse error names the file, the line and the problem', (t) => {
   const wrong: readonly (readonly [string, RegExp])[] = [
     [
       `${HEAD}at 1s particion n1`,
@@ -117,7 +117,7 @@ test('an unknown scenario name is rejected with the list of built-in scenarios',
   await t.throwsAsync(findScenario('./none.scenario'), { code: 'INVALID_ARGUMENT', message: /cannot be read/ });
 });
 
-test('"late" lists nodes of the scenario', (t) => {
+test('the "late" directive of a scenario accepts only a non-empty list of existing nodes', (t) => {
   t.deepEqual(parse(`${HEAD}late n1 n3\nat 1s pause n1`).late, ['n1', 'n3']);
   t.deepEqual(parse(`${HEAD}at 1s pause n1`).late, []);
   t.throws(() => parse(`${HEAD}late n4\nat 1s pause n1`), { message: /:3: there is no node n4/ });

@@ -107,7 +107,7 @@ class AtomicRun {
     return { ...event, ...op, value, ...condition };
   }
 
-  /** Applies the mutation immediately, much later or never, regardless of the response. */
+  /** Simulates an uncertain write: it takes effect immediately, much later or never, whatever the client was told. */
   #loosely(invoke: HistoryEvent, version: string | undefined, unknown: boolean, again: () => void): void {
     if (this.#random.chance(0.6)) {
       this.#after(this.#random.chance(0.5) ? DELAY_MS : LATE_MS, () => void this.#apply(invoke, version));

@@ -7,7 +7,10 @@ interface Held {
   readonly by: number;
 }
 
-/** Maps each version to its assumed writer. A key `not VERSION WRITER` rules that writer out. */
+/**
+ * Maps each version to the write that is assumed to have created it. An entry with the key `not VERSION WRITER` records
+ * the assumption that this write did not create this version.
+ */
 type Versions = ReadonlyMap<string, number>;
 
 interface Next {
@@ -15,7 +18,7 @@ interface Next {
   readonly versions: Versions;
 }
 
-/** Whether one key's operations, at most a handful, have a linearization. Distinct operation ids only. */
+/** Returns whether one key's operations are linearizable. Supports only a few operations, each with a distinct id. */
 export function bruteForce(operations: readonly Operation[], versioned: boolean): boolean {
   const judged = operations.filter((one) => isBinding(one) || isOptional(one));
   return new BruteForce(operations, versioned).extend(judged, { value: null, by: -1 }, new Map());
@@ -24,7 +27,7 @@ export function bruteForce(operations: readonly Operation[], versioned: boolean)
 class BruteForce {
   readonly #acknowledged = new Map<string, number>();
   readonly #shown = new Map<string, string | null>();
-  /** Versions that are known only because a conditional write matched them. */
+  /** Versions that appear in the history only as the expected version of a successful conditional write. */
   readonly #met = new Set<string>();
 
   constructor(
@@ -89,7 +92,7 @@ class BruteForce {
     return { holds, fails: [new Map(versions).set(excluded(one.expect, held), held.by)] };
   }
 
-  /** Returns the assignments of versions to mutations under which the current value has this version. */
+  /** Returns each assumption about which write created which version that would give the current value this version. */
   #matched(version: string | undefined, held: Held, versions: Versions): Versions[] {
     if (!this.versioned || version === undefined) return [versions];
     return this.#exactly(version, held, versions);

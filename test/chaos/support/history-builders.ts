@@ -5,7 +5,7 @@ import type { Guarantee } from '../../../src/core/receipt.js';
 
 export type Fields = Partial<HistoryEvent>;
 
-/** Returns an invocation and, unless `end` is null, its completion. */
+/** Returns the history events of one operation: its invocation and, unless `end` is null, its completion. */
 export function call(
   process: string,
   from: number,

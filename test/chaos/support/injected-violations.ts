@@ -64,7 +64,9 @@ export function plantSwappedOrder(history: readonly HistoryEvent[], random: Seed
   return changed(once, second.end, { value: first.value!, version: first.version! });
 }
 
-/** Generated histories are sorted by time, so an event's rank is also its array index. */
+/**
+ * Generated histories are sorted by time, so an operation's `start` and `end` are also indexes into the event array.
+ */
 function changed(history: readonly HistoryEvent[], place: number, fields: Partial<HistoryEvent>): HistoryEvent[] {
   return history.map((event, at) => (at === place ? { ...event, ...fields } : event));
 }
