@@ -113,7 +113,7 @@ function base64({ buffer, byteOffset, byteLength }: ArrayBufferView): string {
 /** Converts tagged JSON to a value. Throws INVALID_ARGUMENT for a malformed tag or a value beyond the limits. */
 export function fromJson(json: Json, depth = 1): unknown {
   if (json === null || typeof json !== 'object') return json;
-  if (depth > NESTING_MAX) throw invalidArgument(`a value is nested at most ${NESTING_MAX} deep`);
+  if (depth > NESTING_MAX) throw invalidArgument(`a value may be nested at most ${NESTING_MAX} deep`);
   const convert = (item: Json): unknown => fromJson(item, depth + 1);
   if (Array.isArray(json)) return (json as readonly Json[]).map(convert);
   const object = json as Fields;
@@ -210,7 +210,7 @@ function bufferOf([name, content]: readonly Json[]): ArrayBuffer | ArrayBufferVi
   if (name === 'ArrayBuffer') return buffer;
   const Kind = BUFFERS.get(textOf('$buffer', name));
   if (Kind === undefined) throw malformed('$buffer', `[one of ArrayBuffer, ${[...BUFFERS.keys()].join(', ')}; base64]`);
-  return wellFormed('$buffer', `as many bytes as a ${Kind.name} takes`, () => new Kind(buffer));
+  return wellFormed('$buffer', `a whole number of ${Kind.name} elements`, () => new Kind(buffer));
 }
 
 function regexpOf([source, flags]: readonly Json[]): RegExp {
@@ -225,7 +225,8 @@ function errorOf([name, message, cause = null, fields = {}]: readonly Json[], co
   const error = new Error(textOf('$error', message), { cause: convert(cause) });
   error.name = textOf('$error', name);
   const extra = convert(fields);
-  if (Object.prototype.toString.call(extra) !== '[object Object]') throw malformed('$error', 'its fields as an object');
+  if (Object.prototype.toString.call(extra) !== '[object Object]')
+    throw malformed('$error', 'the error fields as an object');
   return withErrorFields(error, extra as Fields);
 }
 

@@ -31,7 +31,7 @@ export function checkOptions<Options extends object>(
 
 function unknownOption(what: string, name: string, names: readonly string[]): FulcrumError {
   const meant = nearest(name, names);
-  const advice = meant === undefined ? `it has ${names.join(', ')}` : `did you mean ${meant}?`;
+  const advice = meant === undefined ? `the valid options are ${names.join(', ')}` : `did you mean ${meant}?`;
   return invalidArgument(`${what} has no option ${JSON.stringify(name)}: ${advice}`);
 }
 

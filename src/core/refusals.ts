@@ -70,7 +70,7 @@ export function noMajority(policy: string, isDecided: boolean, shortfall: Shortf
 export function levelNotMet(
   { level, required, received, missing }: Shortfall,
   version: Version,
-  why = 'not all answered in time',
+  why = 'some replicas did not answer in time',
 ): ErrorReply {
   return refuse(
     {
@@ -210,7 +210,7 @@ export function stopping(): ErrorReply {
 
 /** Refuses a request while the node is not a voter. `received: 0` makes the client fail over immediately. */
 export function notVoting(why: string): ErrorReply {
-  const message = `this node does not take part yet: ${why}. Nothing was done; ask another node`;
+  const message = `this node cannot serve requests yet: ${why}. Nothing was done; ask another node`;
   return notNow('UNAVAILABLE', message, { received: 0 });
 }
 
@@ -223,7 +223,7 @@ export function unreadable(why: string): ErrorReply {
 }
 
 export function reservedKey(): ErrorReply {
-  return invalid('keys that begin with the character U+0000 are kept for the cluster itself');
+  return invalid('keys that begin with the character U+0000 are reserved for cluster metadata');
 }
 
 /**

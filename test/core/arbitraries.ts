@@ -8,7 +8,7 @@ export const anyIncarnation = fc.string({
   maxLength: 16,
 });
 
-/** Each field has few possible values, so that ties are frequent. */
+/** Generates ballots with few possible values per field, so that comparisons often tie. */
 export const crowdedBallot: fc.Arbitrary<Ballot> = fc.record({
   time: fc.integer({ min: 1, max: 3 }),
   node: fc.constantFrom('a', 'b', 'B', 'ab'),

@@ -11,7 +11,7 @@ const PAGE = read('docs/cluster-file.md');
 /** The minimal and the complete example in docs/cluster-file.md. */
 const [LEAST, MOST] = [...PAGE.matchAll(/```json\n(.*?)```/gs)].map(([, text]) => text!) as [string, string];
 
-/** Returns the errors in a file, or else its warnings. */
+/** Returns the validation errors of a cluster file's text or, if it has none, its warnings. */
 function problems(text: string): string[] {
   const warnings: string[] = [];
   try {
@@ -56,16 +56,16 @@ test('validation reports all problems, each with its line and the expected value
 });
 
 for (const [what, text, expected] of [
-  ['an empty file', '', /^line 1: the text ends too early/],
+  ['an empty file', '', /^line 1: unexpected end of the JSON input/],
   ['a missing comma', '{\n  "name": "a"\n  "nodes": []\n}', /^line 2: expected a comma or } at the end of the line/],
   ['a trailing comma', '{\n  "name": "a",\n}', /^line 2: a trailing comma is not allowed before }/],
-  ['a comment', '{\n  // ours\n  "name": "a" }', /^line 2: JSON has no comments/],
+  ['a comment', '{\n  // ours\n  "name": "a" }', /^line 2: JSON does not allow comments/],
   ['single quotes', "{\n 'name': 1 }", /^line 2: strings need double quotes/],
   ['a name without quotes', '{\n\n name: 1 }', /^line 3: expected a field name in double quotes/],
   ['an unquoted string', '{ "name": shop }', /^line 1: shop is not valid JSON: strings need double quotes/],
   ['a missing colon', '{ "name" "a" }', /^line 1: a colon is missing after "name"/],
   ['a field given twice', '{ "name": "a",\n "name": "b" }', /^line 2: "name" is given twice/],
-  ['a truncated file', '{ "name": "a",\n "nodes": [\n', /^line 3: the text ends too early/],
+  ['a truncated file', '{ "name": "a",\n "nodes": [\n', /^line 3: unexpected end of the JSON input/],
   ['text after the end', '{}\n}', /^line 2: nothing may follow/],
   ['a list', '[]', /^line 1: the file must be an object \{ name, nodes \}, not \[\]/],
 ] as const) {

@@ -19,7 +19,10 @@ test('a misspelt option gets a suggestion', (t) => {
 });
 
 test('an unknown option with no close match gets the list of valid ones', (t) => {
-  t.is(refusal({ consistency: 'ALL' }), 'put has no option "consistency": it has level, timeoutMs, ttlMs, retryBudget');
+  t.is(
+    refusal({ consistency: 'ALL' }),
+    'put has no option "consistency": the valid options are level, timeoutMs, ttlMs, retryBudget',
+  );
 });
 
 test('known options may be undefined or inherited, and Object.prototype names are rejected', (t) => {

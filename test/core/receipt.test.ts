@@ -39,7 +39,7 @@ function expected(facts: ReceiptFacts): object {
   };
 }
 
-test('a receipt shape matches its inputs regardless of the cache contents', (t) => {
+test('the receipt cache returns fields that match its inputs, whatever it already holds', (t) => {
   const shapes = new ReceiptShapes('PA/EC', 'n1');
   fc.assert(
     fc.property(anyFacts, (facts) => {
@@ -49,7 +49,7 @@ test('a receipt shape matches its inputs regardless of the cache contents', (t) 
   );
 });
 
-test('inputs that differ in one field never share a receipt shape', (t) => {
+test('inputs that differ in one field never share a receipt cache entry', (t) => {
   const shapes = new ReceiptShapes('PA/EC', 'n1');
   fc.assert(
     fc.property(anyFacts, anyFacts, (facts, other) => {
@@ -63,7 +63,7 @@ test('inputs that differ in one field never share a receipt shape', (t) => {
   );
 });
 
-test('equal inputs share one frozen receipt shape', (t) => {
+test('equal inputs share one frozen receipt cache entry', (t) => {
   const shapes = new ReceiptShapes('PC/EC', 'n2');
   fc.assert(
     fc.property(anyFacts, (facts) => {
@@ -73,7 +73,7 @@ test('equal inputs share one frozen receipt shape', (t) => {
   );
 });
 
-test('receipt shapes are cached per replica list', (t) => {
+test('the receipt cache has separate entries for each replica list', (t) => {
   const shapes = new ReceiptShapes('PC/EC', 'n2');
   const facts = {
     operation: 'put',
@@ -121,7 +121,7 @@ test('optional receipt fields default to 0 or false', (t) => {
   t.like(shape, { hinted: 0, degraded: false, replayed: false, superseded: false });
 });
 
-test('after a switch to EL, only writes that require consensus are linearizable', (t) => {
+test('after a switch to a latency-first (EL) policy, only writes that require consensus are linearizable', (t) => {
   const shapes = new ReceiptShapes('PC/EC', 'n1');
   const facts: ReceiptFacts = {
     operation: 'put',

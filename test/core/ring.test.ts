@@ -52,7 +52,7 @@ test('keys with the same replicas share one array', (t) => {
   t.is(lists.size, new Set([...lists].map((homes) => homes.join(' '))).size);
 });
 
-test('every node is primary of a fair share: between a third and three times the mean', (t) => {
+test('every node is the primary for between a third of and three times the mean number of keys', (t) => {
   for (const count of [3, 5, 8]) {
     const ring = new Ring({ nodes: names(count), replicas: 3 });
     const owned = new Map<string, number>(names(count).map((node) => [node, 0]));
@@ -93,7 +93,7 @@ test('a node listed twice counts once', (t) => {
   t.deepEqual([...ring.homeReplicas('k')].sort(), ['n1', 'n2']);
 });
 
-test('outgoing replicas vote during the copy phase but not during settling', (t) => {
+test("outgoing replicas vote during a rebalance's bulk copy but not during its final catch-up", (t) => {
   const nodes = ['n1', 'n2', 'n3', 'n4'];
   const from = { nodes, replicas: 3 };
   const to = { nodes: nodes.slice(1), replicas: 3 };

@@ -76,7 +76,7 @@ class Reader {
         const line = this.#line();
         const next = this.#next();
         if (next === end) break;
-        if (next === '') throw this.#problem(`the text ends, and a ${end} is missing`);
+        if (next === '') throw this.#problem(`the JSON input ends without a closing ${end}`);
         if (next !== ',') throw new JsonProblem(line, `expected a comma or ${end} at the end of the line`);
         this.#at += 1;
         if (this.#next() === end) throw new JsonProblem(line, `a trailing comma is not allowed before ${end}`);
@@ -89,7 +89,7 @@ class Reader {
     SCALAR.lastIndex = this.#at;
     const word = SCALAR.exec(this.text)?.[0];
     if (word === undefined)
-      throw this.#problem(this.#next() === '' ? 'the text ends too early' : 'expected a JSON value');
+      throw this.#problem(this.#next() === '' ? 'unexpected end of the JSON input' : 'expected a JSON value');
     try {
       const value = JSON.parse(word) as unknown;
       this.#at += word.length;
@@ -104,7 +104,7 @@ class Reader {
     SPACE.lastIndex = this.#at;
     this.#at += SPACE.exec(this.text)![0].length;
     const next = this.text[this.#at] ?? '';
-    if (next === '/' || next === '#') throw this.#problem('JSON has no comments');
+    if (next === '/' || next === '#') throw this.#problem('JSON does not allow comments');
     if (next === "'") throw this.#problem('strings need double quotes');
     return next;
   }

@@ -165,7 +165,8 @@ function* contradictionsIn({ replicas = 1, nodes }: RawTopology): Generator<Prob
     }
     for (const id of Object.keys(node.dial ?? {})) {
       const path = ['nodes', index, 'dial', id];
-      if (!ids.has(id)) yield { path, text: `${nameOf(path)} names no node; there are ${[...ids].join(', ')}` };
+      if (!ids.has(id))
+        yield { path, text: `${nameOf(path)} names no node of this cluster; the node ids are ${[...ids].join(', ')}` };
     }
   }
 }

@@ -42,12 +42,12 @@ function reasonOf(phase: MemberPhase, { silent, doubt }: StatusDetails, learnt: 
     case 'voting':
       return '';
     case 'asking':
-      return `it is checking its write-ahead log position with ${names || 'its peers'}`;
+      return `the node is checking its write-ahead log position with ${names || 'its peers'}`;
     case 'catching up':
-      return 'it is catching up on missed writes';
+      return 'the node is catching up on missed writes';
     case 'in doubt':
-      return `it may have lost data (${doubt}), and too few voters are available to recover from; unreachable: ${names || 'none'}`;
+      return `the node may have lost data (${doubt}), and too few voters are available to recover from; unreachable: ${names || 'none'}`;
     case 'learning':
-      return `it may have lost data (${doubt}) and is recovering from its peers: ${Math.floor(learnt * 100)} % compared`;
+      return `the node may have lost data (${doubt}) and is recovering from its peers: ${Math.floor(learnt * 100)} % compared`;
   }
 }

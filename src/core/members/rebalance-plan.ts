@@ -115,7 +115,8 @@ function goalOf({ nodes, replicas }: Membership, change: LayoutChange): Membersh
       return { nodes: [...nodes, change.node], replicas: isWhole ? replicas + 1 : replicas };
     }
     case 'remove':
-      if (nodes.length === 1 && nodes.includes(change.node)) return `${change.node} is the last node of the cluster`;
+      if (nodes.length === 1 && nodes.includes(change.node))
+        return `${change.node} is the last node of the cluster and cannot be removed`;
       return { nodes: nodes.filter((node) => node !== change.node), replicas };
     case 'replicas':
       if (change.replicas > REPLICAS_MAX) return `a key has at most ${REPLICAS_MAX} replicas`;
@@ -162,7 +163,7 @@ function problemOnTheWay(layout: Membership, goal: Membership, lost: readonly st
 function withoutMajority({ nodes, replicas }: Membership, to: Membership): string {
   const copies = Math.min(nodes.length, replicas);
   return (
-    `on the way from ${nodes.length} to ${to.nodes.length} nodes some keys would have no majority, since each has ` +
+    `while resizing from ${nodes.length} to ${to.nodes.length} nodes some keys would have no majority, since each has ` +
     `${copies} ${copies === 1 ? 'replica' : 'replicas'}: moving a replica requires a replication factor of at least 3`
   );
 }

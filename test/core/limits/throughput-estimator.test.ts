@@ -9,7 +9,7 @@ function work(pace: ThroughputEstimator, bytesPerMs: number, fromMs: number, toM
   }
 }
 
-test('there is no estimate under light load or with too few measurements', (t) => {
+test('transfer time is not estimated under light load or with too few measurements', (t) => {
   const pace = new ThroughputEstimator(10_000);
   work(pace, 10, 0, 5_000);
   t.is(pace.msFor(100), 0, 'the load is below saturation');
@@ -20,7 +20,7 @@ test('there is no estimate under light load or with too few measurements', (t) =
   t.true(pace.msFor(100) > 0);
 });
 
-test('the estimate is the queueing time plus twice the time for the bytes in flight', (t) => {
+test('the estimated transfer time is the queueing time plus twice the time for the bytes in flight', (t) => {
   const pace = new ThroughputEstimator(10_000);
   const isAbout = (actual: number, expected: number): boolean =>
     t.true(Math.abs(actual - expected) < expected / 10, `${actual}, not ${expected}`);
@@ -31,5 +31,5 @@ test('the estimate is the queueing time plus twice the time for the bytes in fli
   work(pace, 40, 10_000, 20_000);
   isAbout(pace.msFor(10_000), 1_000);
   pace.ended(10_000, 20_000);
-  t.is(pace.msFor(10_000), 0, 'the estimate resets when the load drops');
+  t.is(pace.msFor(10_000), 0, 'the throughput estimate resets when the load drops');
 });

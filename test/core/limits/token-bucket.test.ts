@@ -51,7 +51,7 @@ test('an idle bucket refills only up to its burst', (t) => {
   t.false(bucket.tryTake(0.001, 1e12).granted);
 });
 
-test('costs may be fractional or zero', (t) => {
+test('a token bucket accepts fractional and zero costs', (t) => {
   const bucket = new TokenBucket({ ratePerSecond: 1, burst: 1 });
   for (let take = 0; take < 4; take += 1) t.true(bucket.tryTake(0.25, 0).granted);
   t.deepEqual(bucket.tryTake(0.25, 0), { granted: false, retryAfterMs: 250 });
@@ -97,9 +97,9 @@ const anyOptions = fc.record({
   burst: fc.double({ min: 0.01, max: 1e4, noNaN: true }),
 });
 const anyAsk = fc.record({
-  /** A fraction of the burst. */
+  /** The call's token cost, as a fraction of the bucket's capacity. */
   share: fc.oneof(fc.constantFrom(0.001, 0.1, 1), fc.double({ min: 0, max: 1, noNaN: true })),
-  /** May be negative. */
+  /** The clock change between calls. A negative value simulates a backward jump. */
   passMs: fc.oneof(fc.constantFrom(-5_000, -1, 0, 0, 0.001, 1), fc.double({ min: 0, max: 50, noNaN: true })),
 });
 
@@ -150,14 +150,14 @@ test('retryAfterMs is never below the clock resolution', (t) => {
   }
 });
 
-test('many tiny costs cannot exploit the rounding tolerance', (t) => {
+test("many tiny requests cannot gain extra tokens from the bucket's rounding tolerance", (t) => {
   const bucket = emptied({ ratePerSecond: 1, burst: 100 }, 0);
   let taken = 0;
   for (let time = 0; time < 1_000; time += 1) if (bucket.tryTake(1e-8, 0).granted) taken += 1;
   t.true(taken <= 11, `${taken}`);
 });
 
-test('invalid options and costs are rejected', (t) => {
+test('a token bucket rejects invalid options and costs', (t) => {
   const refused = { instanceOf: FulcrumError, code: 'INVALID_ARGUMENT' };
   for (const ratePerSecond of [0, -1, NaN, Infinity]) t.throws(() => new TokenBucket({ ratePerSecond }), refused);
   for (const burst of [0, -1, NaN, Infinity]) t.throws(() => new TokenBucket({ ratePerSecond: 1, burst }), refused);

@@ -27,7 +27,7 @@ test('the oldest writes to a key are evicted first', (t) => {
   );
 });
 
-test('recent keys are kept, and colliding keys are never confused', (t) => {
+test('the record of acknowledged writes keeps recent keys and does not confuse keys whose hashes collide', (t) => {
   const writes = new AcknowledgedWrites();
   for (let index = 0; index < 100_000; index += 1) writes.add(`key-${index}`, version(index + 1), index);
   let known = 0;

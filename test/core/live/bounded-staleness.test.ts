@@ -50,14 +50,14 @@ test('a write that was acknowledged by a majority is never missed by a majority'
   t.true(model.chance('ONE', 0) > 0);
 });
 
-test('the probability matches a direct simulation of each draw', (t) => {
+test('the predicted probability of a stale read matches a direct simulation', (t) => {
   const { unit } = seeded(5);
   const delays = (): Delay[] => Array.from({ length: 3 }, () => ({ there: unit() * 20, back: unit() * 20 }));
   const draws = Array.from({ length: 500 }, () => ({ required: 1, writes: delays(), reads: delays() }));
   const model = new BoundedStaleness(draws);
   for (const [level, heard] of LEVELS_HEARD)
     for (const ms of [0, 2, 7]) {
-      // Step by step, as in the paper.
+      // Simulate the write and the read step by step, as in Bailis et al., "Probabilistically Bounded Staleness".
       const stale = draws.filter(({ writes, reads }) => {
         const acknowledged = Math.min(...writes.map((one) => one.there + one.back));
         const begun = acknowledged + ms;
@@ -93,7 +93,7 @@ test('random sampling of delays agrees with enumerating all combinations', (t) =
   t.is(model.chance('QUORUM', 0), 0);
 });
 
-test('a model exists only for a writer and replica set with measured delays', (t) => {
+test('a staleness model exists only for a writer and replica set with measured delays', (t) => {
   const book = new PeerLatencySamples(seeded(1).unit);
   const delays = ['n1', 'n2'].map((node) => ({ node, there: 1, back: 1 }));
   t.is(book.model('n1', ['n1', 'n2'], 0), undefined);
@@ -105,7 +105,7 @@ test('a model exists only for a writer and replica set with measured delays', (t
   t.is(book.model('n1', ['n1', 'n3'], 0), undefined);
 });
 
-test('a cached model is rebuilt periodically from new measurements', (t) => {
+test('a cached staleness model is rebuilt periodically from new measurements', (t) => {
   const book = new PeerLatencySamples(seeded(1).unit);
   const timed = (ms: number): void =>
     book.addWrite('n2', {

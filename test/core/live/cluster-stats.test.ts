@@ -49,7 +49,7 @@ test('a node without a sample is reported as silent and left out of the totals',
   t.deepEqual(live.levels, clusterLive(watched(sampleOf(1))).levels);
 });
 
-test('the highest policy epoch wins, and is settled only if every node says so', (t) => {
+test('cluster statistics show the newest policy, and a policy change as complete only once every node has finished', (t) => {
   const at = (epoch: number, settled: boolean) =>
     sampleOf(1, {
       policy: { policy: epoch === 3 ? 'PC/EC' : 'PA/EL', epoch, settled, settlingProgress: 1, defaultLevel: 'QUORUM' },
@@ -58,7 +58,7 @@ test('the highest policy epoch wins, and is settled only if every node says so',
   t.like(clusterLive(watched(at(3, true), at(3, false))).policy, { epoch: 3, settled: false });
 });
 
-test('counterfactual results are merged across nodes', (t) => {
+test('the per-level results of sampled requests are merged across nodes', (t) => {
   const { counterfactual, staleness } = clusterLive(watched(sampleOf(1), sampleOf(1, { node: 'n2' })));
   t.like(counterfactual, { share: 0.01, reads: 2, writes: 2 });
   t.like(counterfactual.levels[0]!.reads, {

@@ -21,7 +21,7 @@ function startRead(actual?: Ballot): CounterfactualRead {
   });
 }
 
-test("a level's latency is that of the slowest replica it needs", (t) => {
+test("a consistency level's estimated latency is that of the slowest replica it needs", (t) => {
   const read = startRead();
   read.onHeld('n1', held(recent), 0.25);
   read.onHeld('n3', held(recent), 2);
@@ -72,7 +72,7 @@ test('a quorum of two stale replicas is stale', (t) => {
   t.is(levels.ALL?.stale, undefined);
 });
 
-test('a level counts as failed if too few replicas reply', (t) => {
+test('a sampled read counts as failed at each consistency level for which too few replicas reply', (t) => {
   const read = startRead();
   read.onHeld('n1', held(old), 0);
   read.onHeld('n2', held(old), 1);

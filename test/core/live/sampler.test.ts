@@ -8,7 +8,7 @@ function taken(sampler: Sampler, requests: number): number {
 
 test('about the configured fraction of requests is sampled', (t) => {
   const count = taken(new Sampler(0.01, () => Infinity, seeded(1).unit), 100_000);
-  // Five standard deviations.
+  // Allow the sample count to deviate by five standard deviations.
   t.true(Math.abs(count - 1_000) < 5 * Math.sqrt(1_000), `${count}`);
 });
 

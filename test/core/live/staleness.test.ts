@@ -55,7 +55,7 @@ test('a read is stale if it misses an old LWW write held by one replica', (t) =>
   t.is(stalenessOf(held(old), known({ held: [held(old), young] })), undefined);
 });
 
-test('the same version under a later ballot is the same value', (t) => {
+test('a read is not stale if another replica holds the same version under a later ballot', (t) => {
   const again: HeldVersion = { ...held(third), version: versionOf(old, 0) };
   t.is(stalenessOf(held(old), known({ held: [held(old), again, again] })), undefined);
 });

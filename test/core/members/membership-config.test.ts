@@ -36,7 +36,7 @@ test('a node that loses data again restarts recovery in a new epoch', (t) => {
   t.is(withVoter(learning, N3), undefined, 'the previous WAL cannot be promoted');
 });
 
-test('a voter cancels a stale learner request from its earlier process', (t) => {
+test('a voter undoes a demotion to learner caused by a request sent before its restart', (t) => {
   const voting = withVoter(withLearner(INITIAL_MEMBERSHIP_CONFIG, N3)!, N3)!;
   const mistaken = withLearner(voting, { ...N3, log: 'c'.repeat(16) })!;
   t.is(withLearner(mistaken, N2), undefined);
@@ -53,7 +53,7 @@ test('a leaving node with no keys cannot become the learner', (t) => {
   t.deepEqual(
     withLearner({ ...INITIAL_MEMBERSHIP_CONFIG, layout: { ...layout, goal } }, N3)?.learner,
     N3,
-    'a joining node can',
+    'a joining node can become the learner',
   );
 });
 

@@ -14,7 +14,7 @@ function layoutOf(nodes: readonly string[], replicas = 3): Layout {
 
 const add = (node: string): LayoutChange => ({ kind: 'add', node, at: addressesOf([node])[node]! });
 
-/** Lists each layout of a rebalance as `nodes/replicas`, with ~ for the copy phase and ! for the settling phase. */
+/** Lists each stage of a rebalance as `nodes/replicas`, with ~ for the bulk copy and ! for the final catch-up. */
 function wayOf(layout: Layout, ...changes: readonly LayoutChange[]): string[] {
   let at = layout;
   for (const change of changes) {
@@ -32,7 +32,7 @@ function wayOf(layout: Layout, ...changes: readonly LayoutChange[]): string[] {
   return way;
 }
 
-test('a rebalance step copies, settles and then takes effect', (t) => {
+test('a rebalance step runs a bulk copy and a final catch-up before it takes effect', (t) => {
   t.deepEqual(wayOf(layoutOf(['n1', 'n2', 'n3']), add('n4')), ['n1 n2 n3/3~', 'n1 n2 n3/3!', 'n1 n2 n3 n4/3']);
   const way = wayOf(layoutOf(['n1', 'n2', 'n3', 'n4']), { kind: 'remove', node: 'n1' });
   t.deepEqual(way, ['n1 n2 n3 n4/3~', 'n1 n2 n3 n4/3!', 'n2 n3 n4/3']);
@@ -68,7 +68,7 @@ for (const [change, back] of TAKEN_BACK)
     for (const moving of [copying, withNextPhase(copying)]) t.deepEqual(withChange(moving, back), before);
   });
 
-test('a running step continues when another change is requested or reverted', (t) => {
+test('a running rebalance step continues when another membership change is requested or reverted', (t) => {
   const moving = withNextPhase(
     withChange(layoutOf(['n1', 'n2', 'n3', 'n4']), { kind: 'remove', node: 'n1' }) as Layout,
   );
@@ -83,7 +83,7 @@ test('a cancelled join does not block the next one', (t) => {
   t.deepEqual(way, ['n1 n2 n3/3~', 'n1 n2 n3/3!', 'n1 n2 n3 n5/3']);
 });
 
-test('a cancelled step keeps its target and restarts', (t) => {
+test('a cancelled rebalance step keeps its target membership and restarts', (t) => {
   const going = withNextPhase(withNextPhase(withChange(layoutOf(['n1', 'n2', 'n3']), add('n4')) as Layout));
   t.true(going.move?.isSettling);
   const off = withStepCancelled(going);

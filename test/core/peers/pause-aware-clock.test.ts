@@ -1,13 +1,13 @@
 import test from 'ava';
 import { PauseAwareClock } from '../../../src/core/peers/pause-aware-clock.js';
 
-test('with regular ticks, the awake clock follows real time', (t) => {
+test('with regular ticks, the pause-aware clock follows real time', (t) => {
   const clock = new PauseAwareClock(400);
   for (let ms = 0; ms <= 2_000; ms += 100) clock.tick(5_000 + ms);
   t.is(clock.at(7_050), 2_050);
 });
 
-test('a process pause is excluded, both before and after the next tick', (t) => {
+test('the pause-aware clock excludes a process pause, both before and after the next tick', (t) => {
   const clock = new PauseAwareClock(400);
   clock.tick(1_000);
   clock.tick(1_100);
@@ -16,7 +16,7 @@ test('a process pause is excluded, both before and after the next tick', (t) => 
   t.is(clock.at(61_150), 550);
 });
 
-test('the awake clock never goes backwards', (t) => {
+test('the pause-aware clock never goes backwards', (t) => {
   const clock = new PauseAwareClock(400);
   clock.tick(1_000);
   clock.tick(1_200);

@@ -33,7 +33,7 @@ test('a peer that never connects is unreachable and eventually dead', (t) => {
   t.is(peer.verdict(5_000), 'dead');
 });
 
-test('the first link to a peer has no probation', (t) => {
+test('a peer is trusted immediately on its first connection', (t) => {
   t.is(up(50).verdict(50), 'alive');
 });
 
@@ -68,7 +68,7 @@ test('for any heartbeat history, a one-second silence is suspected and a short o
   );
 });
 
-test('an unsteady peer is given more time than a steady one', (t) => {
+test('a peer with irregular heartbeats is suspected later than one with regular heartbeats', (t) => {
   const unsteady = up(0);
   let now = 0;
   for (let i = 0; i < 40; i += 1) {
@@ -80,7 +80,7 @@ test('an unsteady peer is given more time than a steady one', (t) => {
   t.true(lostAfter > firstMs(5_000, (ms) => !calm.reachable(ms)) - 5_000, `${lostAfter}`);
 });
 
-test('other replies end a silence but do not affect the heartbeat statistics', (t) => {
+test('non-heartbeat replies show that a peer is alive but do not affect the heartbeat statistics', (t) => {
   const peer = steady(5_000);
   for (let ms = 5_000; ms < 6_000; ms += 1) peer.heard(ms);
   t.is(peer.verdict(6_400), 'alive');
@@ -94,7 +94,7 @@ test('a closed link makes the peer unreachable immediately, and dead later', (t)
   t.is(peer.phi(5_000), Infinity);
 });
 
-test('a peer that has been dead stays dead when its silent link is dropped', (t) => {
+test('a peer marked dead stays dead when its unresponsive connection closes', (t) => {
   const peer = steady(1_000);
   t.is(peer.verdict(6_500), 'dead');
   peer.linkDown();
@@ -156,7 +156,7 @@ test('a flapping link changes status less and less often, and recovers within tw
   t.true(backAfter <= 1_700, `${backAfter}`);
 });
 
-test('a silence during probation restarts the probation', (t) => {
+test('if a recovering peer falls silent, the wait before it is trusted starts again', (t) => {
   const peer = steady(5_000);
   for (const at of [7_000, 8_000]) {
     peer.linkDown();
@@ -178,7 +178,7 @@ const probation = [
   { losses: 50, expected: 1_500 },
 ];
 for (const { losses, expected } of probation) {
-  test(`probation lasts ${expected} ms after ${losses} failures`, (t) => {
+  test(`after ${losses} failures, a link must stay healthy for ${expected} ms to be trusted`, (t) => {
     t.is(probationMs(losses), expected);
   });
 }
@@ -191,7 +191,7 @@ const forgiven = [
   { losses: 3, goodMs: 3_600_000, expected: 1 },
 ];
 for (const { losses, goodMs, expected } of forgiven) {
-  test(`a failure after ${goodMs} healthy ms takes the count from ${losses} to ${expected}`, (t) => {
+  test(`a link failure after ${goodMs} healthy ms changes the failure count from ${losses} to ${expected}`, (t) => {
     t.is(lossesAfter(losses, goodMs), expected);
   });
 }

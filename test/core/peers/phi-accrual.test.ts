@@ -18,7 +18,7 @@ for (const { deviations, expected } of table) {
   });
 }
 
-test('phi never falls while the silence lasts', (t) => {
+test('the suspicion level (phi) never falls while a peer stays silent', (t) => {
   let last = 0;
   for (let silenceMs = 0; silenceMs < 1_000; silenceMs += 10) {
     const value = phi(silenceMs, 100, 50);

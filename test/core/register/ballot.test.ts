@@ -19,7 +19,7 @@ import { formatBallot } from '../../sim/checkers/transcript.js';
 
 const base: Ballot = { time: 5, node: 'm', incarnation: '5'.repeat(16), sub: 5 };
 
-test('ballots are ordered by time, then node, then incarnation, then sub', (t) => {
+test('ballots are ordered by time, then node id, then process id, then counter', (t) => {
   const ascending: Ballot[] = [
     { ...base, time: 4, node: 'z', incarnation: 'f'.repeat(16), sub: 9 },
     { ...base, node: 'l', incarnation: 'f'.repeat(16), sub: 9 },

@@ -20,7 +20,7 @@ test('the hybrid clock follows the wall clock and never repeats a time', (t) => 
   t.is(clock.tick(2_000), 2_000);
 });
 
-test('the clock refuses to run ahead of the physical one by more than the bound', (t) => {
+test('the hybrid clock never runs ahead of the wall clock by more than the maximum skew', (t) => {
   const clock = new HybridClock(BOUND);
   t.is(clock.tick(1_000), 1_000);
   t.is(clock.tick(501), 1_001);
@@ -35,7 +35,7 @@ test('a restarted hybrid clock starts at the wall clock', (t) => {
   t.is(clock.tick(1_000), 1_001);
 });
 
-test('a prepared ballot is above the clock and above what the key has seen, with sub 0', (t) => {
+test("a new ballot respects the clock, exceeds the key's known ballots and starts its counter at 0", (t) => {
   const mint = newMint();
   t.deepEqual(mint.mint('k', 1_000), { ...self, time: 1_000, sub: 0 });
   t.is(mint.mint('k', 2_000, 7_000).time, 7_001);
@@ -58,7 +58,7 @@ test("a ballot exceeds its operation's time but ignores far-future ballots until
   t.is(mint.mint('k', 9_000_001).time, 9_000_002);
 });
 
-test('after the physical clock has fallen back beyond the bound, ballots carry a new incarnation', (t) => {
+test('after the wall clock jumps back by more than the maximum skew, ballots carry a new process id', (t) => {
   const mint = newMint();
   const before = mint.mint('k', 10_000);
   const after = mint.mint('k', 10_000 - BOUND - 1);
@@ -67,7 +67,7 @@ test('after the physical clock has fallen back beyond the bound, ballots carry a
   t.is(after.time, 10_000 - BOUND - 1);
 });
 
-test('a small backward clock jump keeps the incarnation', (t) => {
+test('after a small backward clock jump, ballots keep their process id', (t) => {
   const mint = newMint();
   mint.mint('k', 10_000);
   const after = mint.mint('k', 10_000 - BOUND + 1);
@@ -121,7 +121,7 @@ test('without a requested minimum, a ballot stays within the skew bound', (t) =>
   );
 });
 
-test('pruning expired future ranges does not cause duplicate ballots', (t) => {
+test('pruning the record of used ballot times does not cause duplicate ballots', (t) => {
   const mint = newMint();
   const seen = new Set<string>();
   for (let i = 0; i < 5_000; i += 1) {

@@ -21,7 +21,7 @@ const answers = {
 } as const satisfies Record<string, ReplyOrSilence>;
 type Answer = keyof typeof answers;
 
-/** Feeds in the replies of a, b and c, and returns the step after each. */
+/** Delivers the replies of replicas a, b and c to the write, and returns the action that follows each. */
 function steps(required: number, given: readonly Answer[]): { write: LwwWrite; said: (string | undefined)[] } {
   const write = new LwwWrite(replicas, own, required);
   const said = given.map((answer, index) => write.onReply(replicas[index]!, answers[answer])?.do);
@@ -74,7 +74,7 @@ test('with a single replica, its reply determines the outcome', (t) => {
   for (const answer of ['overloaded', 'alarm', 'promised'] as const) t.false(alone(answer).mayHaveApplied);
 });
 
-test('a replica that holds the write, and a promise above it, has accepted it', (t) => {
+test('a replica that already holds the write counts as accepting it, even after promising a higher ballot', (t) => {
   const write = new LwwWrite(replicas, own, 1);
   t.deepEqual(write.onReply('b', { kind: 'nack', promised: ballotAt(60), accepted: own }), { do: 'finish' });
   t.is(write.acceptedMask, 0b010);

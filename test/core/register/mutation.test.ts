@@ -55,7 +55,7 @@ test('a compare-and-set preserves the exact expiry with KEEP_EXPIRY and clears i
   t.is(expiryAfter(5), 5_020);
 });
 
-test('a delete leaves a tombstone that keeps the operation window', (t) => {
+test("a delete leaves a tombstone that keeps the key's deduplication history", (t) => {
   const put = putOperation(10, 'v', { ttlMs: 90_000 });
   const { state, outcomes } = apply(after(put), [deleteOperation(20)]);
   t.like(state, { value: null, expiresAt: 0 });
@@ -102,7 +102,7 @@ test('a failed condition is recorded, so every retry fails too (D9)', (t) => {
   t.is(retried.state, deleted);
 });
 
-test('a retry is answered from the window with the version it created, and changes nothing', (t) => {
+test('a retried write returns its original version and changes nothing', (t) => {
   const first = putOperation(10, 'v');
   const base = after(first, putOperation(20, 'w'));
   const { state, outcomes } = apply(base, [first]);
@@ -118,20 +118,20 @@ test('the same operation with another payload is OP_MISMATCH', (t) => {
   t.is(state, base);
 });
 
-test('an operation at or below the window floor is rejected as too old', (t) => {
+test('an operation at or before the deduplication cutoff time is rejected as too old', (t) => {
   const base = stateWith(after(putOperation(90, 'v')), { windowFloor: 50 });
   t.deepEqual(apply(base, [putOperation(50, 'w')]).outcomes, [{ kind: 'too-old', floor: 50 }]);
   t.is(apply(base, [putOperation(49, 'w')]).state, base);
   t.deepEqual(kinds(apply(base, [putOperation(51, 'w')]).outcomes), ['applied']);
 });
 
-test('an operation at the floor that the window remembers is replayed', (t) => {
+test('an operation at the deduplication cutoff time returns its outcome if that is still recorded', (t) => {
   const put = putOperation(90, 'v');
   const base = stateWith(after(put), { windowFloor: 90 });
   t.like(apply(base, [put]).outcomes[0], { kind: 'applied', replayed: true });
 });
 
-test('evicting from a full window raises the floor to what was evicted', (t) => {
+test("evicting from a full deduplication window advances the cutoff to the evicted operation's time", (t) => {
   let state = State.absent(0);
   for (let time = 10; time < 16; time += 1)
     ({ state } = apply(state, [putOperation(time, 'v')], { windowSize: 4, ballot: ballotAt(500_000 + time) }));
@@ -140,7 +140,7 @@ test('evicting from a full window raises the floor to what was evicted', (t) => 
   t.deepEqual(kinds(apply(state, [putOperation(11, 'v')]).outcomes), ['too-old']);
 });
 
-test('entries older than the lifetime leave first, and raise the floor', (t) => {
+test('expired deduplication entries are evicted first and advance the cutoff time', (t) => {
   const base = after(putOperation(10, 'v'), putOperation(600_000, 'w'));
   const { state } = apply(base, [putOperation(700_000, 'x')], { lifetime: 500_000 });
   t.deepEqual(
@@ -167,13 +167,13 @@ test('a value exists until it expires on the coordinator’s clock', (t) => {
   t.like(outcomes[0], { kind: 'mismatch', existed: true });
 });
 
-test('the window survives expiry', (t) => {
+test("a key's deduplication history survives the expiry of its value", (t) => {
   const put = putOperation(10, 'v', { ttlMs: 1 });
   const { state } = apply(after(put), [putOperation(20, 'w', { expect: 'absent' })]);
   t.like(apply(state, [put]).outcomes[0], { kind: 'applied', replayed: true });
 });
 
-test('a successful write over an LWW value reports the weak flag and clears it', (t) => {
+test('overwriting a last-writer-wins value reports its weak-consistency flag and clears it', (t) => {
   const weak = lwwState(putOperation(10, 'v', { form: 'latency' }));
   const { state, outcomes } = apply(weak, [putOperation(20, 'w')]);
   t.like(outcomes[0], { kind: 'applied', weak: true });
@@ -181,14 +181,14 @@ test('a successful write over an LWW value reports the weak flag and clears it',
   t.like(apply(state, [putOperation(30, 'x')]).outcomes[0], { weak: false });
 });
 
-test('a failed condition keeps the weak flag', (t) => {
+test("a failed conditional write keeps the value's weak-consistency flag", (t) => {
   const weak = lwwState(putOperation(10, 'v', { form: 'latency' }));
   const { state, outcomes } = apply(weak, [putOperation(20, 'w', { expect: 'absent' })]);
   t.like(outcomes[0], { kind: 'mismatch', weak: true });
   t.true(state.weak);
 });
 
-test('an empty or fully replayed batch returns the same state object', (t) => {
+test('a batch that is empty or holds only retries returns the same state object', (t) => {
   const put = putOperation(10, 'v');
   const base = after(put);
   t.is(apply(base, [], { owner: null }).state, base);
@@ -205,7 +205,7 @@ test('the state of an LWW write depends only on its operation', (t) => {
   t.is(lwwState(deleteOperation(10, { form: 'latency' })).value, null);
 });
 
-test('a replayed outcome keeps its weak flag', (t) => {
+test('a retried write reports the same weak-consistency flag as its first attempt', (t) => {
   const put = putOperation(20, 'w');
   const { state } = apply(lwwState(putOperation(10, 'v', { form: 'latency' })), [put]);
   t.false(state.weak);
@@ -242,7 +242,7 @@ test('applying the same operations again to the result changes nothing', (t) => 
   );
 });
 
-test('a replay returns the original kind, version and existed', (t) => {
+test('a retried operation returns its original outcome, version and "existed" flag', (t) => {
   fc.assert(
     fc.property(fc.uniqueArray(anyOperation, { maxLength: 8, selector: ({ id }) => id.time }), (operations) => {
       const once = apply(State.absent(0), operations, { windowSize: 8 });

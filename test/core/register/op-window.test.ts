@@ -40,7 +40,7 @@ function modelAppend(kept: readonly WindowEntry[], entry: WindowEntry, limit: nu
   return { kept: [...left, entry], forgotten: Math.max(0, ...gone.map(({ opTime }) => opTime)) };
 }
 
-test('append matches a simple list model', (t) => {
+test('appending to a deduplication window matches a simple list model', (t) => {
   const steps = fc.array(fc.record({ entry: few, expired: fc.integer({ min: -5, max: 20 }) }), { maxLength: 40 });
   fc.assert(
     fc.property(steps, fc.integer({ min: 1, max: 6 }), (appended, limit) => {
@@ -60,7 +60,7 @@ test('append matches a simple list model', (t) => {
   );
 });
 
-test('find matches on both time and incarnation', (t) => {
+test('a deduplication lookup matches on both timestamp and process id', (t) => {
   fc.assert(
     fc.property(fc.array(few, { maxLength: 12 }), few, (entries, stranger) => {
       let window = OpWindow.EMPTY;
@@ -78,7 +78,7 @@ test('find matches on both time and incarnation', (t) => {
   );
 });
 
-test('append reports an upper bound on the evicted times', (t) => {
+test('appending to a deduplication window reports an upper bound on the evicted timestamps', (t) => {
   fc.assert(
     fc.property(fc.array(few, { minLength: 1, maxLength: 30 }), fc.integer({ min: 1, max: 5 }), (entries, limit) => {
       let window = OpWindow.EMPTY;
@@ -93,7 +93,7 @@ test('append reports an upper bound on the evicted times', (t) => {
   );
 });
 
-test('append does not modify the original window', (t) => {
+test('appending to a deduplication window does not modify the original', (t) => {
   fc.assert(
     fc.property(few, few, (first, second) => {
       const { window } = OpWindow.EMPTY.append(first, 1, 0);
@@ -104,7 +104,7 @@ test('append does not modify the original window', (t) => {
   );
 });
 
-test('a window round-trips with times and versions of any size', (t) => {
+test('a deduplication window round-trips with times and versions of any size', (t) => {
   const large = anyEntry(fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }));
   fc.assert(
     fc.property(fc.array(large, { maxLength: 8 }), (entries) => {
@@ -118,7 +118,7 @@ test('a window round-trips with times and versions of any size', (t) => {
   );
 });
 
-test('truncated bytes and out-of-range indexes are rejected', (t) => {
+test('decoding a deduplication window rejects truncated bytes and out-of-range indexes', (t) => {
   const { bytes } = OpWindow.EMPTY.append(fc.sample(few, 1)[0]!, 1, 0).window;
   t.is(OpWindow.fromBytes(bytes.subarray(1)), undefined);
   t.is(OpWindow.fromBytes(bytes.subarray(0, -1)), undefined);
@@ -127,7 +127,7 @@ test('truncated bytes and out-of-range indexes are rejected', (t) => {
   t.is(OpWindow.fromBytes(new Uint8Array(0))?.size, 0);
 });
 
-test('any bytes that pass validation can be read and appended to', (t) => {
+test('any bytes that validate as a deduplication window can be read and appended to', (t) => {
   const windows = fc.array(few, { minLength: 1, maxLength: 5 }).map(windowOf);
   const damage = fc.array(fc.tuple(fc.nat(), fc.nat({ max: 255 })), { maxLength: 3 });
   fc.assert(
@@ -146,7 +146,7 @@ test('any bytes that pass validation can be read and appended to', (t) => {
   );
 });
 
-test('a window contains exactly the versions of its entries', (t) => {
+test('a deduplication window contains exactly the versions of its entries', (t) => {
   fc.assert(
     fc.property(fc.array(few, { maxLength: 8 }), anyVersion, (entries, stranger) => {
       const window = windowOf(entries);
@@ -159,7 +159,7 @@ test('a window contains exactly the versions of its entries', (t) => {
   );
 });
 
-test('entries that share a client and owner take 21 bytes each, and eviction frees their space', (t) => {
+test('deduplication entries from one client and coordinator take 21 bytes each, and eviction frees their space', (t) => {
   const [client, owner] = ['c'.repeat(16), '0'.repeat(16)];
   const by = (opTime: number, opIncarnation: string): WindowEntry => ({
     opTime,
@@ -177,6 +177,6 @@ test('entries that share a client and owner take 21 bytes each, and eviction fre
   t.is(window.bytes.length, 2 + 8 + 16 + 10 * 21);
 });
 
-test('an empty window has no latest operation', (t) => {
+test('an empty deduplication window has no latest operation', (t) => {
   t.is(OpWindow.EMPTY.latest, 0);
 });

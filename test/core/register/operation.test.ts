@@ -25,7 +25,7 @@ test('payloads that differ in any part have different fingerprints', (t) => {
   t.is(new Set(prints).size, payloads.length);
 });
 
-test('the same payload has the same fingerprint, whatever its form or identity', (t) => {
+test("a payload's fingerprint does not depend on the operation's id or replication mode", (t) => {
   for (const mutation of payloads) {
     const other = makeOperation({ ...id, time: 2_000 }, 'latency', mutation);
     t.is(makeOperation(id, 'consensus', mutation).fingerprint, other.fingerprint);

@@ -14,7 +14,7 @@ const context: FollowContext = { now: 900, windowSize: 4, lifetime: 1_000 };
 const put = putOperation(300, 'w');
 const own = { self: SELF, operation: put };
 
-test('the owner writes under the successor of the accepted ballot', (t) => {
+test("a key's owner skips the prepare round by using the next ballot after the accepted one", (t) => {
   t.deepEqual(ownerBallot(HELD, own), successor(P));
   t.is(ownerBallot(HELD, { ...own, self: OTHER }), undefined, 'another process owns the key');
   t.is(
@@ -36,17 +36,21 @@ test('the owner writes under the successor of the accepted ballot', (t) => {
     'the state was written without a prepare',
   );
   t.is(ownerBallot(HELD, { ...own, above: ballotAt(101) }), undefined, 'the session has seen a higher ballot');
-  t.is(ownerBallot({ ...HELD, accepted: { ...P, sub: BALLOT_SUB_MAX } }, own), undefined, 'sub is at its maximum');
+  t.is(
+    ownerBallot({ ...HELD, accepted: { ...P, sub: BALLOT_SUB_MAX } }, own),
+    undefined,
+    "the ballot's counter is at its maximum",
+  );
 });
 
-test('an operation that may degrade to LWW is never committed below its own id', (t) => {
+test('a write that may fall back to last-writer-wins never commits under a ballot older than its operation id', (t) => {
   const blind = putOperation(300, 'w', { form: 'blind' });
   t.is(ownerBallot(HELD, { self: SELF, operation: blind }), undefined);
   const below = putOperation(60, 'w', { form: 'latency' });
   t.deepEqual(ownerBallot(HELD, { self: SELF, operation: below }), successor(P));
 });
 
-test('the owner path declines duplicate, too old and blocked operations', (t) => {
+test('the single-round write path declines duplicates, outdated operations and writes blocked by a promise', (t) => {
   const once = follow(HELD, put, context)!;
   t.like(once.outcome, { kind: 'applied', existed: true, replayed: false });
   t.is(text(once.record.state.value), 'w');
@@ -56,7 +60,7 @@ test('the owner path declines duplicate, too old and blocked operations', (t) =>
   t.is(follow({ ...HELD, promised: ballotAt(101) }, put, context), undefined, 'blocked by a promise');
 });
 
-test('the owner path records a failed condition, so that a retry fails too', (t) => {
+test('the single-round write path records a failed condition, so that a retry fails too', (t) => {
   const failed = follow(HELD, putOperation(300, 'w', { expect: 'absent' }), context)!;
   t.is(failed.outcome.kind, 'mismatch');
   t.is(text(failed.record.state.value), 'v');

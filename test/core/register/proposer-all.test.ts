@@ -24,21 +24,21 @@ function chosen(): Proposer {
   return proposer;
 }
 
-test('ALL is chosen by a majority first, and then waits for the rest', (t) => {
+test('a write at level ALL commits on a majority and then waits for the remaining replicas', (t) => {
   const proposer = chosen();
   t.true(proposer.isChosen);
   t.is(proposer.onReply(proposer.attempt, 'n3', ACCEPTED, 900)?.do, 'finish');
   t.is(proposer.acknowledgedMask, 0b111);
 });
 
-test('a replica with a later write counts towards ALL but not as a copy', (t) => {
+test('a replica with a newer write counts as an acknowledgement at level ALL, but not as a stored copy', (t) => {
   const proposer = chosen();
   t.is(proposer.onReply(proposer.attempt, 'n3', superseded(ballotAt(700)), 900)?.do, 'finish');
   t.is(proposer.acknowledgedMask, 0b111);
   t.is(proposer.acceptedMask, 0b011);
 });
 
-test('a higher promise ends a write at ALL as blocked, without reapplying it', (t) => {
+test('a write at level ALL is reported as blocked, and not reapplied, if one replica promised a higher ballot', (t) => {
   const proposer = chosen();
   t.false(proposer.isBlocked);
   t.is(proposer.onReply(proposer.attempt, 'n3', refused(ballotAt(700)), 900)?.do, 'finish');
@@ -54,7 +54,7 @@ test('a write at ALL does not wait for unreachable replicas', (t) => {
   t.is(proposer.acknowledgedMask, 0b011);
 });
 
-test('a replica whose clock refuses the ballot is not waited for, and starts no identity round', (t) => {
+test('a write at level ALL neither waits for nor repairs a replica that rejects it for clock skew', (t) => {
   const proposer = chosen();
   t.is(proposer.onReply(proposer.attempt, 'n3', SKEW, 900)?.do, 'finish');
   t.false(proposer.isBlocked);
@@ -62,7 +62,7 @@ test('a replica whose clock refuses the ballot is not waited for, and starts no 
   t.is(proposer.acknowledgedMask, 0b011);
 });
 
-test('an identity round at ALL that meets a promise is tried again with a ballot above it', (t) => {
+test('a round that rewrites the current value on all replicas retries if one promised a higher ballot', (t) => {
   const proposer = newProposer([], { waitForAll: true });
   const state = afterPut(P, 'v');
   proposer.prepare(ballotAt(500));
@@ -87,14 +87,14 @@ for (const [what, end] of [
   });
 }
 
-test('superseded replies do not count towards the majority at ALL', (t) => {
+test('replicas that hold a newer write do not count towards the majority of a write at level ALL', (t) => {
   const proposer = accepting([putOperation(300, 'w')], { waitForAll: true });
   proposer.onReply(proposer.attempt, 'n1', ACCEPTED, 900);
   proposer.onReply(proposer.attempt, 'n2', superseded(ballotAt(700)), 900);
   t.is(proposer.onReply(proposer.attempt, 'n3', superseded(ballotAt(700)), 900)?.do, 'retry');
 });
 
-test('a replay at ALL is sent to every replica even if a majority agrees', (t) => {
+test('a retried write at level ALL is sent to every replica even if a majority already holds it', (t) => {
   const proposer = newProposer([putOperation(50, 'v')], { waitForAll: true });
   const state = afterPut(P, 'v');
   proposer.prepare(ballotAt(500));

@@ -6,7 +6,7 @@ import { afterPut, newProposer, nextStep, promise, refused, UNREACHABLE } from '
 const P = ballotAt(100);
 const B = ballotAt(500);
 
-test("an identity round adopts a repair seed that is newer than the majority's states", (t) => {
+test("a state offered by repair is adopted if it is newer than the majority's states", (t) => {
   const seed = { ballot: ballotAt(200), state: afterPut(ballotAt(200), 'seed') };
   const proposer = newProposer([], { seed });
   proposer.prepare(B);
@@ -15,7 +15,7 @@ test("an identity round adopts a repair seed that is newer than the majority's s
   t.is(text(step.state.value), 'seed');
 });
 
-test("a repair seed older than a replica's state is ignored", (t) => {
+test("a state offered by repair is ignored if it is older than a replica's state", (t) => {
   const seed = { ballot: ballotAt(50), state: afterPut(ballotAt(50), 'seed') };
   const proposer = newProposer([], { seed });
   proposer.prepare(B);
@@ -24,7 +24,7 @@ test("a repair seed older than a replica's state is ignored", (t) => {
   t.is(text(step.state.value), 'v');
 });
 
-test("a repair seed at or below a replica's ballot floor is ignored", (t) => {
+test("a state offered by repair is ignored unless it is newer than the replicas' purged tombstones", (t) => {
   const seed = { ballot: ballotAt(200), state: afterPut(ballotAt(200), 'seed') };
   const proposer = newProposer([], { seed });
   proposer.prepare(B);
@@ -44,7 +44,7 @@ test('a repair waits for the promise of the replica whose record it repairs', (t
   t.is(text(step.state.value), 'w');
 });
 
-test('a repair whose replica refuses is tried again', (t) => {
+test('a repair round is retried if the replica being repaired rejects it', (t) => {
   const proposer = newProposer([], { mustHear: 'n3' });
   proposer.prepare(B);
   proposer.onReply(proposer.attempt, 'n1', promise(P, afterPut(P, 'v')), 900);
@@ -52,7 +52,7 @@ test('a repair whose replica refuses is tried again', (t) => {
   t.is(proposer.onReply(proposer.attempt, 'n3', refused(ballotAt(700)), 900)?.do, 'retry');
 });
 
-test('a policy barrier waits for promises from all replicas', (t) => {
+test('a consensus round for a policy change waits for promises from all replicas', (t) => {
   const proposer = newProposer([], { promises: 3 });
   proposer.prepare(B);
   proposer.onReply(proposer.attempt, 'n1', promise(P, afterPut(P, 'v')), 900);

@@ -33,7 +33,7 @@ test('a majority of accepts commits the write', (t) => {
   t.is(proposer.rounds, 2);
 });
 
-test('superseded replies fail the round, and the retry uses a higher ballot (D6)', (t) => {
+test('a round fails if replicas hold a newer write, and the retry uses a higher ballot (D6)', (t) => {
   const proposer = accepting([putOperation(300, 'w')]);
   proposer.onReply(proposer.attempt, 'n1', ACCEPTED, 900);
   t.is(proposer.onReply(proposer.attempt, 'n2', superseded(LATER), 900), undefined);
@@ -43,7 +43,8 @@ test('superseded replies fail the round, and the retry uses a higher ballot (D6)
 });
 
 test("a state that supersedes an LWW write is recommitted above that write's ballot", (t) => {
-  // An owner-path write that is later than the LWW write but has a lower ballot.
+  // This consensus write is later than the last-writer-wins write, but has a lower ballot because it skipped the
+  // prepare round.
   const context = { ballot: P, owner: OTHER, now: 900, windowSize: 8, lifetime: 1_000_000 };
   const { state } = applyOperations(State.absent(0), [putOperation(400, 'later')], context);
   const proposer = newProposer([putOperation(300, 'w', { form: 'latency' })]);
@@ -75,7 +76,7 @@ test('a promise counts only while preparing, an accept only while accepting', (t
   t.is(proposer.acceptedMask, 0);
 });
 
-test('one promise is not a majority, two are', (t) => {
+test('with three replicas, the prepare round needs two promises', (t) => {
   const proposer = newProposer([putOperation(300, 'w')]);
   t.like(proposer.prepare(B), { do: 'prepare', ballot: B });
   t.is(proposer.onReply(proposer.attempt, 'n1', promise(NO_BALLOT, null), 900), undefined);
@@ -84,7 +85,7 @@ test('one promise is not a majority, two are', (t) => {
   t.deepEqual(step.ballot, B);
 });
 
-test('the slow path adopts the state with the highest accepted ballot, not the newest version (D2)', (t) => {
+test('the proposer adopts the state with the highest accepted ballot, not the newest version (D2)', (t) => {
   const low = afterPut(ballotAt(90), 'newer version, lower ballot');
   const high = afterPut(ballotAt(10), 'older version, higher ballot');
   const proposer = newProposer([]);
@@ -95,7 +96,7 @@ test('the slow path adopts the state with the highest accepted ballot, not the n
   t.deepEqual(step.state.version, versionOf(ballotAt(10), 0));
 });
 
-test('a put that a reader committed before is looked up, not applied again (D1)', (t) => {
+test('a retried put that a read has already committed is not applied again (D1)', (t) => {
   const put = putOperation(50, 'v');
   const proposer = newProposer([put]);
   const later = afterPut(ballotAt(110), 'w', afterPut(P, 'v'));
@@ -106,7 +107,7 @@ test('a put that a reader committed before is looked up, not applied again (D1)'
   t.is(text(proposer.chosen.state.value), 'w');
 });
 
-test('a replay is committed first if the replicas disagree', (t) => {
+test("if replicas disagree, a retried write's recorded outcome is committed before it is returned", (t) => {
   const put = putOperation(50, 'v');
   const proposer = newProposer([put]);
   const state = afterPut(P, 'v');
@@ -117,7 +118,7 @@ test('a replay is committed first if the replicas disagree', (t) => {
   t.like(proposer.outcomes[0], { replayed: true });
 });
 
-test("adopting an LWW state raises the window floor to the majority's maxOpTime", (t) => {
+test("adopting a last-writer-wins state advances the deduplication cutoff to the majority's latest operation", (t) => {
   const blind = lwwState(putOperation(90, 'v', { form: 'latency' }));
   const proposer = newProposer([putOperation(150, 'w')]);
   proposer.prepare(B);
@@ -129,7 +130,7 @@ test("adopting an LWW state raises the window floor to the majority's maxOpTime"
   t.is(proposer.chosen.state.windowFloor, 200);
 });
 
-test('adopting a consensus state keeps its window floor', (t) => {
+test('adopting a state written by consensus keeps its deduplication cutoff time', (t) => {
   const proposer = newProposer([putOperation(150, 'w')]);
   proposer.prepare(B);
   proposer.onReply(proposer.attempt, 'n2', promise(P, afterPut(P, 'v'), { maxOpTime: 200 }), 900);
@@ -137,7 +138,7 @@ test('adopting a consensus state keeps its window floor', (t) => {
   t.like(proposer.outcomes[0], { kind: 'applied' });
 });
 
-test('with no accepted state, the window floor is the largest reported maxOpTime', (t) => {
+test('for a key with no state, the deduplication cutoff is the latest operation time that a replica reports', (t) => {
   const proposer = newProposer([putOperation(150, 'w')]);
   proposer.prepare(B);
   proposer.onReply(proposer.attempt, 'n2', promise(NO_BALLOT, null, { maxOpTime: 150 }), 900);
@@ -145,7 +146,7 @@ test('with no accepted state, the window floor is the largest reported maxOpTime
   t.deepEqual(proposer.outcomes, [{ kind: 'too-old', floor: 150 }]);
 });
 
-test('the new owner is the primary with the incarnation it reported', (t) => {
+test("the primary replica becomes the key's owner, under the process id that it reported", (t) => {
   const proposer = newProposer([putOperation(300, 'w')], { self: THIRD });
   proposer.prepare(B);
   proposer.onReply(proposer.attempt, 'n1', promise(P, afterPut(P, 'v'), { incarnation: '7'.repeat(16) }), 900);
@@ -161,14 +162,14 @@ test('the coordinator becomes the owner if the primary did not reply', (t) => {
   t.deepEqual(step.state.owner, THIRD);
 });
 
-test('an identity round keeps owner, version, weak and window', (t) => {
+test("a round with no operations preserves the key's owner, version, consistency flag and deduplication history", (t) => {
   const state = stateWith(afterPut(P, 'v'), { owner: OTHER, weak: true });
   const step = nextStep(identityRound(promise(P, state), promise(NO_BALLOT, null)), 'accept');
   t.true(sameState(step.state, state));
   t.deepEqual(step.ballot, B);
 });
 
-test('an identity round that the whole majority agrees on needs no accept', (t) => {
+test('a round with no operations skips the accept phase if a majority already agrees', (t) => {
   const state = afterPut(P, 'v');
   t.is(identityRound(promise(P, state), promise(P, state))?.do, 'finish');
 });
@@ -208,7 +209,7 @@ test('mayHaveApplied is tracked per operation and persists across retries', (t) 
   );
 });
 
-test('a duplicate of this prepare, nacked by its own ballot, is ignored', (t) => {
+test('a rejection caused by duplicate delivery of the same prepare is ignored', (t) => {
   const proposer = newProposer([putOperation(300, 'w')]);
   proposer.prepare(B);
   t.is(proposer.onReply(proposer.attempt, 'n1', refused(B), 900), undefined);
@@ -227,7 +228,7 @@ test('an unreachable majority fails the write as definitely not applied', (t) =>
   t.false(proposer.mayHaveApplied(0));
 });
 
-test('an alarm stops the round', (t) => {
+test('a protocol violation reported by a replica stops the consensus round', (t) => {
   const proposer = newProposer([putOperation(300, 'w')]);
   proposer.prepare(B);
   t.is(proposer.onReply(proposer.attempt, 'n2', { kind: 'alarm', reason: 'test' }, 900)?.do, 'finish');

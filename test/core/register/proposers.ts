@@ -71,7 +71,7 @@ export function nextStep<D extends Step['do']>(step: Step | undefined, expected:
   return step as Extract<Step, { do: D }>;
 }
 
-/** The step after n2 and n3 have promised an identity round at 500. */
+/** Prepares ballot 500 with no operations, and returns the proposer's action after n2 and n3 have promised. */
 export function identityRound(second: Promised, third: Promised): Step | undefined {
   const proposer = newProposer([]);
   proposer.prepare(ballotAt(500));

@@ -45,7 +45,7 @@ function begin({ size = 3, required = 2, consistent = true, own = 10 }: Begin = 
   return read;
 }
 
-test('the same ballot from a majority is returned after one round', (t) => {
+test('a read finishes in one round if a majority reports the same ballot', (t) => {
   const read = begin();
   t.is(read.onReply('b', SAME)?.do, 'finish');
   t.like(read.result, { accepted: ballotAt(10), state: stateAt(10), holding: 0b011, answered: 0b011 });
@@ -58,7 +58,7 @@ test('an absent key is read in one round', (t) => {
   t.like(read.result, { accepted: NO_BALLOT, state: null });
 });
 
-test('one answer is not a majority', (t) => {
+test('a quorum read does not finish on a single reply', (t) => {
   const read = begin({ size: 5, required: 3 });
   t.is(read.onReply('b', SAME), undefined);
   t.is(read.onReply('b', SAME), undefined);
@@ -98,21 +98,21 @@ test('read repair needs its own majority of accepts', (t) => {
   t.is(read.rounds, 2);
 });
 
-test('a superseded reply does not count towards the read repair majority (D6)', (t) => {
+test('a replica with a newer write does not count towards the read repair majority (D6)', (t) => {
   const read = repairing();
   t.is(read.onReply('b', { kind: 'accepted' }), undefined);
   t.is(read.onReply('c', { kind: 'nack', promised: ballotAt(30), accepted: ballotAt(30) }), undefined);
   t.is(read.onReply('a', { kind: 'nack', promised: ballotAt(30), accepted: ballotAt(30) })?.do, 'identity');
 });
 
-test('a repair refused by promises becomes an identity round', (t) => {
+test('read repair falls back to a full consensus round if replicas have promised a higher ballot', (t) => {
   const read = repairing();
   const refused: ReplyOrSilence = { kind: 'nack', promised: ballotAt(90), accepted: ballotAt(10) };
   t.is(read.onReply('a', refused), undefined);
   t.is(read.onReply('b', refused)?.do, 'identity');
 });
 
-test('ALL waits for every replica, and takes a later write there as its acknowledgement (rule 10)', (t) => {
+test('a read at level ALL waits for every replica, and counts one with a newer write as up to date (rule 10)', (t) => {
   const read = repairing({ required: 3 });
   t.is(read.onReply('a', { kind: 'accepted' }), undefined);
   t.is(read.onReply('b', { kind: 'accepted' }), undefined);
@@ -120,7 +120,7 @@ test('ALL waits for every replica, and takes a later write there as its acknowle
   t.like(read.result, { holding: 0b011, answered: 0b111 });
 });
 
-test('ALL does not end on two of three that agree', (t) => {
+test('a read at level ALL does not finish when only two of three replicas agree', (t) => {
   const read = begin({ required: 3 });
   t.is(read.onReply('b', SAME), undefined);
   t.is(read.onReply('c', SAME)?.do, 'finish');
@@ -132,7 +132,7 @@ test('a last-writer-wins read returns the newest reply of a majority', (t) => {
   t.like(read.result, { accepted: ballotAt(20), state: stateAt(20), holding: 0b010, answered: 0b011 });
 });
 
-test('a silent replica makes the read ask the others', (t) => {
+test('a read queries the remaining replicas if one is unreachable', (t) => {
   const read = new QuorumRead({ replicas: ['a', 'b', 'c'], required: 2, consistent: true });
   read.begin('a', recordAt(10));
   read.ask(['b']);

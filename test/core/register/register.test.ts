@@ -47,13 +47,13 @@ test('a prepare raises the promised ballot and keeps the accepted state', (t) =>
   t.deepEqual(promised(ballotAt(20), before), { ...before, promised: ballotAt(20) });
 });
 
-test('a prepare at or below the promise is nacked with promised and accepted, separately', (t) => {
+test('a prepare at or below the promised ballot is rejected, reporting the promised and accepted ballots', (t) => {
   const record = promised(ballotAt(20), accepted(ballotAt(10)));
   const nack = { kind: 'nack', promised: ballotAt(20), accepted: ballotAt(10) };
   for (const time of [10, 15, 20]) t.deepEqual(prepare(record, ballotAt(time), context()), nack as never);
 });
 
-test('a duplicate of a prepare is nacked by its own ballot', (t) => {
+test('a duplicate prepare is rejected, reporting its own ballot as the promised one', (t) => {
   const own = ballotAt(20);
   t.like(prepare(promised(own), own, context()), { kind: 'nack', promised: own });
 });
@@ -89,7 +89,7 @@ test('a duplicate accept succeeds even after a higher promise', (t) => {
   t.is(accept(promised(ballotAt(30), record), ballotAt(20), again, context()).kind, 'unchanged');
 });
 
-test('one ballot with two states raises an alarm and changes nothing', (t) => {
+test('a second, different state under the same ballot is reported as a protocol violation and ignored', (t) => {
   const other = written(ballotAt(20), 19);
   t.is(accept(accepted(ballotAt(20)), ballotAt(20), other, context()).kind, 'alarm');
 });
@@ -111,7 +111,7 @@ test("a ballot beyond the skew bound is rejected with the replica's clock", (t) 
   t.deepEqual(accept(emptyRecord(NO_BALLOT), beyond, written(beyond), context()), { kind: 'skew', clock: NOW });
 });
 
-test('a key once written by a fast clock stays writable: the bound is relative to the record', (t) => {
+test('a key written by a fast clock stays writable with a ballot just above the stored one', (t) => {
   const fast = ballotAt(9_000_000);
   const record = changed(accept(emptyRecord(NO_BALLOT), fast, written(fast), context({ now: 9_000_000 })));
   t.is(accept(record, successor(fast), written(successor(fast)), context()).kind, 'changed');
@@ -130,14 +130,14 @@ test("a coordinator with a correct clock may outbid another replica's far-future
   t.is(accept(empty, next, written(next), context(), { above, clock: NOW }).kind, 'changed');
 });
 
-test('a malformed or out-of-range ballot raises an alarm', (t) => {
+test('a malformed or out-of-range ballot is reported as a protocol violation', (t) => {
   for (const ballot of [NO_BALLOT, { ...ballotAt(20), time: BALLOT_TIME_MAX + 1 }, { ...ballotAt(20), sub: -1 }]) {
     t.is(prepare(emptyRecord(NO_BALLOT), ballot, context()).kind, 'alarm');
     t.is(accept(emptyRecord(NO_BALLOT), ballot, written(ballotAt(20)), context()).kind, 'alarm');
   }
 });
 
-test('a key with no state rejects ballots at or below the floor', (t) => {
+test('a key with no state rejects ballots up to that of the newest purged tombstone', (t) => {
   const floor = ballotAt(100);
   const record = emptyRecord(floor);
   t.deepEqual(record, { promised: floor, accepted: NO_BALLOT, state: null, maxOpTime: 100 });
@@ -148,14 +148,14 @@ test('a key with no state rejects ballots at or below the floor', (t) => {
   t.is(prepare(record, ballotAt(101), context({ floor })).kind, 'changed');
 });
 
-test('the floor holds for a record with only a promise below it (D12)', (t) => {
+test('a key with only an old promise also rejects ballots up to that of the newest purged tombstone (D12)', (t) => {
   const record: ReplicaRecord = { promised: ballotAt(50), accepted: NO_BALLOT, state: null, maxOpTime: 0 };
   const floor = ballotAt(100);
   t.like(accept(record, ballotAt(60), written(ballotAt(60)), context({ floor })), { kind: 'nack', promised: floor });
   t.like(prepare(record, ballotAt(100), context({ floor })), { kind: 'nack', promised: floor });
 });
 
-test('the ballot floor does not apply to a record with a state', (t) => {
+test('purged tombstones do not restrict the ballots of a key that has a state', (t) => {
   const record = accepted(ballotAt(50));
   const floor = ballotAt(100);
   t.is(accept(record, ballotAt(60), written(ballotAt(60)), context({ floor })).kind, 'changed');

@@ -25,7 +25,7 @@ const fields: StateFields = {
   windowFloor: 30,
 };
 
-test('states made of the same fields are the same', (t) => {
+test('key states with equal fields compare as equal', (t) => {
   const copy = OpWindow.fromBytes(window.bytes.slice())!;
   t.true(sameState(new State(fields), new State({ ...fields, value: bytes('v'), window: copy })));
 });
@@ -58,7 +58,7 @@ test('an empty value is not a tombstone', (t) => {
   t.true(sameBytes(null, null));
 });
 
-test('opTimeMax covers both the window and its floor', (t) => {
+test('opTimeMax bounds the timestamps of both recorded and evicted operations', (t) => {
   t.is(new State(fields).opTimeMax, 40);
   t.is(new State({ ...fields, windowFloor: 50 }).opTimeMax, 50);
   t.is(State.absent(7).opTimeMax, 7);
@@ -71,6 +71,6 @@ test('only a value with an expiry time expires', (t) => {
   t.false(new State({ ...fields, value: null }).isExpired(1_000));
 });
 
-test('an absent state has no value, no owner, and the floor it was given', (t) => {
+test('the state of an absent key has no value, no owner and the given deduplication cutoff time', (t) => {
   t.like(State.absent(7), { value: null, owner: null, blind: false, weak: false, windowFloor: 7, expiresAt: 0 });
 });

@@ -24,7 +24,7 @@ export type ModelStep =
 
 export interface Judgement {
   readonly fate: ConflictVerdict;
-  /** Whether the winner's coordinator had seen the loser. */
+  /** Whether the node that coordinated the winning write had seen the losing write. */
   readonly known: boolean;
   /** True for an LWW write that any replica accepted, or a consensus write that a majority accepted. */
   readonly acknowledged: boolean;
@@ -86,7 +86,7 @@ export class PartitionModel {
       return {
         fate,
         known: this.#lineage.get(formatBallot(winner.ballot))!.has(version),
-        // An identity round on a key without a value writes nothing that could be lost.
+        // Rewriting the current state of a key that has no value creates no write that could be lost.
         acknowledged: !sameVersion(loser.state.version, NO_VERSION) && (chosen || this.#latencyVersions.has(version)),
         what: `${formatBallot(loser.ballot)} under ${formatBallot(winner.ballot)}`,
       };
@@ -119,7 +119,7 @@ export class PartitionModel {
     for (const replica of reaches) this.#deliver(replica, { ballot, state }, isNone(accepted) ? null : accepted);
   }
 
-  /** Simulates owner-path writes: successive ballots of one process, each built on its local state. */
+  /** Simulates writes that skip the prepare round: successive ballots of one process, each built on its local state. */
   #owner(coordinator: number, reaches: readonly number[]): void {
     const { accepted, promised, state } = this.#records[coordinator]!;
     if (state === null || state.blind || accepted.node !== 'n1') return;

@@ -28,14 +28,14 @@ function consensus(ballot: Ballot, base: Held | null, opTime = ballot.time - 1, 
   return { ballot, state: applyOperations(adopted, operations, context).state };
 }
 
-/** An identity round: the same state under a higher ballot. */
+/** Returns the same state under a higher ballot, as a consensus round with no operations leaves it. */
 function identity(ballot: Ballot, { state }: Held): Held {
   return { ballot, state: state.with({ blind: false }) };
 }
 
 const FAR = 1_000_000;
 const old = latency(10);
-/** A write by an owner whose earlier operations have left the window. */
+/** Builds a write by the key's owner, with its earlier operations evicted from the deduplication history. */
 const owned = consensus(successor(ballotAt(20)), consensus(ballotAt(20), null), 90, 1);
 const takenOver = consensus(ballotAt(200), owned, 199, 1);
 const table: readonly {
@@ -51,7 +51,7 @@ const table: readonly {
     winner: latency(10),
     fate: 'superseded',
   },
-  { what: 'an identity round raises the ballot of the same write', loser: old, winner: identity(ballotAt(20), old), fate: 'superseded' }, // oxfmt-ignore
+  { what: 'the same write is recommitted under a higher ballot', loser: old, winner: identity(ballotAt(20), old), fate: 'superseded' }, // oxfmt-ignore
   {
     what: 'the winner was applied on top of the loser',
     loser: old,
@@ -59,13 +59,13 @@ const table: readonly {
     fate: 'superseded',
   },
   {
-    what: "the loser is above the winner's window floor but not in its window",
+    what: "the losing write is recent but missing from the winner's operation history",
     loser: latency(30),
     winner: consensus(ballotAt(40), consensus(ballotAt(20), null)),
     fate: 'certain',
   },
   {
-    what: "the loser may have been evicted from the winner's window",
+    what: "the losing write may have been evicted from the winner's operation history",
     loser: old,
     winner: consensus(ballotAt(40), consensus(ballotAt(30), consensus(ballotAt(20), null), 29, 1), 39, 1),
     fate: 'possible',
@@ -80,7 +80,7 @@ const table: readonly {
   { what: 'the repair watermark covers the loser', loser: old, winner: latency(FAR), evidence: { settledUntil: 10 }, fate: 'superseded' }, // oxfmt-ignore
   { what: 'the loser is just above the repair watermark', loser: old, winner: latency(FAR), evidence: { settledUntil: 9 }, fate: 'possible' }, // oxfmt-ignore
   {
-    what: "the LWW winner's coordinator held the loser before an identity round",
+    what: "the LWW winner's coordinator held the losing write before it was recommitted",
     loser: identity(ballotAt(20), old),
     winner: latency(FAR),
     evidence: { base: old.ballot },
@@ -116,7 +116,7 @@ const table: readonly {
     winner: consensus(successor(successor(ballotAt(20))), consensus(successor(ballotAt(20)), null, 90, 1), 95, 1),
     fate: 'superseded',
   },
-  { what: "an owner's write may have been evicted from the winner's window", loser: owned, winner: takenOver, fate: 'possible' }, // oxfmt-ignore
+  { what: "an owner's write may have been evicted from the winner's operation history", loser: owned, winner: takenOver, fate: 'possible' }, // oxfmt-ignore
   { what: "the winner is based on the owner's write", loser: owned, winner: takenOver, evidence: { base: owned.ballot }, fate: 'superseded' }, // oxfmt-ignore
   { what: "the winner is based on the owner's next write", loser: owned, winner: takenOver, evidence: { base: successor(owned.ballot) }, fate: 'superseded' }, // oxfmt-ignore
   { what: "the winner is based on the owner's previous write", loser: owned, winner: takenOver, evidence: { base: ballotAt(20) }, fate: 'possible' }, // oxfmt-ignore
@@ -181,16 +181,16 @@ test('conflict detection misses no lost acknowledged write in random schedules',
 });
 
 const found: Readonly<Record<string, readonly ModelStep[]>> = {
-  'an identity round on an absent key, then an LWW write elsewhere': [
+  'recommitting an absent key, then an LWW write on another replica': [
     { kind: 'identity', prepares: [1, 2], reaches: [0, 2] },
     { kind: 'latency', coordinator: 1, reaches: [0] },
   ],
-  'an identity round, then an LWW write by a replica that held the original ballot': [
+  'recommitting a value, then an LWW write by a replica that held the original ballot': [
     { kind: 'consensus', prepares: [0, 2], reaches: [1, 2] },
     { kind: 'identity', prepares: [0, 2], reaches: [0] },
     { kind: 'latency', coordinator: 1, reaches: [0, 2] },
   ],
-  'an identity round after a newer LWW write that the next round adopts': [
+  'recommitting a value after a newer LWW write that the next round adopts': [
     { kind: 'identity', prepares: [1, 2], reaches: [2] },
     { kind: 'latency', coordinator: 0, reaches: [0] },
     { kind: 'repair', from: 2, to: 1 },

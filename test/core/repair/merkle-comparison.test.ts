@@ -49,7 +49,7 @@ interface Found {
   readonly exchanges: number;
   readonly digestsCompared: number;
   readonly progress: number[];
-  /** The leaves per list request. */
+  /** The number of Merkle leaves in each key listing request. */
   readonly lists: number[];
 }
 
@@ -104,7 +104,7 @@ test('equal replicas cost one exchange of one digest', (t) => {
   t.true(bytes < 100);
 });
 
-test('one key of a million is found by 65 digests and the keys of one leaf, in less than two kilobytes', (t) => {
+test('one differing key in a million is found by exchanging 65 digests and one leaf, in under two kilobytes', (t) => {
   const [ours, theirs] = pairOf(1_000_000);
   theirs.write('user:123456', ballotAt(9_000_000));
   const { bytes, push, pull, keysListed, exchanges, digestsCompared, lists } = compare(ours, theirs, 'n2');

@@ -75,7 +75,7 @@ test('keys that the node does not replicate are in none of its trees', (t) => {
   t.deepEqual(forest.groupsOf(sharedBy('n1', 'n2')), []);
 });
 
-test('the order of the home replicas does not matter, and a peer shares only the trees it is in', (t) => {
+test('Merkle trees ignore replica order, and are shared only with peers in the same replica set', (t) => {
   const forest = complete([]);
   const lists = [['n1', 'n2', 'n3'], ['n3', 'n1', 'n2'], ['n1', 'n3', 'n4']]; // oxfmt-ignore
   for (const [index, homes] of lists.entries()) forest.wrote(`k${index}`, arcOf(homes), NO_BALLOT, ballotAt(1));
@@ -96,7 +96,7 @@ test('no digests are returned for unknown trees or out-of-range indexes', (t) =>
   t.is(forest.answer({ kind: 'children', group: 'x y', level: 0, nodes: [0] }), undefined);
 });
 
-test('trees merged after a rebalance equal rebuilt ones, and unexpected arcs are rejected', (t) => {
+test('Merkle trees merged after a rebalance equal rebuilt ones, and unexpected replica sets are rejected', (t) => {
   const before = { nodes: ['n1', 'n2', 'n3'], replicas: 3 };
   const after = { nodes: ['n1', 'n2', 'n3', 'n4'], replicas: 3 };
   const keys = Array.from({ length: 200 }, (_, index) => `key-${index}`);

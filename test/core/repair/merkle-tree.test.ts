@@ -74,7 +74,7 @@ test('swapping the ballots of two keys changes the digest', (t) => {
   t.notDeepEqual(before.root(), after.root());
 });
 
-test('a digest is the sum of its children in each lane', (t) => {
+test("each 32-bit word of a Merkle digest is the sum of that word in the children's digests", (t) => {
   const tree = treeOf(Array.from({ length: 500 }, (_, index) => [`k${index}`, ballotAt(index + 1)] as const));
   const level1 = tree.children(0, [0]);
   const sum = [0, 0];
@@ -86,7 +86,7 @@ test('keys spread evenly over the leaves even with a common prefix', (t) => {
   const leaves = new Uint16Array(LEAVES);
   const keys = 200_000;
   for (let i = 0; i < keys; i += 1) leaves[leafAt(leafHashOf(`user:profile:${i}`))]! += 1;
-  // A mean of 3; Poisson leaves 1 in 20 empty and none above 20.
+  // With a Poisson mean of 3 keys per leaf, about 1 leaf in 20 is empty and none has more than 20 keys.
   t.true(leaves.reduce((most, count) => Math.max(most, count), 0) < 20);
   const empty = leaves.reduce((count, keysOfLeaf) => count + (keysOfLeaf === 0 ? 1 : 0), 0) / LEAVES;
   t.true(empty > 0.03 && empty < 0.07, `${empty}`);

@@ -46,21 +46,27 @@ test('a session rejects an older version that was recommitted under a higher bal
   t.true(satisfiesSession(after(settled, ballotAt(31, 'n3'), put(30, 'c')), seen(lost)), 'a later write is accepted');
 });
 
-test('a session accepts an LWW write with an older version if its window has the seen version', (t) => {
+test('a session accepts an LWW write with an older version if its history includes the version that the session saw', (t) => {
   const minted = { ...putOperation(15, 'late'), form: 'latency' as const };
   const read = after(NOTHING, ballotAt(20), put(14, 'a'));
   const on = after(read, ballotAt(30), minted);
   t.true(on.state.version.time < read.accepted.time);
   t.true(satisfiesSession(on, seen(read)));
   const beside = after(NOTHING, ballotAt(30), minted);
-  t.false(satisfiesSession(beside, seen(read)), 'a state without the seen version in its window is rejected');
+  t.false(
+    satisfiesSession(beside, seen(read)),
+    'a state whose history lacks the version that the session saw is rejected',
+  );
 });
 
 test('versions alone cannot order writes by two processes in the same microsecond', (t) => {
   const one = after(NOTHING, ballotAt(10, 'n1'), put(9, 'a'));
   const other = after(NOTHING, ballotAt(10, 'n2'), put(9, 'b'));
   t.false(satisfiesSession(other, seen(one)));
-  t.true(satisfiesSession(after(one, ballotAt(10, 'n2'), put(9, 'c')), seen(one)), 'the window orders them');
+  t.true(
+    satisfiesSession(after(one, ballotAt(10, 'n2'), put(9, 'c')), seen(one)),
+    'the operation history orders the two writes',
+  );
 });
 
 test('if the session saw no version, only ballots are compared', (t) => {
@@ -69,7 +75,7 @@ test('if the session saw no version, only ballots are compared', (t) => {
 });
 
 test('session reads never return to an earlier version', (t) => {
-  // Writes reach random replicas, and identity rounds recommit any state that a replica holds.
+  // Writes reach random replicas, and any state that a replica holds may be recommitted under a higher ballot.
   const step = fc.record({ kind: fc.constantFrom('latency', 'consensus', 'identity'), at: fc.nat(2), from: fc.nat(2) });
   const plan = fc.array(fc.tuple(step, fc.nat(2)), { maxLength: 40 });
   fc.assert(
