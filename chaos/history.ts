@@ -156,7 +156,7 @@ function parseLine(line: string): HistoryEvent | string {
   } catch (error) {
     return `not JSON: ${messageOf(error)}`;
   }
-  if (typeof event !== 'object' || event === null || Array.isArray(event)) return 'an event is a JSON object';
+  if (typeof event !== 'object' || event === null || Array.isArray(event)) return 'each event must be a JSON object';
   return eventProblem(event as { [field: string]: unknown }) ?? (event as HistoryEvent);
 }
 

@@ -104,7 +104,7 @@ export class Network {
     const listed = new Map((await proxiesOf(url, topology.name)).map((proxy) => [proxy.name, proxy.listen]));
     const paths = pathsOf(topology).map(({ from, to }) => {
       const address = listed.get(proxyName(topology.name, from, to));
-      if (address === undefined) throw lost(url, `it has no proxy from ${from} to ${to}`);
+      if (address === undefined) throw lost(url, `the server has no proxy from ${from} to ${to}`);
       return { from, to, address };
     });
     return new Network(url, topology, paths);

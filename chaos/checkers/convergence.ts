@@ -27,12 +27,12 @@ export function checkConvergence(dumps: readonly ReplicaDump[], homes?: (key: st
       return { node, shown: dump === undefined ? 'not dumped' : record === undefined ? 'nothing' : shownAs(record) };
     });
     if (held.every(({ shown }) => shown === held[0]!.shown) && held[0]?.shown !== 'not dumped') continue;
-    const explanation = `home replicas differ: ${held.map(({ node, shown }) => `${node} holds ${shown}`).join('; ')}`;
+    const explanation = `the key's replicas differ: ${held.map(({ node, shown }) => `${node} holds ${shown}`).join('; ')}`;
     violations.push({ key, explanation, operations: [] });
   }
   return verdictOf('convergence', keys.size, violations);
 }
 
 function shownAs({ ballot, version, digest }: ReplicaRecord): string {
-  return `${digest === null ? 'a tombstone' : digest} (${version}) under ${ballot}`;
+  return `${digest === null ? 'a tombstone' : digest} (${version}) with ballot ${ballot}`;
 }

@@ -15,7 +15,7 @@ export function checkCounters(operations: readonly Operation[], isCounter: (key:
     const shown = countOf(read.value);
     if (shown !== undefined && shown >= acknowledged && shown <= most) return { checked: most, violations: [] };
     const explanation =
-      `${describe(read)} at the end, after ${acknowledged} acknowledged increments` +
+      `the counter's final value is wrong: ${describe(read)} after ${acknowledged} acknowledged increments` +
       (most > acknowledged ? ` and ${most - acknowledged} with an unknown outcome` : '');
     return { checked: most, violations: [{ explanation, operations: [read] }] };
   });

@@ -29,11 +29,11 @@ function severalEffects(answered: readonly Operation[]): Finding['violations'] {
     const versions = [...new Set(took.map(({ version }) => version))];
     const refused = shown.find((one) => one.outcome === 'fail');
     if (versions.length > 1) {
-      const explanation = `operation ${id} made ${versions.length} versions: ${versions.join(', ')}`;
+      const explanation = `operation ${id} was applied more than once, creating ${versions.length} versions: ${versions.join(', ')}`;
       return [{ explanation, operations: took }];
     }
     if (refused === undefined || took.length === 0) return [];
-    const explanation = `operation ${id} took effect and was answered that its condition failed`;
+    const explanation = `operation ${id} took effect, but the client was told that its condition failed`;
     return [{ explanation, operations: [took[0]!, refused] }];
   });
 }

@@ -38,7 +38,9 @@ function violationOf(counterexample: Counterexample): Violation {
   const offending = shown.find(({ role }) => role === 'offending')!.operation;
   const before = counterexample.before === 'absent' ? 'beginning with an absent key' : 'whatever the key held before';
   const others =
-    shown.length === 1 ? 'it cannot be explained' : `no order of it and ${shown.length - 1} others is possible`;
+    shown.length === 1
+      ? 'this result cannot be explained by any write'
+      : `this operation and ${shown.length - 1} others have no linearizable order`;
   return {
     key: counterexample.key,
     explanation: `${describe(offending)}: ${others}, ${before}`,

@@ -67,7 +67,7 @@ function lostBefore(
   if (writers.length > 0 || acknowledged.length === 0) return [];
   const lost = acknowledged.filter((one) => left.every((writer) => isMadeObsolete(writer, [one])));
   const blamed = lost.length > 0 ? lost : acknowledged;
-  const explanation = `${describe(read)} at the end: ${blamed.length} acknowledged ${blamed.length === 1 ? 'write is' : 'writes are'} lost, the last one ${describe(blamed.at(-1)!)}`;
+  const explanation = `the final read, ${describe(read)}, shows that ${blamed.length} acknowledged ${blamed.length === 1 ? 'write is' : 'writes are'} lost; the latest is ${describe(blamed.at(-1)!)}`;
   return [{ explanation, operations: [...blamed.slice(-5), read] }];
 }
 

@@ -47,53 +47,61 @@ function receiptProblem(operation: Operation, receipt: HistoryReceipt, homeRepli
 
 function answersProblem(receipt: HistoryReceipt, homeReplicas: number): string | undefined {
   const { acks, replicas = [], missing = [] } = receipt;
-  if (new Set(replicas).size !== replicas.length) return 'a replica is counted twice';
+  if (new Set(replicas).size !== replicas.length) return 'the receipt lists the same replica twice';
   // Cassandra does not report which replicas responded, so both lists may be empty.
   if (acks !== undefined && replicas.length + missing.length > 0 && acks !== replicas.length) {
-    return `${acks} acknowledgements by ${replicas.length} replicas`;
+    return `the receipt counts ${acks} acknowledgements but lists ${replicas.length} responding replicas`;
   }
   const both = missing.filter((node) => replicas.includes(node));
-  if (both.length > 0) return `${both.join(', ')} both answered and missing`;
+  if (both.length > 0) return `the receipt lists ${both.join(', ')} as both responding and missing`;
   if (replicas.length + missing.length > homeReplicas) {
-    return `more replicas named than the ${homeReplicas} home replicas`;
+    return `the receipt lists more replicas than the replication factor of ${homeReplicas}`;
   }
   return countsProblem(receipt, homeReplicas);
 }
 
 function countsProblem(receipt: HistoryReceipt, homeReplicas: number): string | undefined {
   const { acks = 0, missing, hinted = 0, durableCopies = 0, rounds, degraded } = receipt;
-  if (acks > homeReplicas) return `${acks} acknowledgements of ${homeReplicas} home replicas`;
-  if (durableCopies > homeReplicas) return `${durableCopies} durable copies at ${homeReplicas} home replicas`;
+  if (acks > homeReplicas)
+    return `the receipt counts ${acks} acknowledgements, but the key has only ${homeReplicas} replicas`;
+  if (durableCopies > homeReplicas)
+    return `the receipt claims ${durableCopies} durable copies, but the key has only ${homeReplicas} replicas`;
   // A degraded write (one acknowledged by too few replicas) is exempt: it may store a hinted-handoff copy for a slow
   // replica that then responds and so is not listed as missing.
-  if (hinted > 0 && missing?.length === 0 && degraded !== true) return 'hints kept although no replica was missing';
-  if (hinted >= homeReplicas) return `${hinted} hints for ${homeReplicas} home replicas, one of which answered`;
-  return rounds === 0 && acks > 1 ? `${acks} acknowledgements with no round trip` : undefined;
+  if (hinted > 0 && missing?.length === 0 && degraded !== true)
+    return 'the receipt reports hinted handoff although no replica was missing';
+  if (hinted >= homeReplicas)
+    return `the receipt reports hinted handoff for ${hinted} of ${homeReplicas} replicas, although at least one responded`;
+  return rounds === 0 && acks > 1 ? `the receipt counts ${acks} acknowledgements but no network round trip` : undefined;
 }
 
 function levelProblem({ level, required, acks, degraded }: HistoryReceipt, homeReplicas: number): string | undefined {
   if (level === undefined) return undefined;
-  if (!isLevel(level)) return `unknown level ${String(level)}`;
+  if (!isLevel(level)) return `the receipt has the unknown consistency level ${String(level)}`;
   const needed = requiredReplicas(level, homeReplicas);
   if (required !== undefined && required !== needed)
-    return `level ${level} requires ${needed} of ${homeReplicas}, not ${required}`;
+    return `level ${level} requires ${needed} of ${homeReplicas} replicas, but the receipt says ${required}`;
   if (acks === undefined || degraded === undefined) return undefined;
-  if (!degraded && acks < needed) return `level ${level} acknowledged with ${acks} of ${needed}, not degraded`;
-  return degraded && acks >= needed ? `degraded although level ${level} was met` : undefined;
+  if (!degraded && acks < needed)
+    return `level ${level} got only ${acks} of ${needed} required acknowledgements, but the receipt is not marked degraded`;
+  return degraded && acks >= needed
+    ? `the receipt is marked degraded although enough replicas responded for level ${level}`
+    : undefined;
 }
 
 function guaranteeProblem(operation: Operation, receipt: HistoryReceipt, homeReplicas: number): string | undefined {
   const { policy, level, acks, guarantee, degraded = false, superseded } = receipt;
-  if (superseded === true && !isMutation(operation)) return 'a get cannot be superseded';
+  if (superseded === true && !isMutation(operation))
+    return 'the receipt marks a read as superseded, which only a write can be';
   if (superseded === true && guarantee === 'linearizable') return 'a superseded write claims to be linearizable';
-  if (policy !== undefined && !isPolicy(policy)) return `unknown policy ${String(policy)}`;
+  if (policy !== undefined && !isPolicy(policy)) return `the receipt has the unknown policy ${String(policy)}`;
   if (policy === undefined || level === undefined || acks === undefined) return undefined;
   const alwaysConsensus = isMutation(operation) && (isConditional(operation) || operation.named);
   const most = strongestGuarantee({ policy, level, acks, replicas: homeReplicas, degraded, alwaysConsensus });
-  const at = `${level} under ${policy} with ${acks} of ${homeReplicas}${degraded ? ', degraded' : ''}`;
-  if (most === 'impossible') return `answered ok at ${at}`;
+  const at = `${level} under ${policy} with ${acks} of ${homeReplicas} acknowledgements${degraded ? ', degraded' : ''}`;
+  if (most === 'impossible') return `the operation succeeded, but should have failed at ${at}`;
   return GUARANTEES.indexOf(guarantee) < GUARANTEES.indexOf(most)
-    ? `${guarantee} at ${at}, but the strongest possible guarantee is ${most}`
+    ? `the receipt claims ${guarantee} at ${at}, but the strongest possible guarantee is ${most}`
     : undefined;
 }
 
@@ -104,11 +112,11 @@ function copiesProblem(
 ): string | undefined {
   if (there === undefined) return undefined;
   const { acks, durableCopies, replicas } = receipt;
-  const found = `only ${there.length} durable: ${there.join(', ') || 'none'}`;
+  const found = `only ${there.length} replicas had the version on disk: ${there.join(', ') || 'none'}`;
   if (durableCopies !== undefined && durableCopies > there.length)
-    return `${durableCopies} durable copies claimed, ${found}`;
+    return `the receipt claims ${durableCopies} durable copies, but ${found}`;
   if (!isMutation(operation)) return undefined;
-  if (acks !== undefined && acks > there.length) return `${acks} acknowledgements, ${found}`;
+  if (acks !== undefined && acks > there.length) return `the receipt counts ${acks} acknowledgements, but ${found}`;
   const without = replicas?.filter((node) => !there.includes(node)) ?? [];
-  return without.length > 0 ? `acknowledged by ${without.join(', ')}, where it was not durable` : undefined;
+  return without.length > 0 ? `${without.join(', ')} acknowledged the write without having it on disk` : undefined;
 }

@@ -25,7 +25,7 @@ export function checkSuccessors(operations: readonly Operation[]): Verdict {
       (one) => isAcknowledged(one) && one.expect !== undefined && one.expect !== 'absent',
     );
     const violations = [...groupBy(conditioned, ({ expect }) => expect)].flatMap(([expect, successors]) =>
-      unlikeFirst(successors, isSameOperation, `version ${expect} was replaced twice`),
+      unlikeFirst(successors, isSameOperation, `version ${expect} was replaced by two different conditional writes`),
     );
     return { checked: conditioned.length, violations };
   });

@@ -205,5 +205,5 @@ function named(name: string, nodes: readonly string[]): readonly string[] {
   if (name === EVERY_NODE) return nodes;
   if (name === CLIENTS || nodes.includes(name)) return [name];
   const known = [...nodes, CLIENTS].join(', ');
-  throw invalidArgument(`There is no ${JSON.stringify(name)}, only ${known}, or * for every node.`);
+  throw invalidArgument(`There is no node ${JSON.stringify(name)}. Use one of ${known}, or * for every node.`);
 }

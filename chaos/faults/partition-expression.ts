@@ -22,7 +22,8 @@ interface Parties {
 /** Returns the distinct directed links to cut. Throws INVALID_ARGUMENT if the expression is malformed. */
 export function parsePartition(expression: string, parties: Parties): Pair[] {
   const clauses = expression.split(',').map((clause) => clause.trim());
-  if (clauses.some((clause) => clause === '')) throw refusal(expression, 'it has an empty part');
+  if (clauses.some((clause) => clause === ''))
+    throw refusal(expression, 'the comma-separated expression has an empty part');
   const cuts = clauses.flatMap((clause) => parseClause(clause, parties));
   return [...new Map(cuts.map((cut) => [`${cut.from}>${cut.to}`, cut])).values()];
 }
@@ -31,11 +32,14 @@ function parseClause(clause: string, parties: Parties): Pair[] {
   const [word = '', ...rest] = clause.split(/\s+/);
   if (Object.hasOwn(SHAPES, word) && !parties.nodes.includes(word)) return SHAPES[word]!(clause, rest, parties.nodes);
   const isOneWay = clause.includes('>');
-  if (isOneWay && clause.includes('|')) throw refusal(clause, 'it mixes | and >: use a comma between them');
+  if (isOneWay && clause.includes('|'))
+    throw refusal(clause, 'the clause mixes | and >; write two clauses separated by a comma');
   const sides = clause.split(isOneWay ? '>' : '|').map((side) => side.split(/\s+/).filter((name) => name !== ''));
-  if (sides.length < 2) throw refusal(clause, 'it has one side only');
-  if (isOneWay && sides.length > 2) throw refusal(clause, 'it has more than one >: use a comma between them');
-  if (sides.some((side) => side.length === 0)) throw refusal(clause, 'one side is empty');
+  if (sides.length < 2) throw refusal(clause, 'the partition has one side only; separate groups of nodes with | or >');
+  if (isOneWay && sides.length > 2)
+    throw refusal(clause, 'the clause has more than one >; separate one-way cuts with commas');
+  if (sides.some((side) => side.length === 0))
+    throw refusal(clause, 'one side is empty; name a node on each side of | or >');
   for (const name of sides.flat()) check(clause, name, [...parties.nodes, parties.clients]);
   refuseTwice(clause, sides.flat());
   const [senders = [], receivers = []] = sides;
@@ -46,7 +50,7 @@ type Shape = (clause: string, named: readonly string[], nodes: readonly string[]
 
 const SHAPES: Readonly<Record<string, Shape>> = {
   isolate(clause, named, nodes) {
-    if (named.length === 0) throw refusal(clause, 'it does not say which node');
+    if (named.length === 0) throw refusal(clause, '"isolate" must say which node to isolate');
     for (const name of named) check(clause, name, nodes);
     refuseTwice(clause, named);
     const others = nodes.filter((node) => !named.includes(node));
@@ -54,16 +58,20 @@ const SHAPES: Readonly<Record<string, Shape>> = {
   },
   bridge(clause, named, nodes) {
     const [bridge] = named;
-    if (bridge === undefined || named.length > 1) throw refusal(clause, 'it must name one node');
+    if (bridge === undefined || named.length > 1) throw refusal(clause, '"bridge" must name one node');
     check(clause, bridge, nodes);
     const others = nodes.filter((node) => node !== bridge);
-    if (others.length < 2) throw refusal(clause, 'a bridge needs at least 3 nodes');
+    if (others.length < 2) throw refusal(clause, 'a bridge partition needs at least 3 nodes');
     const middle = Math.ceil(others.length / 2);
     return apart([others.slice(0, middle), others.slice(middle)]);
   },
   ring(clause, named, nodes) {
-    if (named.length > 0) throw refusal(clause, 'ring takes no names');
-    if (nodes.length < 4) throw refusal(clause, `in a ring of ${nodes.length} nodes all are neighbours: it needs 4`);
+    if (named.length > 0) throw refusal(clause, '"ring" takes no names, because it applies to all nodes');
+    if (nodes.length < 4)
+      throw refusal(
+        clause,
+        `in a ring of ${nodes.length} nodes all are neighbours, so a ring partition needs at least 4 nodes`,
+      );
     return nodes.flatMap((from, i) =>
       nodes.filter((_, j) => isStranger(i, j, nodes.length)).map((to): Pair => ({ from, to })),
     );
@@ -89,7 +97,7 @@ function check(clause: string, name: string, known: readonly string[]): void {
 
 function refuseTwice(clause: string, names: readonly string[]): void {
   const twice = names.find((name, index) => names.indexOf(name) !== index);
-  if (twice !== undefined) throw refusal(clause, `it names ${twice} twice`);
+  if (twice !== undefined) throw refusal(clause, `the partition names ${twice} twice`);
 }
 
 function refusal(clause: string, why: string): FulcrumError {

@@ -49,7 +49,7 @@ export function machineWarnings({ cores, loadAverage, dataInMemory }: MachineFac
   if (loadAverage > cores * BUSY_SHARE) {
     const load = loadAverage.toFixed(1);
     warnings.push(
-      `The machine was busy before the run began (load average ${load} on ${cores} cores): figures mean little.`,
+      `The machine was busy before the run began (load average ${load} on ${cores} cores), so the results are unreliable.`,
     );
   }
   if (dataInMemory) {
@@ -61,7 +61,7 @@ export function machineWarnings({ cores, loadAverage, dataInMemory }: MachineFac
 /** Returns a warning if unrelated processes used significant CPU time during the run. */
 export function othersWarning(othersCores: number | null, cores: number): string | undefined {
   if (othersCores === null || othersCores <= cores * BUSY_SHARE) return undefined;
-  return `Other programs used ${othersCores.toFixed(1)} of ${cores} cores during the run: figures mean little.`;
+  return `Other programs used ${othersCores.toFixed(1)} of ${cores} cores during the run, so the results are unreliable.`;
 }
 
 /** Returns the non-idle CPU time of all cores since boot, in milliseconds. */

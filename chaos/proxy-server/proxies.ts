@@ -36,7 +36,7 @@ export class Proxies {
 
   /** Creates or replaces the listed proxies. A proxy whose addresses are unchanged is kept, with its toxics. */
   async populate(body: unknown): Promise<Populated> {
-    if (!Array.isArray(body)) throw badBody('it must be a list of proxies');
+    if (!Array.isArray(body)) throw badBody('expected a JSON array of proxies');
     const list = body.map((one: unknown, index) => wanted(one, ` at proxy ${index + 1}`));
     const proxies: Proxy[] = [];
     try {

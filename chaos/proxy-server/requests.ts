@@ -24,7 +24,7 @@ export function parseBody(text: string): unknown {
 }
 
 export function fieldsOf(value: unknown): Fields {
-  if (typeof (value ?? {}) !== 'object' || Array.isArray(value)) throw badBody('it must be an object');
+  if (typeof (value ?? {}) !== 'object' || Array.isArray(value)) throw badBody('expected a JSON object');
   return Object.fromEntries(Object.entries(value ?? {}).map(([name, field]) => [name.toLowerCase(), field as unknown]));
 }
 

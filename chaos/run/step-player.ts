@@ -127,7 +127,7 @@ export class StepPlayer {
       await sleep(PROBE_PAUSE_MS);
     }
     if (lastsMs >= CONFIRM_FROM_MS && span.toMs === undefined)
-      span.problem = `not confirmed: ${missing ?? 'no time to probe'}`;
+      span.problem = `the fault was not seen to take effect: ${missing ?? 'no time to probe'}`;
   }
 
   async #healAll(): Promise<void> {

@@ -139,7 +139,8 @@ function finished(name: string, draft: Draft, file: string): Required<Scenario> 
   if (title === '') throw refusal(file, 1, 'the scenario has no title');
   if (workloads.length === 0) throw refusal(file, 1, 'the scenario has no workload');
   if (steps.length === 0) throw refusal(file, 1, 'the scenario has no steps: add an "at" or "from" line');
-  if (replicas > nodes) throw refusal(file, 1, `${replicas} replicas need as many nodes, and there are ${nodes}`);
+  if (replicas > nodes)
+    throw refusal(file, 1, `the scenario asks for ${replicas} replicas but has only ${nodes} nodes`);
   const added = steps.filter(({ action }) => action.kind === 'add').length;
   const names = Array.from({ length: nodes + added }, (_, index) => `n${index + 1}`);
   const late = draft.late.nodes;

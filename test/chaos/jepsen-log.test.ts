@@ -87,7 +87,7 @@ const cases: readonly (readonly [title: string, verdict: string, lines: readonly
   ['a read returns a value that was never written', 'invalid', [...START, '2 :invoke :read nil', '2 :ok :read 4']],
 ];
 for (const [title, verdict, lines] of cases) {
-  test(`${title}: ${verdict}`, (t) => {
+  test(`a Jepsen log is ${verdict} if ${title}`, (t) => {
     t.is(verdictOf(...lines), verdict);
   });
 }

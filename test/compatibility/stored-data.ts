@@ -42,7 +42,7 @@ export async function recordStoredData(release: Release, recording: string): Pro
   await trimFolders(folder);
 }
 
-/** The clean stop flushes these writes to LevelDB. The membership change stores a membership configuration. */
+/** Writes data and changes the membership, then stops the cluster cleanly, which flushes the data to LevelDB. */
 async function writeCheckpointed(release: Release, folder: string): Promise<void> {
   await using cluster = await release.startCluster({ folder, nodes: 3, replicas: 2 });
   await cluster.changeReplicas(3);
@@ -52,7 +52,7 @@ async function writeCheckpointed(release: Release, folder: string): Promise<void
   }
 }
 
-/** The crash leaves the latest writes in the write-ahead log. */
+/** Writes more data and a backup, then kills the nodes, which leaves the latest writes in the write-ahead log. */
 async function writeAndCrash(release: Release, folder: string, backup: string): Promise<Expected> {
   await using cluster = await release.startCluster({ folder });
   const client = await cluster.connect({ level: 'ALL', timeoutMs: 30_000, cursorSecret: CURSOR_SECRET });

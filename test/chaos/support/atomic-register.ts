@@ -10,10 +10,10 @@ export interface Load {
   readonly clients: number;
   readonly operations: number;
   readonly keys?: number;
-  /** Fractions of all mutations. */
+  /** The fractions of writes that get an unknown outcome (`unknown`) or a non-linearizable result (`weak`). */
   readonly unknown?: number;
   readonly weak?: number;
-  /** Fractions of all operations; the rest are puts. */
+  /** The fraction of operations of each kind. The remaining operations are puts. */
   readonly gets?: number;
   readonly cas?: number;
   readonly creates?: number;
@@ -32,7 +32,7 @@ interface Held {
 }
 
 const NOTHING: Held = { value: null, version: undefined };
-/** Mean delays in milliseconds. */
+/** Mean simulated delays: between ordinary events, and before a late write takes effect. */
 const DELAY_MS = 10;
 const LATE_MS = 300;
 

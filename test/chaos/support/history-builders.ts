@@ -34,7 +34,7 @@ export function put(
   return call(process, from, to, 'put', { value }, withGuarantee('linearizable', { version, ...more }));
 }
 
-/** Omit `version` if the key never had a value. */
+/** Returns the events of a successful read. Omit `version` if the key never had a value. */
 export function get(
   process: string,
   from: number,
