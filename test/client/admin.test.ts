@@ -17,7 +17,7 @@ const unsure = new FulcrumError({ code: 'OUTCOME_UNKNOWN', message: 'unsure', de
 
 const FEWER = { kind: 'replicas', replicas: 2 } as const;
 
-/** A fake Admin service of one node. Its conflict ledger has two entries per page. */
+/** A fake Admin service of one node. It returns recorded write conflicts in pages of two. */
 class FakeNode implements AdminCalls {
   down = false;
   /** The delay of a status reply. */
@@ -211,14 +211,14 @@ for (const [timeoutMs, endMs] of [
   });
 }
 
-test('a membership change that may have been accepted stays indefinite after later transient errors', async (t) => {
+test('the outcome of an unconfirmed membership change stays unknown if its retries fail with transient errors', async (t) => {
   const { admin, clock, of } = cluster();
   of('n1').refuses = (time) => (time === 2 ? unsure : gone);
   const [error] = await Promise.all([t.throwsAsync(admin.changeMembers(FEWER)), clock.pass(31_000)]);
   t.is(error, unsure);
 });
 
-test('a membership change that may have been accepted stays indefinite after a final refusal', async (t) => {
+test('the outcome of an unconfirmed membership change stays unknown if its retry is permanently refused', async (t) => {
   const { admin, clock, of } = cluster();
   of('n1').refuses = (time) => (time === 1 ? unsure : invalidArgument('no'));
   const [error] = await Promise.all([t.throwsAsync(admin.changeMembers(FEWER)), clock.pass(1_000)]);
@@ -238,7 +238,7 @@ test('closing the admin client ends the wait for a membership change', async (t)
   t.like(await waiting, { code: 'ABORTED', definite: false });
 });
 
-test('conflicts merges the paged ledgers of all nodes in order', async (t) => {
+test('conflicts() merges the write conflicts recorded by all nodes in key order', async (t) => {
   const { admin, of } = cluster();
   of('n1').ledger = ['a', 'b', 'd', 'e', 'g'].map((key) => conflict(key, 'n1'));
   of('n2').ledger = ['a', 'c', 'e', 'f'].map((key) => conflict(key, 'n2'));
@@ -253,7 +253,7 @@ test('conflicts merges the paged ledgers of all nodes in order', async (t) => {
   t.deepEqual([some.conflicts.length, some.more], [3, true]);
 });
 
-test('conflicts lists the nodes whose ledgers are missing', async (t) => {
+test('conflicts() lists the nodes whose conflict records could not be read', async (t) => {
   const { admin, of } = cluster();
   of('n2').down = true;
   of('n1').ledger = [conflict('a', 'n1')];
@@ -261,7 +261,7 @@ test('conflicts lists the nodes whose ledgers are missing', async (t) => {
   t.deepEqual([conflicts.length, missing], [1, ['n2']]);
 });
 
-test('merging two reports of a conflict keeps the earlier time and the certain winner', async (t) => {
+test('merging two reports of a write conflict keeps the earlier time and prefers the confirmed winning write', async (t) => {
   const sightings = [
     conflict('a', 'n2', { seenAtMs: 9, certain: true }),
     conflict('a', 'n1', { seenAtMs: 4 }),

@@ -34,7 +34,7 @@ export function world(options: FakeClusterOptions = {}): World {
   return { clock, cluster: new FakeCluster(clock, options) };
 }
 
-/** The caller must advance the fake clock. */
+/** The returned promise settles only if the test advances the fake clock. */
 export function opening(
   { clock, cluster }: World,
   given: readonly SeedNode[] = [{ address: cluster.addressOf('n1') }],
@@ -68,7 +68,7 @@ export function answersAfter({ cluster, clock }: World, delaysMs: Record<string,
   };
 }
 
-/** A reply whose receipt names only the responding node. */
+/** Returns a reply that lists the responding node as the only replica that took part. */
 export function goodReply(node: string, request: Request): Reply {
   const receipt = { ...RECEIPT, replicas: [node], coordinator: node };
   return request.kind === 'mutate' ? { ...mutated(request), receipt } : valueReply(null, { receipt });

@@ -11,7 +11,7 @@ test('cluster time is a node’s time plus the elapsed time, independent of the 
   t.true(time >= T0 + 250_000 && time <= T0 + 250_010, `${time - T0}`);
 });
 
-test('operation IDs are well-formed, increasing ballots of this client', (t) => {
+test('operation IDs are well-formed, increase, and identify the client', (t) => {
   const clock = new ClusterClock(CLIENT, () => '00000000000000dd');
   clock.learn('n1', { sentMs: 0, receivedMs: 1, clock: T0 });
   const first = clock.mint(5);
@@ -38,7 +38,7 @@ test('a step in a node’s clock is adopted immediately', (t) => {
   t.true(clock.mint(70).time > T0 + 3_600_000_000);
 });
 
-test('one fast node of three does not set the time', (t) => {
+test('one node of three with a fast clock does not determine the estimated cluster time', (t) => {
   const clock = new ClusterClock(CLIENT, () => '00000000000000dd');
   clock.learn('n1', { sentMs: 0, receivedMs: 0, clock: T0 });
   clock.learn('n2', { sentMs: 0, receivedMs: 0, clock: T0 + 10_000 });
@@ -66,7 +66,7 @@ test('out-of-range clock readings and timestamps are ignored', (t) => {
   t.is(clock.mint(0).time, T0 + 1);
 });
 
-test('after the cluster’s clocks are set back, operation IDs use the new time and a new incarnation', (t) => {
+test('after the cluster’s clocks are set back, operation IDs use the new time and a new random client ID', (t) => {
   const clock = new ClusterClock(CLIENT, () => '00000000000000dd');
   clock.learn('n1', { sentMs: 0, receivedMs: 0, clock: T0 + 3_600_000_000 });
   t.is(clock.mint(0).incarnation, CLIENT.incarnation);

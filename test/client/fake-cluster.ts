@@ -105,7 +105,7 @@ export class FakeCluster implements PipeTransport {
   script: ((node: string, request: Request) => Reply | undefined) | undefined;
   /** A node's clock offset from the fake clock, in microseconds. */
   readonly clockAhead = new Map<string, number>();
-  /** The incarnations of nodes that have restarted. */
+  /** The new process ID of each node that has restarted. */
   readonly incarnations = new Map<string, string>();
   /** Nodes whose connections are refused. */
   readonly down = new Set<string>();

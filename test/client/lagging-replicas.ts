@@ -1,4 +1,4 @@
-/** Fake replicas with real register states and delayed replication, for session tests. */
+/** Fake replicas that use the real per-key state and replicate with a delay, for session tests. */
 import { compareBallots, type Ballot } from '../../src/core/register/ballot.js';
 import { applyOperations, lwwState } from '../../src/core/register/mutation.js';
 import { makeOperation, type Operation } from '../../src/core/register/operation.js';
@@ -32,8 +32,8 @@ export class LaggingReplicas {
   }
 
   /**
-   * Re-accepts the majority's newest state under a new highest ballot. Repair may copy it to the other replicas, which
-   * then lose any write that only they had.
+   * Rewrites the majority's newest value under a new highest Paxos ballot. Repair may then copy that value to the other
+   * replicas, overwriting any write that only they had.
    */
   settle(key: string): void {
     const majority = this.#shuffled().slice(0, 2);

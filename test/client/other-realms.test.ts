@@ -4,7 +4,7 @@ import { isSameValue } from '../../src/client/collections/same-value.js';
 import { SchemaCheck } from '../../src/client/collections/schema-check.js';
 import { messageOf } from '../../src/core/errors.js';
 
-test('a schema that returns a promise of another realm is awaited', async (t) => {
+test('a schema that returns a promise from another VM context is awaited', async (t) => {
   const validate = runInNewContext(
     'async (value) => value > 0 ? { value } : { issues: [{ message: "too small" }] }',
   ) as () => Promise<{ value: number }>;
@@ -13,12 +13,12 @@ test('a schema that returns a promise of another realm is awaited', async (t) =>
   await t.throwsAsync(async () => check.written('k', 0), { message: /too small/ });
 });
 
-test('values of another realm are compared by content', (t) => {
+test('values from another VM context are compared by content', (t) => {
   const foreign: unknown = runInNewContext('({ map: new Map([[1, new Set([2])]]) })');
   t.true(isSameValue(foreign, { map: new Map([[1, new Set([2])]]) }));
   t.false(isSameValue(foreign, { map: new Map([[1, new Set([3])]]) }));
 });
 
-test('an error of another realm is reported by its message', (t) => {
+test('an error from another VM context is reported by its message', (t) => {
   t.is(messageOf(runInNewContext('new TypeError("wrong")')), 'wrong');
 });

@@ -133,8 +133,8 @@ class Run {
     const at = found ? this.#placeOf(key, value!) : -1;
     const next = this.#registers.of(key)[at + 1];
     if (found && at < 0) throw new Error(`${key} never had ${value!.toString()}`);
-    if (at < told) throw new Error(`${key} shows less than this client had written before (${source})`);
-    if (source === 'cache' && ageMs > this.#maxAgeMs) throw new Error(`a hit of ${ageMs} ms`);
+    if (at < told) throw new Error(`${key} returned a value older than this client's last write (${source})`);
+    if (source === 'cache' && ageMs > this.#maxAgeMs) throw new Error(`a cache hit was ${ageMs} ms old`);
     if (next !== undefined && next.sinceMs < startedMs - this.#maxAgeMs) throw new Error(`${key} is old (${source})`);
   }
 }

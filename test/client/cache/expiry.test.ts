@@ -32,7 +32,7 @@ async function expiring(nearCache: NearCacheOptions, skewMs = 0): Promise<Rig> {
 }
 
 for (const skewMs of [0, HOUR_MS, -HOUR_MS]) {
-  test(`read and written values are hits until they expire, with a clock skew of ${skewMs} ms`, async (t) => {
+  test(`read and written values are served from the cache until they expire, with a clock skew of ${skewMs} ms`, async (t) => {
     const { cache, client, clock, expiresAtMs, done } = await expiring({ maxAgeMs: HOUR_MS }, skewMs);
     await done(cache.get('read'));
     await done(client.put('written', 1, { ttlMs: TTL_MS }));
@@ -80,7 +80,7 @@ test('a value that expires in flight is read again, once for all waiting calls',
   t.is(cluster.received.length, 2);
 });
 
-test('writes whose expiry only the cluster knows do not outlive it', async (t) => {
+test('the cache does not serve a written value past its expiry if only the cluster knows the expiry time', async (t) => {
   const { cache, client, clock, done } = await expiring({ maxAgeMs: HOUR_MS });
   const { version } = await done(cache.get('kept'));
   await clock.pass(100);

@@ -44,7 +44,7 @@ test('a fresh value is served without a request, with the guarantee eventual', a
   t.deepEqual(Object.keys(hit), Object.keys(first));
 });
 
-test('an old value is revalidated by version and gets the receipt of that read', async (t) => {
+test('an old cache entry is revalidated by version and reports the consistency guarantee of the revalidating read', async (t) => {
   const { cache, cluster, write, gets, clock, done } = await cached({ maxAgeMs: 500 });
   write('k', 'v');
   const first = await done(cache.get('k'));
@@ -82,7 +82,7 @@ test('concurrent lookups of a key share one request and get separate copies of t
   t.is(textOf((await done(cache.get('k'))).value), 'v');
 });
 
-test('a lookup at another level sends its own request', async (t) => {
+test('a cache lookup does not share an in-flight read that has another consistency level', async (t) => {
   const { cache, write, gets, done } = await cached();
   write('k', 'v');
   await done(Promise.all([cache.get('k', { level: 'ONE' }), cache.get('k', { level: 'ALL' })]));

@@ -20,7 +20,7 @@ test('a call with an aborted signal is not sent', async (t) => {
   t.is(cluster.received.length, 0);
 });
 
-test('an abort ends only its own call, and a write that was sent is reported as indefinite', async (t) => {
+test('an abort ends only its own call, and a write that was already sent is reported as possibly applied', async (t) => {
   const here = await connected();
   const { client, cluster, clock } = here;
   const giveUp = new AbortController();
@@ -29,7 +29,7 @@ test('an abort ends only its own call, and a write that was sent is reported as 
   const got = fails(t, client.get(KEY, { signal }), 'ABORTED');
   const other = client.put(KEY, 2, { signal: new AbortController().signal });
   await clock.turn();
-  t.is(listeners(signal), 1, 'one for both calls');
+  t.is(listeners(signal), 1, 'both calls share one abort listener');
   const nowMs = clock.nowMs;
   giveUp.abort(REASON);
   t.false((await put).definite);
@@ -40,10 +40,10 @@ test('an abort ends only its own call, and a write that was sent is reported as 
   for (const { node, pipe, sent, request } of cluster.received) pipe.answer(sent, goodReply(node, request));
   await settled(here, other);
   await clock.pass(2_000);
-  t.is(cluster.received.length, 3, 'and it is not sent again');
+  t.is(cluster.received.length, 3, 'the aborted write is not sent again');
 });
 
-test('an aborted write is a definite failure if all its attempts were refused', async (t) => {
+test('an aborted write is reported as not applied if all its attempts were refused', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = () => errorReply('OVERLOADED', { retryAfterMs: 1_000 });
   const giveUp = new AbortController();
@@ -132,7 +132,7 @@ test('an update can be aborted while it reads, is queued, or runs its function',
   waiting!.abort();
   await clock.turn();
   t.true((await second).definite);
-  t.is(cluster.received.length, 1, 'the second has not begun');
+  t.is(cluster.received.length, 1, 'the second update has not started');
   reading!.abort(REASON);
   t.is((await first).cause, REASON);
   cluster.script = goodReply;

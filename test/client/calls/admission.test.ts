@@ -33,7 +33,7 @@ test('maxInFlightBytes limits calls in flight, but a single call of any size is 
   t.is(cluster.received.length, 2);
 });
 
-test('a call that times out in the queue fails definitely', async (t) => {
+test('a call that times out in the client’s queue is reported as not applied', async (t) => {
   const { client, cluster, clock } = await connected({ maxInFlight: 1 });
   const first = client.get(KEY);
   const second = fails(t, client.put(KEY, 1, { timeoutMs: 300 }), 'TIMEOUT');

@@ -5,7 +5,7 @@ import { errorReply, mutated } from '../fake-cluster.js';
 
 const KEY = keyOf(['n1', 'n2', 'n3']);
 
-test('after an attempt timeout, a call waits for an exhausted retry budget', async (t) => {
+test('a call whose attempt timed out waits for an exhausted retry budget to refill', async (t) => {
   const { client, cluster, clock } = await connected();
   const late = [];
   for (let turn = 0; turn < 5; turn += 1) {
@@ -23,7 +23,7 @@ test('after an attempt timeout, a call waits for an exhausted retry budget', asy
   t.is((await Promise.all(late)).length, 500);
 });
 
-test('the last attempt has all the time that is left', async (t) => {
+test('the last attempt of a call may use all the time until the call’s deadline', async (t) => {
   const { client, cluster, clock } = await connected();
   const put = client.put(KEY, 1);
   await clock.pass(4_500);
@@ -69,7 +69,7 @@ test('writes that may have been applied are retried a few at a time even with an
   t.is((await settled(here, Promise.all(late))).length, 100);
 });
 
-test('a late refusal of a timed-out write makes its failure definite', async (t) => {
+test('a timed-out write is reported as not applied if the node’s refusal arrives late', async (t) => {
   const here = await connected({ retryBudget: { tokens: 0, least: 0 } });
   const put = fails(t, here.client.put(KEY, 1, { timeoutMs: 1_200 }), 'TIMEOUT');
   await here.clock.pass(1_010);
@@ -89,7 +89,7 @@ test('a burst extends the attempt timeout, so its calls are not retried prematur
   t.is((await settled(here, Promise.all(burst))).length, 400);
 });
 
-test('an unresponsive node gets no extra time for a burst', async (t) => {
+test('a burst of calls does not extend the attempt timeout for an unresponsive node', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = (_, request) => mutated(request);
   cluster.frozen.add('n1');

@@ -31,7 +31,7 @@ function tally(errors: readonly (FulcrumError | undefined)[]): { ok: number; unk
   return { ok, unknown: errors.filter((error) => error?.definite === false).length };
 }
 
-test('putMany uses its time, and fails the remaining entries without sending them', async (t) => {
+test('putMany writes as many entries as its timeout allows and fails the rest without sending them', async (t) => {
   const here = await connected();
   serveAtRate(here, 50);
   const entries = await settled(here, here.client.putMany(rows(10_000), { timeoutMs: 505 }));
@@ -85,7 +85,7 @@ test('a batch finishes after a stall that took most of its timeout', async (t) =
   t.true((await settled(here, batch)).every(({ ok }) => ok));
 });
 
-test('sustained overload keeps the cluster busy and fails the excess definitely', async (t) => {
+test('under sustained overload the cluster stays busy, and excess calls fail without being applied', async (t) => {
   const here = await connected({ maxInFlight: 50, timeoutMs: 500 });
   answersAfter(here, { n1: 50, n2: 50, n3: 50 });
   const calls: ReturnType<typeof errorOf>[] = [];
@@ -94,11 +94,11 @@ test('sustained overload keeps the cluster busy and fails the excess definitely'
     await here.clock.pass(10);
   }
   const { ok, unknown } = tally(await settled(here, Promise.all(calls)));
-  // While the queue drains, one call per round trip is sent regardless of the estimate.
+  // While the queue drains, the client keeps one call in flight even if that call is not expected to finish in time.
   t.true(ok >= 3_000 && unknown <= 500 / 50, `${ok} ok, ${unknown} unknown`);
 });
 
-test('a blocked event loop expires earlier calls unsent, and does not shorten later ones', async (t) => {
+test('calls that expire while the event loop is blocked are not sent, and later calls get their full timeout', async (t) => {
   const here = await connected();
   here.cluster.script = goodReply;
   const before = fails(t, here.client.put('before', 1), 'TIMEOUT');
@@ -120,7 +120,7 @@ test('close lets a running batch finish and refuses a new one', async (t) => {
   t.true(late.every(({ error }) => error?.code === 'UNAVAILABLE' && error.definite));
 });
 
-test('the queued calls of a burst wait for the breakers that its first calls opened', async (t) => {
+test('if the first calls of a burst open the circuit breakers, the queued calls wait for the breakers to close', async (t) => {
   const here = await connected({ maxInFlight: 200, timeoutMs: 30_000 });
   const calls = rows(3_000).map(({ key, value }) => errorOf(here.client.put(key, value)));
   await here.clock.pass(1_500);

@@ -55,7 +55,7 @@ test('results of the same kind always have the same fields', async (t) => {
   ]);
 });
 
-test('existed is undefined for a last-writer-wins write that did not check', async (t) => {
+test('result.existed is undefined for a write that did not read the previous value', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = (_, request) => ({ ...mutated(request), existed: null });
   const put = client.put('k', 1);
@@ -63,7 +63,7 @@ test('existed is undefined for a last-writer-wins write that did not check', asy
   t.is((await put).existed, undefined);
 });
 
-test('the level defaults to the client’s level, then to the policy’s', async (t) => {
+test('a call’s consistency level defaults to the client’s setting, then to the cluster policy’s default', async (t) => {
   const plain = await connected({ policy: 'PC/EL' });
   const strict = await connected({ policy: 'PC/EL', level: 'ALL' });
   for (const { client, cluster, clock } of [plain, strict]) {
@@ -150,7 +150,7 @@ for (const [title, call] of [
   ['a value above one mebibyte', (client) => client.put('k', new Uint8Array(1024 * 1024 + 1))],
   ['undefined as a value', (client) => client.put('k', undefined)],
 ] as [string, (client: Client) => Promise<unknown>][]) {
-  test(`${title} is INVALID_ARGUMENT, definite, and nothing is sent`, async (t) => {
+  test(`${title} is rejected with INVALID_ARGUMENT before anything is sent`, async (t) => {
     const { client, cluster, clock } = await connected();
     const error = await fails(t, call(client), 'INVALID_ARGUMENT');
     await clock.turn();

@@ -45,7 +45,7 @@ test('writes with a condition or an opId use consensus at QUORUM under every pol
   }
 });
 
-test('a client whose level is ALL compares and sets at ALL', async (t) => {
+test('compareAndSet uses consistency level ALL if that is the client’s default', async (t) => {
   const { client, cluster, clock } = await connected({ level: 'ALL', policy: 'PC/EL' });
   cluster.script = (_, request) => mutated(request);
   const call = client.create(KEY, 1);
@@ -140,7 +140,7 @@ test('CONDITION_FAILED on a key without a value reports "absent", which is valid
   }
 });
 
-test('CONDITION_FAILED is final even after a lost attempt', async (t) => {
+test('CONDITION_FAILED is reported as final even if an earlier attempt got no reply', async (t) => {
   const { client, cluster, clock } = await connected();
   const call = fails(t, client.compareAndSet(KEY, 1, { expect: TEXT }), 'CONDITION_FAILED');
   await clock.turn();

@@ -7,7 +7,7 @@ import type { Level } from '../../../src/core/level.js';
 import { connected, fails, goodReply, settled, type World } from '../client-fixture.js';
 import { errorReply } from '../fake-cluster.js';
 
-/** Accepts everything: bytes at once, other values asynchronously. */
+/** A schema that accepts every value: bytes synchronously, other values asynchronously. */
 const SCHEMA: StandardSchema = {
   '~standard': {
     version: 1,
@@ -34,7 +34,7 @@ function putsSent({ cluster }: World): Map<string, unknown> {
 }
 
 for (const [name, storeOf] of Object.entries(STORES)) {
-  test(`putMany of a ${name} captures its array, entries, values and options`, async (t) => {
+  test(`putMany of a ${name} ignores later changes to its array, entries, values and options`, async (t) => {
     const here = await connected();
     here.cluster.script = goodReply;
     const rows = (): { key: string; value: Buffer | number[] }[] =>
@@ -57,7 +57,7 @@ for (const [name, storeOf] of Object.entries(STORES)) {
     );
   });
 
-  test(`getMany of a ${name} captures its keys and options`, async (t) => {
+  test(`getMany of a ${name} ignores later changes to its keys and options`, async (t) => {
     const here = await connected();
     here.cluster.script = goodReply;
     const keys = Array.from({ length: 600 }, (_, i) => `k${i}`);
@@ -74,7 +74,7 @@ for (const [name, storeOf] of Object.entries(STORES)) {
 }
 
 for (const [name, storeOf] of Object.entries({ ...STORES, session: (client: Client) => client.session() })) {
-  test(`queued writes of a ${name} capture their values and options`, async (t) => {
+  test(`queued writes of a ${name} ignore later changes to their values and options`, async (t) => {
     const here = await connected({ maxInFlight: 1 });
     here.cluster.script = goodReply;
     const store = storeOf(here.client);
@@ -94,7 +94,7 @@ for (const [name, storeOf] of Object.entries({ ...STORES, session: (client: Clie
   });
 }
 
-test('a snapshot keeps types and cycles, and shares only class instances', (t) => {
+test('snapshot() deep-copies everything except class instances, preserving types and cycles', (t) => {
   const parts = [new Map([[1, {}]]), new Set([1]), new Date(1), Float64Array.of(1.5), Buffer.of(1), new ArrayBuffer(1)];
   const value = { parts, signal: new AbortController().signal, self: {} };
   value.self = value;

@@ -52,7 +52,7 @@ test('a slow read is hedged, and the second node’s reply is used', async (t) =
   t.true(hedge?.kind === 'hedge' && hedge.node === second && hedge.afterMs >= 10);
 });
 
-test('a call is hedged once, at the p99 latency of its class', async (t) => {
+test('a call is hedged once, after the p99 latency of similar calls', async (t) => {
   const here = await experienced(60);
   answersAfter(here, {});
   const got = here.client.get(KEY);

@@ -51,7 +51,7 @@ test('large writes beyond a slow cluster’s capacity fail with OVERLOADED, neve
     }
   };
   await settled(here, Promise.all(Array.from({ length: 100 }, caller)));
-  t.true(counts.done > 45, `${counts.done} of 50 that it can take`);
+  t.true(counts.done > 45, `${counts.done} writes succeeded, and the cluster has capacity for 50`);
   t.true(counts.refused > 0, 'refused without waiting');
   t.deepEqual(
     here.client.breakers.map(({ state }) => state.kind),
@@ -59,7 +59,7 @@ test('large writes beyond a slow cluster’s capacity fail with OVERLOADED, neve
   );
 });
 
-test('an unresponsive node gets no extra time for a large value', async (t) => {
+test('a large value does not extend the attempt timeout for an unresponsive node', async (t) => {
   const here = await connected();
   here.cluster.script = (_, request) => mutated(request);
   here.cluster.frozen.add('n1');
@@ -83,7 +83,7 @@ test('close waits for calls that are about to be refused', async (t) => {
   t.is((await Promise.all(calls)).length, 2 * AT_ONCE);
 });
 
-test('a read whose answer waits behind large ones is not sent again', async (t) => {
+test('a read is not retried while its reply is queued behind large values', async (t) => {
   const here = await connected({ hedge: false });
   let freeMs = here.clock.nowMs;
   here.cluster.script = (_, request) => {

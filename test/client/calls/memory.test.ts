@@ -89,7 +89,7 @@ async function growth(round: () => Promise<void>): Promise<number> {
   return heapBytes() - before;
 }
 
-/** A quarter of the minimum memory of one round (512 bytes plus a value per call). Four rounds are measured. */
+/** The heap growth that counts as a leak: a quarter of the memory that one burst of calls needs. */
 const BOUND_BYTES = (MEASURED * (512 + VALUE.length)) / 4;
 
 test.serial('repeated bursts of successful calls do not leak memory', async (t) => {

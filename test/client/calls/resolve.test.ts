@@ -25,7 +25,7 @@ function refusedAs(code: 'CONDITION_FAILED' | 'TOO_OLD' | 'OUTCOME_UNKNOWN', ack
   return { ...errorReply(code, { retryable: false }), version, existed: true, receipt, serverMicros: 1 };
 }
 
-test('an indefinite write error has an operation handle that resolve looks up under the same ID', async (t) => {
+test('resolve() looks up a write with an unknown outcome by the operation ID in its error', async (t) => {
   const here = await connected();
   const { operation, request } = await lostPut(here);
   here.cluster.script = (_, asked) => mutated(asked);
@@ -42,7 +42,7 @@ test('an indefinite write error has an operation handle that resolve looks up un
   t.like(looked, { key: 'k', level: 'QUORUM', name: null });
 });
 
-test('an operation handle works in any client, but only for its own key', async (t) => {
+test('error.operation can be resolved by any client, but only with the key of the original write', async (t) => {
   const { operation } = await lostPut(await connected());
   const there = await connected();
   there.cluster.script = () => refusedAs('CONDITION_FAILED');
@@ -122,7 +122,7 @@ test('a last-writer-wins write is notApplied only after every replica has a newe
   t.is((await resolving).outcome, 'unknown');
 });
 
-test('a definite failure names no operation: there is nothing to resolve', async (t) => {
+test('error.operation is not set if the write was certainly not applied', async (t) => {
   const here = await connected();
   here.cluster.script = () => errorReply('UNAVAILABLE', { retryable: false });
   const failing = fails(t, here.client.put('k', 'v'), 'UNAVAILABLE');

@@ -114,7 +114,7 @@ test('a retry waits for the refusal’s retryAfterMs', async (t) => {
   await got;
 });
 
-test('a definite refusal is not retried shortly before the deadline', async (t) => {
+test('a refused call is not retried shortly before its deadline', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = () => errorReply('OVERLOADED');
   const put = fails(t, client.put(KEY, 1, { timeoutMs: 50 }), 'OVERLOADED');
@@ -143,7 +143,7 @@ test('a call makes at most three attempts, even with a single node', async (t) =
   t.is(cluster.received.length, 3);
 });
 
-test('a write fails definitely if every attempt was definitely refused', async (t) => {
+test('a write is reported as not applied if every attempt was refused', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = () => errorReply('UNAVAILABLE', { missing: ['n2', 'n3'] });
   const put = fails(t, client.put(KEY, 1), 'UNAVAILABLE');
@@ -153,7 +153,7 @@ test('a write fails definitely if every attempt was definitely refused', async (
   t.is(cluster.received.length, 3);
 });
 
-test('a definite refusal after a lost attempt leaves the outcome unknown (rule 21)', async (t) => {
+test('a write’s outcome is unknown if one attempt got no reply, even though the retry was refused', async (t) => {
   const { client, cluster, clock } = await connected();
   const put = fails(t, client.put(KEY, 1), 'OUTCOME_UNKNOWN');
   await clock.turn();
@@ -166,7 +166,7 @@ test('a definite refusal after a lost attempt leaves the outcome unknown (rule 2
   t.true(error.cause instanceof FulcrumError && error.cause.code === 'UNAVAILABLE');
 });
 
-test('a late definite refusal of a timed-out attempt makes the call’s failure definite', async (t) => {
+test('a write is reported as not applied if its timed-out attempt is later refused', async (t) => {
   const { client, cluster, clock } = await connected();
   cluster.script = (node) => (node === 'n1' ? undefined : errorReply('OVERLOADED', { retryAfterMs: 300 }));
   const put = fails(t, client.put(KEY, 1), 'OVERLOADED');
@@ -179,7 +179,7 @@ test('a late definite refusal of a timed-out attempt makes the call’s failure 
   t.is(cluster.received.length, 3);
 });
 
-test('CONDITION_FAILED after a lost attempt is final, because it comes from the deduplication window', async (t) => {
+test('CONDITION_FAILED on a retry is final, because replicas would recognize an earlier attempt that was applied', async (t) => {
   const { client, cluster, clock } = await connected();
   const put = fails(t, client.put(KEY, 1), 'CONDITION_FAILED');
   await clock.turn();
@@ -216,7 +216,7 @@ test('a call keeps to its total timeout, and each attempt carries the remaining 
   t.deepEqual(more, []);
 });
 
-test('if all nodes are down, a write fails definitely and reports the error of each node', async (t) => {
+test('if all nodes are down, a write is reported as not applied, with the error of each node', async (t) => {
   const { client, cluster, clock } = await connected();
   for (const node of cluster.nodes) cluster.down.add(node);
   for (const node of cluster.nodes) cluster.pipeTo(node).lose('killed');
@@ -250,7 +250,7 @@ test('an unknown outcome that a node reports is passed on as it is', async (t) =
   t.is((await put).message, 'refused with OUTCOME_UNKNOWN');
 });
 
-test('after TOO_OLD on its only attempt, a write is retried with a new ID above the floor', async (t) => {
+test('a write whose operation ID is rejected as TOO_OLD on the first attempt is retried with a newer ID', async (t) => {
   const { client, cluster, clock } = await connected();
   const floor = clock.physicalMicros() + 200_000;
   cluster.script = (_, request) =>
@@ -267,7 +267,7 @@ test('after TOO_OLD on its only attempt, a write is retried with a new ID above 
   );
 });
 
-test('after TOO_OLD and a lost attempt, a write has an unknown outcome and gets no new ID', async (t) => {
+test('a write rejected as TOO_OLD after an unanswered attempt has an unknown outcome and gets no new operation ID', async (t) => {
   const { client, cluster, clock } = await connected();
   const put = fails(t, client.put(KEY, 1), 'OUTCOME_UNKNOWN');
   await clock.turn();
@@ -279,7 +279,7 @@ test('after TOO_OLD and a lost attempt, a write has an unknown outcome and gets 
   t.is(new Set(operationTimes(cluster)).size, 1);
 });
 
-test('a write fails definitely if the TOO_OLD floor is beyond the allowed clock skew', async (t) => {
+test('a write rejected as TOO_OLD fails if the timestamp that the node requires is beyond the allowed clock skew', async (t) => {
   const { client, cluster, clock } = await connected();
   const floor = clock.physicalMicros() + 10_000_000;
   cluster.script = () => errorReply('TOO_OLD', { floor, retryable: false });

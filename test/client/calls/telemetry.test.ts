@@ -8,7 +8,7 @@ import { errorReply } from '../fake-cluster.js';
 
 const KEY = keyOf(['n1', 'n2', 'n3']);
 
-test('OpenTelemetry’s tracer plugs in: a span for each call, with its attributes, and its error', async (t) => {
+test('the onCall hook creates an OpenTelemetry span for each call, with its attributes and error', async (t) => {
   const exporter = new InMemorySpanExporter();
   const tracer = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).getTracer('shop');
   const onCall: CallHook = ({ name, attributes }) => {

@@ -21,7 +21,7 @@ const REFUSALS: readonly (readonly [cause: string, error: ErrorDetails])[] = [
 ];
 
 for (const [cause, error] of REFUSALS) {
-  test(`an unknown outcome keeps the cause "${cause}" and drops the claim of no effect`, (t) => {
+  test(`an OUTCOME_UNKNOWN message quotes the cause "${cause}" without saying that nothing was done`, (t) => {
     const ofClient = failures.outcomeOf(CALL, new FulcrumError(error));
     t.true(ofClient.message.includes(cause), ofClient.message);
     t.notRegex(ofClient.message, NO_EFFECT);
@@ -29,7 +29,7 @@ for (const [cause, error] of REFUSALS) {
   });
 }
 
-test('the reply of a node of an earlier release is corrected', async (t) => {
+test('a misleading "nothing was done" is removed from an older node’s OUTCOME_UNKNOWN message', async (t) => {
   const here = await connected();
   const effect = ': the write may have been applied, now or later. Retry with the same operation id, or read the key';
   const message = `the key has moved, and then: ${refusals.STOPPING}${effect}`;
@@ -38,7 +38,7 @@ test('the reply of a node of an earlier release is corrected', async (t) => {
   t.is(error.message, `the key has moved, and then: this node is stopping${effect}`);
 });
 
-test('a key that reads like a claim of no effect is quoted unchanged', (t) => {
+test('a key that contains the text "Nothing was done" is quoted unchanged in error messages', (t) => {
   const call = { ...CALL, title: `put of ${JSON.stringify('"Nothing was done')}` };
   const failure = failures.unanswered(call, 'n1', 5);
   t.true(failures.outcomeOf(call, failure).message.includes(failure.message));

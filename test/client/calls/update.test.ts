@@ -8,7 +8,7 @@ import { errorReply, mutated, valueReply } from '../fake-cluster.js';
 
 const KEY = keyOf(['n1', 'n2', 'n3']);
 
-/** Backs the fake nodes with one register. */
+/** Makes all fake nodes read and write one shared, versioned value. */
 class Register {
   value: Uint8Array | null = null;
   version: Version = NO_VERSION;
@@ -135,7 +135,7 @@ test('after a conflict, an update applies its function to the new value', async 
   t.deepEqual(seen, [undefined, 40, 40, 40]);
 });
 
-test('an update retries after TOO_OLD', async (t) => {
+test('an update is retried if its operation ID is rejected as TOO_OLD', async (t) => {
   const { client, clock, cluster, register } = await withRegister();
   let refused = 0;
   cluster.script = (node, request) => {
@@ -218,7 +218,7 @@ test('an update rejects with the error that its function throws and writes nothi
   t.is(register.writes, 0);
 });
 
-test('attempts must be a whole number of at least one, and the change a function', async (t) => {
+test('update requires a callback function and a positive integer for attempts', async (t) => {
   const { client, cluster } = await connected();
   for (const attempts of [0, -1, 1.5, NaN])
     await fails(t, client.update(KEY, increment, { attempts }), 'INVALID_ARGUMENT');

@@ -4,12 +4,12 @@ import { isSameValue } from '../../../src/client/collections/same-value.js';
 
 const anything = fc.anything({ withDate: true, withMap: true, withSet: true, withBigInt: true, maxDepth: 3 });
 
-test('a copy of a value is the same value', (t) => {
+test('isSameValue is true for a value and its copy', (t) => {
   fc.assert(fc.property(anything, (value) => isSameValue(value, structuredClone(value))));
   t.pass();
 });
 
-test('values that differ anywhere are not the same', (t) => {
+test('isSameValue is false for values that differ anywhere', (t) => {
   const base = { list: [1, { at: new Date(0) }], map: new Map([['a', new Set([1])]]), none: undefined };
   const others = [
     { ...base, list: [1, { at: new Date(1) }] },

@@ -56,7 +56,7 @@ test('leastLoaded sends few reads to a slow primary, which gets all of them by d
   t.true(n2 > 75 && n3 > 75, `${n2} and ${n3}`);
 });
 
-test('leastLoaded keeps frames full under load and sends few reads to a slow replica', async (t) => {
+test('leastLoaded keeps request batches full under load and sends few reads to a slow replica', async (t) => {
   const here = await connected({ balance: 'leastLoaded', random: drawnFrom(5) });
   answersAfter(here, { n1: 80, n2: 1, n3: 1 });
   const reads = Array.from({ length: 32 }, () => here.client.get(KEY, { level: 'ONE' }));
@@ -76,7 +76,7 @@ test('leastLoaded avoids a replica with many calls in flight', async (t) => {
   answersAfter(here, { n1: 1, n2: 1, n3: 1 });
   await readsInTurn(here, 30);
   answersAfter(here, { n2: 1, n3: 1 });
-  // Writes at the primary that it does not answer.
+  // Load the primary with writes that it never answers.
   for (let i = 0; i < 50; i += 1) here.client.put(KEY, i).catch(() => undefined);
   await here.clock.turn();
   const before = askedOf(here)['n1']!;

@@ -35,7 +35,7 @@ async function breakOpen(here: Connected, broken: readonly Name[]): Promise<void
     await settled(here, Promise.allSettled(calls));
   }
   await here.clock.pass(110);
-  // Wait until earlier receipts no longer count as evidence that the nodes are alive.
+  // Wait until earlier replies no longer count as evidence that the nodes are alive.
   await here.clock.pass(1_000);
 }
 
@@ -111,7 +111,7 @@ const BATCHES = {
 };
 
 for (const [name, batch] of Object.entries(BATCHES)) {
-  test(`all entries of a ${name} that is running when the breakers open wait for them`, async (t) => {
+  test(`if circuit breakers open during a ${name}, its entries wait for the breakers to close`, async (t) => {
     const here = await strict();
     const { clock, cluster } = here;
     const entries: Promise<readonly Entry<unknown>[]> = batch(here);
@@ -132,14 +132,14 @@ for (const [name, batch] of Object.entries(BATCHES)) {
   });
 }
 
-test('under PA, one closed breaker is enough except for calls that need a majority', async (t) => {
+test('under an availability-first policy, one closed circuit breaker is enough unless the call needs a majority', async (t) => {
   const here = await strict({ policy: 'PA/EC' });
   await breakOpen(here, ['n2', 'n3']);
   await settled(here, here.client.put(KEY, 1, { level: 'QUORUM' }), 1);
   t.is((await fails(t, here.client.create(KEY, 1), 'CIRCUIT_OPEN')).required, 2);
 });
 
-test('a replica named in a recent receipt counts as available although its breaker is open', async (t) => {
+test('a replica that recently answered another node counts as available although its circuit breaker is open', async (t) => {
   const here = await strict();
   await breakOpen(here, ['n2', 'n3']);
   const { cluster, client } = here;

@@ -1,4 +1,4 @@
-/** Tests that closed-loop callers are batched into full frames without delaying other calls. */
+/** Tests that calls from concurrent request loops are sent in large batches without delaying other calls. */
 import test from 'ava';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
 import { LINGER_FROM_CALLS, LINGER_MS, READ_BACK_MS } from '../../../src/core/defaults.js';
@@ -25,7 +25,7 @@ async function callsAFrame(options: ClientOptions): Promise<number> {
 }
 
 interface Waiting extends ClientOptions {
-  /** Puts that n2 does not answer. */
+  /** The number of puts left unanswered at node n2. */
   readonly others?: number;
   /** The latency of the put on n1 that precedes the measured call. */
   readonly answerMs?: number;
@@ -43,7 +43,7 @@ async function waitedMs({ others = 30, answerMs = 8, call, ...options }: Waiting
   return here.clock.nowMs - nowMs - answerMs;
 }
 
-test('64 closed-loop callers share frames of about a third of them, but only small frames without lingering', async (t) => {
+test('calls from 64 request loops are sent about a third at a time, but in small batches if lingerMs is 0', async (t) => {
   t.true((await callsAFrame({})) > 18);
   t.true((await callsAFrame({ lingerMs: 0 })) < 6);
 });
@@ -64,11 +64,11 @@ test('a call does not wait for calls at another level, or if it has a large valu
   t.is(await waitedMs({ call: ({ client }) => client.put(AT_N1, 1, { timeoutMs: 100 }) }), 0);
 });
 
-test('a call that does not follow a reply is sent immediately', async (t) => {
+test('a call that was not triggered by a reply is sent without a batching delay', async (t) => {
   t.is(await waitedMs({ call: ({ client, clock }) => clock.setTimer(2, () => void client.put(AT_N1, 1)) }), 2);
 });
 
-test('many reads at QUORUM join one frame; a burst at ONE stays with the primary, which sees writes first', async (t) => {
+test('a burst of QUORUM reads is batched to one node, but reads at ONE go to each key’s primary', async (t) => {
   const askedAt = async (level: 'ONE' | 'QUORUM'): Promise<number[]> => {
     const here = await connected();
     for (let i = 0; i < 32; i += 1) void here.client.get(i % 2 === 0 ? AT_N1 : AT_N2, { level });
@@ -101,7 +101,7 @@ async function askedUponAnswers(here: Connected, keys: readonly string[]): Promi
   return { n1: asked['n1']! - 32 - (before['n1'] ?? 0), n2: (asked['n2'] ?? 0) - (before['n2'] ?? 0) };
 }
 
-test('closed-loop reads at ONE share a frame, except for a key that the client has just written', async (t) => {
+test('back-to-back reads at ONE are batched to one node, except for a key that the client has just written', async (t) => {
   const here = await connected();
   t.deepEqual(await askedUponAnswers(here, [AT_N1, AT_N2]), { n1: 32, n2: 0 });
   await settled(here, here.client.put(AT_N2, 1, { level: 'ONE' }), 1);

@@ -64,7 +64,7 @@ test('addresses that lead to nodes already known are recognised by the node’s 
       ['n3', 'alias-n3:1'],
     ],
   );
-  t.is(here.cluster.pipes.length, 3, 'no second pipe is opened to any of them');
+  t.is(here.cluster.pipes.length, 3, 'no node gets a second connection');
 });
 
 test('two given addresses of one node make one connection', async (t) => {

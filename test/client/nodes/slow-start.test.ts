@@ -26,7 +26,7 @@ async function shareOfFirst(here: Connected, level: Level = 'QUORUM'): Promise<n
   return (askedOf(here)['n1'] ?? 0) / KEYS.length;
 }
 
-test('a restarted node receives a growing share of its keys until it has all of them', async (t) => {
+test('traffic to a restarted node grows gradually to its full share', async (t) => {
   const here = await reconnected({ isRestarted: true });
   const first = await shareOfFirst(here);
   t.true(first > 0 && first < 0.05, String(first));
@@ -37,7 +37,7 @@ test('a restarted node receives a growing share of its keys until it has all of 
   t.is(await shareOfFirst(here), 1);
 });
 
-test('slow start begins when the node starts to accept requests', async (t) => {
+test('the traffic ramp-up begins when a restarted node starts to accept requests', async (t) => {
   const here = await reconnected({ isRestarted: true });
   await here.clock.pass(SLOW_START_MS * 0.8);
   here.cluster.script = (node, request) => (node === 'n1' ? errorReply('UNAVAILABLE') : goodReply(node, request));
@@ -47,7 +47,7 @@ test('slow start begins when the node starts to accept requests', async (t) => {
   t.true((await shareOfFirst(here)) < 0.15);
 });
 
-test('slow start does not apply under light load, at ONE, or if the other replicas are down', async (t) => {
+test('traffic to a restarted node is not limited under light load, at level ONE, or if the other replicas are down', async (t) => {
   const here = await reconnected({ isRestarted: true });
   for (const key of KEYS.slice(0, 20)) t.is((await settled(here, here.client.put(key, 1))).receipt.coordinator, 'n1');
   t.is(await shareOfFirst(here, 'ONE'), 1);
@@ -58,6 +58,6 @@ test('slow start does not apply under light load, at ONE, or if the other replic
   t.is(await shareOfFirst(here), 1);
 });
 
-test('slow start does not apply to a node that reconnects without restarting', async (t) => {
+test('a node that reconnects without restarting gets its full traffic immediately', async (t) => {
   t.is(await shareOfFirst(await reconnected({ isRestarted: false })), 1);
 });

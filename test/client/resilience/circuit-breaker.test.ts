@@ -63,7 +63,7 @@ for (const [calls, kind] of outcomes) {
   });
 }
 
-test('failures that have left the window do not open the breaker', (t) => {
+test('failures older than windowMs do not open the circuit breaker', (t) => {
   const { breaker } = watched();
   report(t, breaker, 'x'.repeat(19), 0);
   t.deepEqual(breaker.stateAt(9_999), { kind: 'closed', calls: 19, failures: 19 });
@@ -72,7 +72,7 @@ test('failures that have left the window do not open the breaker', (t) => {
   t.is(breaker.stateAt(10_000).kind, 'closed');
 });
 
-test('the window expires one bucket at a time', (t) => {
+test('the circuit breaker’s call counts expire one time bucket at a time', (t) => {
   const { breaker } = watched();
   for (let second = 0; second < 10; second += 1) report(t, breaker, '..x', second * 1_000 + 500);
   for (let second = 10; second < 20; second += 1) {
@@ -81,14 +81,14 @@ test('the window expires one bucket at a time', (t) => {
   }
 });
 
-test('a closed breaker gives every call the same lease', (t) => {
+test('a closed circuit breaker reuses one permit object for all calls', (t) => {
   const { breaker } = watched();
   const leave = breaker.tryAcquire(0);
   report(t, breaker, '.x'.repeat(5), 0);
   t.is(breaker.tryAcquire(5_000), leave);
 });
 
-test('a released call counts as neither a success nor a failure', (t) => {
+test('a call that releases its circuit breaker permit counts as neither a success nor a failure', (t) => {
   const { breaker } = watched();
   for (let call = 0; call < 100; call += 1) acquire(t, breaker, 0).release(0);
   t.deepEqual(breaker.stateAt(0), { kind: 'closed', calls: 0, failures: 0 });
@@ -123,7 +123,7 @@ test('successful probes count towards the probe limit', (t) => {
   t.is(refusedFor(breaker, 5_000), 2_000);
 });
 
-test('the breaker closes with an empty window after all probes succeed', (t) => {
+test('the circuit breaker closes and resets its call counts after all probes succeed', (t) => {
   const { breaker, changes } = opened(t, 0);
   report(t, breaker, '..', 5_000);
   t.deepEqual(breaker.stateAt(5_000), { kind: 'halfOpen', out: 0, succeeded: 2 });
@@ -158,7 +158,7 @@ test('closing the breaker resets the open time to openMinMs', (t) => {
   t.is(refusedFor(breaker, 15_000), 5_000);
 });
 
-test('an unreported probe frees its slot when its lease expires', (t) => {
+test('a half-open breaker allows another probe if one reports no outcome within probeLeaseMs', (t) => {
   const { breaker } = opened(t, 0);
   for (let probe = 0; probe < 3; probe += 1) t.is(acquire(t, breaker, 5_000).deadlineMs, 7_000);
   t.is(refusedFor(breaker, 6_999), 1);
@@ -183,7 +183,7 @@ test('a probe is reported once: a second report changes nothing', (t) => {
   t.deepEqual(breaker.stateAt(5_000), { kind: 'halfOpen', out: 0, succeeded: 1 });
 });
 
-test('a probe that is reported after its lease has ended changes nothing', (t) => {
+test('a probe outcome reported after probeLeaseMs does not affect the circuit breaker', (t) => {
   const { breaker } = opened(t, 0);
   const probes = [1, 2, 3].map(() => acquire(t, breaker, 5_000));
   probes[0]!.fail(7_000);
@@ -191,7 +191,7 @@ test('a probe that is reported after its lease has ended changes nothing', (t) =
   t.deepEqual(breaker.stateAt(7_000), { kind: 'halfOpen', out: 0, succeeded: 0 });
 });
 
-test('reports of calls that started before a state change are ignored', (t) => {
+test('the circuit breaker ignores outcomes of calls that started before its last state change', (t) => {
   const { breaker } = watched();
   const early = acquire(t, breaker, 0);
   report(t, breaker, 'x'.repeat(20), 0);
@@ -268,7 +268,7 @@ test('for any sequence of events, probes stay within their limit and no call is 
 
 const anyReport = fc.record({ failed: fc.boolean(), passMs: fc.constantFrom(0, 0, 10, 700, 1_000, 2_500, 9_000) });
 
-test('the breaker opens exactly when a failure takes the window to the threshold', (t) => {
+test('the circuit breaker opens exactly when a failure brings the recent failure rate to the threshold', (t) => {
   fc.assert(
     fc.property(fc.array(anyReport, { minLength: 1, maxLength: 80 }), (reports) => {
       const { breaker } = watched({ callsMin: 5 });

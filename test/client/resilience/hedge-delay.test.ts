@@ -13,7 +13,7 @@ test('there is no hedge delay until there are enough samples', (t) => {
   for (let index = 0; index < 99; index += 1) hedge.observe(20, 0);
   t.is(hedge.delayMs(0, 0), undefined);
   hedge.observe(20, 0);
-  t.is(hedge.delayMs(0, 99), undefined, 'the delay is recomputed ten times per second');
+  t.is(hedge.delayMs(0, 99), undefined, 'the hedge delay is recomputed ten times per second');
   t.not(hedge.delayMs(0, 100), undefined);
 });
 
@@ -24,26 +24,26 @@ for (const [slowMs, least, most] of [
   [499, 499, 500],
   [5_000, 500, 500],
 ] as const) {
-  test(`a p99 of ${slowMs} ms is a delay of ${least} to ${most} ms`, (t) => {
+  test(`a p99 latency of ${slowMs} ms results in a hedge delay of ${least} to ${most} ms`, (t) => {
     const delayMs = observed(0.2, slowMs).delayMs(0, 0)!;
     t.true(delayMs >= least && delayMs <= most, `${delayMs}`);
   });
 }
 
-test('one slow call in a hundred is not the p99', (t) => {
+test('one slow call in a hundred does not raise the hedge delay', (t) => {
   const hedge = new HedgeDelay();
   for (let index = 0; index < 100; index += 1) hedge.observe(index === 50 ? 400 : 20, 0);
   t.true(hedge.delayMs(0, 0)! < 25);
 });
 
-test('a call gets one hedge', (t) => {
+test('a call sends at most one hedged request by default', (t) => {
   const hedge = observed(1, 50);
   t.not(hedge.delayMs(0, 0), undefined);
   t.is(hedge.delayMs(1, 0), undefined);
   t.not(observed(1, 50, { hedgesMax: 2 }).delayMs(1, 0), undefined);
 });
 
-test('hedging stops when all samples have left the window', (t) => {
+test('hedging stops when all latency samples have expired', (t) => {
   const hedge = observed(1, 50);
   t.not(hedge.delayMs(0, 29_999), undefined);
   t.is(hedge.delayMs(0, 30_100), undefined);

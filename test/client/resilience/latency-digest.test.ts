@@ -40,7 +40,7 @@ test('out-of-range latencies are clamped', (t) => {
   for (const latencyMs of [68_000, 1e12, Infinity]) t.is(digestOf([latencyMs]).quantile(1, 0), 2 ** 26 / 1_000);
 });
 
-test('samples expire one slice at a time', (t) => {
+test('latency samples expire one time slice at a time', (t) => {
   const digest = new LatencyDigest({ windowMs: 6_000, slices: 6 });
   for (let second = 0; second < 6; second += 1) digest.record(second + 1, second * 1_000);
   for (let second = 5; second <= 11; second += 1) {
@@ -50,7 +50,7 @@ test('samples expire one slice at a time', (t) => {
   }
 });
 
-test('the digest matches the samples in its window for arbitrary gaps in time', (t) => {
+test('the latency digest reflects exactly the unexpired samples, whatever the intervals between them', (t) => {
   const anyRecord = fc.record({
     latencyMs: fc.nat(1_000),
     passMs: fc.constantFrom(0, 0, 1, 999, 1_000, 3_500, 20_000),

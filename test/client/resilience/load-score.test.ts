@@ -9,7 +9,7 @@ function heard(latencyMs: number, nowMs: number): LoadScore {
   return load;
 }
 
-test('an unused node ranks first, then last until its first reply', (t) => {
+test('an unused node has the best load score, then the worst while its first request is unanswered', (t) => {
   const load = new LoadScore();
   t.is(load.score(0), 0);
   load.started();
@@ -40,7 +40,7 @@ test('a latency peak applies immediately and decays to 37% in ten seconds', (t) 
   t.true(Math.abs(load.score(10_000) - 100 / Math.E) < 0.01, `${load.score(10_000)}`);
 });
 
-test('a fast reply just after a peak barely lowers the score', (t) => {
+test('a fast reply just after a latency peak barely lowers the load score', (t) => {
   const load = heard(100, 0);
   load.started();
   load.answered(1, 10);
@@ -75,7 +75,7 @@ test('ending a request that was not started throws', (t) => {
   t.throws(() => heard(1, 0).answered(1, 0), { message: /never started/ });
 });
 
-test('the estimate stays between the least and the largest latency', (t) => {
+test('the latency estimate stays between the lowest and highest recorded latency', (t) => {
   const anyAnswer = fc.record({ latencyMs: fc.integer({ min: 1, max: 1_000 }), passMs: fc.nat(20_000) });
   fc.assert(
     fc.property(fc.array(anyAnswer, { minLength: 1, maxLength: 50 }), (answers) => {
@@ -85,7 +85,7 @@ test('the estimate stays between the least and the largest latency', (t) => {
         nowMs += passMs;
         load.started();
         load.answered(latencyMs, nowMs);
-        t.true(load.score(nowMs) >= latencyMs, 'never below the latest');
+        t.true(load.score(nowMs) >= latencyMs, 'the estimate is never below the latest latency');
       }
       const latencies = answers.map(({ latencyMs }) => latencyMs);
       t.true(load.score(nowMs) <= Math.max(...latencies) && load.score(nowMs) >= Math.min(...latencies));

@@ -16,12 +16,12 @@ function retries(budget: RetryBudget, cause: 'failure' | 'timeout'): number {
   return count;
 }
 
-test('a full bucket pays for a hundred retries after failures, or fifty after timeouts', (t) => {
+test('a full retry budget allows 100 retries after failures, or 50 after timeouts', (t) => {
   t.is(retries(new RetryBudget(), 'failure'), 100);
   t.is(retries(new RetryBudget(), 'timeout'), 50);
 });
 
-test('five successes pay for one more retry, and the bucket never holds more than it did at first', (t) => {
+test('five successes earn one more retry, and the retry budget never exceeds its initial size', (t) => {
   const budget = new RetryBudget();
   for (let success = 0; success < 50; success += 1) budget.succeeded();
   t.is(budget.tokens, 500);
@@ -32,7 +32,7 @@ test('five successes pay for one more retry, and the bucket never holds more tha
   t.true(budget.tryRetry(1_000));
 });
 
-test('hedges are paid from the same bucket', (t) => {
+test('hedged requests use the same token budget as retries', (t) => {
   const budget = new RetryBudget({ tokens: 11 });
   t.true(budget.tryHedge(1_000));
   t.true(budget.tryRetry(1_000));

@@ -63,7 +63,7 @@ test('requests within the burst are granted immediately, and the rest in order a
   t.is(clock.timers, 0);
 });
 
-test('a large cost is not starved by small ones that come later', async (t) => {
+test('a request for many tokens is not starved by later requests for few', async (t) => {
   const { clock, throttle, ended, take } = tried({ ratePerSecond: 10, burst: 5 });
   take('all', { cost: 5 });
   take('large', { cost: 5 });
@@ -170,7 +170,7 @@ test('an aborted waiter leaves the queue, and later waiters move up', async (t) 
   t.is(clock.timers, 0);
 });
 
-test('an abort after the grant has no effect, and an abort before the request rejects it', async (t) => {
+test('aborting has no effect once tokens are granted, and an already aborted signal rejects the request', async (t) => {
   const { clock, throttle, ended, take } = tried({ ratePerSecond: 10, burst: 1 });
   const controller = new AbortController();
   take('first', { signal: controller.signal });
@@ -221,7 +221,7 @@ test('invalid costs and timeouts are refused even while requests are queued', as
   t.throws(() => throttle.tryTake(3), { message: /cost must be a number at least 0 and at most 2, not 3/ });
 });
 
-test('the rate is kept within 1 % over 10 s while many wait', async (t) => {
+test('the throttle keeps its rate within 1% over 10 s while many requests are queued', async (t) => {
   const { clock, ended, take } = tried({ ratePerSecond: 100, burst: 10 });
   for (let index = 0; index < 1_200; index += 1) take(`${index}`, { timeoutMs: 60_000 });
   await clock.turn();

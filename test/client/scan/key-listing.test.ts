@@ -54,7 +54,7 @@ for (const pageSize of [1, 7, 10_000]) {
   });
 }
 
-test('the keys of a node that is gone come from the others', async (t) => {
+test('the keys of an unreachable node are listed from the other replicas', async (t) => {
   const here = await loaded();
   here.cluster.down.add('n2');
   here.cluster.pipeTo('n2').lose('killed');
@@ -80,7 +80,7 @@ test('a slow node’s keys are listed within graceMs, after which the node is re
   }
 });
 
-test('a node that fails half-way does not lose a key', async (t) => {
+test('no key is omitted if a node fails while keys are being listed', async (t) => {
   const here = await loaded();
   const { script } = here.cluster;
   let pages = 0;
@@ -92,7 +92,7 @@ test('a node that fails half-way does not lose a key', async (t) => {
   t.true(pages > 5);
 });
 
-test('a listing survives nodes that fail and recover at different times', async (t) => {
+test('listKeys completes although nodes fail and recover at different times', async (t) => {
   const here = await loaded();
   const { script } = here.cluster;
   const asked = new Map<string, number>();
@@ -125,7 +125,7 @@ for (const [cause, code] of [
       const asked = received.filter((one) => one.node === node && one.request.kind === 'list');
       if (node === 'n5' && asked.length === 10) return errorReply(code, { retryable: false });
       if (node !== 'n2' || asked.length > 2) return script!(node, request);
-      // The first page comes only after the second.
+      // Delay the reply to the first page request until the second has been answered.
       if (asked.length === 2)
         for (const one of asked.toReversed()) one.pipe.answer(one.sent, script!(node, one.request)!);
       return undefined;
@@ -134,7 +134,7 @@ for (const [cause, code] of [
   });
 }
 
-test('a listing fails and names the nodes if a majority of any replica set is unreachable', async (t) => {
+test('listKeys fails and names the nodes if a majority of any replica set is unreachable', async (t) => {
   const here = await loaded();
   for (const node of ['n2', 'n5']) {
     here.cluster.down.add(node);
@@ -147,7 +147,7 @@ test('a listing fails and names the nodes if a majority of any replica set is un
   t.notRegex(error.message, /n1:7401|n3:7401/, 'nodes that can be read are not blamed');
 });
 
-test('a page that does not advance the listing counts as a failure of its node', async (t) => {
+test('a node counts as failed if its page of keys does not advance past its previous page', async (t) => {
   const here = await loaded();
   const { script } = here.cluster;
   here.cluster.script = (node, request) =>

@@ -21,7 +21,7 @@ async function pages({ client, done }: Scannable, options: PageOptions): Promise
     const page = await done(client.page({ ...options, cursor }));
     all.push(page);
     cursor = page.pagination.nextCursor;
-    if (page.pagination.hasMore !== (cursor !== undefined)) throw new Error('hasMore says otherwise');
+    if (page.pagination.hasMore !== (cursor !== undefined)) throw new Error('hasMore disagrees with nextCursor');
     if (cursor === undefined) return all;
   }
 }
@@ -162,7 +162,7 @@ test('a page that has used half its timeout returns early with a cursor', async 
   t.deepEqual(all.flatMap(keysIn), ['z']);
 });
 
-test('a page requests only the records it needs, and more if too few have values', async (t) => {
+test('a scan page requests only as many keys as it needs, and more if too many of them are deleted', async (t) => {
   const here = await scannable(KEYS);
   await here.done(here.client.page({ limit: 10 }));
   t.deepEqual(
@@ -192,7 +192,7 @@ test('an offset counts live items, not tombstones', async (t) => {
   t.deepEqual((await here.done(here.client.page({ offset: 100_000 }))).items, []);
 });
 
-test('a key on which replicas disagree is read before an offset counts it', async (t) => {
+test('when skipping to an offset, a scan reads a key if replicas disagree on whether it exists', async (t) => {
   const here = await scannable(['a', 'b', 'c', 'd']);
   here.contents.delete('a', ['n1'], 5);
   here.contents.put('b', 'b', ['n1']);

@@ -7,7 +7,7 @@ import type { MutateReply, ValueReply } from '../../../src/core/request.js';
 const TOGETHER = { time: 9, sub: 0, node: 'n1', incarnation: 'a'.repeat(16) };
 const versionOf = (time: number) => ({ time, incarnation: 'b'.repeat(16), sub: 0, index: 0 });
 
-test('of operations accepted under one ballot, the session tracks the one that it read', (t) => {
+test('if several writes of a key share one Paxos ballot, the session tracks the one that it read', (t) => {
   const standings = new SeenVersions(new Map());
   const receipt = { superseded: false, level: 'QUORUM' } as MutateReply['receipt'];
   standings.wrote('k', true, { accepted: TOGETHER, version: versionOf(1), receipt } as MutateReply, 3);

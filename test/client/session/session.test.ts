@@ -87,7 +87,8 @@ test('session reads of a lost write fail until the key is overwritten or forgott
   const { state: old } = replicas.recordOf('n1', 'k');
   replicas.lossy = 1;
   await done(session.put('k', 'mine', ONE));
-  // A majority without the write re-accepts its own state, and repair overwrites the replica that had the write.
+  // A majority that lacks the write rewrites its older value, and repair then overwrites the replica that had the
+  // write.
   replicas.agree('k', old!);
   for (const node of cluster.nodes) t.is(replicas.recordOf(node, 'k').state, old);
   const token = session.token;
@@ -121,7 +122,7 @@ test('a session write carries the highest ballot that the session has seen for t
   t.is((cluster.received.at(-1)!.request as MutateRequest).above, undefined, 'the session has not seen the key');
 });
 
-test('a write below the session’s ballot is reported as superseded even if the node does not know that', async (t) => {
+test('a write ordered before a state that the session has seen is reported as superseded, even if the node accepted it', async (t) => {
   const { client, replicas, done } = await lagging(1_000_000);
   replicas.lossy = 1;
   const theirs = Uint8Array.of(7);
@@ -197,7 +198,7 @@ test('session tokens that are malformed, modified, or from another cluster or se
   refused(() => client.session({ token: 7 as unknown as string }));
 });
 
-test('a full session refuses a new key before sending, and accepts it after forget', async (t) => {
+test('a session at its key limit refuses a new key before sending, and accepts it after forget()', async (t) => {
   const { client, cluster, done } = await lagging(5);
   const session = client.session({ keysMax: 2 });
   await done(session.put('a', 1, ONE));

@@ -188,5 +188,5 @@ test('change streams report every acknowledged write or signal a gap', async (t)
     }),
     { numRuns: 400 },
   );
-  t.true(breaks > 10 && told > 1_000, `${breaks} breaks, ${told} told`);
+  t.true(breaks > 10 && told > 1_000, `${breaks} gaps signalled, ${told} changes reported`);
 });

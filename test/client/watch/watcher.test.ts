@@ -91,7 +91,7 @@ test('a write that never reaches a majority does not hide the acknowledged write
   t.deepEqual(await keysOf(here, watch, 1), ['a']);
 });
 
-test('a gap that outlasts the cursor lifetime fails the watch and expires its cursor', async (t) => {
+test('a watch that misses changes for longer than the cursor lifetime fails, and its cursor expires', async (t) => {
   const here = await watching(() => valueReply(null));
   const watch = here.client.watch();
   here.logs.isSlow = true;
@@ -104,7 +104,7 @@ test('a gap that outlasts the cursor lifetime fails the watch and expires its cu
   t.throws(() => here.client.watch({ cursor: watch.cursor }), { code: 'INVALID_ARGUMENT' });
 });
 
-test('a watch past the limit is refused until another one ends', async (t) => {
+test('at the limit of open watches, a new watch is refused until another one ends', async (t) => {
   const { client } = await watching(() => valueReply(null));
   const watches = Array.from({ length: WATCHES_MAX }, () => client.watch());
   t.throws(() => client.watch(), { code: 'OVERLOADED', message: /limit of 16000/ });
