@@ -28,7 +28,7 @@ export interface BenchOptions {
   readonly security?: boolean;
   readonly changes?: boolean;
   readonly edge?: boolean;
-  /** Selects the rebalancing benchmark. A string selects only the rows whose title contains it. */
+  /** Selects the rebalancing benchmark. A string runs only the membership changes whose title contains that string. */
   readonly moving?: boolean | string;
   readonly lostDisk?: boolean;
   readonly growth?: boolean;
@@ -42,7 +42,7 @@ export interface BenchOptions {
   readonly peers?: boolean;
   /** Path of another checkout to compare with this one. */
   readonly baseline?: string;
-  /** Number of rounds in a comparison. */
+  /** How many times a comparison benchmark repeats each measurement. */
   readonly rounds: number;
   /** Seconds of warm-up load for each compared system. */
   readonly warmup: number;
@@ -65,6 +65,7 @@ const ROUNDS_MAX = 100;
 const EXAMPLES = `
 Workloads: ${WORKLOAD_NAMES.join(', ')}.
 The YCSB mixes use the default level of the policy.
+Each flag from --paging to --baseline (except --chart) selects a benchmark mode, as does --profile.
 Choose at most one mode (only --paging and --watching can be combined). A flag that the mode does not use is an error.
 
 Examples:
@@ -122,13 +123,17 @@ function bench(): Command {
       'Benchmarks a cluster of node processes on this machine. By default, each workload runs in a closed loop and is ' +
         'compared with echo requests over the same transport, which are the upper bound on throughput.',
     )
-    .option('--full', 'every workload, distribution, value size and concurrency (about an hour)', false)
+    .option('--full', 'run every workload, distribution, value size and concurrency (about an hour)', false)
     .option('--only <names>', 'comma-separated workloads to run', listOf(workloadName))
     .option('--seconds <seconds>', 'duration of each measurement', number(0.1, SECONDS_MAX), 2)
-    .option('--concurrency <numbers>', 'operations in flight, comma-separated', listOf(integer(1, CONCURRENCY_MAX)))
+    .option(
+      '--concurrency <numbers>',
+      'comma-separated counts of concurrent operations',
+      listOf(integer(1, CONCURRENCY_MAX)),
+    )
     .option('--value-bytes <numbers>', 'comma-separated value sizes', listOf(integer(1, VALUE_BYTES_MAX)))
-    .addOption(new Option('--distribution <name>', 'how keys are chosen').choices(DISTRIBUTIONS))
-    .option('--keys <number>', 'keys per value size (fewer for large values)', integer(1, KEYS_MAX), 20_000)
+    .addOption(new Option('--distribution <name>', 'key popularity distribution').choices(DISTRIBUTIONS))
+    .option('--keys <number>', 'keys to preload (fewer for large values)', integer(1, KEYS_MAX), 20_000)
     .option('--nodes <number>', 'number of nodes', integer(1, NODES_MAX), 3)
     .option('--replicas <number>', 'replication factor (default: 3, at most --nodes)', integer(1, NODES_MAX))
     .option('--policy <policy>', `${POLICIES.join(', ')} (default: PC/EC)`, policy)
@@ -136,34 +141,34 @@ function bench(): Command {
     .option('--check-marks', 'exit with 1 unless every performance target is met', false)
     .option('--json', 'print one JSON document on standard output', false)
     .option('--markdown <file>', 'also write the result as Markdown')
-    .option('--paging', 'mode: offset and cursor pagination by page depth (in the default run)')
-    .option('--watching', 'mode: overhead of client metrics, hooks and listeners (in the default run)')
+    .option('--paging', 'compare the latency of offset and cursor pagination (also in the default run)')
+    .option('--watching', 'measure the overhead of client metrics, hooks and listeners (also in the default run)')
     .option('--chart <file>', 'also write the pagination chart as SVG')
-    .option('--live-cost', 'mode: node CPU overhead of live monitoring and counterfactual sampling')
-    .option('--changes', 'mode: latency from a write to its watch notification')
-    .option('--security', 'mode: overhead of permissions and TLS')
-    .option('--edge', 'mode: gateway cache hits, revalidations and misses')
+    .option('--live-cost', 'measure the CPU overhead of live monitoring and request sampling on the nodes')
+    .option('--changes', 'measure the latency from a write to its watch notification')
+    .option('--security', 'measure the overhead of permissions and TLS')
+    .option('--edge', "measure the speed of the HTTP gateway's cache hits, revalidations and misses")
     .option(
       '--moving [rows]',
-      'mode: throughput during rebalancing; [rows] selects the rows whose title contains that text',
+      'measure throughput during rebalancing; [rows] runs only the cases whose title contains that text',
     )
-    .option('--lost-disk', 'mode: recovery time of a node that loses a disk with --keys keys')
-    .option('--growth', 'mode: scaling from 10,000 keys to --keys, and from three nodes to --nodes')
+    .option('--lost-disk', 'measure the recovery time of a node that loses a disk with --keys keys')
+    .option('--growth', 'measure how throughput scales from 10,000 keys to --keys, and from three nodes to --nodes')
     .option(
       '--endurance <minutes>',
-      'mode: throughput, memory and disk use under continuous overwrites',
+      'measure throughput, memory and disk use under continuous overwrites',
       number(0.01, 1_440),
     )
-    .option('--redis', "mode: redis-benchmark against a node's Redis port, fulcrum redis and Redis")
-    .option('--bare', 'mode: comparison with a minimal cluster that does only network and disk I/O')
-    .option('--startup', 'mode: restart time of a killed node with --keys keys')
-    .option('--balancing', 'mode: fulcrum balance (L4) against SDK routing (L7), also with a paused node')
-    .option('--large-values', 'mode: 1 MiB puts from 1 to 64 callers')
-    .option('--peers', 'mode: comparison with Redis, etcd and NATS JetStream, if installed')
-    .option('--baseline <folder>', 'mode: comparison with another built checkout of this project')
-    .option('--rounds <number>', 'rounds of --peers, --baseline, --growth and --redis', integer(1, ROUNDS_MAX), 5)
+    .option('--redis', "run redis-benchmark against a node's Redis port, the fulcrum redis proxy and Redis")
+    .option('--bare', 'compare Fulcrum with a minimal cluster that does only network and disk I/O')
+    .option('--startup', 'measure the restart time of a killed node that stores --keys keys')
+    .option('--balancing', "compare the TCP load balancer (L4) with the SDK's routing by key (L7)")
+    .option('--large-values', 'measure the throughput of 1 MiB puts with 1 to 64 concurrent callers')
+    .option('--peers', 'compare Fulcrum with Redis, etcd and NATS JetStream, if installed')
+    .option('--baseline <folder>', 'compare this checkout with another built checkout of Fulcrum')
+    .option('--rounds <number>', 'repetitions of each measurement in a comparison', integer(1, ROUNDS_MAX), 5)
     .option('--warmup <seconds>', 'warm-up time for each cluster', number(0, SECONDS_MAX), 30)
-    .option('--profile <folder>', 'mode: write a CPU profile of each process to this folder')
+    .option('--profile <folder>', 'write a CPU profile of each process to this folder')
     .helpOption('--help', 'print this help')
     .addHelpText('after', EXAMPLES)
     .allowExcessArguments(false)
@@ -174,7 +179,7 @@ function number(least: number, most: number): (text: string) => number {
   return (text) => {
     const value = Number(text);
     if (/^\d+(\.\d+)?$/.test(text) && value >= least && value <= most) return value;
-    throw new InvalidArgumentError(`It must be a number from ${least} to ${most}.`);
+    throw new InvalidArgumentError(`The value must be a number from ${least} to ${most}.`);
   };
 }
 
@@ -182,7 +187,7 @@ function integer(least: number, most: number): (text: string) => number {
   return (text) => {
     const value = Number(text);
     if (/^\d+$/.test(text) && value >= least && value <= most) return value;
-    throw new InvalidArgumentError(`It must be a whole number from ${least} to ${most}.`);
+    throw new InvalidArgumentError(`The value must be a whole number from ${least} to ${most}.`);
   };
 }
 
@@ -198,5 +203,5 @@ function workloadName(text: string): WorkloadName {
 function policy(text: string): Policy {
   const name = text.toUpperCase();
   if (isPolicy(name)) return name;
-  throw new InvalidArgumentError(`It must be one of ${POLICIES.join(', ')}.`);
+  throw new InvalidArgumentError(`The policy must be one of ${POLICIES.join(', ')}.`);
 }

@@ -1,4 +1,4 @@
-/** The cluster being benchmarked, with an SDK client and an echo client. */
+/** The cluster being benchmarked, with an SDK client and a client that sends no-op echo requests as a baseline. */
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -16,7 +16,7 @@ import { Values } from './load/operations.js';
 const LOADED_BYTES_MAX = 128 * 1024 * 1024;
 const LOAD_BATCH_BYTES = 4 * 1024 * 1024;
 const LOAD_BATCH_KEYS = 1024;
-/** How long loading retries failed puts. On a busy machine a node can be briefly unreachable. */
+/** How long to retry failed puts while preloading data. On a busy machine a node can be briefly unreachable. */
 const LOAD_TIMEOUT_MS = 30_000;
 const LOAD_PAUSE_MS = 250;
 

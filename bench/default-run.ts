@@ -1,5 +1,6 @@
 /**
- * The default run: measures the load generator's overhead and the planned cases, then checks the performance targets.
+ * The benchmark that `npm run bench` runs by default. It measures the load generator's overhead and the selected
+ * workloads, then checks the performance targets.
  */
 import type { BenchOptions } from './arguments.js';
 import { BenchCluster } from './bench-cluster.js';

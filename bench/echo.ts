@@ -18,7 +18,7 @@ export class EchoClient {
     this.#pipes = pipes;
   }
 
-  /** Rejects if any address is unreachable. */
+  /** Connects to every node address. Rejects if any address is unreachable. */
   static async open(addresses: readonly string[], parts: EchoDeps): Promise<EchoClient> {
     const client = new EchoClient(addresses.map((address) => new EchoPipe(address, parts)));
     try {
@@ -30,7 +30,7 @@ export class EchoClient {
     return client;
   }
 
-  /** Rejects if the connection is lost. */
+  /** Sends an echo request to the next node and resolves on its reply. Rejects if the connection is lost. */
   echo(key: string, value: Uint8Array): Promise<void> {
     const pipe = this.#pipes[this.#next]!;
     this.#next = (this.#next + 1) % this.#pipes.length;

@@ -11,11 +11,11 @@ import { share } from './text/number-format.js';
 export interface LargeValuesRow {
   readonly callers: number;
   readonly putsPerSecond: number;
-  /** Throughput as a fraction of the fastest row's. */
+  /** Throughput as a fraction of the best throughput at any concurrency. */
   readonly ofBest: number;
-  /** The median of the rounds. */
+  /** The median of the p50 latencies of the repeated measurements. */
   readonly p50Ms: number;
-  /** The worst of the rounds. */
+  /** The highest p99 latency among the repeated measurements. */
   readonly p99Ms: number;
   /** Failures by code. OVERLOADED means that the client rejected the call without sending it. */
   readonly errors: Readonly<Record<string, number>>;
@@ -33,8 +33,8 @@ type Options = Pick<BenchOptions, 'seconds' | 'seed' | 'nodes' | 'replicas' | 'p
 interface LargeValuesPlan {
   readonly callers: readonly number[];
   /**
-   * Number of rounds. The order reverses each round, so that background load and deferred disk work affect all rows
-   * equally.
+   * How many times each concurrency level is measured. The levels run in reverse order every other round, so that
+   * background load and deferred disk work affect them equally.
    */
   readonly rounds: number;
 }

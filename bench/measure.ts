@@ -5,7 +5,7 @@ import { cpuMicrosOf } from './process-cpu.js';
 
 /** A process whose CPU time is measured. */
 export interface MeasuredProcess {
-  /** `client`, or a node's id. */
+  /** The process's label in reports, such as `client` or a node id. */
   readonly name: string;
   readonly pid: number;
 }

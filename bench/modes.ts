@@ -19,9 +19,9 @@ const COMPARISON = [...LOAD, '--rounds', '--warmup', '--check-marks', '--markdow
 
 const DEFAULT_MODE: Mode = { flags: [...CASES, ...LOAD, ...CLUSTER, '--check-marks', '--markdown', '--chart'] };
 
-/** Modes by the flag that selects them. */
+/** The benchmark modes, keyed by the command-line flag that selects each. */
 const MODES: Readonly<Record<string, Mode>> = {
-  // These two share one cluster and one report, so they can be combined. The first matching entry applies.
+  // --watching and --paging share a cluster and a report, so they can be combined. If both are set, this entry applies.
   '--watching': { flags: ['--paging', ...DATA, ...CLUSTER, '--markdown', '--chart'] },
   '--paging': { flags: [...CLUSTER, '--markdown', '--chart'] },
   '--live-cost': { flags: [...LOAD, ...CLUSTER] },

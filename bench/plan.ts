@@ -9,7 +9,7 @@ import {
   type WorkloadName,
 } from './load/workloads.js';
 
-/** One row of the result. */
+/** One benchmark case: a workload with its key distribution, value size and concurrency. */
 export interface Case {
   readonly workload: WorkloadName;
   readonly distribution: Distribution;
@@ -17,7 +17,7 @@ export interface Case {
   readonly concurrency: number;
 }
 
-/** Cases with the same value size and concurrency. Adjacent cases share the echo run between them. */
+/** Benchmark cases with the same value size and concurrency, which can therefore share baseline measurements. */
 export interface Group {
   readonly valueBytes: number;
   readonly concurrency: number;
@@ -41,7 +41,7 @@ export interface Plan {
 
 export const DEFAULT_VALUE_BYTES = 100;
 export const DEFAULT_CONCURRENCY = 256;
-/** Concurrency of the counter workloads. With more callers, the single-key case mostly measures waiting. */
+/** Concurrency of the counter workloads. More callers on a single counter would mostly wait for each other. */
 const COUNTER_CONCURRENCY = 64;
 const VALUE_BYTES_ALL = [16, 100, 1024, 16_384, 262_144];
 const CONCURRENCY_ALL = [1, 16, 64, 256, 1024];
@@ -60,7 +60,7 @@ const SWEEP: readonly { readonly valueBytes: number; readonly concurrency: numbe
   { valueBytes: 262_144, concurrency: 64 },
 ];
 
-/** Distributions in a full run. `latest` is omitted because it is only meaningful with inserts. */
+/** Key distributions for `--full`. YCSB's `latest` is omitted because it only applies to workloads that insert keys. */
 const SKEWS = ['uniform', 'zipfian'] as const;
 
 export function planOf(selection: Selection): Plan {
@@ -87,7 +87,8 @@ function counters(): Case[] {
 }
 
 /**
- * Returns every combination of the selected values. An unset dimension uses its default, or all values with `--full`.
+ * Returns a case for every combination of workload, distribution, value size and concurrency. A parameter that was not
+ * selected takes its default, or all its values with `--full`.
  */
 function combined({ full, workloads, distribution, valueBytes, concurrency }: Selection): Case[] {
   const cases: Case[] = [];

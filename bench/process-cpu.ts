@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 
-/** Linux reports in ticks of USER_HZ, which is 100 on every platform that Node runs on. */
+/** Linux reports CPU time in ticks of USER_HZ, which is 100 per second on every platform that Node runs on. */
 const MICROS_PER_TICK = 10_000;
 
 /** Returns a process's user plus system time in microseconds, or null if it cannot be read. */

@@ -41,7 +41,7 @@ async function main(argv: readonly string[]): Promise<number> {
   }
 }
 
-/** Modes that replace the default run, by option name. */
+/** Maps each command-line option that selects a special benchmark to the function that runs it. */
 const SWITCHES: readonly [name: keyof BenchOptions, run: (options: BenchOptions) => Promise<number>][] = [
   ['liveCost', (options) => awaitAndPrint(options, measureLiveCost(options), liveCostLines)],
   ['changes', (options) => awaitAndPrint(options, measureWatchLatency(options), watchLatencyLines)],
@@ -90,7 +90,12 @@ async function peers(options: BenchOptions): Promise<number> {
 
 async function growth(options: BenchOptions): Promise<number> {
   const measured = await measureGrowth(options);
-  return reportComparison(options, measured, growthLines(measured), 'More keys, more nodes');
+  return reportComparison(
+    options,
+    measured,
+    growthLines(measured),
+    'Fulcrum performance with more keys and more nodes',
+  );
 }
 
 async function baseline(options: BenchOptions, folder: string): Promise<number> {

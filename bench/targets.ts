@@ -1,10 +1,10 @@
-/** Performance targets for `--check-marks`, as fractions of the echo throughput in the same run. */
+/** Performance targets for `--check-marks`, as fractions of the throughput of no-op echo requests in the same run. */
 import type { Case } from './plan.js';
 import type { WorkloadName } from './load/workloads.js';
 
 interface PerformanceTarget {
   readonly workload: WorkloadName;
-  /** Minimum fraction of the echo throughput. */
+  /** Minimum throughput, as a fraction of the throughput of no-op echo requests. */
   readonly least: number;
 }
 
@@ -13,7 +13,7 @@ export const TARGETS: readonly PerformanceTarget[] = [
   { workload: 'get-quorum', least: 0.35 },
   { workload: 'put-quorum', least: 0.12 },
 ];
-/** The targets apply only to this case and this cluster configuration. */
+/** The performance targets apply only to runs with the following workload and cluster settings. */
 export const TARGET_CASE = { distribution: 'uniform', valueBytes: 100, concurrency: 256 } as const;
 export const TARGET_CLUSTER = { nodes: 3, replicas: 3, policy: 'PC/EC' } as const;
 
@@ -24,7 +24,7 @@ export interface TargetOutcome extends PerformanceTarget {
   readonly verdict: Verdict;
 }
 
-/** The fields of a result that are needed to check a target. */
+/** The fields of a benchmark result that are needed to check a performance target. */
 export interface CheckedResult extends Case {
   readonly ratio: number | null;
   readonly measure: { readonly errors: Readonly<Record<string, number>> };
@@ -36,7 +36,7 @@ export interface ClusterShape {
   readonly policy: string;
 }
 
-/** Checks each target. A workload with errors misses its target regardless of its throughput. */
+/** Checks each performance target. A workload with errors misses its target regardless of its throughput. */
 export function checkTargets(results: readonly CheckedResult[], shape: ClusterShape): TargetOutcome[] {
   return TARGETS.map((mark) => {
     const found = isTargetCluster(shape) ? results.find((result) => isAt(mark, result)) : undefined;

@@ -50,7 +50,7 @@ export class BareCluster implements AsyncDisposable {
     return this.#pipeOf(key).ask(KIND.puts, key, value);
   }
 
-  /** Resolves with the value once a second node has also looked up the key. */
+  /** Imitates a quorum read: resolves with the value once two of the three nodes have looked up the key. */
   read(key: string): Promise<unknown> {
     return this.#pipeOf(key).ask(KIND.reads, key, NOTHING);
   }
@@ -120,7 +120,7 @@ class BarePipe {
 
 async function addressOf(child: ChildProcess): Promise<string> {
   const ended = once(child, 'exit').then(() => {
-    throw new Error('a bare node exited before it started listening');
+    throw new Error('a node of the I/O-only benchmark cluster exited before it started listening');
   });
   const [address] = (await Promise.race([once(child, 'message'), ended])) as [string];
   ended.catch(() => undefined);

@@ -1,6 +1,6 @@
 /** Minimal wire format of the I/O-only benchmark cluster. Frames are not validated. */
 
-/** The only gRPC method that bare nodes serve. */
+/** The only gRPC method that the I/O-only benchmark nodes serve. */
 export const BARE_PATH = '/fulcrum.bench.Bare/Pipe';
 
 /** Frame types. A node forwards a client's `puts` to its peers as `copies`, and `reads` as `comparisons`. */
@@ -13,7 +13,7 @@ const ITEM_HEAD_BYTES = 10;
 export interface BareItem {
   readonly id: number;
   readonly key: string;
-  /** Empty in a read. */
+  /** The value to store. Empty in a read request. */
   readonly value: Uint8Array;
 }
 
@@ -33,7 +33,7 @@ export function rewriteHeader(frame: Buffer, kind: number, number: number): Buff
   return frame;
 }
 
-/** Keys are Latin-1, shorter than 64 KiB. */
+/** Encodes key-value items as one frame. Keys must be Latin-1 and shorter than 64 KiB. */
 export function encodeItems(kind: number, items: readonly BareItem[]): Buffer {
   let length = HEAD_BYTES;
   for (const { key, value } of items) length += ITEM_HEAD_BYTES + key.length + value.length;
@@ -53,7 +53,7 @@ export function encodeItems(kind: number, items: readonly BareItem[]): Buffer {
   return frame;
 }
 
-/** The returned values share memory with the frame. */
+/** Decodes a frame's key-value items. The returned values share memory with the frame. */
 export function decodeItems(frame: Buffer): BareItem[] {
   const items: BareItem[] = [];
   for (let at = HEAD_BYTES; at < frame.length;) {

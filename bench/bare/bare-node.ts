@@ -22,7 +22,7 @@ import {
 } from './bare-frames.js';
 import { BareLog } from './bare-log.js';
 
-/** This node and one of its two peers. */
+/** A majority of the three nodes: this node and one peer. */
 const MAJORITY = 2;
 
 type Call = ServerDuplexStream<Buffer, Buffer>;
@@ -95,7 +95,8 @@ class BareNode {
   #next(taken: () => void): number {
     this.#lastNumber += 1;
     this.#waiting.set(this.#lastNumber, taken);
-    // Bounds the map. Far fewer than 2^16 frames are ever in flight.
+    // Delete an old callback so that the map stays bounded. It is no longer needed, because far fewer than 2^16 frames
+    // are ever in flight.
     this.#waiting.delete(this.#lastNumber - 2 ** 16);
     return this.#lastNumber;
   }

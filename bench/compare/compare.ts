@@ -49,7 +49,10 @@ export interface PlannedSide extends Pick<SideOptions, 'peer' | 'checkout' | 'no
 
 export type CompareOptions = Pick<BenchOptions, 'seconds' | 'rounds' | 'warmup' | 'keys' | 'seed'>;
 
-/** Warm-up before each round, as a fraction of its duration. The code is already compiled, but CPU caches are cold. */
+/**
+ * Warm-up time before each measurement, as a fraction of the measurement's duration. It is short because the code is
+ * already JIT-compiled and only the CPU caches are cold.
+ */
 const REWARM_FRACTION = 0.25;
 
 export async function compare(
@@ -89,7 +92,7 @@ export async function compare(
   }
 }
 
-/** Tracks the running systems. If one fails, its error is recorded and the others continue. */
+/** Tracks the stores being benchmarked. If one fails, its error is recorded and the others continue. */
 class ComparisonRun {
   readonly failures: AbsentSide[] = [];
   readonly #sides = new Map<string, Side>();
@@ -102,7 +105,7 @@ class ComparisonRun {
     await this.#orFail(name, async () => this.#sides.set(name, await Side.start(options)));
   }
 
-  /** Returns one measurement, or an empty array if the system has failed. */
+  /** Benchmarks one call on one store. Returns a one-element array, or an empty array if that store has failed. */
   async measure(
     { side, call, concurrency }: ComparedCase,
     times: { readonly warmupMs: number; readonly measureMs: number },

@@ -5,7 +5,7 @@ import type { Comparison } from './compare.js';
 import { targetLine } from './comparison-targets.js';
 import type { ComparedRow } from './comparison.js';
 
-/** Text specific to one kind of comparison. */
+/** Introductory lines and an optional table column that a benchmark adds to the standard comparison report. */
 interface ReportExtras {
   readonly about: readonly string[];
   /** An extra table column. */
@@ -40,7 +40,7 @@ export function comparisonLines(comparison: Comparison, { about, column }: Repor
   const list = [
     machineLine(machine),
     ...about,
-    `Medians of ${rounds} interleaved rounds of ${seconds} s, after ${warmup} s of load for each; ${thousands(keys)} keys, values of 100 bytes.`,
+    `Results are medians of ${rounds} interleaved rounds of ${seconds} s, after a ${warmup} s warm-up per store; ${thousands(keys)} keys, values of 100 bytes.`,
     ...warnings,
     ...failures.map(({ side, reason }) => `FAILED: ${side}: ${reason}`),
   ];

@@ -1,4 +1,4 @@
-/** Performance targets for comparisons, expressed as ratios between two result rows. */
+/** Performance targets expressed as ratios between two benchmarked systems, such as 8 times etcd's throughput. */
 import type { Verdict } from '../targets.js';
 import { share } from '../text/number-format.js';
 import type { ComparedCase, ComparedRow } from './comparison.js';
@@ -21,7 +21,7 @@ export interface TargetResult extends ComparisonTarget {
   readonly verdict: Verdict;
 }
 
-/** Checks each target. An error in either row counts as a miss, regardless of the ratio. */
+/** Checks each performance target. A target is missed, whatever the speed, if either compared system had errors. */
 export function checkComparisonTargets(
   marks: readonly ComparisonTarget[],
   rows: readonly ComparedRow[],

@@ -1,15 +1,15 @@
-/** Orders the cases of a comparison and reduces their rounds to medians. */
+/** Decides the order in which compared stores are benchmarked, and takes the medians of repeated measurements. */
 import { totalCpuMicros, type Measurement } from '../measure.js';
 import { median } from '../median.js';
 
-/** One row of the result. */
+/** One benchmark case: a store (`side`), a client call and a concurrency. */
 export interface ComparedCase {
   readonly side: string;
   readonly call: string;
   readonly concurrency: number;
 }
 
-/** Medians over the rounds. CPU times are per operation, or null if unavailable. */
+/** The median results of a benchmark case's repeated runs. CPU times are per operation, or null if unavailable. */
 export interface ComparedRow extends ComparedCase {
   readonly opsPerSecond: number;
   readonly p50Ms: number;

@@ -16,7 +16,7 @@ export const etcd: Peer = {
   program: 'etcd',
   debianPackage: 'etcd-server',
   clientPackages: { etcd3: '1.1.2' },
-  promises: { put: 'synced by two of three', get: 'linearizable' },
+  promises: { put: 'synced to disk on two of three servers', get: 'linearizable' },
   open,
 };
 

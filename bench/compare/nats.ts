@@ -1,4 +1,4 @@
-/** NATS JetStream with a key-value bucket of three replicas. */
+/** Runs a NATS JetStream key-value bucket with three replicas for comparison. */
 import type { LoadPackage, Peer } from './peer.js';
 import { PeerServers } from './peer-servers.js';
 import type { Store } from './store.js';
@@ -23,7 +23,10 @@ export const nats: Peer = {
   program: 'nats-server',
   debianPackage: 'nats-server',
   clientPackages: { '@nats-io/transport-node': '3.4.0', '@nats-io/kv': '3.4.0' },
-  promises: { put: 'written by two of three, synced every two minutes', get: 'any replica, may be stale' },
+  promises: {
+    put: 'written on two of three servers, synced to disk every two minutes',
+    get: 'read from any replica, may be stale',
+  },
   open,
 };
 

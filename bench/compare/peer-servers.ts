@@ -59,10 +59,12 @@ export class PeerServers implements AsyncDisposable {
     }, READY_MS);
     if (ready !== undefined) return ready.result;
     const lastLogLine = readFileSync(logOf(this.places[0]!.folder), 'utf8').trimEnd().split('\n').at(-1);
-    throw new Error(`its servers are not ready: ${String(reason)}; the log ends with: ${lastLogLine}`);
+    throw new Error(
+      `the compared store's servers did not become ready: ${String(reason)}; the log ends with: ${lastLogLine}`,
+    );
   }
 
-  /** Kills the servers and deletes their data. The janitor process also does this if the benchmark is killed. */
+  /** Kills the servers and deletes their data. A separate cleanup process does the same if the benchmark is killed. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.janitor.finish();
   }

@@ -38,7 +38,7 @@ export function installClient({ name, clientPackages }: Peer): LoadPackage {
     writeFileSync(join(folder, 'package.json'), wanted);
     const args = ['install', '--prefix', folder, '--ignore-scripts', '--no-package-lock', '--loglevel=error'];
     const { status, stderr } = spawnSync('npm', args, { encoding: 'utf8' });
-    if (status !== 0) throw new Error(`npm could not install its client: ${stderr.trim()}`);
+    if (status !== 0) throw new Error(`npm could not install the compared store's client library: ${stderr.trim()}`);
     writeFileSync(installed, wanted);
   }
   return createRequire(join(folder, 'package.json'));

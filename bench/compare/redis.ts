@@ -29,7 +29,7 @@ export const redis: Peer = {
   clientPackages: { ioredis: '5.11.1' },
   promises: {
     put: 'synced by the primary, received by a replica',
-    get: 'read from the primary; a failover may lose it',
+    get: 'read from the primary; a failover may lose the value',
   },
   open,
 };
@@ -42,7 +42,7 @@ async function open(load: LoadPackage): Promise<Store> {
   ]);
   const { Redis } = load('ioredis') as { Redis: new (port: number, host: string) => Redis };
   const client = new Redis(servers.places[0]!.port, '127.0.0.1');
-  // Connection errors are already counted through the calls that they fail.
+  // Ignore connection error events. Each one also fails the pending calls, and those failures are counted.
   client.on('error', () => undefined);
   const puts = new Batches(client, servers.places.length - 1);
   await servers.untilReady(() => puts.add((pipeline) => pipeline.set('ready', Buffer.alloc(1))));

@@ -38,7 +38,7 @@ export class Side implements AsyncDisposable {
     this.#ended = once(this.#child, 'exit');
   }
 
-  /** Resolves once all keys are preloaded. */
+  /** Starts the store in a child process. Resolves once all benchmark keys are preloaded. */
   static async start(options: SideOptions): Promise<Side> {
     const side = new Side(options);
     try {
@@ -66,7 +66,7 @@ export class Side implements AsyncDisposable {
   }
 
   async #answer(): Promise<WorkerMessage> {
-    const ended = this.#ended.then(() => [{ failed: 'the client process exited' }]);
+    const ended = this.#ended.then(() => [{ failed: "the benchmark's client process exited unexpectedly" }]);
     const [answer] = (await Promise.race([once(this.#child, 'message'), ended])) as [WorkerMessage];
     if (answer.failed !== undefined) throw new Error(answer.failed);
     return answer;

@@ -39,7 +39,7 @@ export class ClosedLoop {
     return this.#tally.latency.count + this.#tally.errors.size > 0;
   }
 
-  /** Returns the current counts and resets them. */
+  /** Returns the latencies and error counts recorded since the previous call, and resets them. */
   takeTally(): Tally {
     const tally = this.#tally;
     this.#tally = emptyTally();

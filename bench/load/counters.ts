@@ -9,13 +9,13 @@ import { SeededRandom } from '../../chaos/measure/seeded-random.js';
 
 /** Error code for an acknowledged increment that is missing from the counters. */
 const LOST_INCREMENT = 'LOST_INCREMENT';
-/** A counter holds an increment that was neither acknowledged nor of unknown outcome. */
+/** Error code for counters whose total exceeds the number of increments that could have succeeded. */
 const EXTRA_INCREMENT = 'EXTRA_INCREMENT';
 
-/** Most attempts on a single key conflict, so the timeout is the only effective retry limit. */
+/** Most compare-and-set attempts on a contended key fail, so allow enough retries that only the timeout stops them. */
 const UPDATE = { attempts: 100_000, timeoutMs: 30_000 } as const;
 
-/** Parameters of a counter workload. Each value is the count, padded to `valueBytes`. */
+/** Parameters of a counter workload. Each counter is stored as decimal text, padded to `valueBytes`. */
 interface CounterPlan {
   /** Maximum number of concurrent increments. */
   readonly callers: number;
@@ -43,7 +43,7 @@ export class Counters implements Operations {
     this.#random = new SeededRandom(seed);
   }
 
-  /** Connects the clients and records the initial total, which an earlier run may have left above zero. */
+  /** Connects the clients and records the initial sum of the counters, which may be nonzero after an earlier run. */
   static async prepare(connect: () => Promise<Client>, plan: CounterPlan): Promise<Counters> {
     const counters = new Counters(await Promise.all(Array.from({ length: plan.callers }, connect)), plan);
     counters.#before = await counters.#sum();

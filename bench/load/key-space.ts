@@ -1,4 +1,4 @@
-/** The preloaded and inserted keys for one value size. */
+/** Names and counts a benchmark's keys, both preloaded and inserted. Each value size has its own key space. */
 export class KeySpace {
   readonly #names: string[] = [];
   readonly #prefix: string;
@@ -30,7 +30,10 @@ export class KeySpace {
     return this.#next - 1;
   }
 
-  /** Records a completed insert. As in YCSB, the key can be picked only after all earlier inserts have completed. */
+  /**
+   * Records a completed insert. As in YCSB, other operations may use the new key only after all earlier inserts have
+   * completed.
+   */
   stored(index: number): void {
     this.#early.add(index);
     while (this.#early.delete(this.#count)) this.#count += 1;

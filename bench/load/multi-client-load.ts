@@ -1,13 +1,11 @@
-/** Spreads a workload evenly over several clients, and records the calls per node and the longest stall. */
+/** Spreads a workload evenly over several clients. Records the calls per node and the longest gap between responses. */
 import { SeededRandom } from '../../chaos/measure/seeded-random.js';
 import type { Client } from '../../src/index.js';
 import type { Operations } from './closed-loop.js';
 import type { WorkloadData } from './operations.js';
 
 export interface LoadCounts {
-  /**
-   * Calls by coordinator. With more nodes than replicas, the coordinator may differ from the node that was contacted.
-   */
+  /** Number of calls that each node coordinated. A forwarded call counts for the node that executed it. */
   readonly callsByNode: Readonly<Record<string, number>>;
   readonly failed: number;
   /** The longest time that any client went without a successful response. */
@@ -19,7 +17,10 @@ interface Caller {
   answeredMs: number;
 }
 
-/** Half gets at ONE, half puts at QUORUM. Run it with `concurrency` operations in flight. */
+/**
+ * A workload of 50% gets at consistency level ONE and 50% puts at QUORUM. Run it with `concurrency` operations in
+ * flight.
+ */
 export class MultiClientLoad implements Operations {
   readonly concurrency: number;
   readonly #callers: readonly Caller[];
@@ -39,7 +40,7 @@ export class MultiClientLoad implements Operations {
     this.#random = new SeededRandom(material.seed);
   }
 
-  /** Resets the counts. */
+  /** Starts a measurement by resetting the per-node call counts, the failure count and the longest response gap. */
   begin(nodes: readonly string[]): void {
     this.#callsByNode = Object.fromEntries(nodes.map((node) => [node, 0]));
     this.#failed = 0;
@@ -48,7 +49,9 @@ export class MultiClientLoad implements Operations {
     for (const caller of this.#callers) caller.answeredMs = nowMs;
   }
 
-  /** Returns the counts since `begin`, including stalls that are still in progress. */
+  /**
+   * Returns the call statistics since `begin`. A client's unfinished wait also counts towards the longest response gap.
+   */
   end(): LoadCounts {
     const nowMs = performance.now();
     for (const caller of this.#callers) this.#answered(caller, nowMs);

@@ -105,7 +105,7 @@ export function noOperations({ keys, values }: Omit<WorkloadData, 'seed'>): Oper
   return { start, isRight: () => true };
 }
 
-/** Returns true for a put result, and for a get or page whose values have the expected size. */
+/** Validates a call's result. Values read by a get or scan must have the expected size; a put result always passes. */
 function isStored(result: unknown, valueBytes: number): boolean {
   const { found, value, items } = result as { found?: boolean; value?: Uint8Array; items?: { value: Uint8Array }[] };
   if (items !== undefined) return items.length > 0 && items.every((item) => item.value.length === valueBytes);

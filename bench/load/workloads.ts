@@ -6,13 +6,13 @@ import type { Distribution } from './key-sequence.js';
 export interface Workload {
   readonly reads: number;
   readonly updates: number;
-  /** Puts of new keys. */
+  /** Fraction of operations that put a new key. */
   readonly inserts: number;
-  /** Scans of 1 to 100 items from a random key. */
+  /** Fraction of operations that scan 1 to 100 items, starting at a random key. */
   readonly scans: number;
-  /** Read-modify-write: a get, then a put, timed and counted as one operation. */
+  /** Fraction of operations that are read-modify-writes: a get and a put, timed and counted as one operation. */
   readonly modifies: number;
-  /** null selects the default level of the cluster's policy. */
+  /** The consistency level of every call, or null for the cluster's default. */
   readonly level: Level | null;
   /** The key distribution used unless `--distribution` is set. */
   readonly distribution: Distribution;
@@ -26,7 +26,7 @@ interface CounterWorkload {
 const NOTHING = { reads: 0, updates: 0, inserts: 0, scans: 0, modifies: 0 };
 const puts = (level: Level): Workload => ({ ...NOTHING, updates: 1, level, distribution: 'uniform' });
 const gets = (level: Level): Workload => ({ ...NOTHING, reads: 1, level, distribution: 'uniform' });
-/** The core mixes of YCSB (Cooper et al., 2010). */
+/** Builds one of the core workloads of the YCSB benchmark (Cooper et al., 2010) from its operation fractions. */
 const mix = (shares: Partial<typeof NOTHING>, distribution: Distribution = 'zipfian'): Workload => ({
   ...NOTHING,
   ...shares,
@@ -46,7 +46,7 @@ const WORKLOADS = {
   'ycsb-d': mix({ reads: 0.95, inserts: 0.05 }, 'latest'),
   'ycsb-e': mix({ scans: 0.95, inserts: 0.05 }),
   'ycsb-f': mix({ reads: 0.5, modifies: 0.5 }),
-  /** A new key has no owner, so each put takes two round trips, while `put-quorum` takes one. */
+  /** The first put of a key needs both consensus phases (two round trips). The overwrites of `put-quorum` need one. */
   'put-new': { ...NOTHING, inserts: 1, level: 'QUORUM', distribution: 'uniform' },
 } as const satisfies Record<string, Workload>;
 

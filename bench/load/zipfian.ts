@@ -8,7 +8,7 @@ import type { SeededRandom } from '../../chaos/measure/seeded-random.js';
 
 /** YCSB's skew parameter. 0 would be uniform. */
 export const ZIPFIAN_CONSTANT = 0.99;
-/** YCSB always draws ranks from this many items, so that it can use a precomputed zeta. */
+/** YCSB always draws ranks from this many items, so that the Zipf normalization constant (zeta) can be precomputed. */
 const SCRAMBLED_ITEMS = 10_000_000_000;
 const SCRAMBLED_ZETA = 26.46902820178302;
 
@@ -47,7 +47,7 @@ export class Zipfian {
   }
 }
 
-/** Draws items from 0 to items - 1 by hashing the ranks of a far larger zipfian. */
+/** Draws Zipf-distributed indexes from 0 to items - 1. Ranks are hashed, so that popular items are not adjacent. */
 export class ScrambledZipfian {
   readonly #items: number;
   readonly #ranks: Zipfian;
@@ -65,7 +65,7 @@ export class ScrambledZipfian {
 
 const WORD = 2 ** 32;
 
-/** YCSB's fnvhash64 (64-bit FNV-1a of eight octets, then the absolute value) modulo `items`, in halves of 32 bits. */
+/** Computes YCSB's fnvhash64 (the absolute value of a 64-bit FNV-1a hash) modulo `items`, using 32-bit halves. */
 export function hashModulo(value: number, items: number): number {
   let high = 0xcbf29ce4;
   let low = 0x84222325;
@@ -73,7 +73,7 @@ export function hashModulo(value: number, items: number): number {
   for (let i = 0; i < 8; i += 1) {
     low = (low ^ (octets & 0xff)) >>> 0;
     octets = Math.floor(octets / 256);
-    // The prime is 2^40 + 435.
+    // Multiply by the 64-bit FNV prime, 2^40 + 435.
     const product = low * 435;
     high = (high * 435 + Math.floor(product / WORD) + ((low << 8) >>> 0)) >>> 0;
     low = product >>> 0;

@@ -138,7 +138,8 @@ async function untilReady({ cluster }: BenchCluster): Promise<void> {
   };
   const all = async (): Promise<boolean> =>
     (await Promise.all(cluster.nodes.map(({ http }) => isReady(http)))).every(Boolean);
-  if (!(await waitUntil(all, RECOVERY_MS))) throw new Error(`not every node is ready within ${RECOVERY_MS} ms`);
+  if (!(await waitUntil(all, RECOVERY_MS)))
+    throw new Error(`the nodes did not all become ready within ${RECOVERY_MS} ms`);
 }
 
 /** Removes the paused node from the call counts. */

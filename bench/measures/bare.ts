@@ -21,7 +21,7 @@ import { micros, share, thousands } from '../text/number-format.js';
 import { workloadNamed, type WorkloadName } from '../load/workloads.js';
 
 interface Bare {
-  /** Bytes written per put: a real node's record size halfway through the measurement. */
+  /** Bytes that the I/O-only cluster writes per put. It matches the estimated size of a real node's stored record. */
   readonly recordBytes: number;
   readonly echoOpsPerSecond: number;
   readonly rows: readonly BareRow[];
@@ -29,7 +29,7 @@ interface Bare {
 
 interface BareRow {
   readonly workload: WorkloadName;
-  /** Target throughput as a fraction of the echo throughput. */
+  /** Target throughput, as a fraction of the throughput of no-op echo requests. */
   readonly mark: number;
   readonly store: Measurement;
   readonly bare: Measurement;
@@ -39,7 +39,7 @@ type Options = Pick<BenchOptions, 'seconds' | 'keys' | 'seed'>;
 type Compared = 'put-quorum' | 'get-quorum';
 
 const LIFETIME = OPERATION_LIFETIME_MS * 1_000;
-/** Two echo runs, plus two workloads on each of the two clusters. */
+/** Number of measurements for the progress bar: two of echo requests, plus two workloads on each of two clusters. */
 const MEASURES = 6;
 
 export async function measureBare(options: Options): Promise<Bare> {

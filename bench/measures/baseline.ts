@@ -1,4 +1,4 @@
-/** Compares this checkout with another one. Each uses its own nodes and SDK. */
+/** Benchmarks this Git checkout of Fulcrum against another one. Each uses its own nodes and SDK. */
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { THIS_CHECKOUT } from '../compare/checkout.js';
@@ -28,7 +28,7 @@ const TARGETS: readonly ComparisonTarget[] = [
   { ...SINGLE_CALLER, side: SELF, figure: 'p50Ms', bound: 0.6, against: { side: BASELINE, call: SINGLE_CALLER.call } },
 ];
 
-/** `folder` must contain a built checkout. */
+/** Benchmarks this checkout against the one in `folder`, which must already be built. */
 export async function measureBaseline(folder: string, options: CompareOptions): Promise<Comparison> {
   const checkout = resolve(folder);
   if (!existsSync(join(checkout, 'dist', 'cluster', 'index.js'))) {

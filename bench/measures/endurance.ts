@@ -14,7 +14,7 @@ import { errorCounts, milliseconds, thousands } from '../text/number-format.js';
 import { Progress } from '../text/progress.js';
 
 const CALLERS = 256;
-/** End times of the first intervals, in seconds. They are short in order to show the JIT warm-up. */
+/** End times of the first reporting intervals, in seconds. These intervals are short, to show the JIT warm-up. */
 const FIRST_ENDS = [3, 6, 12, 30, 60, 120];
 const INTERVAL_SECONDS = 300;
 const IDLE_SECONDS_MAX = 30;

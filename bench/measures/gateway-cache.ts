@@ -15,7 +15,7 @@ import { micros, share, thousands } from '../text/number-format.js';
 
 interface EdgeCosts {
   readonly concurrency: number;
-  /** Throughput of GET /healthz, averaged over one run before and one after the reads. */
+  /** The upper bound on HTTP throughput: the mean rate of GET /healthz before and after the cache measurements. */
   readonly ceilingOpsPerSecond: number;
   readonly rows: readonly EdgeRow[];
 }

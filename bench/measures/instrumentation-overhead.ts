@@ -44,10 +44,10 @@ export async function measureInstrumentation(
   const watched = await target.cluster.connect({ name: 'bench-watched', onCall: counting(tally) });
   watched.onEvent(() => (tally.events += 1));
   const pairs: Pair[] = [];
-  // The first pair is a warm-up.
+  // Run one extra pair of measurements (with and without instrumentation), because the first is a discarded warm-up.
   for (let pair = 0; pair <= plan.pairs; pair += 1) {
     const measured = await measurePair([unwatched, watched], pair % 2 === 0, material, plan.sliceMs, target.processes);
-    // Discard a pair if the machine stalled and no call completed.
+    // Discard the warm-up pair of measurements, and any pair in which one measurement completed no calls.
     if (pair > 0 && measured.unwatched.operations > 0 && measured.watched.operations > 0) pairs.push(measured);
   }
   await Promise.all([unwatched.close(), watched.close()]);

@@ -7,7 +7,7 @@ import { thousands } from '../text/number-format.js';
 
 interface LostDisk {
   readonly keys: number;
-  /** Time from stopping the old process until its replacement is a voter. */
+  /** Time from stopping the old node until its replacement has recovered the data and counts towards quorums. */
   readonly seconds: number;
   /** Memory use of each node after recovery. The replaced node is last. */
   readonly memoryMiB: readonly number[];

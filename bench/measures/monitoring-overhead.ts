@@ -1,7 +1,8 @@
 /**
- * Measures the CPU overhead of live monitoring and of counterfactual sampling at its maximum rate. Two clusters run the
- * same fixed-rate load concurrently, one with both features and one with neither. Sampling is rate-limited, so the
- * overhead is reported as a fraction of a core instead of per request.
+ * Measures the CPU overhead of live monitoring and of counterfactual sampling, which estimates how requests would have
+ * performed at other consistency levels. Two clusters run the same fixed-rate load concurrently, one with both features
+ * and one with neither. Sampling runs at its rate limit, so the overhead is reported as a fraction of a core instead of
+ * per request.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClusterWatch } from '../../src/adapters/grpc/admin/cluster-watch.js';
@@ -28,7 +29,7 @@ interface LiveCost {
 }
 
 const ROUNDS = 10;
-/** The request rate as a multiple of the sampling limit, so that sampling reaches the limit. */
+/** Send this many times more requests than the nodes may sample, so that request sampling runs at its rate limit. */
 const LOAD_FACTOR = 2;
 const TICK_MS = 20;
 const WARMUP_MS = 3_000;

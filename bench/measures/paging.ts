@@ -7,7 +7,7 @@ export type Paging = 'offset' | 'cursor';
 export const PAGINGS: readonly Paging[] = ['offset', 'cursor'];
 
 interface DepthCost {
-  /** Items before the page. */
+  /** Number of items that precede the measured page in the scan. */
   readonly depth: number;
   /** Median time to read one page of 50 items. */
   readonly medianMs: Readonly<Record<Paging, number>>;
@@ -39,7 +39,7 @@ export const DEFAULT_PAGING_PLAN: PagingPlan = { items: 10_000, depths: 11, runs
 const PAGE_ITEMS = 50;
 const COST_PREFIX = 'paging/cost/';
 const CHURN_PREFIX = 'paging/churn/';
-/** Key count of the concurrent-write run, as a fraction of `items`. */
+/** Number of keys for the test of pagination under concurrent writes, as a fraction of the plan's `items`. */
 const CHURN_SHARE = 0.1;
 const DELETED_EACH = 5;
 const LONG_TIMEOUT = { timeoutMs: 30_000 } as const;
@@ -96,7 +96,8 @@ async function readUnderWrites(client: Client, paging: Paging, count: number): P
     const { nextCursor, nextOffset } = page.pagination;
     if (nextCursor === undefined) break;
     options = paging === 'cursor' ? { cursor: nextCursor } : { offset: nextOffset ?? 0 };
-    // Inserts in the first half make offsets repeat keys. Deletes in the second half make them skip keys.
+    // Insert keys during the first half of the scan, which makes offset pagination repeat keys. Delete keys during the
+    // second half, which makes it skip keys.
     const isFirstHalf = round < count / PAGE_ITEMS / 2;
     if (isFirstHalf) await client.put(`${prefix}!${String(999_999 - round)}`, round, LONG_TIMEOUT);
     else for (const at of [2 * round, 2 * round + 1]) await client.delete(keys[at * DELETED_EACH]!, LONG_TIMEOUT);

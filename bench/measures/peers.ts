@@ -24,9 +24,9 @@ const SELF = 'Fulcrum';
 const CONCURRENCY = [64, 256];
 /** The durability or consistency guarantee of each Fulcrum call. */
 const GUARANTEES = {
-  'put-quorum': 'synced by two of three, linearizable',
+  'put-quorum': 'synced to disk on two of three nodes, linearizable',
   'get-quorum': 'linearizable',
-  'get-one': 'one replica, may be stale',
+  'get-one': 'read from one replica, may be stale',
 };
 
 const mark = (call: keyof typeof GUARANTEES, side: string, other: string, bound: number): ComparisonTarget => ({
@@ -85,7 +85,7 @@ export function peersLines(comparison: PeerComparison): string[] {
       `Servers: ${Object.entries(versions)
         .map((named) => named.join(' '))
         .join(', ')}; clients: ${clients.join(', ')}.`,
-      'Each store has three processes on loopback, and one client process with the same closed loop.',
+      'Each store runs three server processes on loopback, and one client process with the same load generator.',
       ...skipped.map(({ side, reason }) => `SKIPPED: ${side}: ${reason}`),
     ],
     column: ['guarantee', ({ side, call }) => (promises.get(side) ?? GUARANTEES)[call as 'put-quorum']],

@@ -84,7 +84,7 @@ async function startProfiled(options: BenchOptions, folder: string): Promise<Ben
   } finally {
     if (before === undefined) delete process.env['NODE_OPTIONS'];
     else process.env['NODE_OPTIONS'] = before;
-    // oxlint-disable-next-line typescript/no-dynamic-delete -- the way to take a variable back
+    // oxlint-disable-next-line typescript/no-dynamic-delete -- only delete unsets an environment variable
     delete process.env[PROFILE_FOLDER_VARIABLE];
   }
 }

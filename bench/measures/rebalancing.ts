@@ -16,11 +16,11 @@ import { Progress } from '../text/progress.js';
 
 const CALLERS = 64;
 const POLL_MS = 100;
-/** Long enough for a new node to start and for rebalancing to begin. */
+/** Delay between requesting a membership change and killing a node. It is long enough for rebalancing to begin. */
 const KILL_AFTER_MS = 10_000;
 
 interface Change {
-  /** Number of nodes in addition to `--nodes` before the change. */
+  /** How many more nodes than `--nodes` the cluster has before this membership change. */
   readonly more: number;
   title(nodes: number): string;
   make(cluster: LocalCluster, last: string): Promise<unknown>;
@@ -46,7 +46,8 @@ const GROW_AND_SHRINK: readonly Change[] = [
 ];
 
 /**
- * Each of these runs on a new cluster. That is the worst case, because the rebalancing code is not yet JIT-compiled.
+ * Membership changes that are each measured on a new cluster. A new cluster is the worst case, because its rebalancing
+ * code is not yet JIT-compiled.
  */
 const FIRST_CHANGES: readonly Change[] = [
   ...GROW_AND_SHRINK,
@@ -61,7 +62,7 @@ export const SCENARIOS: readonly Scenario[] = [
   GROW_AND_SHRINK.map(withKill).map((change) => ({ ...change, title: (nodes) => `in a row: ${change.title(nodes)}` })),
 ];
 
-/** Also kills and restarts one of the remaining nodes during the change. */
+/** Returns a variant of the membership change during which node n2 is killed and restarted. */
 function withKill(change: Change): Change {
   return {
     more: change.more,
@@ -80,9 +81,11 @@ interface RebalancingRow {
   readonly change: string;
   readonly before: Span;
   readonly during: Span;
-  /** Immediately after the change, when a new node does not yet own the keys that it coordinates. */
+  /** Performance immediately after the membership change, while first writes to moved keys need an extra round trip. */
   readonly after: Span;
-  /** The steady state after the change. More nodes on the same cores have lower throughput. */
+  /**
+   * Steady-state performance after the membership change. All nodes share one machine, so adding one lowers throughput.
+   */
   readonly atRest: Span;
 }
 
@@ -103,7 +106,7 @@ export async function measureRebalancing(
   return rows;
 }
 
-/** Returns the scenarios whose first change has the `--moving` text in its title. */
+/** Returns the benchmark scenarios to run. Text passed to `--moving` filters them by the title of their first step. */
 function chosenBy({ moving, nodes }: Options): readonly Scenario[] {
   if (typeof moving !== 'string') return SCENARIOS;
   const titles = SCENARIOS.map(([first]) => first!.title(nodes + first!.more));
@@ -120,10 +123,10 @@ async function* measureScenario(course: Scenario, options: Options): AsyncGenera
   const load = new SampledLoad(operations, () => bench.processes);
   const [steadyMs, warmupMs] = [options.seconds * 1_000, options.warmup * 1_000];
   for (const [done, change] of course.entries()) {
-    // Wait longer after an earlier change. Its slowdown would lower the reference throughput and hide this change's
-    // cost.
+    // Wait twice as long if another membership change has just run. Otherwise its lingering slowdown would lower the
+    // baseline throughput and hide the cost of the next change.
     await sleep(done === 0 ? warmupMs : 2 * warmupMs);
-    // Use a long reference interval, because throughput over a few seconds can vary by 20 %.
+    // Measure the baseline over a long interval, because throughput over a few seconds can vary by 20%.
     const before = await load.measureDuring(() => sleep(Math.max(steadyMs, warmupMs)));
     const during = await load.measureDuring(() => change.make(bench.cluster, bench.cluster.nodes.at(-1)!.id));
     const after = await load.measureDuring(() => sleep(steadyMs));
@@ -185,7 +188,8 @@ class SampledLoad {
     const ms = counts.reduce((sum, one) => sum + one.ms, 0);
     const done = counts.reduce((sum, one) => sum + one.done, 0);
     const perSecond = (done * 1_000) / ms;
-    // New processes count from zero. The CPU time of processes that have exited is not included.
+    // Sum the CPU time used during the interval. Processes that started in it count from zero; those that exited are
+    // omitted.
     const micros = [...this.#used()].reduce((sum, [pid, used]) => sum + used - (usedBefore.get(pid) ?? 0), 0) / done;
     const stolen = stolenBefore === null ? null : (stolenMicros()! - stolenBefore) / (ms * 1_000);
     return { seconds: ms / 1_000, perSecond, slowest: Math.min(slowest, perSecond), failed, micros, stolen };

@@ -30,7 +30,7 @@ interface RedisEndpointCosts {
     readonly door: EndpointName;
     readonly command: CommandName;
     readonly perSecond: number;
-    /** Median of the per-round throughput ratios to Redis. */
+    /** This endpoint's throughput divided by that of Redis, as a median over the repeated measurements. */
     readonly share: number;
     /** CPU time of all servers per command, excluding `redis-benchmark`. */
     readonly cpuMicros: number;
@@ -55,7 +55,7 @@ const LOAD = ['-P', '16', '-r', '10000', '--csv'] as const;
 const FIRST_COMMANDS = 10_000;
 const READY_MS = 60_000;
 
-/** Returns undefined if Redis is not installed. */
+/** Benchmarks Redis and Fulcrum's Redis endpoints. Returns undefined if Redis is not installed. */
 export async function measureRedisEndpoints(options: Options): Promise<RedisEndpointCosts | undefined> {
   if (versionOf(redis) === undefined) return undefined;
   await using servers = await PeerServers.start(redis.program, ({ port, folder }) => [
@@ -93,14 +93,15 @@ async function untilOpen({ door, port }: Target): Promise<void> {
       ({ stdout }) => stdout.trim() === 'PONG',
       () => false,
     );
-  if (!(await waitUntil(opens, READY_MS))) throw new Error(`${door} does not answer`);
+  if (!(await waitUntil(opens, READY_MS)))
+    throw new Error(`the benchmarked endpoint "${door}" did not answer PING in time`);
 }
 
-/** Measures the targets in interleaved rounds, so that background load affects them equally. */
+/** Measures the Redis endpoints in alternation, so that background load affects them equally. */
 async function measured(targets: readonly Target[], options: Options): Promise<RedisEndpointCosts> {
   const cases = COMMANDS.flatMap((command) => targets.map((target) => ({ target, command, runs: [] as Run[] })));
   for (const one of cases) {
-    // Warm up, and estimate how many commands fit in one round.
+    // Warm up and estimate the throughput, because redis-benchmark takes a command count instead of a duration.
     let last = await load(one.target, one.command, FIRST_COMMANDS);
     const turn = async (seconds: number): Promise<void> => {
       last = await load(one.target, one.command, Math.ceil(last.perSecond * seconds));

@@ -24,7 +24,7 @@ interface SecurityCosts {
   readonly rows: readonly {
     readonly guard: SecurityMode;
     readonly opsPerSecond: number;
-    /** Median of the per-round throughput ratios to the unsecured cluster. */
+    /** This cluster's throughput divided by the unsecured cluster's, as a median over the repeated measurements. */
     readonly share: number;
     /** CPU time per operation, summed over the client and nodes. Background load has little effect on it. */
     readonly cpuMicros: number;
@@ -88,7 +88,7 @@ async function certificates(folder: string, nodes: number): Promise<TlsFiles> {
   return { ca: at(ca), cert: at(cert), key: at(key), client: { cert: at(client.cert), key: at(client.key) } };
 }
 
-/** Half gets and half puts at QUORUM, of different keys. */
+/** Measures a workload of 50% gets and 50% puts at QUORUM. Concurrent gets and puts use different keys. */
 function load({ client, cluster }: Target, seconds: number): Promise<Measurement> {
   let next = 0;
   const operations = {

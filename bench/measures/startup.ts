@@ -22,7 +22,10 @@ const RUNS = 3;
 const TREES_TIMEOUT_MS = 120_000;
 const POLL_MS = 100;
 
-/** Uses a single node, so that it holds every key, and the policy that preloads fastest. */
+/**
+ * Measures restart times. The cluster has one node, so that it holds every key, and uses the low-latency policy PC/EL
+ * to preload quickly.
+ */
 export async function measureStartup(
   { keys, seed }: Pick<BenchOptions, 'keys' | 'seed'>,
   runs = RUNS,
@@ -57,7 +60,8 @@ async function measureRestart({ cluster }: BenchCluster, key: string): Promise<S
     const [node] = await admin.status();
     const treesMs = performance.now() - begun;
     if (node?.report?.repair.treesComplete === true) return { readyMs, firstReadMs, treesMs };
-    if (treesMs > TREES_TIMEOUT_MS) throw new Error(`The trees were not built within ${TREES_TIMEOUT_MS} ms`);
+    if (treesMs > TREES_TIMEOUT_MS)
+      throw new Error(`The restarted node did not build its Merkle trees within ${TREES_TIMEOUT_MS} ms`);
     await sleep(POLL_MS);
   }
 }

@@ -1,4 +1,4 @@
-/** Runs the cases of a plan one after another, with an echo run before and after each. */
+/** Runs benchmark cases in sequence. No-op echo requests are measured before and after each case as a baseline. */
 import type { ProgressListener } from '../text/progress.js';
 import type { BenchCluster } from '../bench-cluster.js';
 import type { BenchOptions } from '../arguments.js';
@@ -15,21 +15,21 @@ import { onlyInserts } from '../load/workloads.js';
 export interface CaseResult extends Case {
   readonly measure: Measurement;
   readonly echo: {
-    /** Mean of the echo runs before and after the measurement. */
+    /** Baseline throughput of no-op echo requests, averaged over the runs before and after this case. */
     readonly opsPerSecond: number;
     readonly before: Measurement;
     readonly after: Measurement;
   };
-  /** Throughput as a fraction of the echo throughput, or null if no echo succeeded. */
+  /** Throughput as a fraction of the throughput of no-op echo requests, or null if no echo request succeeded. */
   readonly ratio: number | null;
   /**
-   * Total CPU time per echo divided by that per operation, or null if unavailable. It estimates `ratio` for a machine
-   * with no background load or disk waits.
+   * CPU time of a no-op echo request divided by that of a real operation, or null if unavailable. It estimates the
+   * throughput `ratio` on a machine with no background load or disk waits.
    */
   readonly cpuRatio: number | null;
 }
 
-/** Why the cases of one size and concurrency were not measured. */
+/** The error that stopped a group of benchmark cases with the same value size and concurrency. */
 export interface GroupFailure extends Omit<Group, 'cases'> {
   readonly reason: string;
 }
@@ -56,7 +56,9 @@ export class Suite {
     this.#watcher = watcher;
   }
 
-  /** If a group fails, its error is recorded and the remaining groups still run. */
+  /**
+   * Runs every group of benchmark cases. If a group fails, its error is recorded and the remaining groups still run.
+   */
   async run(plan: Plan): Promise<SuiteResult> {
     const results: CaseResult[] = [];
     const failures: GroupFailure[] = [];
@@ -110,7 +112,7 @@ export class Suite {
   }
 }
 
-/** Returns the number of measurements in a plan, including echo runs. */
+/** Returns the number of measurements in a benchmark plan, including the echo baselines between cases. */
 export function measuresOf(plan: Plan): number {
   return plan.groups.reduce((sum, { cases }) => sum + 2 * cases.length + 1, 0);
 }

@@ -15,7 +15,7 @@ const PREFIX = 'bench/changes/';
 interface WatchLatency {
   readonly watchers: number;
   readonly writes: number;
-  /** From the acknowledgement of a write at QUORUM until the last watcher has its value, in milliseconds. */
+  /** Median milliseconds from the acknowledgement of a write until the last watcher is notified of it. */
   readonly p50: number;
   readonly p99: number;
 }
@@ -49,7 +49,7 @@ async function measureWatchers(client: Client, watchers: number): Promise<WatchL
     await sleep(PAUSE_MS);
   }
   await Promise.all(heard);
-  // A notification can arrive before the write's acknowledgement.
+  // Clamp latencies at zero, because a notification can arrive before the write's acknowledgement.
   const tookMs = [...writtenAt].map(([key, atMs]) => Math.max(0, notifiedAt.get(key)! - atMs));
   return { watchers, writes: WRITES, p50: quantile(tookMs, 0.5), p99: quantile(tookMs, 0.99) };
 }

@@ -15,7 +15,7 @@ export interface ProfileSummary {
   readonly busyShare: number;
   readonly functions: readonly SelfTime[];
   readonly files: readonly SelfTime[];
-  /** Fraction of busy time spent creating, encoding and decoding receipts. */
+  /** Fraction of busy time spent creating, encoding and decoding receipts (the consistency metadata in each reply). */
   readonly receipts: number;
 }
 
@@ -23,7 +23,7 @@ const FUNCTIONS_SHOWN = 20;
 const FILES_SHOWN = 12;
 const IDLE = '(idle)';
 const RECEIPT_FILES = ['src/core/receipt.ts', 'src/adapters/wire/columns/reply-fields.ts'];
-/** Functions outside `RECEIPT_FILES` that encode or decode receipts. */
+/** Functions outside `RECEIPT_FILES` that encode or decode receipts (the consistency metadata in each reply). */
 const RECEIPT_FUNCTIONS = ['gatherReceipt', 'receiptBits', '#receiptAt', 'toReceipt', 'serverMicros'];
 
 type Frame = CpuProfile['nodes'][number]['callFrame'];
@@ -112,7 +112,7 @@ function largest(sums: Map<string, number>, total: number, count: number): SelfT
 }
 
 interface SourceLocation {
-  /** The shortened path, or '' if the frame has no file. */
+  /** The source path relative to the project or node_modules, or '' if the stack frame has no file. */
   readonly file: string;
   readonly line: number;
 }

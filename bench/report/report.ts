@@ -64,7 +64,7 @@ export function rowsOf(report: Report): string[][] {
   ]);
 }
 
-/** Lines above the table. */
+/** Returns the report's heading lines, which describe the machine, the cluster and the load generator's overhead. */
 export function headingOf({ machine, cluster, options, driver }: Report): string[] {
   const driverMicros = driver.cpu[0]?.cpuMicrosPerOperation ?? null;
   return [
@@ -82,7 +82,10 @@ export function targetLines(marks: readonly TargetOutcome[]): string[] {
   });
 }
 
-/** Formats the errors of a workload and its echo runs, such as `! WRONG_ANSWER 3`. Returns '' if there are none. */
+/**
+ * Formats the error counts of a workload and its baseline runs, such as `! WRONG_ANSWER 3`. Returns '' if there are
+ * none.
+ */
 function describeErrors({ measure, echo }: Pick<CaseResult, 'measure' | 'echo'>): string {
   const own = errorCounts(measure.errors);
   const echoed = [...errorCounts(echo.before.errors), ...errorCounts(echo.after.errors)].map((text) => `echo: ${text}`);
@@ -90,7 +93,7 @@ function describeErrors({ measure, echo }: Pick<CaseResult, 'measure' | 'echo'>)
   return all.length === 0 ? '' : `! ${all.join(', ')}`;
 }
 
-/** Returns the CPU time cells for the client and for the nodes. */
+/** Returns two table cells: the CPU time per operation of the client, and that of each node. */
 function costs({ cpu }: Measurement): [string, string] {
   const [client, ...nodes] = cpu.map(({ cpuMicrosPerOperation }) => micros(cpuMicrosPerOperation));
   return [client ?? '-', nodes.join(' ')];

@@ -1,4 +1,4 @@
-/** The report as text for a terminal and as Markdown. */
+/** Formats the benchmark report as terminal text or as Markdown. */
 import Table from 'cli-table3';
 import { alignedTable } from '../text/aligned-table.js';
 import { pagingLines } from './paging-chart.js';

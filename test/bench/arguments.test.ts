@@ -6,7 +6,7 @@ function parsed(...argv: string[]): ReturnType<typeof parseArguments> {
   return parseArguments(argv, () => undefined);
 }
 
-test('no arguments select the default run', (t) => {
+test('an empty command line selects the default benchmark', (t) => {
   const { selection, ...options } = parsed();
   t.deepEqual(options, {
     seconds: 2,

@@ -18,7 +18,7 @@ test('the I/O-only cluster and the real cluster are both measured without errors
   t.regex(bareLines(figures).join('\n'), /put-quorum, 256 in flight \(target: 0\.12 .*\n {2}store .*\n {2}bare /);
 });
 
-test('the simulated record size grows with each put until the operation window is full', (t) => {
+test("the estimated record size grows with each put until the key's list of recent operations is full", (t) => {
   const sizes = [1, 2, 32, 33].map((puts) => recordBytesAfter(puts, 100));
   t.true(sizes[0]! > 100);
   t.true(sizes[1]! > sizes[0]!);

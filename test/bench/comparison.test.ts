@@ -35,7 +35,7 @@ function measured(opsPerSecond: number, changes: Partial<Measurement> = {}): Mea
   return { operations: 1, seconds: 1, opsPerSecond, latencyMs, cpu, errors: {}, ...changes };
 }
 
-test('a result row has the medians of its rounds, total server CPU time and all errors', (t) => {
+test('repeated measurements are summarized as medians, with server CPU times and error counts summed', (t) => {
   const failed = measured(900, { errors: { TIMEOUT: 2 } });
   const row = rowOf({ side: 'a', ...put }, [measured(10), failed, measured(30), failed]);
   t.deepEqual(row, {
@@ -63,7 +63,7 @@ test('a throughput target is a minimum ratio, and a latency target is a maximum 
   t.is(verdictOn(latency, [row('a', 1, { p50Ms: 3 }), row('b', 1, { p50Ms: 4 })]), 'miss');
 });
 
-test('a target is missed if either system had errors, and not measured if one is absent', (t) => {
+test('a performance target is missed if either compared store had errors, and not measured if one is absent', (t) => {
   const errors = { TIMEOUT: 1 };
   t.is(checkComparisonTargets([mark], [row('a', 99, { errors }), row('b', 10)])[0]!.verdict, 'miss');
   t.is(checkComparisonTargets([mark], [row('a', 99), row('b', 10, { errors })])[0]!.verdict, 'miss');

@@ -17,7 +17,7 @@ test('large puts are measured at each concurrency with no errors other than OVER
     );
 });
 
-test('each row shows its throughput as a fraction of the fastest row', (t) => {
+test('the report shows the throughput at each concurrency as a fraction of the best', (t) => {
   const rows: LargeValuesRow[] = [
     { callers: 4, putsPerSecond: 10, ofBest: 1, p50Ms: 300.4, p99Ms: 900, errors: {} },
     { callers: 64, putsPerSecond: 9.04, ofBest: 0.904, p50Ms: 2_000, p99Ms: 3_100, errors: { OVERLOADED: 12 } },

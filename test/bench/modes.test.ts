@@ -21,7 +21,7 @@ function exitMessage(commandLine: string): string {
   }
 }
 
-test('any two modes conflict, except --paging and --watching', (t) => {
+test('two benchmark modes cannot be combined, except --paging and --watching', (t) => {
   const pairs = MODES.flatMap((first, index) => MODES.slice(index + 1).map((second) => `${first} ${second}`));
   for (const pair of pairs) {
     if (pair === '--paging --watching') t.is(exitMessage(pair), '');

@@ -17,7 +17,7 @@ test('the default plan has every workload at the default size, plus other sizes 
   t.deepEqual(leftOut, []);
 });
 
-test('dimensions that are not selected use their defaults', (t) => {
+test('benchmark parameters that are not selected use their defaults', (t) => {
   const { groups } = planOf({ full: false, workloads: ['ycsb-a', 'get-one'], concurrency: [4, 8] });
   t.deepEqual(groups, [
     {
@@ -39,7 +39,7 @@ test('dimensions that are not selected use their defaults', (t) => {
   ]);
 });
 
-test('a full plan has every combination except those with too many bytes in flight', (t) => {
+test('--full plans every combination of parameters except those with too many bytes in flight', (t) => {
   const { groups, leftOut } = planOf({ full: true });
   const cases = groups.flatMap((group) => group.cases);
   // Two distributions per workload (one for ycsb-d and put-new), five sizes, five concurrencies, plus two counter

@@ -39,7 +39,7 @@ test('profile percentages exclude idle time', (t) => {
   });
 });
 
-test('the receipt total includes receipt functions in any file', (t) => {
+test('the CPU time reported for receipts includes receipt-encoding functions in any file', (t) => {
   const nodes = profile.nodes.map((node) =>
     node.id === 3 ? { ...node, callFrame: frame('toReceipt', 'file:///a/results.js') } : node,
   );
@@ -60,7 +60,7 @@ test('native code is attributed to its caller', (t) => {
   t.deepEqual(summarize(called).files, [{ name: 'store/put.js', share: 1 }]);
 });
 
-test('the text names the process and lists functions and files', (t) => {
+test('the profile summary names the process and lists functions and files', (t) => {
   const lines = summaryText('n1', summarize(profile)).split('\n');
   t.is(lines[0], 'n1: busy 50.0 % of the time; of that, by function:');
   t.is(lines[1], '   60.0 %  send wire/send.js:10');

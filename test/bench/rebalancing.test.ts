@@ -17,7 +17,7 @@ test('throughput is measured before, during and after a join, a decommission and
   t.regex(rebalancingLines(rows).join('\n'), /3 nodes to 4 .*\n.*4 nodes to 3/);
 });
 
-test('a --moving filter that matches no row is rejected with the list of rows', async (t) => {
+test('a --moving filter that matches no benchmark case is rejected with the list of cases', async (t) => {
   await t.throwsAsync(measureRebalancing({ ...OPTIONS, moving: 'to 9' }), {
     message: /"to 9" in its title.*3 nodes to 4; .*; 4 nodes to 5, with a kill; /,
   });

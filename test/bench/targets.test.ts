@@ -12,7 +12,7 @@ function verdictOn(
   return checkTargets(results, shape).find(({ workload }) => workload === 'get-one')!.verdict;
 }
 
-test('a target passes at exactly its fraction of the echo throughput and misses below it', (t) => {
+test('a performance target is met at exactly the required throughput ratio and missed below it', (t) => {
   t.is(verdictOn([result({ ratio: 0.6 })]), 'pass');
   t.is(verdictOn([result({ ratio: 0.5999 })]), 'miss');
 });
@@ -27,12 +27,12 @@ test('each workload is checked against its own target', (t) => {
   );
 });
 
-test('a workload misses its target if it has errors or no echo result', (t) => {
+test('a workload misses its performance target if it has errors or no baseline measurement', (t) => {
   t.is(verdictOn([result({ measure: { errors: { TIMEOUT: 1 } } })]), 'miss');
   t.is(verdictOn([result({ ratio: null })]), 'miss');
 });
 
-test('targets are reported as not measured for other cases and cluster configurations', (t) => {
+test('performance targets are reported as not measured for non-standard workload or cluster settings', (t) => {
   t.is(verdictOn([]), 'not measured');
   for (const other of [{ valueBytes: 16 }, { concurrency: 64 }, { distribution: 'zipfian' }] as const) {
     t.is(verdictOn([result(other)]), 'not measured');

@@ -34,7 +34,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D14c',
-    title: 'the owner of a key with a future ballot can write it while only its own clock is still fast',
+    title: 'the last writer of a future-dated key can write it again after all other clocks are corrected',
     text: `
       clock n2 +60s
       clock n3 +60s
@@ -45,7 +45,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D14d',
-    title: 'a future promise on one replica does not advance ballots if the other replicas form a majority',
+    title: 'a future-dated Paxos promise on one replica does not advance ballots if the other replicas form a majority',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       clock n3 +60s
@@ -105,7 +105,7 @@ export const CLOCK_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D26',
-    title: 'a key with a future promise on one replica stays writable while another replica is down',
+    title: 'a key with a future-dated Paxos promise on one replica stays writable while another replica is down',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       clock n3 +3600s

@@ -24,7 +24,10 @@ export interface RecoveryCheck {
 
 const TIMEOUT_MS = 5_000;
 const LINKS_UP_MS = 5_000;
-/** TOO_OLD is allowed because a write at ONE under a fast clock may have left an operation timestamp in the future. */
+/**
+ * A write may fail with TOO_OLD here: an earlier write under a fast clock can leave a future timestamp on the key,
+ * which makes new writes look outdated.
+ */
 const DECIDED = ['CONDITION_FAILED', 'TOO_OLD'];
 
 export function checkFastClockRecovery(cluster: SimCluster, survival: RecoveryCheck): void {

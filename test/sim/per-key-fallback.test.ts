@@ -1,6 +1,6 @@
 /**
- * Runs the same plans with batch acknowledgement of frames and with the per-key fallback path. If each key has a single
- * writer, clients must get the same results either way.
+ * Runs each simulation twice: once with replicas acknowledging whole batches, and once with a reply for each key. If
+ * each key has a single writer, clients must get the same results either way.
  */
 import test from 'ava';
 import type { HistoryEvent } from '../../chaos/history.js';

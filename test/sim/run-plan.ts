@@ -43,14 +43,14 @@ export interface RunResult {
 }
 
 const LINKS_UP_MS = 3_000;
-/** Long enough for several consecutive joins and removals. */
+/** Time limit for rebalancing, long enough for several consecutive node joins and removals. */
 const REBALANCE_MS = 60_000;
 const CLIENTS_MS = 30_000;
-/** Exceeds both the delay of duplicate requests and the heartbeat interval. */
+/** A wait long enough for delayed duplicate requests to arrive and for nodes to exchange heartbeats. */
 const SETTLE_LEAST_MS = 400;
-/** Exceeds every request timeout and the timeout of a silent link. */
+/** A wait long enough for every pending request and every unresponsive connection to time out. */
 const SETTLE_MOST_MS = 9_000;
-/** Exceeds the delay of any frame or slow disk write. */
+/** A wait long enough for any in-flight message or slow disk write to complete. */
 const LAST_REPAIRS_MS = 2_000;
 /** Long enough for hinted handoff to time out on lost replies and retry. */
 const HINTED_HANDOFF_MS = 3 * TOTAL_TIMEOUT_MS + HINT_SWEEP_PERIOD_MS;
@@ -269,7 +269,8 @@ class PlanRun {
     // A concurrent repair may still be in flight to the last replica.
     cluster.run(scheduler.nowMs + LAST_REPAIRS_MS, () => describeDivergence(key, nodes) === undefined);
     const left = describeDivergence(key, nodes);
-    if (left !== undefined) throw new Violation('convergence', `${key} after a read at ALL: ${left}`);
+    if (left !== undefined)
+      throw new Violation('convergence', `the replicas of ${key} still differ after a read at ALL: ${left}`);
   }
 
   #checkPurge(key: string): void {
@@ -278,7 +279,7 @@ class PlanRun {
       key,
       graceMs: this.#plan.graceMs,
       homes: this.#ring.homeReplicas(key).map((name) => this.#cluster.node(name)),
-      // Resend nothing after a disk loss: a write whose only copy was lost would legitimately apply again.
+      // Do not resend old writes after a disk loss: a write whose only copy was lost would legitimately apply again.
       acknowledged: this.#watch.hasLost ? [] : this.#acknowledged.filter((request) => request.key === key),
       ask: (node, request) => this.#ask(node, request),
     });
@@ -301,7 +302,10 @@ class PlanRun {
     throw new Violation('a healed cluster answers', `read of ${key} at ALL: ${JSON.stringify(last)}`);
   }
 
-  /** Synchronizes the replicas under policies whose reads do not, by sending a failing conditional delete at ALL. */
+  /**
+   * Forces a key's replicas to converge by sending them all a conditional delete whose condition is false. This is
+   * needed under consistency policies in which reads do not repair replicas.
+   */
   #touchAll(key: string, nodes: readonly SimNode[]): void {
     const expect = parseVersion('1.0.0.00000000000000ff')!;
     for (let attempt = 0; attempt < 6; attempt += 1) {

@@ -26,7 +26,7 @@ for (const { scheduler, first } of [
   });
 }
 
-test('a replica that stored a degraded write is not also counted as a hinted copy', (t) => {
+test('a replica that stored a write during a partition is not also counted as a hinted-handoff copy', (t) => {
   t.is(runPlan(drawPlan(700_589)).violation, undefined);
 });
 
@@ -46,7 +46,7 @@ test('becoming a voter does not overwrite a newer membership configuration that 
   t.is(runPlan(drawPlan(811_000_447)).violation, undefined);
 });
 
-test('a delayed learner request from a dead process does not block other learners', (t) => {
+test("a dead process's delayed request to catch up does not block other recovering nodes", (t) => {
   t.is(runPlan(drawPlan(921_005_880)).violation, undefined);
 });
 
@@ -58,7 +58,7 @@ test('a leaving node that loses its disk does not block rebalancing', (t) => {
   t.is(runPlan(drawPlan(831_006_049)).violation, undefined);
 });
 
-test('the checker does not report a write as lost if one round both replaces and evicts it', (t) => {
+test('the checker does not report a write as lost if one consensus round overwrites it and evicts its operation id', (t) => {
   t.is(runPlan(drawPlan(931_004_287)).violation, undefined);
 });
 
@@ -126,19 +126,19 @@ test('a node that becomes unreachable while its removal is being committed does 
   t.is(runPlan(drawMemberPlan(1_091_002_076)).violation, undefined);
 });
 
-test('the checker treats an owner write as an ancestor of an LWW write based on it, even if the LWW write is sent first', (t) => {
+test('the checker sees that a last-writer-wins write builds on a fast-path write, even if they are sent out of order', (t) => {
   t.is(runPlan(drawPlan(551_000_271)).violation, undefined);
 });
 
-test('membership reads are consistent under EL policies, so no node adopts an uncommitted change', (t) => {
+test('membership reads are consistent under low-latency policies, so no node adopts an uncommitted change', (t) => {
   t.is(runPlan(drawMemberPlan(1_231_006_255)).violation, undefined);
 });
 
-test('a membership change whose writer crashed before announcing it is adopted on read, unblocking learners', (t) => {
+test('nodes discover a committed membership change whose coordinator crashed before announcing it', (t) => {
   t.is(runPlan(drawMemberPlan(1_411_001_618)).violation, undefined);
 });
 
-test('a leaving node may acknowledge a write whose record it drops in the same commit', (t) => {
+test('a leaving node may acknowledge a write whose record it deletes in the same disk commit', (t) => {
   t.is(runPlan(drawMemberPlan(1_431_000_345)).violation, undefined);
 });
 

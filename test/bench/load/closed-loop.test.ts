@@ -48,7 +48,7 @@ test('failures and wrong answers are counted by code and not as operations', asy
   t.is(latency.count, counted.started - 2);
 });
 
-test('takeTally resets the counts without losing an operation', async (t) => {
+test('each operation is counted once when takeTally resets the statistics during a run', async (t) => {
   const counted = operations(() => 'right');
   const loop = new ClosedLoop(counted, 1);
   t.true(await waitUntil(() => counted.started > 10, WAIT_MS));

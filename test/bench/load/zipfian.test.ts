@@ -33,7 +33,7 @@ test('rank frequencies match the Zipf formula', (t) => {
   const seen = frequencies(items, () => ranks.next());
   const whole = zeta(items, ZIPFIAN_CONSTANT);
   const expected = Array.from({ length: items }, (_, rank) => 1 / (rank + 1) ** ZIPFIAN_CONSTANT / whole);
-  // Exact for the first two ranks; the method approximates the others by a continuous curve.
+  // The generator matches Zipf's law exactly for the first two ranks, and only approximately for the others.
   for (const rank of [0, 1]) t.true(Math.abs(seen[rank]! / expected[rank]! - 1) < 0.02, `rank ${rank}`);
   for (const head of [10, 100, 500]) {
     const ratio = sum(seen.subarray(0, head)) / sum(expected.slice(0, head));
@@ -61,7 +61,8 @@ test('the most popular scrambled items have the same index and frequency as in Y
   const seen = frequencies(items, () => scrambled.next());
   const most = seen.indexOf(Math.max(...seen));
   t.is(most, reference(0, items));
-  // The first rank's share of 10^10 items, and this item's share of the evenly scattered rest.
+  // Expected frequency: the probability of rank 0 among 10^10 ranks, plus an equal share of all the other ranks, which
+  // the hash spreads evenly over the items.
   const first = 1 / 26.46902820178302;
   t.true(Math.abs(seen[most]! - first) < 0.1 * first, `${seen[most]}`);
   t.true(seen[reference(1, items)]! > 0.015);

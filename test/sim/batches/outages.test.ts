@@ -7,7 +7,10 @@ import { SdkSimulation } from '../updates/sdk-simulation.js';
 
 const OUTAGE_MS = 180_000;
 const BATCH_SIZE = 1_000;
-/** The entries in flight, and the single entries that are sent after those have failed. */
+/**
+ * Limit on batch entries with an unknown outcome: those in flight when the outage starts, plus those sent one at a time
+ * afterwards.
+ */
 const UNKNOWN_MAX = 256 + 10;
 
 const OUTAGES: Record<string, (cluster: SimCluster) => void> = {

@@ -1,7 +1,7 @@
 /**
- * Checks policy changes during a run (docs/protocol.md rule 19, invariant 11). Nodes must reject frames from other
- * epochs and persist an epoch before announcing it. A stronger policy may take effect only after a majority holds every
- * write that any replica held when it switched.
+ * Checks changes of the cluster's consistency policy (docs/protocol.md rule 19, invariant 11). Each change increments
+ * an epoch number. Nodes must reject messages from other epochs and persist an epoch before announcing it. A stronger
+ * policy may take effect only after a majority holds every write that any replica accepted under the old policy.
  */
 import { compareBallots, maxBallot, NO_BALLOT, type Ballot } from '../../../src/core/register/ballot.js';
 import { majority } from '../../../src/core/level.js';
@@ -41,7 +41,7 @@ export class EpochChecker {
     }
   }
 
-  /** Checks that a frame from another epoch was rejected. */
+  /** Checks that a node rejected a peer's request if the two nodes had different policy versions (epochs). */
   answered(
     node: string,
     request: Exclude<RequestFrame, { kind: 'forward' | 'repair' }>,
@@ -59,7 +59,8 @@ export class EpochChecker {
 
   replied(node: string, replies: readonly RepairReply[], disk: Durable): void {
     for (const reply of replies) {
-      // Membership replies from non-voters are exempt, because those nodes may not write to disk yet.
+      // Skip the durability check for membership replies from non-voting nodes, which are not yet allowed to write to
+      // disk.
       const told =
         reply.kind === 'seats' && reply.votes ? reply.seats : reply.kind === 'policy' ? reply.stand : undefined;
       if (told === undefined) continue;
@@ -90,7 +91,7 @@ export class EpochChecker {
       return compareBallots(maxBallot(diskOf(home).synced(key)?.accepted ?? NO_BALLOT, floor), held) >= 0;
     });
     if (holding.length >= majority(homes.length)) return;
-    const what = `epoch ${epoch} is marked as settled, but ${formatBallot(held)} of ${key} is held by ${holding.join() || 'no replica'}`;
-    throw new Violation('a stronger policy takes effect only after its barrier', what);
+    const what = `the policy change of epoch ${epoch} is marked as complete, but ballot ${formatBallot(held)} of ${key} is not on a majority: it is held by ${holding.join() || 'no replica'}`;
+    throw new Violation('a stronger policy takes effect only after the replicas are synchronized', what);
   }
 }

@@ -11,16 +11,16 @@ export interface FinishedRun {
   readonly replicas: number;
   /** The values on disk at the end of the run. */
   readonly lasting: ReadonlySet<string>;
-  /** The writes listed in the conflict ledgers. */
+  /** The acknowledged writes that nodes logged as overwritten by a concurrent write. */
   readonly discarded: readonly DiscardedWrite[];
   /**
-   * Whether a disk was lost. If so, the lost-writes checker is ignored and `Lineage` checks the writes that had other
-   * copies.
+   * Whether a disk was lost during the run. Writes stored only there may then disappear, so the lost-writes checker is
+   * ignored. `Lineage` still checks the writes that had other copies.
    */
   readonly hasLost: boolean;
 }
 
-/** Throws the first violation. */
+/** Checks a run's operation history and throws the first consistency violation found. */
 export function checkRunHistory({ events, replicas, lasting, discarded, hasLost }: FinishedRun): void {
   const operations = pairOperations(events);
   failuresNeverShow(operations, lasting);
@@ -54,7 +54,10 @@ function oneVersionPerWrite(operations: readonly Operation[]): void {
     const name = `${key} ${version}`;
     const before = versions.get(value);
     if (before !== undefined && before !== name)
-      throw new Violation('one version per write', `${value}: ${before} and ${name}`);
+      throw new Violation(
+        'one version per write',
+        `the write of ${value} was reported with two versions: ${before} and ${name}`,
+      );
     versions.set(value, name);
   }
 }

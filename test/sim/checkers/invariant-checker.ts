@@ -49,11 +49,11 @@ export class InvariantChecker implements Observer {
   #disks: Disks = { nodes: [], of: this.#diskOf, forgetful: new Set(), holds: () => false };
   readonly #epochs = new EpochChecker();
   readonly lineage = new Lineage();
-  /** Nodes that lost their disk and have not voted since. */
+  /** Nodes that lost their disk and have not yet rejoined as voting replicas. */
   readonly #nodesWithLostDisk = new Set<string>();
   /**
-   * The last accepted ballots of records dropped by rebalancing. A delayed reply at ALL may still list the former
-   * replica.
+   * The last accepted ballot of each record that a node deleted after rebalancing moved the key away. They are kept to
+   * verify delayed replies that still list that node as a replica.
    */
   readonly #droppedBallots = new Map<string, Ballot>();
   /** Nodes that were unreachable from the node that committed their removal. */
@@ -95,7 +95,8 @@ export class InvariantChecker implements Observer {
     if (isNone(after.accepted) !== (after.state === null)) {
       throw new Violation('every accepted ballot has a state', `${node} ${key}: ${formatBallot(after.accepted)}`);
     }
-    // Learners are exempt: they copy committed records regardless of their ballot floor (rule 18d).
+    // Check only voting replicas. A replica that is catching up may copy committed records below its minimum ballot
+    // (docs/protocol.md rule 18d).
     if (votes && !this.#nodesWithLostDisk.has(node) && isNone(before?.accepted ?? NO_BALLOT))
       isAboveFloor(node, key, after.accepted, floors.before);
   }
@@ -121,17 +122,23 @@ export class InvariantChecker implements Observer {
     this.#epochs.forgot(node);
   }
 
-  /** Checks that ballots never decrease, unless the record is purged and the floor covers them (invariant 2). */
+  /**
+   * Checks that a record's ballots never decrease. If the record is purged, the node-wide minimum ballot (the floor)
+   * must be at least as high as they were (docs/protocol.md invariant 2).
+   */
   #neverFalls(node: string, key: string, before: ReplicaRecord, after: ReplicaRecord, floor: Ballot): void {
     for (const what of ['promised', 'accepted'] as const) {
       const isCovered = compareBallots(floor, before[what]) >= 0 && isNone(after.accepted);
-      // A node's promises are void after possible data loss (rule 18d).
+      // A node that may have lost data is not bound by its earlier Paxos promises (docs/protocol.md rule 18d).
       if (what === 'promised' && this.#nodesWithLostDisk.has(node)) continue;
       if (compareBallots(after[what], before[what]) < 0 && !isCovered)
         throw fell(what, node, key, before[what], after[what]);
     }
     if (Math.max(after.maxOpTime, floor.time) < before.maxOpTime) {
-      throw new Violation('maxOpTime never decreases', `${node} ${key}: ${before.maxOpTime}, then ${after.maxOpTime}`);
+      throw new Violation(
+        'maxOpTime never decreases',
+        `${node} ${key}: maxOpTime decreased from ${before.maxOpTime} to ${after.maxOpTime}`,
+      );
     }
   }
 
@@ -173,7 +180,7 @@ export class InvariantChecker implements Observer {
     if (reply.kind === 'keys' || request.kind === 'list') return;
     const coordinator = reply.receipt?.coordinator ?? node;
     const held = this.#diskOf(coordinator).synced(request.key)?.accepted ?? NO_BALLOT;
-    // The only durable copy can be lost while the reply is being forwarded.
+    // The disk with a write's only copy can be lost while the write's reply is still being forwarded to the client.
     const isGone =
       reply.receipt?.durableCopies === 1 && reply.receipt.replicas.some((one) => this.#nodesWithLostDisk.has(one));
     if (!isGone) this.lineage.answered(node, request.key, reply, held);
@@ -208,11 +215,11 @@ export class InvariantChecker implements Observer {
       )
         this.#originBallots.set(birthName(key, state.version), ballot);
     } else if (!sameState(known, state)) {
-      throw new Violation('one state per ballot', `${key} ${formatBallot(ballot)}: two states`);
+      throw new Violation('one state per ballot', `${key} has two different states for ballot ${formatBallot(ballot)}`);
     }
   }
 
-  /** Checks that a batch acknowledgement covers only durable state (rule 3). */
+  /** Checks that a replica acknowledges a batch only after its effects are on disk (docs/protocol.md rule 3). */
   #agreed(node: string, request: SingleReplyFrame, frame: ReplyFrame): void {
     if (frame.kind !== 'agreed')
       throw new Violation('a batch frame gets a batch acknowledgement', `${node} answers ${frame.kind}`);
@@ -228,8 +235,9 @@ export class InvariantChecker implements Observer {
   }
 
   /**
-   * Whether the node dropped this key under a durable membership configuration newer than `epoch` (rule 18e). A write
-   * that shares a commit with the drop never appears on disk.
+   * Whether the node stopped replicating this key in a persisted membership configuration newer than `epoch`
+   * (docs/protocol.md rule 18e). The node then deletes the record, so a write in the same disk commit never appears on
+   * disk.
    */
   #isHandedOver(node: string, key: string, epoch: number): boolean {
     const disk = this.#diskOf(node);
@@ -238,7 +246,7 @@ export class InvariantChecker implements Observer {
     return decodeMetadata(disk.notes('meta', METADATA_ENTRIES_MAX), 'PC/EC').seats.epoch > epoch;
   }
 
-  /** Checks that a per-key reply reveals only durable state (rule 3). */
+  /** Checks that the ballots in a replica's reply about one key are already on its disk (docs/protocol.md rule 3). */
   #durableEnough(node: string, message: PeerMessage, reply: PeerReply): void {
     const disk = this.#diskOf(node);
     const record = disk.synced(message.key);
@@ -281,7 +289,9 @@ export class InvariantChecker implements Observer {
   }
 }
 
-/** Returns the nodes in a stored membership configuration, or an empty list if it has no layout. */
+/**
+ * Returns the nodes in a stored membership configuration, or an empty list if it does not assign key ranges to nodes.
+ */
 function keepersIn(record: ReplicaRecord | undefined): readonly string[] {
   const value = record?.state?.value;
   return value == null ? [] : ((JSON.parse(new TextDecoder().decode(value)) as MembershipConfig).layout?.nodes ?? []);
@@ -305,13 +315,16 @@ function birthName(key: string, version: Version): string {
 function fell(what: string, node: string, key: string, before: Ballot, after: Ballot): Violation {
   return new Violation(
     `${what} never decreases`,
-    `${node} ${key}: ${formatBallot(before)}, then ${formatBallot(after)}`,
+    `${node} ${key}: the ballot decreased from ${formatBallot(before)} to ${formatBallot(after)}`,
   );
 }
 
-/** Checks that the first ballot accepted for a key is above the floor (invariant 10). */
+/**
+ * Checks that the first ballot accepted for a key exceeds the node's floor, the highest ballot of any record that it
+ * has purged (docs/protocol.md invariant 10).
+ */
 function isAboveFloor(node: string, key: string, accepted: Ballot, floor: Ballot): void {
   if (isNone(accepted) || compareBallots(accepted, floor) > 0) return;
-  const what = `${node} ${key}: ${formatBallot(accepted)}, floor ${formatBallot(floor)}`;
-  throw new Violation('nothing at or below the floor is accepted without a record', what);
+  const what = `${node} ${key}: accepted ballot ${formatBallot(accepted)} is not above the node's minimum ballot ${formatBallot(floor)}`;
+  throw new Violation("a new record's ballot exceeds the ballots of all purged records", what);
 }

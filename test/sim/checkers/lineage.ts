@@ -1,7 +1,8 @@
 /**
- * Detects silently lost writes by reconstructing each state's causal ancestors from disk writes and frames. An
- * acknowledged write must be an ancestor of the final state, be reported as superseded, or appear (itself or through a
- * descendant) in the conflict ledger. Ancestry that cannot be observed is assumed, to avoid false positives.
+ * Detects silently lost writes by reconstructing which earlier writes each stored state was derived from (its
+ * ancestors). An acknowledged write must be an ancestor of the final state, be reported to its client as superseded, or
+ * appear (itself or through a descendant) in a node's log of write conflicts. Ancestry that cannot be observed is
+ * assumed, to avoid false positives.
  */
 import { noteCodec } from '../../../src/adapters/disk/metadata-codec.js';
 import { compareBallots, isNone, NO_BALLOT, successor, type Ballot } from '../../../src/core/register/ballot.js';
@@ -32,14 +33,14 @@ const CONFLICTS_MAX = 10_000;
 export class Lineage {
   /** The ancestor versions of each state, indexed both by key and ballot and by key and version. */
   readonly #known = new Map<string, Set<string>>();
-  /** The ancestors of owner-path writes that were sent but not yet seen on a disk. */
+  /** The causal ancestors of each fast-path (single round trip) write that was sent but is not yet on any disk. */
   readonly #followed = new Map<string, Set<string>>();
-  /** The accepted ballots that each prepare found, by key and prepare ballot. */
+  /** The accepted ballots that replicas reported in reply to each Paxos prepare, by key and prepare ballot. */
   readonly #found = new Map<string, Ballot[]>();
   readonly #forgotten = new Map<string, Set<string>>();
   readonly #times = new Map<string, number>();
   #acknowledged: Acknowledged[] = [];
-  /** Attempts with an unknown outcome, by node, key and operation id. */
+  /** Write attempts that may or may not have taken effect, by node, key and operation id. */
   readonly #attempts = new Set<string>();
   /** The ballot that each version overwrote on disk, by node, key and version. */
   readonly #replaced = new Map<string, Ballot>();
@@ -56,19 +57,19 @@ export class Lineage {
     this.#made(key, after.accepted, after.state, [before?.accepted ?? NO_BALLOT], this.#answeredBy(node, key));
   }
 
-  /** After a disk loss, exempts writes that were acknowledged with a single copy. */
+  /** After a disk loss, excludes writes that were acknowledged with a single copy from the lost-write check. */
   forgot(): void {
     this.#acknowledged = this.#acknowledged.filter(({ copies }) => copies > 1);
   }
 
-  /** Exempts writes whose only copy was on a node that was removed while unreachable (docs/membership.md). */
+  /** Excludes writes from the lost-write check if their only copy was on a node that was removed while unreachable. */
   leftUnreached(node: string, key: string): void {
     this.#acknowledged = this.#acknowledged.filter(
       (one) => one.key !== key || one.copies > 1 || one.replicas.join() !== node,
     );
   }
 
-  /** Records that a tombstone was purged, which accounts for all its ancestors. */
+  /** Records that a tombstone was purged, so that the writes that preceded the delete are not reported as lost. */
   forgotten(key: string, before: ReplicaRecord): void {
     const forgotten = this.#forgotten.get(key) ?? new Set<string>();
     for (const name of this.#known.get(ballotName(key, before.accepted)) ?? []) forgotten.add(name);
@@ -79,13 +80,13 @@ export class Lineage {
   sent({ key, ballot, state, base }: AcceptMessage): void {
     const known = this.#known.get(ballotName(key, ballot));
     if (known === undefined) this.#made(key, ballot, state, [base ?? NO_BALLOT], []);
-    // If two coordinators send the same operation, both base states count as ancestors.
+    // If two coordinators apply the same operation to different states, both states count as ancestors of the result.
     else this.#learn(known, key, base);
   }
 
   /**
-   * Records an owner-path write. The message carries an operation instead of a state, so ancestors come from its parent
-   * ballot.
+   * Records a fast-path (single round trip) write. Its message carries an operation instead of the resulting state, so
+   * its ancestors are taken from the state at its parent ballot.
    */
   followed({ key, parent }: FollowMessage): void {
     const ballot = successor(parent);
@@ -98,8 +99,8 @@ export class Lineage {
     const name = ballotName(key, ballot);
     const seen = this.#known.get(name) ?? this.#followed.get(name);
     if (seen !== undefined || ballot.sub === 0) return seen ?? new Set();
-    // An owner's ballot extends the previous one (rule 6). A write based on it in the same event loop iteration may be
-    // sent first.
+    // A fast-path write increments its parent's ballot (docs/protocol.md rule 6), so its ancestors can be inferred.
+    // This is needed if a write that builds on it was sent first.
     const before = this.#knownUnder(key, { ...ballot, sub: ballot.sub - 1 });
     return new Set([...before, versionName(key, versionOf(ballot, 0))]);
   }
@@ -114,8 +115,8 @@ export class Lineage {
   }
 
   /**
-   * Records an attempt with an unknown outcome. If the write reaches the coordinator's disk, the state it replaces is
-   * an ancestor.
+   * Records a write attempt with an unknown outcome. If the write later reaches the coordinator's disk, the state that
+   * it overwrites counts as its causal ancestor.
    */
   attempted(node: string, key: string, id: Ballot): void {
     this.#attempts.add(`${node} ${ballotName(key, id)}`);
@@ -129,15 +130,16 @@ export class Lineage {
   }
 
   /**
-   * Records an acknowledged write. `held` is the coordinator's durable ballot, which may belong to a descendant written
-   * in the same batch.
+   * Records an acknowledged write. `held` is the key's ballot on the coordinator's disk, and may belong to a later
+   * write in the same batch.
    */
   answered(node: string, key: string, reply: Reply, held: Ballot): void {
     if (reply.kind !== 'mutated' || reply.receipt.superseded) return;
     const { version, receipt } = reply;
     const name = versionName(key, version);
     const made = this.#known.get(name) ?? new Set([name]);
-    // An LWW write can have several coordinators. Each one's previous state and acknowledged writes count as ancestors.
+    // A retried last-writer-wins write can have several coordinators. Everything that any of them previously stored or
+    // acknowledged for the key counts as an ancestor of the write.
     if (!this.#known.has(name) || receipt.guarantee === 'eventual') {
       const replaced = this.#replaced.get(`${receipt.coordinator} ${name}`) ?? NO_BALLOT;
       for (const earlier of this.#known.get(ballotName(key, replaced)) ?? []) made.add(earlier);
@@ -150,7 +152,7 @@ export class Lineage {
     this.#acknowledged.push({ node, key, version, what, copies: receipt.durableCopies, replicas: receipt.replicas });
   }
 
-  /** Throws if an acknowledged write is unaccounted for. `last` is the record that the replicas converged on. */
+  /** Throws if an acknowledged write was silently lost. `last` is the record that the replicas converged on. */
   judge(key: string, last: ReplicaRecord | undefined, disks: readonly Durable[]): void {
     const lasting = last === undefined ? undefined : this.#known.get(ballotName(key, last.accepted));
     if (lasting === undefined) return;
@@ -165,8 +167,8 @@ export class Lineage {
   }
 
   /**
-   * Returns the writes in a disk's conflict ledger and their ancestors. Looks up by ballot, because another attempt at
-   * the same write may have fewer ancestors.
+   * Returns the writes that a node logged as having lost a conflict, and their causal ancestors. Ancestors are looked
+   * up by ballot, because two attempts at one write share a version but may have different ancestors.
    */
   #discardedIn(disk: Durable): string[] {
     return conflictsOn(disk).flatMap(({ key, discarded }) => [
@@ -176,8 +178,8 @@ export class Lineage {
   }
 
   /**
-   * Returns the writes that a node has acknowledged. They are the assumed ancestors of a state whose origin was not
-   * observed.
+   * Returns the writes that a node has acknowledged. If the checker did not see how one of the node's states was
+   * created, it assumes that the state derives from these writes.
    */
   #answeredBy(node: string, key: string): string[] {
     return this.#acknowledged
@@ -194,8 +196,8 @@ export class Lineage {
     const entries = state.window.entries();
     // Another attempt may have stored the same operation under a different version.
     const elsewhere = entries.filter(({ applied }) => applied).map(versionUnderItsOwnBallot);
-    // Operations in a round apply in sequence (rule 13), including any that the deduplication window evicts
-    // immediately.
+    // Operations in one consensus round apply in order (docs/protocol.md rule 13), so each is an ancestor of the next,
+    // even if it has already left the key's list of recent operations.
     const together = Array.from({ length: state.version.index }, (_, index) => ({ ...state.version, index }));
     for (const version of [...together, state.version, ...entries.map((entry) => entry.version), ...elsewhere]) {
       const made = versionName(key, version);
@@ -203,7 +205,7 @@ export class Lineage {
       known.add(made);
       this.#times.set(made, Math.max(version.time, this.#times.get(made) ?? 0));
     }
-    // Use the operation's timestamp, because an owner's ballot can be older than its writes.
+    // Use the operation's timestamp, because a fast-path write's ballot keeps the timestamp of an earlier write.
     for (const { version, opTime, applied } of entries) {
       if (!applied) continue;
       const made = versionName(key, version);
@@ -215,8 +217,8 @@ export class Lineage {
   }
 
   /**
-   * Returns the versions that are accounted for: `names`, purged versions and, transitively, their ancestors and any
-   * writes too close in time to order. Such concurrent writes do not count as lost (see core/conflicts).
+   * Returns the versions that do not count as lost: `names`, purged versions and, transitively, their ancestors and any
+   * writes too close to them in time to be ordered (see core/conflicts).
    */
   #tracedFrom(key: string, names: readonly string[]): Set<string> {
     const traced = new Set([...names, ...(this.#forgotten.get(key) ?? [])]);
@@ -234,7 +236,7 @@ export class Lineage {
   }
 }
 
-/** Returns the entries of a disk's conflict ledger. */
+/** Returns a disk's conflict ledger: its log of acknowledged writes that lost to a concurrent write. */
 export function conflictsOn(disk: Durable): Conflict[] {
   return disk.notes('conflict', CONFLICTS_MAX).map(({ bytes }) => noteCodec.unpackConflict(bytes));
 }

@@ -4,13 +4,13 @@ import { Violation } from './violation.js';
 
 interface MembershipRequest {
   readonly isMember: boolean;
-  /** True if all earlier requests for this node were already accepted, so none can override this one. */
+  /** True if all earlier requests to add or remove this node were already accepted, so none can override this one. */
   readonly isLast: boolean;
   isTakenOn: boolean;
 }
 
 export class MembershipRequests {
-  /** The latest request for each node. */
+  /** The latest add or remove request for each node. */
   readonly #wishes = new Map<string, MembershipRequest>();
 
   /** Records a request to add or remove a node. Call the returned function when the cluster accepts it. */
@@ -23,7 +23,9 @@ export class MembershipRequests {
     };
   }
 
-  /** Checks the final layout. Call this after rebalancing has finished. */
+  /**
+   * Checks that the final members match the accepted add and remove requests. Call this after rebalancing has finished.
+   */
   judge({ nodes }: Layout): void {
     for (const [node, { isMember, isLast, isTakenOn }] of this.#wishes) {
       if (!isLast || !isTakenOn || nodes.includes(node) === isMember) continue;

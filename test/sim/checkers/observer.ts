@@ -5,7 +5,7 @@ import type { PolicyState } from '../../../src/core/policy.js';
 import type { Reply, Request } from '../../../src/core/request.js';
 import type { Heartbeat, ReplyFrame, RequestFrame } from '../../../src/ports/peers.js';
 
-/** A node's durable ballot floor before and after a batch. */
+/** A node's ballot floor (the ballot that any new record must exceed) before and after a disk write. */
 export interface Floors {
   readonly before: Ballot;
   readonly after: Ballot;
@@ -27,6 +27,6 @@ export interface Observer {
   replied(from: string, to: string, request: RequestFrame | Heartbeat, frame: ReplyFrame, epoch: number): void;
   /** Called when a node replies to a client. */
   answered(node: string, request: Request, reply: Reply): void;
-  /** Called when a node switches policy or completes the policy's barrier. */
+  /** Called when a node switches consistency policy, and when the replica synchronization for that switch completes. */
   stood(node: string, stand: PolicyState): void;
 }

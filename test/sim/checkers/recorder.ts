@@ -34,8 +34,8 @@ export class Recorder {
   }
 
   #read({ value, version, receipt }: Extract<Reply, { kind: 'value' }>): Partial<HistoryEvent> {
-    // Omit the version of a non-linearizable miss: a value expired by one node's clock keeps the version it was written
-    // with.
+    // Omit the version if a non-linearizable read found no value. The value may have expired only on that node's clock,
+    // and the same version would then appear both with and without a value.
     if (value === null) return { value: null, ...(receipt.guarantee === 'linearizable' ? named(version) : {}) };
     const label = text(value);
     const writer = this.#writers.get(label);
@@ -58,9 +58,9 @@ export class Recorder {
 }
 
 /**
- * Returns the history fields of a write. Under PA, one operation can get two versions: one from a degraded coordinator
- * and one through consensus. The version is therefore recorded only for linearizable writes and session writes that
- * were not superseded.
+ * Returns the fields to record in the history for a write. Under a policy that stays available in a partition (PA), a
+ * retried write can get two versions: one without a quorum and one through consensus. The version is therefore recorded
+ * only for linearizable writes and for session writes that were not superseded.
  */
 function written(
   { existed, version, receipt }: Extract<Reply, { kind: 'mutated' }>,

@@ -10,18 +10,18 @@ type Print = (line: string) => void;
 const HEAD_LINES = 200;
 const TAIL_LINES = 200;
 
-/** Shrinks a failing plan and prints its transcript. `flags` are the `npm run sim` flags that reproduce the plan. */
+/** Minimizes a failing simulation and prints its event log. `flags` are the `npm run sim` flags that reproduce it. */
 export function reportFailure(plan: Plan, violation: Violation, flags: readonly string[], print: Print): void {
   print(`\nseed ${plan.seed} violated "${violation.invariant}":\n${violation.message}\n`);
   const shrunk = shrink(plan, violation);
-  print(`Shrunk in ${shrunk.runs} runs: ${describePlan(shrunk.plan)}\n`);
+  print(`Minimized the failing simulation in ${shrunk.runs} runs: ${describePlan(shrunk.plan)}\n`);
   printTranscript(shrunk.plan, print);
   print(`\nReplay: npm run sim -- --seed ${[plan.seed, ...flags].join(' ')} --replay`);
 }
 
 /**
- * Prints a plan's transcript, shrinking a failing plan first unless `whole` is set. Returns true if all invariants
- * held.
+ * Runs a simulation and prints its event log. A failing one is minimized first, unless `whole` is set. Returns true if
+ * all invariants held.
  */
 export function replay(plan: Plan, flags: readonly string[], whole: boolean, print: Print): boolean {
   const { violation } = runPlan(plan);

@@ -25,11 +25,14 @@ function finish(cluster: SimCluster, at: number, { policy }: PolicyState): void 
     isOver ||= phase === 'done' || phase === 'refused';
   });
   cluster.run(cluster.scheduler.nowMs + TRY_MS, () => isOver);
-  // Wait before retrying: the change is refused while a restarted node is still considered down.
+  // Wait before retrying: a policy change is refused while a restarted node is still considered down.
   cluster.run(cluster.scheduler.nowMs + PAUSE_MS);
 }
 
-/** Spreads the policy by sending reads. A frame with a stale epoch makes both nodes compare their policies. */
+/**
+ * Propagates the new consistency policy by sending reads. Nodes exchange policies when a message between them carries
+ * an outdated policy version.
+ */
 function tellOthers(cluster: SimCluster, keys: readonly string[]): void {
   for (const node of cluster.nodes) {
     for (const key of keys)

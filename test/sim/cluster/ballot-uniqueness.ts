@@ -1,4 +1,4 @@
-/** Scenario D10: checks ballot uniqueness directly against the code that generates and compares ballots. */
+/** Checks that Paxos ballots are unique by calling the code that generates and compares them (scenario D10). */
 import { compareBallots, sameBallot, type Ballot } from '../../../src/core/register/ballot.js';
 import { CLOCK_BOUND_MS } from '../../../src/core/defaults.js';
 import { BallotGenerator } from '../../../src/core/register/hlc.js';

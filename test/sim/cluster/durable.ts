@@ -7,6 +7,6 @@ export interface Durable {
   readonly floor: Ballot;
   synced(key: string): ReplicaRecord | undefined;
   notes(space: MetadataSpace, limit: number): readonly MetadataEntry[];
-  /** Every hint ever stored on this disk, including deleted ones. */
+  /** Every hinted-handoff write ever stored on this disk, including deleted ones. */
   readonly hintsSoFar: readonly MetadataEntry[];
 }

@@ -1,9 +1,12 @@
-/** The replica placement of the keys in a run. */
+/** Tells the checkers which simulated nodes replicate each key. */
 export interface ReplicaPlacement {
   readonly nodes: readonly string[];
   readonly keys: readonly string[];
   of(key: string): readonly string[];
-  /** Whether the node is currently a voter for the key. Non-voters may copy or drop its record. */
+  /**
+   * Whether the node currently counts towards the key's quorums. Other nodes may be copying or deleting the key's
+   * record.
+   */
   keeps(node: string, key: string): boolean;
   /** Whether `node` considers `peer` reachable. Default: always. */
   readonly reaches?: (node: string, peer: string) => boolean;

@@ -28,7 +28,7 @@ export interface Scheduler {
   after(delayMs: number, at: Host | undefined, run: () => void): SimEvent;
   /** Requeues an event that was held while its process was paused. */
   again(event: SimEvent): void;
-  /** Stops advancing time while any event is runnable. */
+  /** From this call on, simulated time advances only when no event is ready to run. */
   calm(): void;
   /** Removes the next event and advances time to it. Returns undefined if no event is left. */
   next(): SimEvent | undefined;

@@ -34,7 +34,7 @@ export interface SimClientOptions {
 
 interface Call {
   readonly process: string;
-  /** Undefined if the client uses no session. */
+  /** The client's read-your-writes session, or undefined if it uses none. */
   readonly session?: string;
   readonly key: string;
   readonly kind: ClientKind;
@@ -45,7 +45,7 @@ export class SimClient {
   readonly #clock: ClusterClock;
   readonly #session: SimSession | undefined;
   readonly #nodes: readonly SimNode[];
-  /** The cluster's policy according to the latest receipt. */
+  /** The cluster's consistency policy, as reported in the latest reply. */
   #policy: Policy;
   #number = 0;
 

@@ -20,7 +20,7 @@ function firstLayout({ nodes, replicas }: Membership): Layout {
   return { nodes, replicas, addresses: addressesOf(nodes), goal: null, move: null };
 }
 
-/** Detects livelock. The longest normal runs take a few hundred times fewer steps. */
+/** A run that exceeds this many events is reported as a livelock. Normal runs are hundreds of times shorter. */
 const STEPS_MAX = 1_000_000;
 
 export class SimCluster {
@@ -135,7 +135,10 @@ export class SimCluster {
     return nodes.every((a) => nodes.every((b) => a === b || this.network.isUp(a.name, b.name)));
   }
 
-  /** Stricter than `allLinksUp`: after a link flaps, nodes wait before they consider the peer reachable again. */
+  /**
+   * Whether the nodes consider each other reachable. This lags behind `allLinksUp`, because nodes wait before trusting
+   * a link that has flapped.
+   */
   allReachEachOther(): boolean {
     const { nodes } = this;
     return this.allLinksUp(nodes) && nodes.every((node) => node.reachesAll);

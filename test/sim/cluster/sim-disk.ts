@@ -34,7 +34,7 @@ import { InMemoryMetadata } from './in-memory-metadata.js';
 import type { Host, Scheduler } from './scheduler.js';
 import { SimRecords, type DiskSpeed } from './sim-records.js';
 
-/** Replays replication frames, which the WAL stores verbatim. */
+/** Derives record changes from the replication messages that the write-ahead log stores verbatim. */
 const FRAMES = replayOf(replicationCodec);
 
 const FLOOR_NAME = floorEntry(NO_BALLOT).name;
@@ -85,7 +85,7 @@ export class SimDisk {
     this.#records = new SimRecords(scheduler, random, speed);
   }
 
-  /** The durable ballot floor (F in docs/protocol.md). */
+  /** The persisted ballot floor: the ballot that any new record on this node must exceed (F in docs/protocol.md). */
   get floor(): Ballot {
     return this.#floor;
   }

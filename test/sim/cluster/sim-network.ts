@@ -22,7 +22,9 @@ export interface NetworkOptions {
   lostWithLink: number;
   /** Whether each direction of a link delivers frames in FIFO order. */
   ordered: boolean;
-  /** Forces the per-key fallback path by reporting every key of a batch frame as an exception. */
+  /**
+   * Makes replicas answer each key of a batch individually, instead of with one acknowledgement for the whole batch.
+   */
   byKey: boolean;
 }
 
@@ -36,7 +38,7 @@ export interface Wire {
 export interface NetworkEndpoint {
   readonly host: Host;
   readonly process: ProcessId;
-  /** Returns the process's current policy epoch. */
+  /** Returns the version number (epoch) of the consistency policy that the process currently uses. */
   readonly epoch: () => number;
   receiver: LinkReceiver | undefined;
   /** The nodes that this process connects to. */
@@ -52,7 +54,7 @@ interface Link {
   lastArrivalMs: { out: number; back: number };
 }
 
-/** Maps batch frames to their per-key equivalents, so that blocking the per-key kind blocks both. */
+/** Maps each batched message type to its single-key equivalent, so that a fault that blocks the latter blocks both. */
 const CUT_AS: { readonly [kind in FrameName]?: FrameName } = { follow: 'accept', write: 'accept', compare: 'read' };
 
 const REDIAL_MS = 80;
@@ -60,7 +62,9 @@ const REDIAL_MS = 80;
 export class SimNetwork {
   readonly #stations = new Map<string, NetworkEndpoint>();
   readonly #links = new Map<string, Link>();
-  /** The blocked directions. True buffers frames until the link heals, as TCP does; false drops them. */
+  /**
+   * The blocked one-way links. A value of true buffers messages until the link heals, as TCP does; false discards them.
+   */
   readonly #cut = new Map<string, boolean>();
   #stalled: { readonly link: Link; readonly path: string; readonly send: () => void }[] = [];
 
@@ -200,8 +204,8 @@ export class SimNetwork {
       this.#stalled.push({ link, path: name, send: () => this.scheduler.after(0, to.host, arrive) });
       return;
     }
-    // The real transport delivers at most once. Only messages that are idempotent under docs/protocol.md rules 4, 5 and
-    // 9 are duplicated.
+    // Duplicate only idempotent messages (docs/protocol.md rules 4, 5 and 9). The others rely on the real transport's
+    // at-most-once delivery.
     const copies = kind !== 'forward' && this.random.chance(this.options.duplicate) ? 2 : 1;
     for (let copy = 0; copy < copies; copy += 1) {
       const { nowMs } = this.scheduler;

@@ -69,7 +69,7 @@ export class SimNode {
   #process: Process | undefined;
   #lastSeating: MembershipView | undefined;
   #lives = 0;
-  /** Caches the ring for the latest layout, because the invariant checker needs it on every write. */
+  /** Caches the hash ring for the latest membership, because the invariant checker needs the ring on every write. */
   #ring: { readonly name: string; readonly ring: Ring } | undefined;
   /** Whether the node has become a voter since its disk was last replaced. */
   hasVoted = false;
@@ -90,7 +90,7 @@ export class SimNode {
     return this.#process?.paused === true;
   }
 
-  /** The change log of the running process. */
+  /** The running node's log of changed keys, which feeds watches. */
   get changes(): ChangeLog | undefined {
     return this.#process?.changes;
   }
@@ -99,7 +99,7 @@ export class SimNode {
     return this.#process;
   }
 
-  /** Starts a process with a new incarnation on the existing disk. */
+  /** Starts a node process on the existing disk, with a new random process id (incarnation). */
   start(): void {
     if (this.#process !== undefined) return;
     const { disk, cluster } = this.#options;
@@ -166,9 +166,10 @@ export class SimNode {
   }
 
   /**
-   * Wraps the transport to check docs/protocol.md rule 2 on every frame, because violations rarely surface as lost
-   * writes. A non-voter must not coordinate, since a coordinator counts its own record. A node must not write before
-   * peers confirm its WAL position, since new entries could hide a truncated WAL.
+   * Wraps the transport to check two startup rules on every message, because breaking them rarely causes a visible lost
+   * write (docs/protocol.md rule 2). A non-voting node must not coordinate requests, since it would count its own copy
+   * towards the quorum. A node must not write before peers confirm the length of its write-ahead log, since new entries
+   * could hide a truncation.
    */
   #withStartupChecks(transport: PeerTransport, store: LoggedStore, memory: PersistentMetadata): PeerTransport {
     let unproven = memory.log === undefined ? undefined : store.position;
@@ -177,10 +178,13 @@ export class SimNode {
       if (unproven !== undefined && store.position > unproven)
         throw new Violation(
           'a node writes nothing before peers confirm its WAL position',
-          `${this.name}: from ${unproven} to ${store.position}`,
+          `the WAL position of ${this.name} advanced from ${unproven} to ${store.position}`,
         );
       if (frame.kind !== 'heartbeat' && frame.kind !== 'repair' && this.phase !== 'voting')
-        throw new Violation('only voters coordinate requests', `${this.name} is ${this.phase}: ${frame.kind}`);
+        throw new Violation(
+          'only voters coordinate requests',
+          `${this.name} sent a ${frame.kind} request while in the non-voting phase "${this.phase}"`,
+        );
       transport.send(to, frame);
     };
     return { ...transport, send };
@@ -290,5 +294,5 @@ export class SimNode {
 }
 
 function nothing(): void {
-  // Log output is discarded; the transcript records the run.
+  // Discard the node's log output, because the simulation keeps its own event log.
 }

@@ -111,9 +111,16 @@ export class SimScan {
     const shown = this.#shown;
     const twice = shown.find((key, at) => shown.indexOf(key) !== at);
     const missing = lasting.find((key) => !shown.includes(key));
-    if (twice !== undefined) throw new Violation('a scan returns no key twice', `${twice} in ${shown.join()}`);
+    if (twice !== undefined)
+      throw new Violation(
+        'a scan returns no key twice',
+        `key ${twice} appears twice in the scan result ${shown.join()}`,
+      );
     if (missing !== undefined)
-      throw new Violation('a scan returns every key that exists throughout', `${missing} not in ${shown.join()}`);
+      throw new Violation(
+        'a scan returns every key that exists throughout',
+        `key ${missing} is missing from the scan result ${shown.join()}`,
+      );
     if (shown.some((key, at) => at > 0 && key < shown[at - 1]!))
       throw new Violation('a scan returns keys in order', shown.join());
     this.completed += 1;

@@ -24,7 +24,7 @@ export class TimingScheduler implements Scheduler {
   }
 
   calm(): void {
-    // This scheduler never advances time past a runnable event.
+    // Nothing to do: this scheduler never advances time while an event is ready to run.
   }
 
   next(): SimEvent | undefined {

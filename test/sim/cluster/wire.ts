@@ -9,12 +9,12 @@ export const OBJECTS: Wire = { request: (frame) => frame, reply: (frame) => fram
 export const CODECS: Wire = {
   request: (frame) => {
     const decoded = decodeLinkRequest(encodeRequestFrame(frame, 0));
-    if (decoded.kind === 'hello') throw new Error('a frame was decoded as a hello');
+    if (decoded.kind === 'hello') throw new Error('a data frame was wrongly decoded as a handshake message');
     return decoded.frame;
   },
   reply: (frame) => {
     const decoded = decodeLinkReply(encodeReplyFrame(frame, 0));
-    if (decoded.kind === 'hello') throw new Error('a frame was decoded as a hello');
+    if (decoded.kind === 'hello') throw new Error('a data frame was wrongly decoded as a handshake message');
     return decoded.frame;
   },
 };

@@ -1,4 +1,6 @@
-/** Real SDK clients on a simulated three-node cluster. The clients receive no watch events, so waiters poll. */
+/**
+ * Runs real SDK clients on a simulated three-node cluster. Watches are not simulated, so clients poll for held locks.
+ */
 import { setImmediate } from 'node:timers/promises';
 import { hmacCursorSeal } from '../../../src/adapters/system/cursor-signing.js';
 import { MsgpackValueCodec } from '../../../src/adapters/wire/value-codec.js';
@@ -58,12 +60,14 @@ export class LockSimulation {
       for (;;) {
         await setImmediate();
         if (isDone) return;
-        if (this.nowMs > HOUR_MS) throw new Error('the script did not finish in a simulated hour');
-        // Only the events of clients and of the script settle promises.
+        if (this.nowMs > HOUR_MS) throw new Error('the test did not finish within one simulated hour');
+        // Pending promise callbacks need to run only after client or test events, because node events resolve no
+        // promises.
         let event: SimEvent | undefined;
         do {
           event = this.cluster.scheduler.next();
-          if (event === undefined) throw new Error('the script waits, but no event is left');
+          if (event === undefined)
+            throw new Error('deadlock: the test is still waiting, but the simulation has no events left');
           event.run();
         } while (!(event.at instanceof ClientHost) && this.nowMs <= HOUR_MS);
       }

@@ -1,4 +1,4 @@
-/** Locks in simulated time. Node clocks are 400 ms apart in every test. */
+/** Tests distributed locks in simulated time. Node clocks are 400 ms apart in every test. */
 import test, { type ExecutionContext } from 'ava';
 import type { Client } from '../../../src/client/client.js';
 import type { Lease } from '../../../src/client/lock/lease.js';
@@ -39,7 +39,7 @@ for (const waitMs of [0, 500])
     t.true((await takeTurn(await world.connect(), waitMs)) > lease.token);
   });
 
-simulate('a record of an older SDK expires one TTL after any client first saw it', async (t, world, db) => {
+simulate('a lock taken by an older SDK expires one TTL after any client first saw it', async (t, world, db) => {
   for (let renewal = 0; renewal < 2; renewal += 1) {
     await db.put('job', { holder: 'old', token: 7, ttlMs: 2_000 });
     await t.throwsAsync(takeTurn(db, 0), HELD);
@@ -49,59 +49,71 @@ simulate('a record of an older SDK expires one TTL after any client first saw it
   t.false((await db.get(QUEUE)).found);
 });
 
-simulate('a caller that can wait out the TTL is not misled by a clock jump', async (t, world, db) => {
-  const lease = await db.lock('job');
-  for (const { clock } of world.cluster.machines) clock.set(60_000_000);
-  await t.throwsAsync(takeTurn(await world.connect(), 15_000), HELD);
-  t.false(lease.signal.aborted);
-});
+simulate(
+  "a clock jump does not make a lock look expired to a caller that can wait for the lock's full TTL",
+  async (t, world, db) => {
+    const lease = await db.lock('job');
+    for (const { clock } of world.cluster.machines) clock.set(60_000_000);
+    await t.throwsAsync(takeTurn(await world.connect(), 15_000), HELD);
+    t.false(lease.signal.aborted);
+  },
+);
 
-simulate('tokens rise after the key is deleted or restored, even through a slower clock', async (t, world, db) => {
-  const [ahead, behind] = [await world.connect(undefined, 'n1'), await world.connect(undefined, 'n3')];
-  const first = await takeTurn(ahead);
-  const backup = await db.get('job');
-  await db.delete('job');
-  t.true((await takeTurn(behind, 0)) > first);
-  const last = await takeTurn(ahead);
-  await db.put('job', backup.value);
-  await world.sleep(1_000);
-  t.true((await takeTurn(behind)) > last);
-});
+simulate(
+  "fencing tokens increase after the lock's key is deleted or restored, even on a node with a slower clock",
+  async (t, world, db) => {
+    const [ahead, behind] = [await world.connect(undefined, 'n1'), await world.connect(undefined, 'n3')];
+    const first = await takeTurn(ahead);
+    const backup = await db.get('job');
+    await db.delete('job');
+    t.true((await takeTurn(behind, 0)) > first);
+    const last = await takeTurn(ahead);
+    await db.put('job', backup.value);
+    await world.sleep(1_000);
+    t.true((await takeTurn(behind)) > last);
+  },
+);
 
-simulate('waiters acquire in arrival order, past dead waiters and ahead of a looping holder', async (t, world, db) => {
-  const lease = await db.lock('job');
-  const order: number[] = [];
-  const hosts = Array.from({ length: 6 }, () => new ClientHost());
-  for (const [index, host] of hosts.entries()) {
-    void takeTurn(await world.connect(host, NODES[index % 3])).then(() => order.push(index));
-    await world.sleep(100);
-  }
-  await world.sleep(10_000);
-  for (const index of [0, 1, 4]) hosts[index]!.dead = true;
-  await lease.release();
-  await takeTurn(db, 7_000);
-  t.deepEqual(order, [2, 3, 5]);
-  t.false((await db.get(QUEUE)).found);
-});
+simulate(
+  'waiters get the lock in arrival order, skipping dead waiters, even if the holder keeps requesting it again',
+  async (t, world, db) => {
+    const lease = await db.lock('job');
+    const order: number[] = [];
+    const hosts = Array.from({ length: 6 }, () => new ClientHost());
+    for (const [index, host] of hosts.entries()) {
+      void takeTurn(await world.connect(host, NODES[index % 3])).then(() => order.push(index));
+      await world.sleep(100);
+    }
+    await world.sleep(10_000);
+    for (const index of [0, 1, 4]) hosts[index]!.dead = true;
+    await lease.release();
+    await takeTurn(db, 7_000);
+    t.deepEqual(order, [2, 3, 5]);
+    t.false((await db.get(QUEUE)).found);
+  },
+);
 
-simulate('500 concurrent calls of one client acquire in call order', async (t, _world, db) => {
+simulate('500 concurrent calls from one client acquire a lock in call order', async (t, _world, db) => {
   const tokens = await Promise.all(Array.from({ length: 500 }, () => takeTurn(db)));
   t.true(tokens.every((token, index) => token > (tokens[index - 1] ?? 0)));
 });
 
-simulate('close rejects waiting calls, aborts held leases and frees their locks', async (t, world, db) => {
-  const [holder, waiter] = [await world.connect(), await world.connect()];
-  const lease = await holder.lock('job', { ttlMs: 600_000 });
-  const closed = { code: 'UNAVAILABLE', message: /client is closed/ };
-  const waiting = [t.throwsAsync(waiter.lock('job'), closed), t.throwsAsync(waiter.lock('job'), closed)];
-  await world.sleep(500);
-  await Promise.all([waiter.close(), holder.close(), ...waiting]);
-  t.regex(String(lease.signal.reason), /client was closed/);
-  await t.throwsAsync(holder.lock('job'), closed);
-  t.true((await takeTurn(db, 0)) > lease.token);
-});
+simulate(
+  'closing a client rejects its waiting lock calls, aborts its leases and frees their locks',
+  async (t, world, db) => {
+    const [holder, waiter] = [await world.connect(), await world.connect()];
+    const lease = await holder.lock('job', { ttlMs: 600_000 });
+    const closed = { code: 'UNAVAILABLE', message: /client is closed/ };
+    const waiting = [t.throwsAsync(waiter.lock('job'), closed), t.throwsAsync(waiter.lock('job'), closed)];
+    await world.sleep(500);
+    await Promise.all([waiter.close(), holder.close(), ...waiting]);
+    t.regex(String(lease.signal.reason), /client was closed/);
+    await t.throwsAsync(holder.lock('job'), closed);
+    t.true((await takeTurn(db, 0)) > lease.token);
+  },
+);
 
-simulate('close at any point of an acquisition leaves the lock free', async (t, world, db) => {
+simulate('closing a client at any point while it acquires a lock leaves the lock free', async (t, world, db) => {
   for (let delayMs = 0; delayMs < 12; delayMs += 0.5) {
     const client = await world.connect();
     await Promise.allSettled([client.lock('job'), world.sleep(delayMs).then(() => client.close())]);
@@ -109,22 +121,28 @@ simulate('close at any point of an acquisition leaves the lock free', async (t, 
   }
 });
 
-simulate('an outage is reported by release, and is not mistaken for another holder', async (t, world, db) => {
-  const lease = await db.lock('job');
-  for (const node of world.cluster.machines) node.crash();
-  await lease.release();
-  t.true(lease.releaseError instanceof FulcrumError);
-  const error = await t.throwsAsync(takeTurn(db, 0), { code: 'TIMEOUT', message: /last request failed/ });
-  t.true(error.cause instanceof FulcrumError);
-});
+simulate(
+  'releasing a lock reports a cluster outage, and an outage is not mistaken for another lock holder',
+  async (t, world, db) => {
+    const lease = await db.lock('job');
+    for (const node of world.cluster.machines) node.crash();
+    await lease.release();
+    t.true(lease.releaseError instanceof FulcrumError);
+    const error = await t.throwsAsync(takeTurn(db, 0), { code: 'TIMEOUT', message: /last request failed/ });
+    t.true(error.cause instanceof FulcrumError);
+  },
+);
 
-simulate('the longest key can be locked, and a value under the queue key is left alone', async (t, _world, db) => {
-  await db.lock('k'.repeat(1_024));
-  await t.throwsAsync(db.lock('k'.repeat(1_024), { waitMs: 500 }), HELD);
-  await db.put(QUEUE, 'mine');
-  await t.throwsAsync(db.lock('job'), { code: 'INVALID_ARGUMENT' });
-  t.is((await db.get(QUEUE)).value, 'mine');
-});
+simulate(
+  "a key of maximum length can be locked, and user data under the key of a lock's wait queue is not overwritten",
+  async (t, _world, db) => {
+    await db.lock('k'.repeat(1_024));
+    await t.throwsAsync(db.lock('k'.repeat(1_024), { waitMs: 500 }), HELD);
+    await db.put(QUEUE, 'mine');
+    await t.throwsAsync(db.lock('job'), { code: 'INVALID_ARGUMENT' });
+    t.is((await db.get(QUEUE)).value, 'mine');
+  },
+);
 
 /** Returns faults that each last for minutes and then heal. */
 function outages(world: LockSimulation, holder: () => ClientHost): (() => Promise<void>)[] {
@@ -173,9 +191,9 @@ async function contendThroughOutages(t: ExecutionContext, world: LockSimulation)
       if (lease === undefined) continue;
       t.true(
         [...held].every(({ signal }) => signal.aborted),
-        `two holders at ${world.nowMs} ms`,
+        `two clients hold the lock at ${world.nowMs} ms`,
       );
-      t.true(lease.token > latest.token, `the token did not rise at ${world.nowMs} ms`);
+      t.true(lease.token > latest.token, `the fencing token did not increase at ${world.nowMs} ms`);
       latest = { token: lease.token, host };
       held.add(lease);
       served.add(host);
@@ -203,7 +221,7 @@ async function contendThroughOutages(t: ExecutionContext, world: LockSimulation)
 
 for (let seed = 1; seed <= SEEDS; seed += 1)
   simulate(
-    `holders never overlap and tokens rise through outages of minutes (seed ${seed})`,
+    `a lock never has two holders and its fencing tokens increase, despite long outages (seed ${seed})`,
     contendThroughOutages,
     seed,
   );

@@ -9,7 +9,7 @@ import { expectedOf, runScenario } from '../scenarios/scenario.js';
 import { SCENARIOS } from '../scenarios/scenarios.js';
 
 export interface Caught {
-  /** Directed scenarios that failed. */
+  /** The scripted scenarios that failed, and therefore detected the planted bug. */
   readonly directed: readonly string[];
   /** The first seed that failed, or undefined if all passed. */
   readonly seed: number | undefined;
@@ -30,7 +30,7 @@ export function look({ seeds: seedsMax, seconds: secondsMax, scenario: only }: S
   const directed = SCENARIOS.filter(({ name, text }) => isAsked(name) && fails(text)).map(({ name }) => name);
   if (isAsked('D10') && (checkBallotsAcrossProcesses() ?? checkBallotsAfterClockRollback()) !== undefined)
     directed.push('D10');
-  // The time limit covers only the seeds, because the scenarios could use all of it on a busy machine.
+  // The time limit applies only to the random runs, because the scripted scenarios could use it up on a busy machine.
   const started = performance.now();
   const seconds = (): number => (performance.now() - started) / 1_000;
   let seeds = 0;

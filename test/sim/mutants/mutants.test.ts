@@ -53,7 +53,7 @@ const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'a segment used again before its records are in the store': 'log ahead of its store',
 };
 
-test('every required planted bug has a mutant', (t) => {
+test('every bug that the simulation must detect has a code patch that plants it', (t) => {
   const names = MUTANTS.map(({ name }) => name);
   t.is(new Set(names).size, names.length);
   for (const [bug, mutants] of Object.entries(PLANTED_BUGS)) {
@@ -71,7 +71,7 @@ test('every mutant patch matches the compiled code', (t) => {
   }
 });
 
-test('every bug that random schedules rarely expose has a directed scenario', (t) => {
+test('every planted bug that random runs rarely expose has a scripted scenario', (t) => {
   const rare = [...RARE_BUGS.flatMap((bug) => PLANTED_BUGS[bug] ?? []), ...LOG_MUTANTS.map(({ name }) => name)];
   t.deepEqual(
     rare.filter((name) => BY_DIRECTED_SCENARIO[name] === undefined),
@@ -79,12 +79,12 @@ test('every bug that random schedules rarely expose has a directed scenario', (t
   );
 });
 
-test('every directed scenario passes without a planted bug', async (t) => {
+test('every scripted scenario passes without a planted bug', async (t) => {
   const { directed } = await runMutant(undefined, { seeds: 0, seconds: 0 });
   t.deepEqual(directed, []);
 });
 
-/** Two scenarios cover the epoch check: D30 for reads and D20 for writes. */
+/** Two scenarios detect a node that accepts messages from an outdated membership: D30 for reads and D20 for writes. */
 const CAUGHT = [...Object.entries(BY_DIRECTED_SCENARIO), ['the epoch not checked', 'D20'] as const];
 
 test('each membership scenario (D8 and D17 to D30) has a planted bug', (t) => {

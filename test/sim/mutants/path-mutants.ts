@@ -1,4 +1,6 @@
-/** Planted bugs in the coordinator: the owner path, the slow path, LWW writes and reads. */
+/**
+ * Planted bugs in request coordination: single-round writes, two-phase Paxos writes, last-writer-wins writes and reads.
+ */
 import type { Mutant } from './mutant.js';
 
 const CONDITION = 'if (this.#state !== base || !agreed || supersedes || this.#options.waitForAll)';

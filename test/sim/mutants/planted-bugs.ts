@@ -56,7 +56,7 @@ export const PLANTED_BUGS: { readonly [phrase: string]: readonly string[] } = {
   ],
 };
 
-/** Bugs that random schedules rarely expose. Each needs a directed scenario. */
+/** Planted bugs that random runs rarely expose. Each needs a scripted scenario that detects it. */
 export const RARE_BUGS: readonly (keyof typeof PLANTED_BUGS)[] = [
   'adopting by version',
   'fast read by version',

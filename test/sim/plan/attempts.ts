@@ -1,6 +1,6 @@
 /**
- * Runs one operation as the SDK does: sends hedges and retries to several coordinators, and combines their outcomes
- * according to docs/protocol.md rule 21.
+ * Runs one operation as the SDK does: sends hedged requests and retries to several nodes, and combines their replies
+ * into one outcome (docs/protocol.md rule 21).
  */
 import type { Reply, Request, ValueReply } from '../../../src/core/request.js';
 import { formatVersion } from '../../../src/core/register/version.js';
@@ -128,7 +128,10 @@ export class Attempts {
     const version = formatVersion(reply.version);
     this.#firstOk ??= version;
     if (this.#firstOk !== version) {
-      throw new Violation('one outcome per operation', `${this.#options.name}: ${this.#firstOk}, then ${version}`);
+      throw new Violation(
+        'one outcome per operation',
+        `${this.#options.name} was acknowledged with two versions: ${this.#firstOk}, then ${version}`,
+      );
     }
   }
 

@@ -18,7 +18,7 @@ export interface ScanDeps {
   readonly say: (line: string) => void;
 }
 
-/** Returns undefined if the plan has no scan. */
+/** Starts the scanning client. Returns undefined if the simulation plan has no scan. */
 export function beginScan(parts: ScanDeps): SimScan | undefined {
   const { cluster, ring, plan, say } = parts;
   if (plan.scan === undefined) return undefined;

@@ -29,7 +29,7 @@ export function drawMaintenance(
   ];
 }
 
-/** All machines and the initial members. */
+/** The names of all simulated machines, and of those that are cluster members at the start. */
 type Machines = Required<Pick<Plan, 'nodes' | 'keepers'>>;
 
 /**
@@ -109,7 +109,8 @@ function drawPartition(nodes: readonly string[], random: Prng): { name: string; 
       return { name: `bridged by ${first}`, cut: apart(left, sides.slice(left.length)) };
     }
     case 'ring': {
-      // Each node reaches only its two neighbours. With three nodes that would cut nothing, so the ring is one-way.
+      // Partition the nodes into a ring in which each reaches only its neighbours. A ring of three would be fully
+      // connected, so it is made one-way.
       const heard = (a: number, b: number): boolean =>
         order.length === 3
           ? (b - a + 3) % 3 === 1

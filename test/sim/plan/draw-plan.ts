@@ -48,7 +48,7 @@ function drawUsualPlan(seed: number, scheduler: SchedulerKind | undefined): Plan
   const offsets = drawClocks(nodes, random);
   const operations = random.pick([6, 12, 20]);
   const usualKeys = random.chance(0.7) ? ['x'] : ['x', 'y'];
-  // Evicting a record that requests are waiting for takes several keys and a tiny cache.
+  // Include runs with several keys and a tiny cache, to test the eviction of a record that requests are waiting for.
   const crowd = new Prng(seed, 'crowd');
   const isCrowded = crowd.chance(0.12);
   const keys = isCrowded ? ['x', 'y', 'z'] : usualKeys;

@@ -1,4 +1,6 @@
-/** Generates a plan in which a client scans while keys are created and deleted between permanent keys. */
+/**
+ * Generates a simulation in which one client scans a range of permanent keys while others create and delete keys in it.
+ */
 import { drawPlan, type SchedulerKind } from './draw-plan.js';
 import type { Plan } from './plan.js';
 import { Prng } from './prng.js';

@@ -17,7 +17,8 @@ export function withFastClocks(plan: Plan, random: Prng): Plan {
   const forMs = 300 + random.around(1_500);
   return {
     ...plan,
-    // Sessions expose writes at ONE that lose to a future ballot, because they track the versions they have seen.
+    // Use sessions: they track the versions that a client has seen, and so detect a write that loses to a future-dated
+    // one.
     workload: { ...workload, levels: { ONE: 3, QUORUM: 2, ALL: 1 }, sessions: 1 },
     clockOffsetMs: Object.fromEntries(
       nodes.map((node) => [node, random.between(-5, 5) + (ahead.includes(node) ? byMs : 0)]),

@@ -136,7 +136,7 @@ function changeMember(cluster: SimCluster, { node, via }: Extract<Fault, { kind:
   const { nodes } = layout.goal ?? layout;
   const isThere = nodes.includes(node);
   const areFew = (those: readonly string[]): boolean => those.filter((one) => !cluster.leaving.has(one)).length <= 3;
-  // An unreachable node is removed before pending joins complete.
+  // An unreachable node is removed before pending joins complete, so enough current members must remain without them.
   const goesFirst = layout.nodes.includes(node) && !cluster.node(via).reaches(node);
   if (isThere && (areFew(nodes) || (goesFirst && areFew(layout.nodes)))) return;
   const change: MemberChange = isThere

@@ -54,7 +54,9 @@ export interface Workload {
   readonly lateCopies: number;
   /** The probability that a client uses a session. Default: 0. */
   readonly sessions?: number;
-  /** The probability that a client talks to only one node and follows its clock. Default: 0. */
+  /**
+   * The probability that a client talks to only one node and takes its timestamps from that node's clock. Default: 0.
+   */
   readonly pinned?: number;
   /** Assigns each client a private key, so that its replies depend only on its own operations. */
   readonly ownKeys?: boolean;
@@ -85,7 +87,9 @@ export interface Plan {
     readonly duplicate: number;
     readonly lostWithLink: number;
     readonly ordered: boolean;
-    /** Disables batch acknowledgements, so that every key takes the per-key fallback path. */
+    /**
+     * Makes replicas answer each key of a batch individually, instead of with one acknowledgement for the whole batch.
+     */
     readonly byKey: boolean;
   };
   /** Whether frames pass through the production codecs instead of being passed as objects. */

@@ -8,7 +8,7 @@ export class Prng implements Random {
   #c: number;
   #counter = 1;
 
-  /** Streams with different names are independent, so using one more or less often does not affect the others. */
+  /** Creates a named random number stream. Streams are independent, so drawing from one does not affect the others. */
   constructor(seed: number, stream: string) {
     this.#a = seed >>> 0;
     this.#b = Math.floor(seed / 2 ** 32) >>> 0;

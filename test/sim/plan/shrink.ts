@@ -1,9 +1,9 @@
-/** Shrinks a failing plan for as long as it still violates the same invariant. */
+/** Minimizes a failing simulation by simplifying its input (the plan) while it still violates the same invariant. */
 import type { Plan } from './plan.js';
 import { runPlan } from '../run-plan.js';
 import type { Violation } from '../checkers/violation.js';
 
-/** The number of seeds tried for each candidate plan. */
+/** The number of random seeds with which each simplified simulation is run to reproduce the failure. */
 const SEEDS_PER_CANDIDATE = 6;
 
 export interface Shrunk {
@@ -36,7 +36,7 @@ export function shrink(plan: Plan, violation: Violation, runsMax = 3_000): Shrun
   return { ...best, runs };
 }
 
-/** Tries a candidate with several seeds, because shrinking changes the schedule and can hide the failure. */
+/** Runs a simplified plan with several seeds, because simplifying changes the event order and can hide the failure. */
 function trySeeds(plan: Plan, invariant: string): CandidateResult {
   let steps = 0;
   for (let dice = 0; dice < SEEDS_PER_CANDIDATE; dice += 1) {
@@ -56,7 +56,7 @@ interface CandidateResult {
   readonly steps: number;
 }
 
-/** Yields candidate plans, largest reductions first. */
+/** Yields simplified versions of a failing simulation plan, largest reductions first. */
 function* smallerPlans(plan: Plan): Generator<Plan> {
   yield* fewerClients(plan);
   yield* fewerFaults(plan);

@@ -1,6 +1,6 @@
 /**
- * Scenarios for crashes during rebalancing, when an outgoing replica may have to vote again (docs/protocol.md rule
- * 18f).
+ * Scenarios for crashes during rebalancing, when a replica that is handing over its keys may be needed for quorums
+ * again (docs/protocol.md rule 18f).
  */
 import type { DirectedScenario } from './directed-scenario.js';
 

@@ -77,7 +77,7 @@ export const MAINTENANCE_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D12',
-    title: 'the ballot floor still applies to a purged key whose record holds only a promise',
+    title: 'an old write to a purged key is still rejected after a Paxos prepare recreates its record',
     text: `
       z: put x 1 via n1                     => ok linearizable
       d: delete x at ALL via n1             => ok linearizable
@@ -126,7 +126,8 @@ export const MAINTENANCE_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'operations forgotten',
-    title: 'the ballot floor covers owner writes whose timestamps are later than their ballots',
+    title:
+      'a resent fast-path write is rejected after its key is purged, although its timestamp is later than its ballot',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       run 200ms
@@ -140,7 +141,7 @@ export const MAINTENANCE_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'promises forgotten',
-    title: 'a promise-only record is not purged if one replica has no record',
+    title: 'a record that holds only a Paxos promise is not purged if one replica has no record',
     text: `
       stuck-disk n3
       cut accept:n3>n1 accept:n3>n2

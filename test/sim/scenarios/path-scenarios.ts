@@ -4,7 +4,7 @@ import type { DirectedScenario } from './directed-scenario.js';
 export const PATH_SCENARIOS: readonly DirectedScenario[] = [
   {
     name: 'same turn',
-    title: 'two owner writes in the same event loop iteration get different ballots',
+    title: 'two fast-path writes to a key in the same event loop iteration get different ballots',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       a: put x 1 meanwhile via n1           => waiting
@@ -16,7 +16,7 @@ export const PATH_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'replay',
-    title: 'a retry found in the deduplication window is committed before it is acknowledged',
+    title: 'a retried write that only one replica holds is committed on a majority before it is acknowledged',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       cut accept:n1>n2 accept:n1>n3
@@ -32,7 +32,7 @@ export const PATH_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'late reply',
-    title: 'a promise for an earlier attempt is not counted for a later one',
+    title: 'a late Paxos promise for an earlier write attempt is not counted for a later attempt',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       crash n1
@@ -50,7 +50,7 @@ export const PATH_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'catch-up',
-    title: 'the identity round that updates a lagging replica preserves the deduplication window',
+    title: 'retries are still deduplicated after a value is rewritten to update a lagging replica',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       clock n3 +400ms

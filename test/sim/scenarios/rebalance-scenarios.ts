@@ -1,7 +1,6 @@
 /**
- * Scenarios for rebalancing and replica replacement (docs/protocol.md rule 18). If two safeguards overlap, the planted
- * bug disables both: the tombstone and the floor comparison for D23, replica synchronization and the leaving node's
- * handover for D24, and the epoch check and promise resolution for D27.
+ * Scenarios for rebalancing and replica replacement (docs/protocol.md rule 18). Scenarios D23, D24 and D27 are each
+ * protected by two redundant safeguards, so the planted bugs that they must detect disable both.
  */
 import type { DirectedScenario } from './directed-scenario.js';
 
@@ -57,7 +56,7 @@ export const REBALANCE_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D21',
-    title: 'copying to a learner does not turn a minority value into a majority',
+    title: 'copying a key to a recovering replica does not give an uncommitted value a majority',
     text: `
       nodes 5
       replicas 5
@@ -83,7 +82,7 @@ export const REBALANCE_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D22',
-    title: 'the other replicas resolve a promise that a learner lost with its disk',
+    title: 'a key stays consistent when a replica loses a Paxos promise with its disk',
     text: `
       nodes 5
       replicas 5
@@ -197,7 +196,7 @@ export const REBALANCE_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D28',
-    title: 'a learner copies maxOpTime, so a resent operation does not apply twice',
+    title: "a recovering replica copies each key's latest operation timestamp, so a resent write does not apply twice",
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       run 400ms

@@ -1,4 +1,4 @@
-/** All directed scenarios. Each fails if the docs/protocol.md rule that it covers is removed. */
+/** All scripted protocol scenarios. Each fails if the code stops enforcing the docs/protocol.md rule that it covers. */
 import { CLOCK_SCENARIOS } from '../clock-scenarios.js';
 import type { DirectedScenario } from './directed-scenario.js';
 import { HANDOVER_SCENARIOS } from './handover-scenarios.js';
@@ -27,7 +27,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D2',
-    title: 'a fast read compares ballots, not versions',
+    title: "a single-round read compares the replicas' ballots, not their value versions",
     text: `
       z: put x 3 at ALL via n3              => ok linearizable
       cut n3>n2 n2>n3 accept:n3>n1
@@ -116,7 +116,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'D16',
-    title: 'an operation timestamped just before a blind write fails definitely with TOO_OLD',
+    title: 'an operation timestamped just before a last-writer-wins write is rejected with TOO_OLD',
     text: `
       w: put x blind at ONE via n1          => ok eventual
       a: put x 1 minted -30ms via n2        => TOO_OLD
@@ -142,7 +142,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'blind floor',
-    title: 'retrying an operation that a blind write overwrote fails with TOO_OLD',
+    title: 'retrying an operation that a last-writer-wins write overwrote fails with TOO_OLD',
     text: `
       cut prepare:n3>n1                                       # n3 will own x
       z: put x 0 at ALL via n3              => ok linearizable
@@ -156,7 +156,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'incarnation',
-    title: 'a restarted owner does not continue from its old ballot',
+    title: 'a restarted node does not reuse its old ballot to skip the Paxos prepare phase',
     text: `
       z: put x 0 at ALL via n3              => ok linearizable
       y: put x 0 at ALL via n3              => ok linearizable
@@ -179,7 +179,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'promise',
-    title: 'a promise is not sent before it is synced',
+    title: 'a Paxos promise is not sent before it is synced to disk',
     text: `
       z: put x 0 at ALL via n1              => ok linearizable
       stuck-disk n2
@@ -213,7 +213,8 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'above the operation',
-    title: "a ballot exceeds its operation's timestamp, so a degraded duplicate cannot overwrite later writes",
+    title:
+      "a ballot exceeds its write's timestamp, so a duplicate stored during a partition cannot overwrite later writes",
     text: `
       policy PA/EC
       z: put x 0 at ALL via n3              => ok linearizable
@@ -229,7 +230,7 @@ const REGISTER_SCENARIOS: readonly DirectedScenario[] = [
   },
   {
     name: 'batch',
-    title: 'operations that share a round apply in order and get distinct versions',
+    title: 'operations that share a consensus round apply in order and get distinct versions',
     text: `
       hold prepare:n2>n1
       cut prepare:n2>n3                                       # only n1 answers, and will own x: n2 has to prepare

@@ -19,40 +19,46 @@ scenario('5,000 concurrent increments share one write, and each caller gets its 
   t.is((await db.get('k')).value, 5_000);
 });
 
-scenario('only the version of the last value of a batch satisfies a condition', async (t, db) => {
-  const [first, last, reader] = await Promise.all([
-    db.update('k', increment),
-    db.update('k', increment),
-    db.update('k', () => undefined),
-  ]);
-  await fails(t, db.compareAndSet('k', 9, { expect: first.version! }), 'CONDITION_FAILED');
-  await fails(t, db.delete('k', { expect: first.version }), 'CONDITION_FAILED');
-  t.like(reader, { changed: false, value: 2, version: last.version });
-  await db.compareAndSet('k', 9, { expect: last.version! });
-});
+scenario(
+  "if updates are combined into one write, only the last update's version passes a later compare-and-set",
+  async (t, db) => {
+    const [first, last, reader] = await Promise.all([
+      db.update('k', increment),
+      db.update('k', increment),
+      db.update('k', () => undefined),
+    ]);
+    await fails(t, db.compareAndSet('k', 9, { expect: first.version! }), 'CONDITION_FAILED');
+    await fails(t, db.delete('k', { expect: first.version }), 'CONDITION_FAILED');
+    t.like(reader, { changed: false, value: 2, version: last.version });
+    await db.compareAndSet('k', 9, { expect: last.version! });
+  },
+);
 
-scenario('a function that mutates its input, throws or returns an unstorable value affects no other', async (t, db) => {
-  const [first, , unchanged, , last] = await Promise.all([
-    db.update('k', append('a')),
-    t.throwsAsync(
-      db.update<string[]>('k', (list) => {
-        list!.push('thrown');
-        throw new RangeError('no');
-      }),
-      { instanceOf: RangeError },
-    ),
-    db.update<string[]>('k', (list) => void list!.push('dropped')),
-    fails(
-      t,
-      db.update('k', () => Symbol('x')),
-      'INVALID_ARGUMENT',
-    ),
-    db.update('k', append('b')),
-  ]);
-  t.deepEqual([first.value, unchanged.value, last.value], [['a'], ['a'], ['a', 'b']]);
-});
+scenario(
+  'an update function that mutates its input, throws or returns an unstorable value does not affect other updates',
+  async (t, db) => {
+    const [first, , unchanged, , last] = await Promise.all([
+      db.update('k', append('a')),
+      t.throwsAsync(
+        db.update<string[]>('k', (list) => {
+          list!.push('thrown');
+          throw new RangeError('no');
+        }),
+        { instanceOf: RangeError },
+      ),
+      db.update<string[]>('k', (list) => void list!.push('dropped')),
+      fails(
+        t,
+        db.update('k', () => Symbol('x')),
+        'INVALID_ARGUMENT',
+      ),
+      db.update('k', append('b')),
+    ]);
+    t.deepEqual([first.value, unchanged.value, last.value], [['a'], ['a'], ['a', 'b']]);
+  },
+);
 
-scenario('an error thrown for a value that was never committed is not reported', async (t, db, world) => {
+scenario("an update function's error is not reported if its input value was never committed", async (t, db, world) => {
   const other = await world.connect();
   const take = async (stock = 1): Promise<number> => {
     if (stock > 0) return stock - 1;
@@ -62,23 +68,26 @@ scenario('an error thrown for a value that was never committed is not reported',
   t.like(await Promise.all([db.update('k', take), db.update('k', take)]), [{ value: 9 }, { value: 8 }]);
 });
 
-scenario('slow functions run once each until the deadline, and the rest fail definitely', async (t, db, world) => {
-  const slow = (n = 0): Promise<number> => world.sleep(11).then(() => n + 1);
-  const outcomes = await Promise.all(
-    Array.from({ length: 600 }, () =>
-      db.update('k', slow, { attempts: 1 }).then(
-        () => 'ok',
-        (error: unknown) => (error as FulcrumError).code,
+scenario(
+  'slow update functions run once each until the deadline, and the remaining updates fail without effect',
+  async (t, db, world) => {
+    const slow = (n = 0): Promise<number> => world.sleep(11).then(() => n + 1);
+    const outcomes = await Promise.all(
+      Array.from({ length: 600 }, () =>
+        db.update('k', slow, { attempts: 1 }).then(
+          () => 'ok',
+          (error: unknown) => (error as FulcrumError).code,
+        ),
       ),
-    ),
-  );
-  const done = outcomes.indexOf('TIMEOUT');
-  t.deepEqual(new Set(outcomes), new Set(['ok', 'TIMEOUT']));
-  t.true(done > 400, `${done} succeeded`);
-  t.is((await db.get('k')).value, done);
-});
+    );
+    const done = outcomes.indexOf('TIMEOUT');
+    t.deepEqual(new Set(outcomes), new Set(['ok', 'TIMEOUT']));
+    t.true(done > 400, `${done} succeeded`);
+    t.is((await db.get('k')).value, done);
+  },
+);
 
-scenario('functions that hang time out alone', async (t, db) => {
+scenario('an update function that hangs times out without failing other updates', async (t, db) => {
   await Promise.all([
     db.update('k', append('a')),
     fails(t, db.update('k', hang), 'TIMEOUT'),
@@ -88,13 +97,13 @@ scenario('functions that hang time out alone', async (t, db) => {
   t.deepEqual((await db.get('k')).value, ['a', 'b']);
 });
 
-scenario('a slow function that was overtaken runs again on the newer value', async (t, db, world) => {
+scenario('a slow update function runs again if the value changed while it was running', async (t, db, world) => {
   const slow = db.update<string[]>('k', (list) => world.sleep(1_000).then(() => append('slow')(list)));
   await db.update('k', append('urgent'), { timeoutMs: 500 });
   t.like(await slow, { value: ['urgent', 'slow'], attempts: 2 });
 });
 
-scenario('an update aborted before the write is left out of it', async (t, db) => {
+scenario('an update that is aborted early is excluded from the combined write', async (t, db) => {
   const controller = new AbortController();
   const [, error] = await Promise.all([
     db.update('k', append('a')),
@@ -148,7 +157,7 @@ scenario('each update keeps the level and TTL that its options had when it was c
   t.false((await db.get('k')).found);
 });
 
-scenario('each function runs in the async context of its caller', async (t, db) => {
+scenario('each update function runs in the async context of its caller', async (t, db) => {
   const user = new AsyncLocalStorage<string>();
   await Promise.all(
     ['a', 'b', 'c'].map((name) =>
@@ -159,7 +168,7 @@ scenario('each function runs in the async context of its caller', async (t, db) 
   t.deepEqual((await db.get('k')).value, ['a', 'b', 'c']);
 });
 
-scenario('updates beyond the limit of the client are refused', async (t, _, world) => {
+scenario("updates beyond the client's limit on pending calls are refused", async (t, _, world) => {
   const db = await world.connect(undefined, { maxInFlight: 1, maxWaiting: 1 });
   await Promise.all([
     db.update('k', increment),

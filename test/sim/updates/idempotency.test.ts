@@ -9,7 +9,7 @@ import { append, increment, SdkSimulation } from './sdk-simulation.js';
 
 const SEEDS = Number(process.env['UPDATE_SEEDS'] ?? 12);
 
-/** An increment whose first attempt loses to a write of 10 by `rival`. */
+/** An increment whose first attempt conflicts, because the `rival` client sets the key to 10 in the meantime. */
 function contended(rival: Client, key: string): (n?: number) => Promise<number> {
   return async (n) => {
     if (n === undefined) await rival.put(key, 10);
@@ -17,28 +17,30 @@ function contended(rival: Client, key: string): (n?: number) => Promise<number> 
   };
 }
 
-test.serial('a repeated update is replayed, whatever its function does the second time', (t) =>
-  new SdkSimulation().run(async (world) => {
-    const [a, b, options] = [await world.connect(), await world.connect(), { opId: 'x'.repeat(255) }];
-    const { version, receipt } = await a.update('k', contended(b, 'k'), options);
-    t.false(receipt.replayed);
-    for (const change of [increment, () => undefined, () => Promise.reject(new Error('already paid'))]) {
-      t.like(await b.update<number>('k', change, options), {
-        changed: true,
-        value: 11,
-        version,
-        receipt: { replayed: true },
-      });
-    }
-    // More writes than the key's own window remembers.
-    for (let i = 0; i < 40; i += 1) await a.update('k', increment);
-    t.like(await b.update('k', increment, options), { changed: true, value: undefined, version });
-    t.like(await b.resolve('k', options.opId), { key: 'k', outcome: 'applied', version });
-    t.is((await b.get('k')).value, 51);
-  }),
+test.serial(
+  'an update repeated with the same opId returns its first result, whatever its function does the second time',
+  (t) =>
+    new SdkSimulation().run(async (world) => {
+      const [a, b, options] = [await world.connect(), await world.connect(), { opId: 'x'.repeat(255) }];
+      const { version, receipt } = await a.update('k', contended(b, 'k'), options);
+      t.false(receipt.replayed);
+      for (const change of [increment, () => undefined, () => Promise.reject(new Error('already paid'))]) {
+        t.like(await b.update<number>('k', change, options), {
+          changed: true,
+          value: 11,
+          version,
+          receipt: { replayed: true },
+        });
+      }
+      // Write often enough to evict the update from the key's list of recent operations.
+      for (let i = 0; i < 40; i += 1) await a.update('k', increment);
+      t.like(await b.update('k', increment, options), { changed: true, value: undefined, version });
+      t.like(await b.resolve('k', options.opId), { key: 'k', outcome: 'applied', version });
+      t.is((await b.get('k')).value, 51);
+    }),
 );
 
-test.serial('a function that throws or changes nothing leaves the opId usable', (t) =>
+test.serial('an update whose function throws or changes nothing does not use up its opId', (t) =>
   new SdkSimulation().run(async (world) => {
     const [db, options] = [await world.connect(), { opId: 'x' }];
     await t.throwsAsync(
@@ -75,7 +77,7 @@ test.serial('the names stored for an opId never change between SDK versions', (t
   }),
 );
 
-test.serial('a collection replays the value of the first call through its schema', (t) =>
+test.serial("a repeated collection update returns the first call's value, parsed by the collection's schema", (t) =>
   new SdkSimulation().run(async (world) => {
     const counts = (await world.connect()).collection('c/', z.string().transform(Number));
     for (const replayed of [false, true]) {
@@ -128,52 +130,57 @@ async function injectFaults(world: SdkSimulation): Promise<void> {
 
 for (let seed = 1; seed <= SEEDS; seed += 1) {
   const policy = (['PC/EC', 'PC/EL', 'PA/EC', 'PA/EL'] as const)[seed % 4];
-  test.serial(`seed ${seed}, ${policy}: under faults, updates apply at most once and every answer is true`, (t) =>
-    new SdkSimulation(seed, policy).run(async (world) => {
-      const { random, cluster } = world;
-      const lossy = (): number => (random.chance(0.03) ? Infinity : random.around(random.chance(0.05) ? 200 : 1));
-      const clients = await Promise.all([1, 2, 3].map(() => world.connect(lossy, { attemptTimeoutMs: 150 })));
-      const [applied, notApplied] = [new Set<string>(), new Set<string>()];
-      const send = async (db: Client, id: string, opId?: string): Promise<void> => {
-        try {
-          const { value } = await db.update('k', append(id), { opId, timeoutMs: random.pick([40, 400, 5_000]) });
-          if (value !== undefined) t.is(value.indexOf(id), value.length - 1);
-          applied.add(id);
-        } catch (error) {
-          if (!(error instanceof FulcrumError)) throw error;
-          if (error.definite && opId === undefined) notApplied.add(id);
-          else if (random.chance(0.3)) await resolve(db, id, error.operation ?? opId!);
-        }
-      };
-      const resolve = async (db: Client, id: string, operation: string): Promise<void> => {
-        const resolution = await db.resolve('k', operation).catch(() => undefined);
-        if (resolution?.outcome === 'applied') applied.add(id);
-        if (resolution?.outcome === 'notApplied') notApplied.add(id);
-      };
-      const opIds = Array.from({ length: 15 }, (_, index) => `op${index}`);
-      Object.assign(cluster.network.options, { delayMs: 1, drop: 0.01, duplicate: 0.02 });
-      const work = opIds.map(async (id) => {
-        await world.sleep(random.below(2_000));
-        const one = random.pick(clients);
-        await Promise.all([...clients.map((db) => send(db, id, id)), ...[1, 2, 3].map((n) => send(one, `${id}.${n}`))]);
-      });
-      await Promise.all([injectFaults(world), ...work]);
-      cluster.network.options.drop = 0;
-      await world.sleep(6_000);
-      const db = await world.connect();
-      for (const id of opIds) await send(db, id, id);
-      for (const id of opIds) await resolve(db, id, id);
-      const list = (await db.update('k', append('end'))).value!;
-      t.deepEqual(list, [...new Set(list)]);
-      t.deepEqual(
-        [...applied].filter((id) => !list.includes(id)),
-        [],
-      );
-      t.deepEqual(
-        list.filter((id) => notApplied.has(id)),
-        [],
-      );
-      t.true(opIds.some((id) => applied.has(id)));
-    }),
+  test.serial(
+    `seed ${seed}, ${policy}: under faults, updates apply at most once and report their outcome correctly`,
+    (t) =>
+      new SdkSimulation(seed, policy).run(async (world) => {
+        const { random, cluster } = world;
+        const lossy = (): number => (random.chance(0.03) ? Infinity : random.around(random.chance(0.05) ? 200 : 1));
+        const clients = await Promise.all([1, 2, 3].map(() => world.connect(lossy, { attemptTimeoutMs: 150 })));
+        const [applied, notApplied] = [new Set<string>(), new Set<string>()];
+        const send = async (db: Client, id: string, opId?: string): Promise<void> => {
+          try {
+            const { value } = await db.update('k', append(id), { opId, timeoutMs: random.pick([40, 400, 5_000]) });
+            if (value !== undefined) t.is(value.indexOf(id), value.length - 1);
+            applied.add(id);
+          } catch (error) {
+            if (!(error instanceof FulcrumError)) throw error;
+            if (error.definite && opId === undefined) notApplied.add(id);
+            else if (random.chance(0.3)) await resolve(db, id, error.operation ?? opId!);
+          }
+        };
+        const resolve = async (db: Client, id: string, operation: string): Promise<void> => {
+          const resolution = await db.resolve('k', operation).catch(() => undefined);
+          if (resolution?.outcome === 'applied') applied.add(id);
+          if (resolution?.outcome === 'notApplied') notApplied.add(id);
+        };
+        const opIds = Array.from({ length: 15 }, (_, index) => `op${index}`);
+        Object.assign(cluster.network.options, { delayMs: 1, drop: 0.01, duplicate: 0.02 });
+        const work = opIds.map(async (id) => {
+          await world.sleep(random.below(2_000));
+          const one = random.pick(clients);
+          await Promise.all([
+            ...clients.map((db) => send(db, id, id)),
+            ...[1, 2, 3].map((n) => send(one, `${id}.${n}`)),
+          ]);
+        });
+        await Promise.all([injectFaults(world), ...work]);
+        cluster.network.options.drop = 0;
+        await world.sleep(6_000);
+        const db = await world.connect();
+        for (const id of opIds) await send(db, id, id);
+        for (const id of opIds) await resolve(db, id, id);
+        const list = (await db.update('k', append('end'))).value!;
+        t.deepEqual(list, [...new Set(list)]);
+        t.deepEqual(
+          [...applied].filter((id) => !list.includes(id)),
+          [],
+        );
+        t.deepEqual(
+          list.filter((id) => notApplied.has(id)),
+          [],
+        );
+        t.true(opIds.some((id) => applied.has(id)));
+      }),
   );
 }

@@ -1,4 +1,4 @@
-/** Real SDK clients against three simulated nodes, in virtual time. */
+/** Runs real SDK clients against three simulated nodes, in simulated time. */
 import { setImmediate as flushPromises } from 'node:timers/promises';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
 import type { Client } from '../../../src/client/client.js';
@@ -18,7 +18,7 @@ import { planOfScenario } from '../scenarios/scenario-plan.js';
 type Link = (request: Request, direction: 'request' | 'reply') => number;
 
 class ClientClock extends FakeClock {
-  /** Promises need flushing only after client code has run. */
+  /** Set when client code has run. Only then must the simulation yield so that pending promise callbacks can run. */
   hasFired = true;
 
   constructor(private readonly scheduler: Scheduler) {

@@ -9,7 +9,7 @@ interface Setup {
   readonly cluster: WatchedCluster;
   readonly from: Client;
   readonly copied: Set<string>;
-  /** Runs a copy from the saved cursor. `beforePut` injects faults. */
+  /** Copies keys from the source cluster, resuming at the saved cursor. `beforePut` injects faults. */
   readonly copy: (beforePut?: (key: string) => unknown) => Promise<void>;
 }
 
@@ -33,7 +33,7 @@ async function setUp(): Promise<Setup> {
   return { cluster, from, copied, copy };
 }
 
-test('a copy waits through a three-minute outage of the source', async (t) => {
+test('copying keys survives a three-minute outage of the source cluster', async (t) => {
   const { cluster, copied, copy } = await setUp();
   const running = copy((key) => key === KEYS[0] && cluster.partitionAll());
   await cluster.pass(180_000);
