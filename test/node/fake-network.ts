@@ -70,7 +70,7 @@ export class FakeNetwork {
       [b, a],
     ] as const) {
       if (!this.#links.delete(`${from} ${to}`)) continue;
-      this.#members.get(from)!.receiver!.down(to, 'cut by the test');
+      this.#members.get(from)!.receiver!.down(to, 'the test disconnected this link');
     }
   }
 

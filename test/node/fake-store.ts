@@ -102,7 +102,7 @@ export class FakeStore implements LoggedStore {
     return Promise.resolve();
   }
 
-  /** Completes the held operations in the next event loop iteration. */
+  /** Lets the reads and writes that the test has paused complete in the next event loop iteration. */
   release(): void {
     const held = this.#held;
     this.#held = [];

@@ -14,7 +14,7 @@ export class RecordingSink implements ReplySink {
     this.heard.push({ token, from, reply });
   }
 
-  /** The answers as `token from kind`, in order. */
+  /** The received replies in order, each formatted as `<token> <sender> <kind>`. */
   get lines(): string[] {
     return this.heard.map(({ token, from, reply }) => `${token} ${from} ${reply.kind}`);
   }

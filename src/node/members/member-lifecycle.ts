@@ -233,15 +233,15 @@ export class MemberLifecycle {
     const { silent, voters, isWaiting, spoken } = this.#reports;
     const doubt = (this.#isSeated ? undefined : memory.doubt) ?? this.#reports.doubt;
     if (isLearning(this.seats, this.seat))
-      return this.#enter('learning', memory.doubt ?? 'it restarted before recovery had finished');
+      return this.#enter('learning', memory.doubt ?? 'the node restarted before recovery had finished');
     if (doubt !== undefined) return this.#replaceWalId(doubt);
     if ((this.seats.logs[tools.self.node] ?? this.#log) !== this.#log)
-      return this.#replaceWalId('the cluster has a different write-ahead log registered for it');
+      return this.#replaceWalId('the cluster has a different write-ahead log registered for the node');
     if (!this.#membership.hasKeys && spoken.length > 0) return this.#enter('catching up');
     if (isWaiting) return;
     if (silent.length > 0) {
       if (ring.hasMajorities(this.seat.node, voters))
-        return this.#replaceWalId(`${silent.join(', ')} did not respond to verify its write-ahead log`);
+        return this.#replaceWalId(`${silent.join(', ')} did not respond to verify the node's write-ahead log`);
       if (!this.#isTrusted) return;
       tools.log.warn({ silent }, 'Some peers did not respond to verify the write-ahead log; trusting the local disk');
     }
@@ -342,7 +342,7 @@ export class MemberLifecycle {
         this.#reports.begin();
         this.#poll();
         this.#deps.onSeats();
-        if (this.votes && this.#membership.isLost) this.#deps.onDoubt('an operator declared its data lost');
+        if (this.votes && this.#membership.isLost) this.#deps.onDoubt("an operator declared this node's data lost");
       }
       done();
     });

@@ -35,7 +35,10 @@ export class PeerClocks {
     if (!isOff) this.#off.delete(peer);
     else if (!this.#off.has(peer)) {
       this.#off.add(peer);
-      this.#log.warn({ peer, offsetMs: Math.round(clockOffsetMs) }, 'clocks differ: beyond 500 ms ballots are refused');
+      this.#log.warn(
+        { peer, offsetMs: Math.round(clockOffsetMs) },
+        'the local and peer clocks differ; writes are rejected if the offset exceeds 500 ms',
+      );
     }
   }
 

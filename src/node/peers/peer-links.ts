@@ -301,7 +301,7 @@ export class PeerLinks implements LinkReceiver {
       if (nowMs - Math.max(peer.lastHeardMs, peer.resetAtMs) < RESET_AFTER_MS) continue;
       this.#options.log.warn(
         { peer: peer.id, silentMs: Math.round(nowMs - peer.lastHeardMs) },
-        'link is silent, dialling again',
+        'the peer has stopped responding; reconnecting',
       );
       peer.resetAtMs = nowMs;
       transport.reset(peer.id);

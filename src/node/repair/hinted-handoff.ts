@@ -116,7 +116,7 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
     };
     this.#read(target, hint, (error, kept) => {
       if (error !== null) {
-        tools.log.warn({ error: error.message }, 'a hint cannot be read');
+        tools.log.warn({ error: error.message }, 'could not read a write stored for hinted handoff');
         ended(false);
       } else if (kept === undefined) ended(true);
       else this.parts.mender.handOff(target, kept.key, kept, ended);
@@ -135,7 +135,8 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
   #load(after: string): void {
     this.parts.store.notes('hint', '', after, PAGE, (error, notes) => {
       if (this.isStopped) return;
-      if (error !== null) this.parts.tools.log.warn({ error: error.message }, 'hints cannot be read');
+      if (error !== null)
+        this.parts.tools.log.warn({ error: error.message }, 'could not load the writes stored for hinted handoff');
       for (const { bytes } of notes) {
         const kept = this.#unpacked(bytes);
         if (kept !== undefined) this.#index.add(kept.target, { ...kept, bytes: bytes.length });

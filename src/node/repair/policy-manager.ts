@@ -143,7 +143,8 @@ export class PolicyManager {
    * already started. Returns the repair's progress.
    */
   barrier(epoch: number): RepairReply {
-    if (epoch !== this.#state.epoch) return { kind: 'declined', reason: `this node is at epoch ${this.#state.epoch}` };
+    if (epoch !== this.#state.epoch)
+      return { kind: 'declined', reason: `this node is at policy epoch ${this.#state.epoch}` };
     if (this.#barrier?.epoch !== epoch) this.#beginBarrier(epoch);
     const barrier = this.#barrier!;
     return { kind: 'barrier', done: barrier.done, permille: this.#permille(barrier), keys: barrier.keys };

@@ -37,7 +37,7 @@ export class ClientAdmission {
     this.#others = new TokenBucket(limit);
   }
 
-  /** Number of clients that have their own bucket. */
+  /** Number of clients that have their own token bucket for rate limiting. */
   get clients(): number {
     return this.#buckets.size;
   }
@@ -87,7 +87,10 @@ export class LimitedKv implements Kv {
   readonly #kv: Kv;
   readonly #clock: Clock;
   readonly #admission: ClientAdmission | undefined;
-  /** Estimates large-write throughput. Its threshold is the SDK's in-flight limit, so one client can reach it. */
+  /**
+   * Estimates the throughput of large writes while the node is busy. The threshold for busy is the SDK's limit on bytes
+   * in flight, so a single client is enough to start measuring.
+   */
   readonly #pace = new ThroughputEstimator(LARGE_IN_FLIGHT_BYTES);
 
   /** Omit `limit` to disable rate limiting. */

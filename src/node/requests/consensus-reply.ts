@@ -10,9 +10,9 @@ import { serverMicros, unreachableOf, type CoordinatorContext } from './coordina
 
 /** Replication status of a committed write. Replica sets are bitmasks in ring order. */
 interface Holders {
-  /** Replicas that accepted the write's own ballot. */
+  /** Bitmask of the replicas that accepted exactly this write. */
   readonly accepted: number;
-  /** Replicas that accepted the write's ballot or a later one. */
+  /** Bitmask of the replicas that have this write or a later one. */
   readonly acknowledged: number;
   readonly rounds: number;
   readonly degraded: boolean;
@@ -25,7 +25,8 @@ export function receiptOf(
   { accepted, acknowledged, rounds, degraded }: Holders,
 ): ReceiptShape {
   const { operation, name } = pending.request;
-  // A last-writer-wins write guarantees only `quorum`, even on the slow path (docs/protocol.md rules 11 and 12).
+  // A last-writer-wins write, or a write that follows one, is not linearizable even if it went through consensus
+  // (docs/protocol.md rules 11 and 12).
   const guarantee: Guarantee = weak || operation.form === 'latency' ? 'quorum' : 'linearizable';
   return pending.receipt(shapes, {
     guarantee,

@@ -30,9 +30,12 @@ export interface CoordinatorContext {
   readonly shapes: ReceiptShapes;
   readonly log: Log;
   readonly calls: CallsInProgress;
-  /** Batches the writes to keys that this node owns. */
+  /** Batches the writes to keys that this node owns, meaning that it can write them in one round trip. */
   readonly ownerWrites: {
-    /** Adds a write to the batch. Returns false, without applying it, if it needs the per-key path. */
+    /**
+     * Adds a write to the current batch. Returns false, without applying the write, if it must be executed
+     * individually.
+     */
     take(pending: PendingRequest<MutateRequest>): boolean;
   };
   /** Starts timing a write for the live statistics. Returns undefined if the write is not sampled. */
@@ -112,8 +115,8 @@ export function sendToReplicas(
 }
 
 /**
- * Builds the accept that copies an existing record to a replica (docs/protocol.md rule 16). The ballot is its own
- * precedent, so a future-dated record passes the clock skew check.
+ * Builds the Paxos accept message that copies an existing record to a replica (docs/protocol.md rule 16). `precedent`
+ * shows that the ballot already exists, so a future-dated record is not rejected for clock skew.
  */
 export function repairAccept(clock: Clock, key: string, ballot: Ballot, state: State): AcceptMessage {
   return { kind: 'accept', key, ballot, state, precedent: precedentOf(ballot, clock.physicalMicros()) };

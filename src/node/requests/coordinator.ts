@@ -76,7 +76,7 @@ export class Coordinator {
     return isConsensus(this.#policy, level) || isReserved(key);
   }
 
-  /** Tries to add the write to the current batch. Returns false if it needs the per-key path. */
+  /** Tries to add the write to the current batch. Returns false if the write must be executed individually. */
   #tryBatch(pending: PendingRequest<MutateRequest>, rounds: CoordinatorContext['ownerWrites']): boolean {
     return !this.#tools.queue.isBusy(pending.key) && rounds.take(pending);
   }

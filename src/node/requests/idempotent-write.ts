@@ -1,6 +1,6 @@
 /**
- * Executes a write that has an idempotency key (docs/protocol.md rule 20). It creates an idempotency record (a
- * `IdempotencyRecord`), runs the write with the operation ID in that record, and stores the outcome there.
+ * Executes a write at most once per idempotency key (docs/protocol.md rule 20). It stores a record that maps the
+ * idempotency key to an operation ID, runs the write under that ID, and saves the outcome in the record.
  */
 import { NO_BALLOT, type Ballot } from '../../core/register/ballot.js';
 import {
@@ -27,7 +27,7 @@ export class IdempotentWrite {
   readonly #pending: PendingRequest<MutateRequest>;
   readonly #name: string;
   readonly #claimKey: string;
-  /** Whether this call created the idempotency record and has seen no other executor register in it. */
+  /** Whether this call created the idempotency record and has seen no other attempt with the same idempotency key. */
   #creator = false;
   #claimVersion: Version | undefined;
 
@@ -101,7 +101,8 @@ export class IdempotentWrite {
   }
 
   /**
-   * Handles an existing idempotency record: replays its outcome, or registers as another executor and runs the write.
+   * Handles an existing idempotency record. Replies with its saved outcome if it has one; otherwise marks it as shared
+   * by several attempts and runs the write.
    */
   #join(claim: IdempotencyRecord | undefined, version: Version): void {
     this.#creator = false;
@@ -140,7 +141,8 @@ export class IdempotentWrite {
     const { mint, clock } = this.#tools;
     const operation: Ballot = mint.mint(this.#pending.key, clock.physicalMicros(), floor);
     const again = { ...claim, operation };
-    // The compare-and-set fails if another executor has registered, which keeps the operation ID fixed for it.
+    // Store the new operation ID with a compare-and-set, which fails if a concurrent attempt has started using the old
+    // ID.
     this.#write(again, this.#claimVersion, (reply) => {
       if (reply.kind === 'mutated') this.#execute(again);
       else this.#afterRefusal(reply);

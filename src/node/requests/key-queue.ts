@@ -1,6 +1,6 @@
 /**
- * Allows one slow-path round per key at a time, because concurrent prepares would preempt each other. Writes that queue
- * up in the meantime are combined into one round (docs/protocol.md rule 13).
+ * Allows one two-phase Paxos round per key at a time, because concurrent rounds would preempt each other. Writes that
+ * queue up in the meantime are combined into one round (docs/protocol.md rule 13).
  */
 
 export interface QueuedCall {

@@ -1,4 +1,7 @@
-/** Lists local keys and conflicts. Each listing reserves the maximum page size with admission control first. */
+/**
+ * Lists this node's keys and write conflicts. Each request first reserves memory for a full page, and is rejected if
+ * the node is overloaded.
+ */
 import { LIST_BATCH_MAX, LISTED_BYTES_MAX } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { Micros } from '../../core/register/ballot.js';
@@ -10,14 +13,14 @@ import type { Done, Store } from '../../ports/store.js';
 import type { Admission } from './load-shedding.js';
 import * as refusals from '../../core/refusals.js';
 
-/** The admission account that all conflict listings share. */
+/** For load shedding, all requests that list conflicts count as one connection with this name. */
 const OPERATORS = 'operators';
 
 interface ListDeps {
   readonly store: Store;
   readonly admission: Admission;
   readonly node: {
-    /** Returns the time used for expiry decisions. */
+    /** Returns the current time for deciding whether a value has expired. */
     readonly now: () => Micros;
     readonly epochs: Epochs;
   };
@@ -67,7 +70,7 @@ function withoutExpired({ store, node }: ListDeps, range: KeyRange, page: KeyPag
   });
 }
 
-/** Lists one page of this node's conflict ledger. */
+/** Lists one page of the writes that this node discarded in conflicts. */
 export function listLocalConflicts(
   admission: Admission,
   list: AdminService['conflicts'],

@@ -13,7 +13,7 @@ import { RequestBatch, type Row } from './request-batch.js';
 import type { CoordinatorContext } from './coordinator-context.js';
 
 interface LwwRow extends Row<MutateRequest> {
-  /** The locally accepted ballot that the write replaced. */
+  /** The ballot of the local record that this write replaced. */
   readonly base: Ballot;
 }
 

@@ -1,4 +1,7 @@
-/** Coordinates one last-writer-wins (LWW) write, with hinted handoff if it is degraded (docs/protocol.md rule 11). */
+/**
+ * Coordinates one last-writer-wins (LWW) write, with hinted handoff if too few replicas are reachable for its
+ * consistency level (docs/protocol.md rule 11).
+ */
 import type { Ballot } from '../../core/register/ballot.js';
 import { CLOCK_BOUND_MS, HINT_WAIT_MS } from '../../core/defaults.js';
 import { countBits, majority, replicasIn } from '../../core/level.js';
@@ -29,7 +32,7 @@ export interface Hinting {
 }
 
 interface LwwPlan {
-  /** Durable copies to wait for. */
+  /** Number of replicas that must have the write on disk before it is acknowledged. */
   readonly required: number;
   readonly degraded: boolean;
 }
@@ -43,11 +46,13 @@ export class LwwCall implements ReplySink, Ticking {
   /** Bitmask of the replicas for which a fallback node has stored a hint. */
   #hintedMask = 0;
   #hintsAwaited = 0;
-  /** Deadline for hint acknowledgements, set once enough replicas have replied. */
+  /**
+   * When to stop waiting for fallback nodes to store hinted copies of the write. Set once enough replicas have replied.
+   */
   #finishByMs = Infinity;
   /** The reason to report if the write fails. */
   #refusal = 'too few replicas accepted the write';
-  /** Whether the write has moved to the slow path. */
+  /** Whether the write is being retried with two-phase consensus. */
   #isOnSlowPath = false;
 
   constructor(tools: CoordinatorContext, pending: PendingRequest<MutateRequest>, plan: LwwPlan, hinting: Hinting) {
@@ -83,8 +88,9 @@ export class LwwCall implements ReplySink, Ticking {
   }
 
   /**
-   * Whether the write lost to a future-dated record from a fast clock, and a majority is reachable. All LWW writes
-   * would lose until that time, so the slow path is used to order this one after the record.
+   * Whether the write lost to a future-dated record while a majority is reachable. Every last-writer-wins write would
+   * lose until the record's timestamp passes, so the caller retries with consensus, which orders the write after that
+   * record.
    */
   #lostToFutureRecord(reply: PeerAnswer): boolean {
     return (
@@ -120,7 +126,7 @@ export class LwwCall implements ReplySink, Ticking {
     }
   }
 
-  /** Retries the same operation on the slow path, which needs a majority. */
+  /** Retries the write with two-phase consensus, which needs a majority of replicas. */
   #prepareInstead(): void {
     this.#isOnSlowPath = true;
     this.#tools.calls.ends(this);

@@ -11,10 +11,13 @@ import type { QueuedCall } from './key-queue.js';
 import { catchUp, SlowPath } from './slow-path.js';
 import type { Ticking, CoordinatorContext } from './coordinator-context.js';
 
-/** One of the requests that share a round. */
+/** One of the write requests that are combined into a single consensus round. */
 interface Member {
   readonly pending: PendingRequest<MutateRequest>;
-  /** Whether a PA policy has lowered the requested level to a majority, because a replica is unreachable. */
+  /**
+   * Whether the policy favours availability and has lowered the consistency level from ALL to a majority, because a
+   * replica is unreachable.
+   */
   readonly degraded: boolean;
   /** Whether an earlier attempt on this node may have applied the write. */
   readonly mayHaveApplied: boolean;
@@ -25,7 +28,7 @@ export class MutationCall implements QueuedCall, Ticking {
   readonly #key: string;
   readonly #homes: readonly string[];
   #members: readonly Member[];
-  /** Set once the call has left the key's queue and starts proposing. */
+  /** The running consensus round. Undefined while this call waits behind other operations on the key. */
   #path: SlowPath | undefined;
 
   constructor(tools: CoordinatorContext, member: Member) {
@@ -39,7 +42,7 @@ export class MutationCall implements QueuedCall, Ticking {
     return this.#members.length === 0;
   }
 
-  /** Queues the call behind other slow-path operations on the key. */
+  /** Queues this call behind other consensus rounds on the same key. */
   start(): void {
     this.#tools.calls.begins(this);
     this.#tools.queue.join(this.#key, this);
@@ -70,13 +73,17 @@ export class MutationCall implements QueuedCall, Ticking {
     if (late.length === 0) return;
     const everyone = this.#members.every(({ pending }) => pending.isAnswered || nowMs >= pending.deadlineMs);
     if (this.#path === undefined) this.#failExpired(late);
-    // If the write is committed but still waiting for ALL, stopping reports it as applied with fewer copies.
+    // Stop the round if all its requests have timed out, or if a majority has committed it. A committed write at level
+    // ALL is then reported as applied on too few replicas.
     else if (everyone || this.#path.proposer.isChosen) this.#path.stop();
     // The round continues for the other requests, so the timed-out operations may still be applied.
     else for (const { pending } of late) pending.answer(refusals.late(true));
   }
 
-  /** Tries the batched owner path, which may be possible once the record is cached and the key is idle. */
+  /**
+   * Tries to move the write into a single-round-trip batch, which may be possible once the record is cached and the key
+   * is idle.
+   */
   #tryBatch({ pending, degraded, mayHaveApplied }: Member): boolean {
     const isNew = !degraded && !mayHaveApplied && pending.request.operation.form !== 'latency';
     return isNew && this.#tools.ownerWrites.take(pending);
@@ -129,7 +136,8 @@ export class MutationCall implements QueuedCall, Ticking {
     switch (outcome.kind) {
       case 'applied':
         return this.#applied(proposer, member, outcome, acknowledged);
-      // Once an accept with the write was sent, report only success or unknown (docs/protocol.md rules 6d and 7f).
+      // If an earlier attempt may have reached a replica, the write may have been applied, so report an unknown outcome
+      // instead of a failure (docs/protocol.md rules 6d and 7f).
       case 'mismatch':
         return may
           ? refusals.outcomeUnknown('an earlier attempt may have been applied')

@@ -1,7 +1,7 @@
 /**
- * Replicates a batch of writes to keys that this node owns, in one round trip (docs/protocol.md rule 6). A replica
- * whose record differs from a write's parent is sent the full state. A write that still has no majority falls back to
- * the slow path.
+ * Replicates a batch of writes in one round trip, for keys on which this node may skip the Paxos prepare phase
+ * (docs/protocol.md rule 6). A replica that lacks the key's previous state is sent the whole new record. A write that
+ * still has no majority is retried with two-phase consensus.
  */
 import { OP_WINDOW_SIZE, OPERATION_LIFETIME_MS } from '../../core/defaults.js';
 import { countBits, majority, requiredReplicas } from '../../core/level.js';
@@ -59,7 +59,10 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
 
   override onAgreed(from: string, exceptions: readonly number[]): void {
     if (exceptions.length === 0) return super.onAgreed(from, exceptions);
-    /** The keys that the peer is behind on, each with the ballot of the state that `except` sends. */
+    /**
+     * Maps each key that the peer could not update to the ballot of the record being resent, so that the same record is
+     * not sent twice.
+     */
     const behind = new Map<string, Ballot>();
     const rows = this.rowsSentTo(from);
     for (const index of exceptions) {
@@ -75,7 +78,10 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
     if (!row.isAnswered) this.#sendState(from, row, index);
   }
 
-  /** Handles a replica's reply to a full state. `token` is the row's index in that replica's frame. */
+  /**
+   * Handles a replica's reply after it was sent a whole record. `token` is the write's index in the batch sent to that
+   * replica.
+   */
   onReply(token: number, from: string, reply: PeerAnswer): void {
     const row = this.rowsSentTo(from)[token]!;
     const bit = bitOf(row, from);
@@ -120,7 +126,7 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
     else if (countBits(holding | lost) === length) this.late(row);
   }
 
-  /** Retries the same operation on the slow path (docs/protocol.md rule 6d). */
+  /** Retries the write with two-phase consensus, under the same operation ID (docs/protocol.md rule 6d). */
   protected runIndividually({ pending, write }: OwnerRow): void {
     const mayHaveApplied = write.outcome.kind === 'applied';
     new MutationCall(this.tools, { pending, degraded: false, mayHaveApplied }).start();
@@ -174,7 +180,7 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
     links.request([to], { kind: 'accept', key: pending.key, ballot, state, precedent }, this, index);
   }
 
-  /** Sends the key's latest state to a lagging replica, so that it can apply the next frame. */
+  /** Sends the key's latest state to a lagging replica, so that the replica can apply later writes on top of it. */
   #sendNewest(to: string, key: string, sent: Ballot): void {
     const { clock, links, replica } = this.tools;
     replica.newest(key, ({ accepted, state }) => {

@@ -16,9 +16,9 @@ export class PendingRequest<R extends GetRequest | MutateRequest = GetRequest | 
   /** Bitmask, in ring order, of the replicas that were unreachable when the request started. */
   unreachable = 0;
   source: Source = SELF;
-  /** Bytes reserved with admission control. */
+  /** Bytes that this request counts against the node's limit on in-flight data. */
   heldBytes = 0;
-  /** Monotonic milliseconds. */
+  /** When the request times out, in milliseconds on the monotonic clock. */
   readonly deadlineMs: number;
   #done: ((reply: Reply) => void) | undefined;
 
@@ -28,7 +28,7 @@ export class PendingRequest<R extends GetRequest | MutateRequest = GetRequest | 
     readonly level: Level,
     /** The key's replicas in ring order. */
     readonly homes: readonly string[],
-    /** Monotonic milliseconds. */
+    /** When the request arrived, in milliseconds on the monotonic clock. */
     readonly startedMs: number,
     done: (reply: Reply) => void,
   ) {
@@ -53,7 +53,7 @@ export class PendingRequest<R extends GetRequest | MutateRequest = GetRequest | 
     return this.#done === undefined;
   }
 
-  /** Builds the request's receipt from its result. */
+  /** Builds the receipt: the part of the reply that reports the consistency guarantee and which replicas answered. */
   receipt(
     shapes: ReceiptShapes,
     end: Omit<ReceiptFacts, 'operation' | 'level' | 'required' | 'unreachable'>,

@@ -21,7 +21,7 @@ interface ReadRow extends Row<GetRequest> {
   readonly record: ReplicaRecord;
 }
 
-/** Timeout multiplier for the second batch, which has no further replicas to try. */
+/** Multiplies the timeout when slow reads are retried on all replicas, because no other replica is left to try. */
 const SECOND_BATCH_TIMEOUT_FACTOR = 5;
 
 export class ReadBatch extends RequestBatch<ReadRow> {
@@ -59,14 +59,17 @@ export class ReadBatch extends RequestBatch<ReadRow> {
     if (!this.#second.take(pending)) this.runIndividually(row);
   }
 
-  /** After a mismatch, retries the read immediately instead of waiting for other replicas, which may be slow. */
+  /**
+   * Handles a replica whose record differs from the local one. Gives up on the other replicas too, so that the read is
+   * retried immediately instead of waiting for them.
+   */
   protected override except(row: ReadRow): void {
     row.lost = othersOf(row);
   }
 
   /**
-   * Assigns the reads to replicas using few frames. Replicas that cover the most keys come first, and those in slow
-   * start come last.
+   * Sends the reads to as few peers as possible. Prefers the peers that replicate the most keys, and uses recently
+   * restarted peers last.
    */
   protected send(): void {
     const { links, random, ring, self } = this.tools;
@@ -96,7 +99,7 @@ export class ReadBatch extends RequestBatch<ReadRow> {
     });
   }
 
-  /** Returns the peer that replicates the most rows still needing a replica, with those rows. */
+  /** Returns the peer that can serve the most reads that still need another replica, together with those reads. */
   #mostUseful(peers: readonly string[]): [peer: string, rows: ReadRow[]] {
     const needy = this.rows.filter((row) => this.#mayAsk(row));
     let most: [string, ReadRow[]] = ['', []];
@@ -130,7 +133,7 @@ export class ReadBatch extends RequestBatch<ReadRow> {
   }
 }
 
-/** Returns the bitmask of replicas that have not confirmed the row's ballot. */
+/** Returns the bitmask of replicas that have not confirmed having the same record as this node. */
 function othersOf({ pending, holding }: ReadRow): number {
   return (1 << pending.homes.length) - 1 - holding;
 }

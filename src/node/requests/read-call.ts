@@ -111,7 +111,8 @@ export class ReadCall implements ReplySink, Ticking {
         this.#finish();
         return;
       case 'fail':
-        // The policy or membership is changing. The slow path retries until the replicas are in the same epoch.
+        // If a replica rejected the read because the policy or membership is changing, switch to a consensus round,
+        // which retries until the replicas have the same configuration.
         if (this.#isOtherEpoch) this.#settle();
         else this.#end(refusals.unavailable(this.#shortfall()));
     }

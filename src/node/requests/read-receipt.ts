@@ -1,4 +1,4 @@
-/** Builds a read's receipt and determines which guarantee it may claim. */
+/** Builds a read's receipt, which tells the client what consistency guarantee the read achieved. */
 import type { State } from '../../core/register/state.js';
 import { countBits, majority } from '../../core/level.js';
 import type { Guarantee, ReceiptShape, ReceiptShapes } from '../../core/receipt.js';
@@ -9,7 +9,10 @@ export interface ReadPlan {
   readonly required: number;
   /** If true, the replicas must agree (docs/protocol.md rule 9). Otherwise the newest reply wins. */
   readonly consistent: boolean;
-  /** Whether a PA policy is serving the read with fewer replicas than its level requires. */
+  /**
+   * Whether the read uses fewer replicas than its consistency level requires, as a policy that favours availability
+   * allows.
+   */
   readonly degraded: boolean;
 }
 
@@ -17,7 +20,7 @@ export interface ReadPlan {
 interface Read {
   readonly state: State | null;
   readonly expired: boolean;
-  /** Replicas that have accepted the returned ballot. */
+  /** Bitmask of the replicas that hold the returned record. */
   readonly holding: number;
   readonly answered: number;
   readonly rounds: number;

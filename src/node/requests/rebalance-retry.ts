@@ -1,17 +1,23 @@
-/** Retries requests that fail during a rebalance on the key's new replicas (docs/protocol.md rule 18). */
+/**
+ * If a request fails because a rebalance is moving its key, retries it on the key's new replicas (docs/protocol.md rule
+ * 18).
+ */
 import type { ErrorDetails } from '../../core/errors.js';
 import { majority, requiredReplicas } from '../../core/level.js';
 import { isVoterOrLeaving, MEMBERSHIP_KEY } from '../../core/ring.js';
 import type { PendingRequest } from './pending-request.js';
 import { reachesMajority, type Ticking, type CoordinatorContext } from './coordinator-context.js';
 
-/** Fraction of a request's timeout that it may spend waiting. The rest is left for the retry or the error reply. */
+/**
+ * Fraction of a request's timeout that it may spend waiting for a rebalance to move its key. The rest is left for the
+ * retry or the error reply.
+ */
 const WAITING_SHARE = 0.75;
 
 /**
- * Whether the request lacks a quorum only because a replica's vote is being transferred, and enough nodes are reachable
- * to finish or undo the transfer (docs/protocol.md rule 18f). Such a request waits on the node, because the client
- * would run out of retries too early.
+ * Whether the request lacks a quorum only because a rebalance is replacing one of the key's replicas, and enough nodes
+ * are reachable to finish or undo that (docs/protocol.md rule 18f). Such a request waits on the node, because the
+ * client would run out of retries too early.
  */
 export function awaitsVoteTransfer(
   tools: CoordinatorContext,

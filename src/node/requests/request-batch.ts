@@ -1,7 +1,7 @@
 /**
  * Base class for batched requests. A batch collects the requests of one kind from one event loop iteration, sends each
  * peer one frame with the keys that it replicates, and counts one acknowledgement per frame. A request that cannot
- * reach its quorum this way falls back to the per-key path.
+ * reach its quorum this way is retried individually.
  */
 import { FRAME_BYTES_MAX, FRAME_OPERATIONS_MAX, LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import { countBits } from '../../core/level.js';
@@ -19,7 +19,10 @@ export interface Row<R extends GetRequest | MutateRequest = GetRequest | MutateR
   readonly pending: PendingRequest<R>;
   /** Number of replicas that must acknowledge the request. */
   readonly required: number;
-  /** Receipt flags. `weak`: the state is from a last-writer-wins write. `decided`: conditional or idempotent write. */
+  /**
+   * `weak` is true if the key's state came from a last-writer-wins write. `decided` is true if the request is a
+   * conditional write or has an idempotency key.
+   */
   readonly weak: boolean;
   readonly decided: boolean;
   /** Replicas that have acknowledged the request. */
@@ -29,7 +32,10 @@ export interface Row<R extends GetRequest | MutateRequest = GetRequest | MutateR
   isAnswered: boolean;
 }
 
-/** Size of the receipt cache, enough for the six possible orders of three replicas. */
+/**
+ * Maximum number of receipts that a batch caches for reuse. Receipts differ by replica order, and three replicas have
+ * six orders.
+ */
 const RECEIPTS_KEPT = 8;
 
 export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking {
@@ -38,13 +44,13 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
   protected readonly rows: R[] = [];
   /** The write that was sampled for latency statistics. A batch has at most one. */
   protected timed: SampledWrite | undefined;
-  /** The rows sent to each peer, in frame order. */
+  /** The requests sent to each peer, in the order sent. */
   readonly #asked = new Map<string, readonly R[]>();
   #bytes = 0;
   #unanswered = 0;
   readonly #ringVersion: number;
   #endsMs = Infinity;
-  /** Receipts built during the current `decide` pass, for reuse by similar rows. */
+  /** Receipts built for the replies being sent, cached so that requests with the same outcome share one object. */
   #receipts: { readonly row: R; readonly receipt: ReceiptShape }[] = [];
 
   /** `bulk` marks a batch of large values, which use a separate stream. */
@@ -56,13 +62,13 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
     tools.clock.defer(() => this.close());
   }
 
-  /** Adds a request to the batch. Returns false, without applying it, if it needs the per-key path. */
+  /** Adds a request to the batch. Returns false, without applying the request, if it must be executed individually. */
   abstract take(pending: R['pending']): boolean;
 
   /** Sends the batch to the other replicas. */
   protected abstract send(): void;
 
-  /** Builds the reply for a row that has enough acknowledgements. */
+  /** Builds the reply to a request that enough replicas have acknowledged. */
   protected abstract reply(row: R): Reply;
 
   protected abstract receiptOf(row: R): ReceiptShape;
@@ -115,14 +121,14 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
     return this.tools.patienceMs();
   }
 
-  /** Returns the rows sent to a peer, in frame order. */
+  /** Returns the requests of this batch that were sent to a peer, in the order sent. */
   protected rowsSentTo(peer: string): readonly R[] {
     return this.#asked.get(peer) ?? [];
   }
 
   /**
-   * Sends each peer its rows. Peers that get every row share one encoded frame. A peer counts as lost if its link is
-   * down or full, and all peers do if the ring has changed since the batch was opened.
+   * Sends each peer its share of the batch. Peers that get every request share one encoded frame. A peer is treated as
+   * unreachable if its link is down or full, and all peers are if the hash ring has changed since the batch was opened.
    */
   protected ask(asked: ReadonlyMap<string, readonly R[]>, frameOf: (rows: readonly R[]) => FrameFactory): void {
     const { links, ring } = this.tools;
@@ -157,7 +163,10 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
     });
   }
 
-  /** Replies to the rows that have a quorum, and moves rows that can no longer get one to the per-key path. */
+  /**
+   * Replies to the requests that have a quorum, and individually retries those that can no longer get one in this
+   * batch.
+   */
   protected decide(): void {
     if (this.#unanswered === 0) return;
     this.#receipts = [];
@@ -170,12 +179,12 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
     else if (row.pending.homes.length - countBits(row.lost) < row.required) this.fallBack(row);
   }
 
-  /** Handles a replica's rejection of one row in its frame. */
+  /** Handles a replica's rejection of one request in the batch. */
   protected except(row: R, from: string, _index: number): void {
     row.lost |= bitOf(row, from);
   }
 
-  /** Handles a row whose replicas have not replied within the attempt timeout. */
+  /** Handles a request whose replicas have not replied within the attempt timeout. */
   protected slow(row: R): void {
     this.fallBack(row);
   }
@@ -199,7 +208,9 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
     this.#unanswered -= 1;
   }
 
-  /** Returns the row's receipt, reusing an earlier row's if it would be identical. */
+  /**
+   * Returns the receipt (the consistency report) for a request, reusing an earlier request's if it would be identical.
+   */
   protected receipt(row: R): ReceiptShape {
     for (const made of this.#receipts) if (isAlike(made.row, row)) return made.receipt;
     const receipt = this.receiptOf(row);
@@ -220,13 +231,16 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
   }
 }
 
-/** Returns the replica's bit in the row's bitmasks, or 0 if it does not replicate the key. */
+/**
+ * Returns the bit that represents the node in the request's replica bitmasks, or 0 if the node does not replicate the
+ * key.
+ */
 export function bitOf({ pending: { homes } }: Row, replica: string): number {
   const place = homes.indexOf(replica);
   return place < 0 ? 0 : 1 << place;
 }
 
-/** Whether two rows would get identical receipts. */
+/** Whether two requests in a batch would get identical receipts, so that they can share one object. */
 function isAlike(a: Row, b: Row): boolean {
   return (
     a.holding === b.holding &&
@@ -240,8 +254,8 @@ function isAlike(a: Row, b: Row): boolean {
 }
 
 /**
- * Holds the open batch of one request kind. A batch never mixes replica counts, or large and small values. Only one is
- * open at a time, so that frames reach the WAL in the order in which their rows were applied.
+ * Groups requests of one kind into batches. A batch never mixes replica counts, or large and small values. Only one
+ * batch is open at a time, so that writes reach the WAL in the order in which they were applied.
  */
 export class RequestBatcher<R extends Row> {
   #round: RequestBatch<R> | undefined;
@@ -249,7 +263,7 @@ export class RequestBatcher<R extends Row> {
 
   constructor(private readonly begin: (replicas: number, bulk: boolean) => RequestBatch<R>) {}
 
-  /** Adds a request to a batch. Returns false, without applying it, if it needs the per-key path. */
+  /** Adds a request to a batch. Returns false, without applying the request, if it must be executed individually. */
   take(pending: R['pending']): boolean {
     const bulk = sizeOf(pending.request) > LARGE_VALUE_BYTES;
     const replicas = pending.homes.length;

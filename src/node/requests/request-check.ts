@@ -18,7 +18,7 @@ export interface NodeClock {
 
 export interface Source {
   readonly origin: Origin;
-  /** The admission account to charge: the client's connection or the peer's ID. */
+  /** The client connection or peer ID whose in-flight limit the request counts against. */
   readonly connection: string;
 }
 

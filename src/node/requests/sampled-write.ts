@@ -25,7 +25,10 @@ export class SampledWrite implements ReplySink {
     private readonly onDone: (done: SampledWrite) => void,
   ) {}
 
-  /** Wraps `inner` to time the replies to an accept with this ballot. Discards the timings of earlier attempts. */
+  /**
+   * Wraps the reply handler `inner` to time each replica's reply to the write with this ballot. Discards the timings of
+   * earlier attempts.
+   */
   around(inner: ReplySink, token: number, ballot: Ballot): ReplySink {
     this.#inner = inner;
     this.#token = token;

@@ -1,6 +1,7 @@
 /**
  * Runs two-phase consensus (prepare, then accept) for one key, with timeouts and backoff (docs/protocol.md rule 7).
- * Without operations it is an identity round, which makes the replicas agree on the current state (rules 9, 16 and 19).
+ * With no operations to apply, the round rewrites the current value so that the replicas agree on it (rules 9, 16 and
+ * 19).
  */
 import { exponentialBackoffMs } from '../../core/backoff.js';
 import {
@@ -28,7 +29,7 @@ type Proposed = 'mayHaveApplied' | 'waitForAll' | 'seed' | 'mustHear' | 'promise
 interface SlowPathPlan extends Pick<ProposerOptions, Proposed> {
   readonly key: string;
   readonly homes: readonly string[];
-  /** Monotonic milliseconds. */
+  /** When the consensus round times out, in milliseconds on the monotonic clock. */
   readonly deadlineMs: number;
   /** Returns the operations to propose. Called when the round reaches the head of the key's queue. */
   readonly operations?: () => readonly Operation[];
@@ -37,7 +38,7 @@ interface SlowPathPlan extends Pick<ProposerOptions, Proposed> {
 }
 
 export class SlowPath implements QueuedCall, ReplySink, Ticking {
-  /** Set by `enter`. */
+  /** The Paxos proposer for this round. Created by `enter`, when the round starts. */
   proposer!: Proposer;
   hasEnded = false;
   readonly #tools: CoordinatorContext;
@@ -49,7 +50,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
   #failures = 0;
   #wasSkewed = false;
   #pause: Timer | undefined;
-  /** Null if the write was not selected for sampling. */
+  /** Measures replica latencies for the statistics. Null if this write was not selected for sampling. */
   #timed: SampledWrite | null | undefined;
 
   /** `onEnd` receives the finished proposer, or undefined if the round timed out in the key's queue. */
@@ -187,8 +188,9 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
 }
 
 /**
- * Runs an identity round for a replica whose promise blocked a committed write at ALL. The write is never applied again
- * (docs/protocol.md rule 10). `done` receives the bitmask of replicas with that state or a later one.
+ * Brings a committed write at level ALL to a replica that rejected it after promising a higher ballot. A consensus
+ * round rewrites the current value, so the write is not applied twice (docs/protocol.md rule 10). `done` receives the
+ * bitmask of up-to-date replicas.
  */
 export function catchUp(
   tools: CoordinatorContext,

@@ -16,7 +16,10 @@ interface Passed {
 const ANONYMOUS: Identity = { name: '', grants: undefined };
 
 export class AuthorizedKv implements Kv {
-  /** The last matching prefix is tried first, because the keys in a frame usually share one. */
+  /**
+   * Caches the key prefix that authorized the last read and the last write, because consecutive requests usually share
+   * a prefix.
+   */
   readonly #passed: Partial<Record<KeyRight, Passed>> = {};
 
   constructor(
@@ -54,7 +57,9 @@ export class AuthorizedKv implements Kv {
     done({ kind: 'error', error: this.access.refusal(who, right, key)! });
   }
 
-  /** Restricts a listing to the ranges that the user may read. Other keys are neither scanned nor revealed. */
+  /**
+   * Restricts a request to list keys to the ranges that the user may read. Other keys are neither scanned nor revealed.
+   */
   #list(request: ListRequest, grants: Grants, done: (reply: Reply) => void, caller?: Caller): void {
     const [part, ...others] = readableParts(grants, request);
     if (part === undefined) return done({ kind: 'keys', ...NO_KEYS });

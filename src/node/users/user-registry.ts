@@ -38,9 +38,12 @@ import * as refusals from './auth-errors.js';
 
 /** Retry interval for the first load of the user list. Ordinary clients are rejected until it succeeds. */
 const FIRST_LOAD_RETRY_MS = 50;
-/** How often the user list is confirmed with a majority. Permission errors mention an unconfirmed list. */
+/** How often the node checks its copy of the user list with a quorum read. */
 const CONFIRM_MS = 2_000;
-/** The interval while authentication is off. The node that adds the first user may crash before announcing it. */
+/**
+ * How often the user list is reloaded while authentication is off. Polling is still needed, because the node that adds
+ * the first user may crash before announcing it.
+ */
 const OPEN_CONFIRM_MS = 30_000;
 const TIMEOUT_MS = 1_000;
 const TRIES_MAX = 5;
@@ -154,7 +157,7 @@ export class UserRegistry implements Access, UserService, UserListVersion {
   /** How long the user list has been unconfirmed, as text for an error. Undefined if it is confirmed. */
   get #since(): string | undefined {
     if (!this.#isUnconfirmed) return undefined;
-    if (this.confirmedAtMs === 0) return 'since before it was started';
+    if (this.confirmedAtMs === 0) return 'since before the node started';
     return `for ${Math.round((this.#nowMs - this.confirmedAtMs) / 1_000)} s`;
   }
 
@@ -185,10 +188,11 @@ export class UserRegistry implements Access, UserService, UserListVersion {
     const before = this.#stand;
     this.#deps.own.execute(request, (reply) => {
       if (reply.kind === 'error') return done(reply.error);
-      // Under a PA policy a minority can serve the read, but its result may be stale.
+      // A policy that favours availability lets a minority of replicas serve the read. Reject such a result, because it
+      // may be stale.
       if (reply.kind !== 'value' || reply.receipt.degraded) return done(refusals.undecided());
       this.confirmedAtMs = this.#nowMs;
-      // If the list changed during the read, it may be newer than this reply.
+      // Ignore the reply if the local user list changed during the read, because the local list may be newer.
       if (before === this.#stand) this.#found(reply);
       done(null);
     });
@@ -201,7 +205,7 @@ export class UserRegistry implements Access, UserService, UserListVersion {
       return;
     }
     const stand = parseUserSnapshot(new TextDecoder().decode(value));
-    if (stand === undefined) this.#deps.log.error({}, 'The users of the cluster cannot be read');
+    if (stand === undefined) this.#deps.log.error({}, 'The stored user list cannot be parsed');
     else if (!sameVersion(version, this.#version)) this.#use(stand, version);
   }
 
@@ -225,7 +229,7 @@ export class UserRegistry implements Access, UserService, UserListVersion {
       this.#write(stand, (reply) => {
         const isOvertaken = reply.kind === 'error' && reply.error.code === 'CONDITION_FAILED' && triesLeft > 1;
         if (isOvertaken) return this.#change(change, done, triesLeft - 1);
-        // A newer list may have been loaded during the write.
+        // Use the written user list, unless a newer one was loaded during the write.
         if (reply.kind === 'mutated' && stand.epoch > this.epoch) this.#use(stand, reply.version);
         // Reload even after an error, because the write may still have been committed.
         this.#reload();

@@ -15,9 +15,9 @@ import type { StoreBatch, StoreChange } from '../../ports/store.js';
 interface Group {
   readonly isAsked: (key: string) => boolean;
   readonly followed: Set<Subscription>;
-  /** The history position that the group has reached. */
+  /** The position in the change history that this group of watchers has reached. */
   position: number;
-  /** Whether the group has been sent a page since the last heartbeat. */
+  /** Whether these watchers have been sent any changes since the last heartbeat. */
   isTold: boolean;
 }
 
@@ -101,7 +101,8 @@ export class ChangeLog implements ChangeSource {
   #join(followed: Subscription): void {
     const { name, follower, isOver } = followed;
     if (isOver) return;
-    // Bring the group up to date first. That removes the group if all of its followers apply backpressure.
+    // Send pending changes to the existing group of watchers before joining it. Sending deletes the group if all its
+    // watchers apply backpressure, so look it up again afterwards.
     const existing = this.#groups.get(name);
     if (existing !== undefined) this.#notify(existing);
     let group = this.#groups.get(name);

@@ -4,7 +4,7 @@ import type { Level } from '../../../src/core/level.js';
 import { TestCluster } from '../test-cluster.js';
 import { isAccept } from '../fake-network.js';
 
-/** Returns the node's next per-second sample. */
+/** Returns the node's next per-second statistics sample. */
 function next(cluster: TestCluster, id: string): LiveSample {
   const samples: LiveSample[] = [];
   const onSample = (sample: LiveSample): unknown => samples.push(sample);
@@ -74,7 +74,7 @@ test('identical replicas count as fresh, and a quorum read after a write is neve
   t.like(at(counterfactual.levels, 'QUORUM').reads, { asked: 5, answered: 5, stale: 0 });
 });
 
-test('sampled reads and writes report the levels that cannot be met', (t) => {
+test('sampled reads and writes report which consistency levels could not have been met', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EL', counterfactualShare: 1 });
   const key = cluster.key('n1');
   writesOnlyHere(cluster, key, 1);
@@ -85,13 +85,13 @@ test('sampled reads and writes report the levels that cannot be met', (t) => {
   const { counterfactual } = next(cluster, 'n1');
   t.like(at(counterfactual.levels, 'QUORUM').reads, { asked: 1, answered: 1 });
   t.like(at(counterfactual.levels, 'ALL').reads, { asked: 1, answered: 0 });
-  // The first write reached all, the second only this node.
+  // The first write reached all replicas; the second reached only this node.
   t.like(at(counterfactual.levels, 'ONE').writes, { asked: 2, answered: 2 });
   t.like(at(counterfactual.levels, 'QUORUM').writes, { asked: 2, answered: 1 });
   t.like(at(counterfactual.levels, 'ALL').writes, { asked: 2, answered: 1 });
 });
 
-test('sampling does not delay the reply', (t) => {
+test('sampling a request for staleness statistics does not delay its reply', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EL', counterfactualShare: 1 });
   const key = cluster.key('n1');
   cluster.written('n1', key, 'v', 'ALL');

@@ -54,7 +54,7 @@ test('a forwarded request is counted once, on the node that received it from the
   t.deepEqual([writes(asked), writes(carriedOut)], [1, 0]);
 });
 
-test('errors are counted by code, and requests served below their level as degraded', (t) => {
+test('statistics count errors by code, and count requests served below their consistency level as degraded', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EC' });
   const key = cluster.key('n1');
   cluster.written('n1', key, 'v', 'ALL');
@@ -69,7 +69,7 @@ test('errors are counted by code, and requests served below their level as degra
   t.like(quorum.writes, { count: 0, errors: { UNAVAILABLE: 1 } });
 });
 
-test('a sample reports the state of each peer link', (t) => {
+test('live statistics report the state of each peer link', (t) => {
   const cluster = new TestCluster();
   cluster.timeline.advance(2_000);
   cluster.network.disconnect('n1', 'n3');
@@ -84,7 +84,7 @@ test('a sample reports the state of each peer link', (t) => {
   t.true(samples.at(-1)!.links[1]!.heardMsAgo! >= 6_000);
 });
 
-test('a sample reports stored hints by target node', (t) => {
+test('live statistics report the hinted handoff backlog for each target node', (t) => {
   const cluster = new TestCluster({ nodes: ['n1', 'n2', 'n3', 'n4'], replicas: 3, policy: 'PA/EL' });
   const key = cluster.key('n1', 'n2', 'n3');
   cluster.network.isolate('n3');
@@ -95,7 +95,7 @@ test('a sample reports stored hints by target node', (t) => {
   t.like(samples[0]!.hints[0], { target: 'n3', kept: 1 });
 });
 
-test('unsubscribing stops the samples and frees a subscriber slot', (t) => {
+test('unsubscribing from live statistics stops the updates and frees a subscriber slot', (t) => {
   const cluster = new TestCluster();
   const { live } = cluster.of('n1').node;
   const first = watched(cluster, 'n1');

@@ -1,4 +1,7 @@
-/** Tests how slow start postpones copying during a decommission. All nodes of a new cluster are in slow start. */
+/**
+ * Tests that a decommission postpones copying keys while nodes are warming up after startup, as all nodes of a new
+ * cluster are.
+ */
 import test from 'ava';
 import { TRANSFER_BUSY_CALLS_PER_SECOND, SLOW_START_MS } from '../../../src/core/defaults.js';
 import { Ring } from '../../../src/core/ring.js';
@@ -28,16 +31,16 @@ function leavingMs(callsPerSecond: number): number {
   return ms;
 }
 
-test('an idle cluster copies keys immediately, even during slow start', (t) => {
+test('an idle cluster starts rebalancing immediately, even while its nodes are warming up', (t) => {
   t.true(leavingMs(0) < SLOW_START_MS / 10);
 });
 
-test('a busy cluster postpones copying only until slow start ends', (t) => {
+test('a busy cluster postpones rebalancing only until its nodes have warmed up', (t) => {
   const ms = leavingMs(TRANSFER_BUSY_CALLS_PER_SECOND);
   t.true(ms > 0.8 * SLOW_START_MS && ms < 1.2 * SLOW_START_MS, `${ms} ms`);
 });
 
-/** Measures how long a busy node declines to copy n4's keys to n1 while the given node stays in slow start. */
+/** Measures how long a busy node declines to copy n4's keys to n1 while the given node never finishes warming up. */
 function declinedMs(cold: string, { votes = true, isSettling = false } = {}): number {
   const timeline = new Timeline();
   const move = { to: { nodes: ['n1', 'n2', 'n3'], replicas: 3 }, isSettling };
@@ -63,12 +66,12 @@ function declinedMs(cold: string, { votes = true, isSettling = false } = {}): nu
   return Infinity;
 }
 
-test('a crash-looping node delays copying for a limited time, and not at all if it is leaving', (t) => {
+test('a crash-looping node delays a rebalance for a limited time, and not at all if it is being removed', (t) => {
   t.is(declinedMs('n3'), 2 * SLOW_START_MS);
   t.is(declinedMs('n4'), 0);
 });
 
-test('transfers are not postponed while keys are missing a voter', (t) => {
+test('rebalance transfers are not postponed while keys are short of a voting replica', (t) => {
   t.is(declinedMs('n3', { isSettling: true }), 0);
   t.is(declinedMs('n1', { votes: false }), 0);
 });

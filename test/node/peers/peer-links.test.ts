@@ -22,7 +22,7 @@ interface Peer {
   readonly handled: PeerMessage[];
 }
 
-/** Stub nodes that reply `same` to every message by default. */
+/** Stub nodes that by default answer every message with `same` (the replica has the same record). */
 class Bench {
   readonly timeline = new Timeline();
   readonly network = new FakeNetwork(this.timeline);
@@ -126,7 +126,7 @@ test('a peer with a link is reachable, and stays so while heartbeats are answere
   t.false(bench.links.reachable('unknown'));
 });
 
-/** Heartbeats from n1 to n2 in three seconds. */
+/** Counts the heartbeats that n1 sends to n2 in three seconds. */
 function beats(bench: Bench, link: 'busy' | 'idle'): number {
   bench.timeline.advance(1_000);
   bench.network.log.length = 0;

@@ -13,7 +13,7 @@ function sent(
   return { calls, sink };
 }
 
-test('a uniform reply is delivered for each message with its own token', (t) => {
+test('one reply that covers a whole frame is delivered to the handler of each message', (t) => {
   const { calls, sink } = sent(2);
   calls.answerAll('n2', { kind: 'accepted' });
   t.deepEqual(sink.lines, ['10 n2 accepted', '11 n2 accepted']);
@@ -22,7 +22,7 @@ test('a uniform reply is delivered for each message with its own token', (t) => 
   t.true(calls.isDone);
 });
 
-test('individual replies complete a frame in any order', (t) => {
+test('a frame is complete once each of its messages has a reply, in any order', (t) => {
   const { calls, sink } = sent(2, ['n2']);
   calls.answer('n2', 1, { kind: 'same' });
   t.false(calls.isDone);

@@ -23,7 +23,7 @@ function frame(size: number): { inbound: ReplyBatcher; sent: ReplyFrame[]; timel
 }
 
 for (const reply of [ACCEPTED, SAME] as const) {
-  test(`one uniform frame is sent immediately if every reply is ${reply.kind}`, (t) => {
+  test(`replies are merged into one frame and sent immediately if all are "${reply.kind}"`, (t) => {
     const { inbound, sent } = frame(3);
     for (let index = 0; index < 3; index += 1) inbound.onReply(index, 'n1', reply);
     t.deepEqual(sent, [{ kind: 'uniform', to: 7, bulk: false, indexes: null, reply: reply.kind }]);
@@ -54,7 +54,7 @@ test('ready replies are sent at the end of the event loop iteration, and the res
   t.deepEqual(sent.slice(1), [{ kind: 'uniform', to: 7, bulk: false, indexes: [0], reply: 'accepted' }]);
 });
 
-test('states with large values travel on the bulk stream', (t) => {
+test('replies that contain large values are sent on the separate bulk stream', (t) => {
   const { inbound, sent } = frame(2);
   const large = stateWith(State.absent(0), { value: new Uint8Array(LARGE_VALUE_BYTES + 1) });
   const small = stateWith(State.absent(0), { value: new Uint8Array(LARGE_VALUE_BYTES) });

@@ -58,7 +58,7 @@ test('writes on both sides of a partition under PA converge to the highest ballo
   t.is(Buffer.from(cluster.of('n3').store.records.get(key)!.state!.value!).toString(), 'majority');
 });
 
-test('an identity round repairs a key if a promise blocks the normal repair', (t) => {
+test('anti-entropy repairs a key by consensus if a replica has promised a higher ballot', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key();
   cluster.network.isolate('n3');

@@ -24,7 +24,7 @@ function recordsOf(cluster: TestCluster, id: string, keys: readonly string[]): F
 
 const valueOf = (record: ReplicaRecord | null | undefined): string | null => text(record?.state?.value ?? null);
 
-test('a backup read returns a committed record with its version, expiry and operation window', (t) => {
+test('a backup read returns a committed record with its version, expiry and recent operation IDs', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   const { version } = cluster.mutated(cluster.put('n1', key, 'v', { ttlMs: 60_000 }));

@@ -31,7 +31,7 @@ function bothSides(first: 'minority' | 'majority'): { cluster: TestCluster; key:
   return { cluster, key };
 }
 
-test('the ledger lists a discarded write from the minority side, with both values', (t) => {
+test('the conflict ledger lists a discarded write from the minority side of a partition, with both values', (t) => {
   const { cluster, key } = bothSides('minority');
   const [conflict, ...others] = ledger(cluster);
   t.deepEqual(others, []);
@@ -41,14 +41,14 @@ test('the ledger lists a discarded write from the minority side, with both value
   t.deepEqual(conflict!.heldBy, ['n3']);
 });
 
-test('the ledger lists a discarded write from the majority side', (t) => {
+test('the conflict ledger lists a discarded write from the majority side of a partition', (t) => {
   const { cluster } = bothSides('majority');
   const found = ledger(cluster);
   t.true(found.length > 0);
   t.deepEqual([...new Set(texts(found))], ['majority']);
 });
 
-test('sequential writes never cause a certain conflict, though blind writes can cause a possible one', (t) => {
+test('sequential writes may be reported as a possible conflict, but never as a certain one', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EC' });
   const key = cluster.key();
   for (const value of ['a', 'b', 'c']) {
@@ -68,11 +68,12 @@ test('sequential writes never cause a certain conflict, though blind writes can 
     found.filter(({ certain }) => certain),
     [],
   );
-  // f builds on d and e, which n1 and n2 never saw, so they cannot tell whether it also builds on c.
+  // Write f follows writes d and e, which n1 and n2 never saw, so those nodes cannot tell whether f also follows write
+  // c.
   t.deepEqual([...new Set(texts(found))], ['c']);
 });
 
-test('sequential writes under an EL policy leave the ledger empty', (t) => {
+test('sequential writes under a low-latency (EL) policy record no conflicts', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EL' });
   const key = cluster.key();
   for (let count = 0; count < 20; count += 1) {

@@ -93,7 +93,7 @@ test('a hint older than the record on the replica is dropped without effect', (t
   );
 });
 
-test('a hint that a promise blocks is applied by an identity round', (t) => {
+test('a hinted write is applied by consensus if its replica has promised a higher ballot', (t) => {
   const { cluster, key, homes } = partitioned();
   cluster.mutated(cluster.put(homes[0]!, key, 'v'));
   const { accepted } = cluster.of(homes[0]!).store.records.get(key)!;

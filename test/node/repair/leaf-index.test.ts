@@ -39,7 +39,7 @@ function indexOf(keys: readonly string[]) {
   return { index, listed, seen, store, timeline };
 }
 
-test('consecutive comparisons use the cached leaf index, which expires when idle', (t) => {
+test('consecutive Merkle tree comparisons use the cached leaf index, which expires when idle', (t) => {
   const { listed, seen, timeline } = indexOf(['a', 'b']);
   t.deepEqual(listed(), ['a', 'b']);
   const { reads } = seen;
@@ -50,7 +50,7 @@ test('consecutive comparisons use the cached leaf index, which expires when idle
   t.is(seen.reads, 2 * reads);
 });
 
-test('a key added after its index row was cached is found exactly once', (t) => {
+test('a key added after its part of the leaf index was cached is found exactly once', (t) => {
   const { index, listed } = indexOf(['a']);
   listed();
   index.changed('b', true);

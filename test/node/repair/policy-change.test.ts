@@ -107,7 +107,7 @@ test('the policy survives a restart', (t) => {
   t.like(JSON.parse(new TextDecoder().decode(notes[0]!.bytes)), { policy: 'PA/EL', epoch: 3, settled: true });
 });
 
-test('one of two concurrent policy changes wins on every node, and the other reports that', (t) => {
+test('one of two concurrent policy changes wins on every node, and the other reports being replaced', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EL' });
   const told: Record<string, PolicyStep[]> = { n1: [], n2: [] };
   cluster.of('n1').node.changePolicy('PC/EL', (progress) => told['n1']!.push(progress));
@@ -120,7 +120,7 @@ test('one of two concurrent policy changes wins on every node, and the other rep
   t.regex(told['n1']!.at(-1)!.reason, /a concurrent change to PC\/EC/);
 });
 
-test('a second request for the same policy follows the running change', (t) => {
+test('a second request for the same policy reports the progress of the change already running', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EC' });
   const told: PolicyStep[][] = [[], []];
   cluster.of('n1').node.changePolicy('PC/EC', (progress) => told[0]!.push(progress));

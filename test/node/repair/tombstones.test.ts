@@ -67,7 +67,7 @@ function sendRepair({ cluster }: Forgotten, from: string, to: string, message: R
   cluster.timeline.settle();
 }
 
-test('the ballot floor makes every replica reject a delayed accept for a purged key', (t) => {
+test('every replica rejects a delayed write to a key whose tombstone was purged', (t) => {
   const all = forgotten(t);
   const { key, ballot, state } = all;
   for (const [from, to] of [
@@ -80,7 +80,7 @@ test('the ballot floor makes every replica reject a delayed accept for a purged 
   staysDeleted(t, all);
 });
 
-test('neither an old hint nor an identity round seeded with it resurrects a purged key', (t) => {
+test('an old hinted write cannot resurrect a purged key, directly or through consensus', (t) => {
   const all = forgotten(t);
   const { key, ballot, state } = all;
   sendRepair(all, 'n1', 'n2', { kind: 'hint', target: 'n3', key, ballot, state });

@@ -8,7 +8,7 @@ import { TransferThrottle } from '../../../src/node/repair/transfer-throttle.js'
 import { Timeline } from '../timeline.js';
 
 const PORTION_MS = 100;
-/** Short enough that `COPY_PAUSE_FACTOR_MAX` times this stays below the longest pause. */
+/** Duration of one work item, short enough that the pause after it never reaches the throttle's maximum. */
 const SHORT_PORTION_MS = 75;
 
 /** Returns the factor by which the throttle slows down a sequence of work items. */

@@ -37,7 +37,7 @@ class Bench {
     this.commit.whenDurable(this.cache.get(key)!.commit, () => this.log.push(note));
   }
 
-  /** Describes each written batch by its keys and their promised times. */
+  /** Describes each written batch by its keys and the timestamps of their promised ballots. */
   get batches(): string[][] {
     return this.store.writes.map(({ records }) => records.map(({ key, record }) => `${key}@${record?.promised.time}`));
   }
@@ -88,7 +88,7 @@ test('changes made during a write form the next batch, with the latest record of
   t.deepEqual(bench.log, ['a1', 'a2', 'b2', 'a3', 'b3']);
 });
 
-test('a reader of the batch in flight does not wait for the next batch', (t) => {
+test('a read of a record that is being committed does not wait for the following commit', (t) => {
   const bench = new Bench();
   bench.store.holdWrites = true;
   bench.change('a', ballotAt(1), 'written');
@@ -100,7 +100,7 @@ test('a reader of the batch in flight does not wait for the next batch', (t) => 
   t.deepEqual(bench.log, ['written', 'a reader']);
 });
 
-test('a reader of a record that changed again waits for the change', (t) => {
+test('a read of a record that changed again during a commit waits until the new change is durable', (t) => {
   const bench = new Bench();
   bench.store.holdWrites = true;
   bench.change('a', ballotAt(1), 'first');
@@ -179,7 +179,7 @@ test('whenIdle() waits until nothing is left to write', (t) => {
   t.deepEqual(bench.log, ['idle from the start', 'a1', 'b1', 'idle']);
 });
 
-test('a key changed individually and then by a frame is written in its final state and marked as new', (t) => {
+test('a key created and then overwritten in one commit is stored in its final state, as a new key', (t) => {
   const bench = new Bench();
   bench.commit.add(promiseOf('a', ballotAt(1)));
   bench.commit.addFramed(promiseOf('a', ballotAt(2), true));

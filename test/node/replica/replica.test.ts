@@ -73,7 +73,7 @@ class Bench {
   }
 }
 
-test('an accept is answered only when it is on disk', (t) => {
+test('a replica acknowledges a Paxos accept only once the record is on disk', (t) => {
   const bench = new Bench();
   bench.store.holdWrites = true;
   t.deepEqual(bench.after(accept('k', ballotAt(10))), []);
@@ -115,7 +115,7 @@ for (const [what, message, kind] of [
   });
 }
 
-test('a rejection caused by a newly raised ballot floor waits until the floor is on disk', (t) => {
+test('a rejection caused by a tombstone purge is sent only once the purge is on disk', (t) => {
   const bench = new Bench();
   bench.after(accept('k', ballotAt(10), 'gone'), read('other', ballotAt(1)));
   const tombstone = bench.store.records.get('k')!;
@@ -229,7 +229,7 @@ test('newest() returns a change immediately, and durable() only after the sync',
   t.deepEqual(seen, ['newest 10', 'durable 10']);
 });
 
-test('one ballot with two states is refused and logged', (t) => {
+test('a replica rejects and logs a second, different state under the same ballot', (t) => {
   const bench = new Bench();
   t.deepEqual(bench.after(accept('k', ballotAt(10), 'one'), accept('k', ballotAt(10), 'two')), ['accepted', 'alarm']);
   t.like(bench.alarms[0], { key: 'k' });
@@ -242,7 +242,7 @@ test('a disk read failure is fatal and produces no reply', (t) => {
   t.is(bench.fatal.length, 1);
 });
 
-test('applying an owner frame in place produces the same records as the pure protocol function', (t) => {
+test('applying batched writes in place produces the same records as the pure protocol function', (t) => {
   const context = { now: 100, windowSize: 4, lifetime: 1_000 };
   const write = fc.record({
     value: fc.option(fc.string({ maxLength: 40 })),
@@ -266,7 +266,7 @@ test('applying an owner frame in place produces the same records as the pure pro
   t.notThrows(() => fc.assert(holds));
 });
 
-test('a cached read is unaffected by later writes and decodes the operation window only if needed', (t) => {
+test('a cached read is unaffected by later writes and decodes recent operation IDs only if needed', (t) => {
   const bench = new Bench();
   const state = lwwState(putOperation(10, 'old'));
   bench.after({ kind: 'accept', key: 'k', ballot: ballotAt(10), state });

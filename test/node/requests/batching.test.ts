@@ -62,7 +62,7 @@ test('concurrent large and small writes to one key are logged in the order they 
   }
 });
 
-test('a replica that missed a write receives the full state and can then apply frames again', (t) => {
+test('a replica that missed a write receives the whole record and can then apply batched writes again', (t) => {
   const cluster = new TestCluster();
   const keys = keysOf(cluster);
   cluster.network.passes = ({ to, frame }) => to !== 'n3' || !isAccept(frame);
@@ -81,7 +81,7 @@ test('a replica that missed a write receives the full state and can then apply f
   cluster.timeline.settle();
   t.false(
     cluster.network.log.some(({ frame }) => frame.kind === 'accept'),
-    'every replica holds the parents',
+    'every replica has the previous state of each key',
   );
 });
 

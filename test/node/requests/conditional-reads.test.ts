@@ -60,7 +60,7 @@ test('a conditional read reports an expired value as changed', (t) => {
   }
 });
 
-test('a read returns its accepted ballot and whether it covers what the session has seen', (t) => {
+test('a read returns its ballot and whether it includes the write that the client session last saw', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.written('n1', key, 'old', 'ALL');
@@ -73,7 +73,7 @@ test('a read returns its accepted ballot and whether it covers what the session 
   t.is(cluster.value(cluster.get('n3', cluster.key('n1'), { level: 'ONE', after })).behind, true, 'no record');
 });
 
-test('a last-writer-wins write on the slow path reports an accepted ballot above its version', (t) => {
+test('a last-writer-wins write that falls back to consensus reports a ballot newer than its version', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EL' });
   const key = cluster.key('n1');
   const operation = putOperation(cluster.opTime(), 'v', { form: 'latency' });

@@ -6,7 +6,7 @@ import { putOperation, text } from '../../core/register/operations.js';
 import { TestCluster } from '../test-cluster.js';
 import { isAccept } from '../fake-network.js';
 
-test('the first write of a key takes two rounds, the owner’s next one takes one', (t) => {
+test('the first write of a key takes two round trips, and the next write by the same node takes one', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.network.log.length = 0;
@@ -19,7 +19,7 @@ test('the first write of a key takes two rounds, the owner’s next one takes on
   t.like(cluster.of('n1').node.stats(), { ownerRounds: 1, slowRounds: 1 });
 });
 
-test('a replica that does not own a key writes on the slow path, and the primary becomes the owner', (t) => {
+test('a write through a non-owner replica uses two-phase consensus, and the primary becomes the key owner', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.written('n1', key, 'a');
@@ -47,7 +47,7 @@ test('an acknowledged write is on the disks of a majority', (t) => {
   t.is(copies.length, 2);
 });
 
-test('the owner uses an extra round to order a write after one that the session saw elsewhere', (t) => {
+test('a write takes an extra round if it must follow a write that the client saw on another node', (t) => {
   const seen = (above: boolean): { order: number; rounds: number; held: (string | null)[] } => {
     const cluster = new TestCluster();
     const key = cluster.key('n1');
@@ -137,7 +137,7 @@ test('one operation id with two payloads is OP_MISMATCH, and changes nothing', (
   t.is(text(cluster.value(cluster.get('n1', key)).value), 'a');
 });
 
-test('an operation older than the deduplication window fails with TOO_OLD and reports the floor', (t) => {
+test('an operation too old to deduplicate fails with TOO_OLD and reports the cutoff time', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   const old = putOperation(cluster.opTime(), 'old');
@@ -171,11 +171,11 @@ test('of two compare-and-sets on one version, one succeeds', (t) => {
   t.deepEqual(replies.sort(), ['error', 'error', 'mutated']);
 });
 
-test('queued writes to a key share one slow-path round and receive individual replies', (t) => {
+test('queued writes to a key share one consensus round and receive individual replies', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   const answers = Array.from({ length: 1 + COMBINED_OPERATIONS_MAX }, (_, i) =>
-    // Use a node other than the owner, whose writes would bypass the queue.
+    // Avoid the node that owns the key, because its writes would bypass the per-key queue.
     cluster.put('n2', key, `v${i}`, { expect: 'absent' }),
   );
   const codes = answers.map((answer) => {
@@ -219,7 +219,7 @@ test('a read of a key that was never written returns a linearizable absence', (t
   t.like(read, { value: null, version: NO_VERSION, receipt: { guarantee: 'linearizable', rounds: 1 } });
 });
 
-test('rejected ballots from a fast clock do not block writes by other nodes (D14)', (t) => {
+test('rejected ballots from a node whose clock is ahead do not block writes by other nodes', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.of('n3').clock.skewMs = 60_000;

@@ -89,7 +89,7 @@ test('a write that times out while its record is loading is not applied afterwar
   t.is(text(cluster.value(cluster.get('n2', key)).value), 'old');
 });
 
-test('a write that times out in the slow-path queue is left out of the round', (t) => {
+test('a write that times out while queued for a consensus round is left out of that round', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.network.passes = ({ from }) => from === 'n1';

@@ -35,7 +35,7 @@ test('calls on the same key run one at a time, in order', (t) => {
   t.false(queue.isBusy('k'));
 });
 
-test('keys do not wait for each other', (t) => {
+test('calls on different keys do not wait for each other', (t) => {
   const log: string[] = [];
   const queue = new KeyQueue();
   queue.join('k', new Call('a', log));

@@ -9,11 +9,11 @@ function listed(cluster: TestCluster): Extract<Reply, { kind: 'keys' }> {
   const reply = cluster.reply(
     cluster.ask('n1', { kind: 'list', from: '', to: '', reverse: false, limit: 10, timeoutMs: 100 }),
   );
-  if (reply.kind !== 'keys') throw new Error(`the listing was answered with ${reply.kind}`);
+  if (reply.kind !== 'keys') throw new Error(`the request to list keys was answered with ${reply.kind}`);
   return reply;
 }
 
-test('a listing reports an expired key as deleted before it is swept, unless it was rewritten', (t) => {
+test('listing keys reports an expired key as deleted before its cleanup, unless it was rewritten', (t) => {
   const cluster = new TestCluster();
   // The sweeper has just run.
   cluster.timeline.advance(SWEEP_PERIOD_MS);

@@ -36,7 +36,7 @@ test('a write at ONE waits until it is durable locally', (t) => {
   t.is(cluster.mutated(answer).receipt.acks, 1);
 });
 
-test('in an EL cluster, QUORUM waits for a majority and guarantees quorum', (t) => {
+test('under a low-latency (EL) policy, QUORUM waits for a majority and reports the quorum guarantee', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EL' });
   const key = cluster.key('n1');
   const write = cluster.mutated(cluster.put('n1', key, 'v', { form: 'latency', level: 'QUORUM' }));
@@ -46,7 +46,7 @@ test('in an EL cluster, QUORUM waits for a majority and guarantees quorum', (t) 
   t.is(text(read.value), 'v');
 });
 
-test('in an EL cluster, the default level is ONE and guarantees eventual', (t) => {
+test('under a low-latency (EL) policy, the default level is ONE, with eventual consistency', (t) => {
   const cluster = new TestCluster({ policy: 'PC/EL' });
   const key = cluster.key('n1');
   t.like(cluster.mutated(cluster.put('n1', key, 'v', { form: 'latency' })).receipt, {
@@ -56,7 +56,7 @@ test('in an EL cluster, the default level is ONE and guarantees eventual', (t) =
   t.like(cluster.value(cluster.get('n1', key)).receipt, { level: 'ONE', guarantee: 'eventual' });
 });
 
-test('in an EC cluster, a write at ONE guarantees eventual', (t) => {
+test('under a consistent (EC) policy, a write at ONE guarantees only eventual consistency', (t) => {
   const cluster = new TestCluster();
   const reply = cluster.mutated(cluster.put('n1', cluster.key('n1'), 'v', LATENCY));
   t.is(reply.receipt.guarantee, 'eventual');
@@ -106,7 +106,7 @@ test('a retried last-writer-wins write keeps its version', (t) => {
   t.like(again.receipt, { durableCopies: 3, superseded: false });
 });
 
-test('a last-writer-wins write blocked by a promise takes the slow path and guarantees quorum', (t) => {
+test('a last-writer-wins write blocked by a Paxos promise uses consensus and reports the quorum guarantee', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   const operation = putOperation(cluster.opTime(), 'v', { form: 'latency' });

@@ -38,7 +38,7 @@ test('replicas that disagree are brought to the highest ballot before the read i
   t.is(text(cluster.value(cluster.get('n2', key)).value), 'new');
 });
 
-test('a read repair that promises block falls back to an identity round', (t) => {
+test('read repair falls back to a consensus round if replicas have promised a higher ballot', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   straggler(cluster, key);
@@ -51,7 +51,7 @@ test('a read repair that promises block falls back to an identity round', (t) =>
   for (const node of ['n2', 'n3']) t.deepEqual(cluster.value(cluster.get(node, key)).version, read.version);
 });
 
-test('a read repair falls back to an identity round if one replica rejects it and another is silent', (t) => {
+test('read repair falls back to a consensus round if one replica rejects it and another is silent', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   straggler(cluster, key);
@@ -63,7 +63,7 @@ test('a read repair falls back to an identity round if one replica rejects it an
   t.true(['old', 'new'].includes(text(cluster.value(cluster.get('n1', key, { timeoutMs: 2_000 })).value)!));
 });
 
-test('a read that expires during an identity round fails with TIMEOUT without crashing the node', (t) => {
+test('a read that expires during a consensus round fails with TIMEOUT without crashing the node', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   straggler(cluster, key);
@@ -91,7 +91,7 @@ test('a read waits until the local record is durable', (t) => {
   t.is(text(cluster.value(answer).value), 'new');
 });
 
-test('a read at ONE is served locally and immediately, and guarantees eventual', (t) => {
+test('a read at ONE is served locally and immediately, with eventual consistency', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.written('n1', key, 'v', 'ALL');
@@ -146,7 +146,7 @@ test('an expired value is absent only once its tombstone is written', (t) => {
   t.deepEqual(cluster.value(cluster.get('n3', key)).version, read.version);
 });
 
-test('a read at ONE checks expiry against the local clock and guarantees eventual', (t) => {
+test('a read at ONE checks expiry against the local clock and reports eventual consistency', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.mutated(cluster.put('n1', key, 'v', { ttlMs: 1_000, level: 'ALL' }));

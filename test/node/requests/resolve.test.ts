@@ -21,7 +21,7 @@ function valueAt(cluster: TestCluster, node: string, key: string): string | null
   return text(cluster.value(cluster.get(node, key, { level: 'QUORUM' })).value);
 }
 
-test('resolving an applied write on any node returns its version and changes nothing', (t) => {
+test('looking up the outcome of an applied write on any node returns its version and changes nothing', (t) => {
   for (const policy of ['PC/EC', 'PA/EL'] as const) {
     for (const form of ['consensus', 'latency'] as const) {
       const cluster = new TestCluster({ policy });
@@ -38,7 +38,7 @@ test('resolving an applied write on any node returns its version and changes not
   }
 });
 
-test('a write resolved as not applied has no effect if it arrives later', (t) => {
+test('a write that an outcome lookup reported as not applied has no effect if it arrives later', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.written('n1', key, 'before');
@@ -49,7 +49,7 @@ test('a write resolved as not applied has no effect if it arrives later', (t) =>
   t.is(valueAt(cluster, 'n2', key), 'before');
 });
 
-test('a write that reached only one replica is resolved as applied or is permanently discarded', (t) => {
+test('looking up the outcome of a write that reached one replica commits it or permanently discards it', (t) => {
   for (const asked of ['n1', 'n2']) {
     const cluster = new TestCluster();
     const key = cluster.key('n1');
@@ -71,7 +71,7 @@ test('a write that reached only one replica is resolved as applied or is permane
   }
 });
 
-test('resolving a write whose condition failed reports that failure', (t) => {
+test('looking up the outcome of a write whose condition failed reports that failure', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.written('n1', key, 'v');
@@ -82,7 +82,7 @@ test('resolving a write whose condition failed reports that failure', (t) => {
   t.is(valueAt(cluster, 'n3', key), null);
 });
 
-test('a write older than the deduplication window resolves as unknown', (t) => {
+test('the outcome of a write older than the deduplication window is reported as unknown', (t) => {
   const cluster = new TestCluster({ policy: 'PA/EL' });
   const key = cluster.key('n1');
   const operation = putOperation(cluster.opTime(), 'early', { form: 'latency' });
@@ -105,7 +105,7 @@ test('a delayed last-writer-wins write has no effect once all replicas have a ne
   }
 });
 
-test('a write is resolved by its idempotency key even if its outcome was not recorded', (t) => {
+test('the outcome of a write is found by its idempotency key even if it was never recorded', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   let isWritten = false;
@@ -125,7 +125,7 @@ test('a write is resolved by its idempotency key even if its outcome was not rec
   t.is(valueAt(cluster, 'n2', key), 'v');
 });
 
-test('resolving an unused idempotency key blocks later writes with that key', (t) => {
+test('looking up an unused idempotency key blocks later writes with that key', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   t.like(cluster.error(look(cluster, 'n2', key, 'order')), { code: 'CONDITION_FAILED', definite: true });
@@ -134,7 +134,7 @@ test('resolving an unused idempotency key blocks later writes with that key', (t
   t.is(valueAt(cluster, 'n2', key), null);
 });
 
-test('an idempotency key left by a crashed node is resolved, and the node sees that on its return', (t) => {
+test('an outcome lookup decides an idempotent write left by a crashed node, which later sees the same result', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   cluster.written('n1', key, 'before', 'ALL');
@@ -152,14 +152,14 @@ test('an idempotency key left by a crashed node is resolved, and the node sees t
   t.is(valueAt(cluster, 'n3', key), 'before');
 });
 
-test('resolving an idempotency key that was used for a different key is a mismatch', (t) => {
+test('looking up an idempotency key that was used for a different key reports a mismatch', (t) => {
   const cluster = new TestCluster();
   const [key, other] = [cluster.key('n1'), cluster.key('n2')];
   cluster.mutated(cluster.put('n1', key, 'v', { name: 'order' }));
   t.is(cluster.error(look(cluster, 'n1', other, 'order')).code, 'OP_MISMATCH');
 });
 
-test('a write cannot be resolved without a majority', (t) => {
+test('the outcome of a write cannot be looked up without a majority', (t) => {
   const cluster = new TestCluster();
   const key = cluster.key('n1');
   for (const node of ['n2', 'n3']) cluster.network.isolate(node);

@@ -54,7 +54,7 @@ const steps = fc.array(
   { minLength: 5, maxLength: 25 },
 );
 
-/** Scans real nodes while replicated deletes are dropped. One node may be left out of the listing. */
+/** Scans the keys of real nodes while the network loses some replicated deletes. The scan may skip one node. */
 class Walk {
   readonly cluster = new TestCluster();
   readonly found: string[] = [];

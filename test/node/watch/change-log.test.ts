@@ -95,7 +95,7 @@ test('a watcher that applies backpressure receives nothing until it resumes from
   t.deepEqual(keysOf(slow), ['a', 'b']);
 });
 
-test('a watcher that falls behind the history is closed, and an idle watcher receives the position', async (t) => {
+test('a watcher that falls behind the history is closed, and an idle one gets its resume position', async (t) => {
   const clock = new FakeClock();
   const log = new ChangeLog(PROCESS, clock);
   const quiet = reader(log, 'z');
@@ -124,7 +124,7 @@ test('a watcher that falls behind the history is closed, and an idle watcher rec
   t.regex(again.ended[0]!, /stopping/);
 });
 
-test('a follower that joins just as the others of its range apply backpressure receives later changes', async (t) => {
+test('a watcher that joins while all others on its key range apply backpressure receives later changes', async (t) => {
   const clock = new FakeClock();
   const log = new ChangeLog(PROCESS, clock);
   let hasRoom = true;
