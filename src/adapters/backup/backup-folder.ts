@@ -5,7 +5,7 @@ import { PRIVATE_FOLDER, readIfExists, syncFolder, writeFileAtomic } from '../di
 import { MANIFEST_FILE, unpackManifest, type Manifest } from './manifest.js';
 import { isPartName, isIntact, type BackupFile } from './part-files.js';
 
-/** Counts the part files that were written rather than reused. */
+/** The number and size of the part files that a backup wrote, excluding those reused from the previous backup. */
 interface Written {
   readonly parts: number;
   /** Total size of the written part files. */
@@ -13,8 +13,8 @@ interface Written {
 }
 
 /**
- * Saves a backup. The previous backup stays valid until the new manifest replaces its manifest; unreferenced part files
- * are deleted after that. Damaged part files are rewritten.
+ * Saves a backup to a folder. The previous backup there stays valid until the manifest is replaced; part files that the
+ * new manifest does not list are then deleted. Damaged part files are rewritten.
  */
 export async function saveBackup(folder: string, files: AsyncIterable<BackupFile>): Promise<Written> {
   await mkdir(folder, { recursive: true, mode: PRIVATE_FOLDER });

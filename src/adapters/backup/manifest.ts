@@ -7,7 +7,10 @@ export interface Manifest {
   readonly format: number;
   /** Name of the cluster. */
   readonly cluster: string;
-  /** Start time. The backup contains every write acknowledged before it, except as described for {@link missing}. */
+  /**
+   * When the backup started. It contains every write acknowledged before then, unless the write was stored only on
+   * replicas listed in {@link missing}.
+   */
   readonly begunAt: string;
   readonly endedAt: string;
   /** The highest node clock at the end of the backup, in microseconds since the Unix epoch. */
@@ -17,7 +20,7 @@ export interface Manifest {
    */
   readonly missing?: readonly string[];
   readonly keys: number;
-  /** Size of all parts. */
+  /** Total size of the backup's part files, in bytes. */
   readonly bytes: number;
   readonly parts: readonly ListedPart[];
 }

@@ -16,7 +16,7 @@ export interface BackupEntry {
   readonly record: Uint8Array;
 }
 
-/** A part file or the manifest. */
+/** One file of a backup: a part file (a compressed chunk of records) or the manifest. */
 export interface BackupFile {
   readonly name: string;
   readonly bytes: Uint8Array;
@@ -41,8 +41,8 @@ export async function* cutIntoParts(
     for (const entry of some) {
       part.push(entry);
       bytes += sizeOf(entry);
-      // The chance of a boundary is proportional to the record's size, so parts average `partBytes` for any record
-      // size.
+      // The chance that a record ends a part file is proportional to the record's size, so the files average
+      // `partBytes` for any record size.
       const isLast = hashText(entry.key) / HASHES < sizeOf(entry) / partBytes;
       if (!isLast && bytes < partBytes * MAX_SIZE_FACTOR) continue;
       yield part;

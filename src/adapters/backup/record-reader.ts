@@ -11,14 +11,14 @@ import type { BackupEntry } from './part-files.js';
 
 interface Source {
   readonly calls: AdminCalls;
-  /** Keys per request. The number shrinks if values are large. */
+  /** How many keys to request from this node per call. The number shrinks if values are large. */
   atOnce: number;
 }
 
 const BATCH_KEYS_MAX = 256;
 const STATUS_TIMEOUT_MS = 2_000;
 const RECORDS_TIMEOUT_MS = 30_000;
-/** How long to retry an unreadable key, for example while a node that the majority needs is starting. */
+/** How long a backup retries reading a key, for example while too few of the key's replicas are running. */
 const RETRY_TIMEOUT_MS = 30_000;
 const PAUSE_MS = 250;
 
@@ -28,7 +28,7 @@ export class RecordReader {
   readonly #calls = new Map<string, AdminCalls>();
 
   #ring = new Ring({ nodes: [], replicas: 0 });
-  /** Nodes that are ready, by name. */
+  /** The nodes that are ready to serve backup reads, by node name. */
   #sources = new Map<string, Source>();
   /** Selects which of a key's replicas to query. Incremented after a failure. */
   #replicaIndex = 0;
@@ -73,7 +73,7 @@ export class RecordReader {
     });
   }
 
-  /** Adds records to `found`. Returns an error if some keys could not be read. */
+  /** Fetches the keys' records from their replicas into `found`. Returns an error if some keys could not be read. */
   async #readSome(keys: readonly string[], found: Map<string, Uint8Array>): Promise<Error | undefined> {
     if (this.#sources.size === 0) return noReplicaReady(keys[0]!);
     const shares = new Map<Source, string[]>();

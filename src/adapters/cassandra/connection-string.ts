@@ -12,7 +12,10 @@ import type { Policy } from '../../core/policy.js';
 const FORM = /^cassandra:\/\/(?:([^:@/]*):([^@/]*)@)?([^@/?]+)\/([A-Za-z][A-Za-z0-9_]{0,47})\/?(?:\?(.*))?$/;
 const PARAMETERS: readonly string[] = ['datacenter', 'policy', 'tls', 'ca', 'cert', 'key', 'name'];
 const PORT = 9042;
-/** PA/EL is Cassandra's native behaviour. PC/EC runs every QUORUM write as a lightweight transaction. */
+/**
+ * The consistency policies supported on Cassandra. PA/EL (favour availability and latency) is its native behaviour.
+ * PC/EC (favour consistency) runs every QUORUM write as a lightweight transaction.
+ */
 export const KEYSPACE_POLICIES: readonly Policy[] = ['PA/EL', 'PC/EC'];
 
 export interface CassandraConnection {
@@ -23,7 +26,7 @@ export interface CassandraConnection {
   readonly datacenter: string | undefined;
   readonly policy: Policy;
   readonly login: { readonly username: string; readonly password: string } | undefined;
-  /** Undefined for plaintext connections. */
+  /** TLS options for connecting to Cassandra, or undefined for plaintext connections. */
   readonly tls: ConnectionOptions | undefined;
 }
 

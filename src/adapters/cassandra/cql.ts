@@ -8,7 +8,7 @@ import { timeout } from '../../core/refusals.js';
 import { serverFailure } from './failures.js';
 import type { CassandraConnection } from './connection-string.js';
 
-/** SERIAL is a read that Paxos orders with conditional writes. */
+/** A Cassandra consistency level. A SERIAL read goes through Paxos, so it sees every completed conditional write. */
 export type CqlLevel = 'ONE' | 'QUORUM' | 'ALL' | 'SERIAL';
 
 export interface Statement {
@@ -28,7 +28,10 @@ export interface Cql {
   readonly replicas: number;
   /** The datacenter that receives this session's requests. */
   readonly datacenter: string;
-  /** Rejects with a FulcrumError. See failures.ts for which errors are marked definite. */
+  /**
+   * Executes a CQL statement. Rejects with a FulcrumError, marked `definite` if the statement had no effect (see
+   * failures.ts for exceptions).
+   */
   run(statement: Statement, values: readonly unknown[], level: CqlLevel, timeoutMs: number): Promise<CqlAnswer>;
   /** Returns whether all reachable Cassandra nodes have the same schema version. */
   agreesOnSchema(): Promise<boolean>;
@@ -48,6 +51,7 @@ interface Driver {
 const STATEMENTS_MAX = 512;
 
 /**
+ * Connects to Cassandra and returns a CQL session.
  * @param only - use only the listed hosts, not discovered ones
  * @param within - select the keyspace; pass false if it may not exist yet
  */
@@ -127,7 +131,7 @@ interface SchemaWatch {
 }
 
 interface StoppableHost {
-  /** If `waits` is true, requests in flight finish first. */
+  /** Closes the driver's connections to this host. If `waits` is true, requests in flight finish first. */
   shutdown(waits: boolean): Promise<void>;
 }
 
@@ -135,7 +139,10 @@ class DriverSession implements Cql {
   readonly replicas: number;
   readonly datacenter: string;
   readonly #levels: Readonly<Record<CqlLevel, number>>;
-  /** Hosts that the driver has removed. It keeps reconnecting to them even after shutdown, so `close` stops them. */
+  /**
+   * Hosts that left the Cassandra cluster. The driver keeps reconnecting to them even after shutdown, so `close` shuts
+   * each one down explicitly.
+   */
   readonly #removedHosts: StoppableHost[] = [];
   #inFlight = 0;
   readonly #waiting: (() => void)[] = [];
@@ -190,8 +197,8 @@ class DriverSession implements Cql {
 }
 
 /**
- * Sums replication options such as `{ eu: '3', us: '3' }` or `{ replication_factor: '3' }`. `3/1` (one transient
- * replica) counts as 3.
+ * Returns a keyspace's total replication factor from options such as `{ eu: '3', us: '3' }` or `{ replication_factor:
+ * '3' }`. `3/1` (one transient replica) counts as 3.
  */
 function replicasOf({ metadata }: Client, keyspace: string): number {
   const keyspaces = metadata.keyspaces as unknown as Readonly<

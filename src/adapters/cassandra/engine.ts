@@ -195,7 +195,7 @@ const refusal = invalidArgument(
   'The Cassandra back end does not support `watch` or a near cache with `watch: true`. They need Fulcrum nodes',
 );
 
-/** A change transport that rejects every watch. */
+/** A watch transport that rejects every watch, because the Cassandra back end cannot stream key changes. */
 export const noChanges: ChangeTransport & { readonly refusal: FulcrumError } = {
   refusal,
   follow: (_address, _range, _since, listener) => {

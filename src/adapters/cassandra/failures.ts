@@ -18,10 +18,10 @@ const INVALID = 0x2200;
 interface DriverError {
   readonly name?: string;
   readonly code?: number;
-  /** Set on UNAVAILABLE errors. */
+  /** The number of replicas that the consistency level requires. Set on UNAVAILABLE errors. */
   readonly required?: number;
   readonly alive?: number;
-  /** Set on read and write timeouts and failures. */
+  /** The number of replica responses that Cassandra waited for. Set on read and write timeouts and failures. */
   readonly blockFor?: number;
   readonly received?: number;
   readonly isSocketError?: boolean;
@@ -37,8 +37,9 @@ interface StatementInfo {
 }
 
 /**
- * Converts a driver error. A write's error is marked definite if the coordinator rejected the request or the driver
- * never sent it. "Known limits" in docs/cassandra.md lists two rejections after which the write may still be stored.
+ * Converts a Cassandra driver error to a FulcrumError. A write's error is marked `definite` (not applied) if Cassandra
+ * rejected the request or the driver never sent it. docs/cassandra.md, "Known limits", lists two rejections after which
+ * the write may still be stored.
  */
 export function serverFailure(error: unknown, asked: StatementInfo): FulcrumError {
   if (error instanceof FulcrumError) return error;
@@ -51,7 +52,7 @@ export function isUnprepared(error: unknown): error is FulcrumError {
   return error instanceof FulcrumError && (error.cause as DriverError | undefined)?.code === INVALID;
 }
 
-/** Extracts the cause. If no host was available, uses the first host's error. */
+/** Returns the underlying cause of a driver error. If every host failed, uses the first host's error. */
 function causeOf(error: unknown): { readonly told: DriverError; readonly why: string } {
   const told = error as DriverError;
   const [host, reason] = Object.entries(told.innerErrors ?? {})[0] ?? [];

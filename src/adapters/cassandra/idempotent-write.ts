@@ -1,6 +1,6 @@
 /**
- * Writes with a caller-supplied idempotency key (docs/protocol.md rule 20). The idempotency record is an ordinary
- * register that binds the key to one operation and stores its outcome.
+ * Applies a write at most once per caller-supplied idempotency key (docs/protocol.md rule 20). An idempotency record,
+ * stored like any other value, maps the idempotency key to one operation and its outcome.
  */
 import { NO_BALLOT } from '../../core/register/ballot.js';
 import {
@@ -76,13 +76,17 @@ export class IdempotentWrite {
     return this.#join(held);
   }
 
-  /** Joins an operation that another caller is executing or has abandoned. */
+  /**
+   * Marks another caller's unfinished write as shared, then executes it under the same operation ID so that it applies
+   * once.
+   */
   async #join({ claim, version }: StoredIdempotencyRecord): Promise<Reply> {
     if (claim.shared) return this.#execute({ claim, version }, false);
     const shared = { ...claim, shared: true };
     const written = await this.#put(shared, version);
     if (written.kind === 'mutated') return this.#execute({ claim: shared, version: written.version }, false);
-    // The operation finished or another caller joined in the meantime. The retry rereads the record.
+    // The idempotency record could not be updated, usually because another caller changed it. The client's retry
+    // rereads it.
     return this.#notClaimed(written);
   }
 
@@ -97,12 +101,16 @@ export class IdempotentWrite {
     }
     const outcome = outcomeToRecord(reply);
     if (outcome === undefined) return isFirst ? reply : refusalAsUnknown(reply);
-    // The write stands even if storing its outcome fails. The key's deduplication window also holds it for a while.
+    // Ignore a failure to store the outcome: the written key lists its recent operations, so a prompt retry still finds
+    // the result.
     await this.#put({ ...claim, outcome }, version);
     return reply;
   }
 
-  /** Retries with a new operation ID. The compare-and-set fails if another caller has joined the old one. */
+  /**
+   * Retries a write under a new operation ID after the old ID was rejected as too old. Fails if another caller is
+   * already using the old ID.
+   */
   async #mintAgain({ claim, version }: StoredIdempotencyRecord, floor: number): Promise<Reply> {
     const { mint, time } = this.parts;
     const again = { ...claim, operation: mint.mint(this.request.key, time.now(), floor) };

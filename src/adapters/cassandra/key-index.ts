@@ -15,7 +15,10 @@ import type { ServerClock } from './server-clock.js';
 export const LISTED_FOR_MS = 600_000;
 /** Capacity of the cache of recently indexed keys. */
 const CACHED_KEYS_MAX = 100_000;
-/** Extra keys fetched per partition, because a page ends where the first partition's results run out. */
+/**
+ * Extra keys that a scan fetches from each index partition. Keys are spread unevenly, and a page of results ends as
+ * soon as one partition's keys run out.
+ */
 const SPARE = 4;
 
 const RANKS: Readonly<Record<Level, number>> = { ONE: 1, QUORUM: 2, ALL: 3 };
@@ -44,7 +47,10 @@ export class KeyIndex {
     this.#listed.set(key, { rank, atMs });
   }
 
-  /** Returns keys up to the last position that every partition's results cover. The next page continues from there. */
+  /**
+   * Returns one page of a key scan by merging all index partitions. The page ends at the last key that every
+   * partition's results cover.
+   */
   async page({ level = 'QUORUM', limit, timeoutMs, ...asked }: ListRequest): Promise<ListReply> {
     const { cql, buckets } = this.parts;
     const range = publicRange(asked);

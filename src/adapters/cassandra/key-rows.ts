@@ -1,4 +1,7 @@
-/** Reads and writes single keys. Last-writer-wins writes use the operation's timestamp; consensus writes use an LWT. */
+/**
+ * Reads and writes single keys in Cassandra. Last-writer-wins writes are timestamped updates; strongly consistent
+ * writes use a lightweight transaction.
+ */
 import { FulcrumError, messageOf } from '../../core/errors.js';
 import { defaultLevel, prefersConsistency } from '../../core/policy.js';
 import * as refusals from '../../core/refusals.js';

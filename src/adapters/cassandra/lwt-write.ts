@@ -41,7 +41,9 @@ const PAUSE_MIN_MS = 5;
 const PAUSE_MAX_MS = 200;
 
 export class LwtWrite {
-  /** Set if an attempt got no response, so it may have been applied or may still be. */
+  /**
+   * Set if a write attempt got no response from Cassandra, so the write may have been applied or may be applied later.
+   */
   #isOutcomeUnknown = false;
 
   constructor(
@@ -76,7 +78,7 @@ export class LwtWrite {
     if (!isBusy) throw error;
   }
 
-  /** Makes one attempt. Returns undefined if the caller should retry. */
+  /** Reads the row and attempts one compare-and-set. Returns undefined if the caller should retry. */
   async #try(level: 'QUORUM' | 'SERIAL'): Promise<Reply | undefined> {
     const { operation, key } = this.request;
     const row = await this.work.read(key, level);
@@ -106,9 +108,10 @@ export class LwtWrite {
   }
 
   /**
-   * Returns whether a failed condition must be stored in the row. Usually it need not be: an earlier attempt expects a
-   * revision that never returns. The exceptions are a write with an idempotency key (another client may send it), an
-   * outcome lookup (it must block the operation) and an expired value (its revision is unchanged).
+   * Returns whether a failed condition must be recorded in the row to stop a duplicate of the write from succeeding
+   * later. Usually the row's changed revision already stops duplicates. The exceptions are a write with an idempotency
+   * key (another client may send it), an outcome lookup (which must block the write) and an expired value (expiry does
+   * not change the revision).
    */
   #mustRecord({ state }: StoredRow, now: Micros): boolean {
     const { name, operation } = this.request;
@@ -127,11 +130,15 @@ export class LwtWrite {
     throw new FulcrumError(refusals.clockSkew('the last writer of this key', skew).error);
   }
 
-  /** Compare-and-sets the row. Returns the write's ballot, or undefined if it was rejected or got no response. */
+  /**
+   * Compare-and-sets the row. Returns the write's timestamp as a ballot, or undefined if the comparison failed or
+   * Cassandra did not respond.
+   */
   async #swap(row: StoredRow, state: State): Promise<Ballot | undefined> {
     const { work, parts, request } = this;
     const { key, operation } = request;
-    // A strongly written value without a TTL is already in the key index. A sweep may remove an expiring one.
+    // Skip indexing the key if a transaction stored its current value without a TTL: such a key is already in the scan
+    // index, and cleanup does not remove it.
     const isListed = row.state?.hasValue === true && row.state.expiresAt === 0 && !row.state.weak;
     if (state.hasValue && !isListed && !isReserved(key)) await parts.order.add(key, 'QUORUM', work.leftMs);
     const revision = revisionOf(operation);
@@ -148,8 +155,8 @@ export class LwtWrite {
   }
 
   /**
-   * Reads back the write's timestamp. Returns undefined, causing a retry, if an LWW write with a future timestamp hides
-   * it.
+   * Reads back the timestamp that Cassandra gave the transaction. Returns undefined, causing a retry, if the old row
+   * won because its timestamp is in the future.
    */
   async #acceptedAfter(before: StoredRow, revision: string): Promise<Ballot | undefined> {
     const look = await this.work.run(READ_REVISION, [this.request.key], 'QUORUM').catch(() => undefined);
@@ -178,7 +185,8 @@ export class LwtWrite {
   }
 
   /**
-   * Propagates a majority write with a read at ALL (read repair). Returns the shortfall if a replica is unreachable.
+   * Copies a committed write to every replica by reading at ALL, which triggers Cassandra's read repair. If that fails,
+   * returns how many replicas were required and how many responded.
    */
   async #replicateToAll(): Promise<refusals.Shortfall | undefined> {
     const { work, parts, request } = this;
@@ -193,7 +201,10 @@ export class LwtWrite {
   }
 }
 
-/** Returns the state to apply the operation to. A missing row has no history, so it rejects old operations. */
+/**
+ * Returns the key's state to apply a write to. A missing row has no operation history for detecting duplicates, so its
+ * state rejects old operation IDs.
+ */
 function baseOf({ state }: StoredRow, now: Micros): State {
   if (state === null) return State.absent(now - 2 * OPERATION_LIFETIME_MS * 1_000);
   return state.blind ? state.with({ blind: false }) : state;

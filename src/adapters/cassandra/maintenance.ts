@@ -14,7 +14,10 @@ const SCHEMA_MS = 30_000;
 const SCHEMA_PAUSE_MS = 250;
 const READ_MS = 10_000;
 const KEYS_TOGETHER = 256;
-/** Age in microseconds after which no client still assumes that an index entry exists. */
+/**
+ * Minimum age, in microseconds, at which a key index entry may be deleted. Clients cache younger entries and would not
+ * insert them again.
+ */
 const SETTLED = (LISTED_FOR_MS + OPERATION_LIFETIME_MS) * 1_000;
 
 interface InitOptions {

@@ -1,5 +1,6 @@
 /**
- * Builds receipts. Cassandra does not report which replicas responded or synced to disk, so those fields stay empty.
+ * Builds receipts, which report a request's consistency guarantee and cost. Cassandra does not reveal which replicas
+ * responded or synced to disk, so those fields stay empty.
  */
 import { requiredReplicas, type Level } from '../../core/level.js';
 import type { Policy } from '../../core/policy.js';

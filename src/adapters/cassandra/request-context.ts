@@ -1,4 +1,4 @@
-/** Tracks one request's deadline and the facts for its receipt. */
+/** Tracks one Cassandra request's deadline, statement count and coordinator node. */
 import type { Micros } from '../../core/register/ballot.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { Level } from '../../core/level.js';
@@ -55,7 +55,7 @@ export class RequestContext {
     return rowOf(rows[0]);
   }
 
-  /** Sleeps for `ms`. Throws a definite TIMEOUT if that would pass the request's deadline. */
+  /** Sleeps for `ms`. Throws TIMEOUT instead if the sleep would end after the request's deadline. */
   async pause(ms: number, why: string): Promise<void> {
     if (ms >= this.leftMs) throw new FulcrumError(refusals.timeout(why).error);
     await new Promise<void>((resolve) => this.parts.clock.setTimer(ms, resolve));

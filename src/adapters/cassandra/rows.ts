@@ -1,4 +1,4 @@
-/** Converts between Cassandra rows and register states. */
+/** Converts between a Cassandra row and a key's state (its value, version and recent operations). */
 import { NO_BALLOT, type Ballot, type Micros } from '../../core/register/ballot.js';
 import type { Operation } from '../../core/register/operation.js';
 import type { State } from '../../core/register/state.js';
@@ -14,9 +14,9 @@ const TTL_S_MAX = 20 * 365 * 24 * 3_600;
 export interface StoredRow {
   /** Null if the row does not exist or has expired. */
   readonly state: State | null;
-  /** The token that a conditional write compares. Null if there is no row. */
+  /** Identifies the row's last write, for compare-and-set. Null if there is no row. */
   readonly revision: string | null;
-  /** The row's write timestamp as a ballot. */
+  /** The row's Cassandra write timestamp, converted to a ballot (Fulcrum's type for ordering writes). */
   readonly accepted: Ballot;
 }
 
@@ -46,7 +46,7 @@ export function secondsToKeep({ hasValue, expiresAt }: State, now: Micros): numb
   return livesS + DELETED_FOR_S > TTL_S_MAX ? 0 : livesS + DELETED_FOR_S;
 }
 
-/** Returns the row revision for an operation. Each operation has a different one. */
+/** Returns the unique value that an operation stores in the row's `revision` column, which compare-and-set checks. */
 export function revisionOf({ id }: Pick<Operation, 'id'>): string {
   return formatVersion(versionOf(id, 0));
 }

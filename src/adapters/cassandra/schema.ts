@@ -34,7 +34,10 @@ export const LIST_KEY = reads('INSERT INTO fulcrum_keys (bucket, key, listed) VA
 export const READ_CLOCK = reads('SELECT toUnixTimestamp(now()) AS now FROM system.local');
 const SETTINGS = reads('SELECT name, value, toUnixTimestamp(now()) AS now FROM fulcrum_settings');
 
-/** Lets `sweep` check a row without fetching its value. Only deleted and expiring values have a TTL. */
+/**
+ * Reads a row's TTL, so that key index cleanup can skip permanent values without fetching them. Only deleted and
+ * expiring values have a TTL.
+ */
 export const READ_TTL = reads('SELECT ttl(revision) AS ttl FROM fulcrum_values WHERE key = ?');
 export const LISTED = reads(
   'SELECT key, writetime(listed) AS written FROM fulcrum_keys WHERE bucket = ? AND key > ? LIMIT ?',

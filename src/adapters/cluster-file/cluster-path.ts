@@ -11,7 +11,8 @@ function isFolder(path: string): boolean {
   try {
     return statSync(path).isDirectory();
   } catch {
-    // The path is missing or inaccessible. Reading the file reports the cause.
+    // The path is missing or inaccessible, so guess from its extension. The later read of the cluster file reports the
+    // error.
     return !path.endsWith('.json');
   }
 }

@@ -86,7 +86,7 @@ function keyIn(pem: Uint8Array, name: string): KeyObject {
   try {
     return createPrivateKey(Buffer.from(pem));
   } catch (cause) {
-    const form = 'which begins with -----BEGIN PRIVATE KEY----- and needs no passphrase';
+    const form = 'so supply one that begins with -----BEGIN PRIVATE KEY----- and needs no passphrase';
     throw refusal(`${name} holds no private key in PEM form, ${form}`, cause);
   }
 }
@@ -114,7 +114,8 @@ export async function nodeTls({ file, topology: { tls } }: ClusterFile, id: stri
 /** Loads client credentials from a cluster file. A client that can read the cluster secret authenticates as root. */
 export async function clientCredentials({ file, topology: { tls } }: ClusterFile): Promise<Credentials> {
   const shown = tls && (await readTls({ ca: tls.ca, ...tls.client, name: tls.name }, dirname(file)));
-  // Prefer the root certificate to the token, because with TLS each machine may have a different secret.
+  // Authenticate with the root user's client certificate if there is one. A token derived from the local cluster secret
+  // may be rejected, because TLS clusters need not share one secret.
   if (shown !== undefined && new X509Certificate(shown.cert).subject === `CN=${ROOT}`) return { tls: shown };
   const secret = await readSecret(file).catch(() => undefined);
   return { tls: shown, token: secret && rootToken(secret) };

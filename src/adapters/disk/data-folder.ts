@@ -1,7 +1,8 @@
 /**
- * Records which node owns a data folder. A node must never serve another node's records, because their promises would
- * count twice (docs/protocol.md rules 2 and 18). The identity file holds the names and their hash: either identifies
- * the owner, but the folder is trusted only if both match. A stamp distinguishes the folder from its copies (rule 2e).
+ * Records which node owns a data folder, and detects copies of the folder. A node must never serve another node's
+ * records, because their Paxos promises would count twice (docs/protocol.md rules 2 and 18). The identity file holds
+ * the cluster and node names, their hash to detect corruption, and a stamp: a hash of the file's inode and creation
+ * time, which no longer matches in a copy (rule 2e).
  */
 import { createHash } from 'node:crypto';
 import { existsSync, writeFileSync, type BigIntStats } from 'node:fs';
@@ -20,7 +21,7 @@ import {
 import { DAMAGED_FOLDER_ADVICE, openFailure } from './store-failures.js';
 
 interface DataFolderOptions {
-  /** Created if missing. The folder and its content are restricted to the owner. */
+  /** Path of the data folder. It is created if missing, and only the owning user may access its content. */
   readonly folder: string;
   readonly cluster: string;
   readonly node: string;
@@ -33,11 +34,13 @@ interface Identity {
   readonly inode?: string | undefined;
   /** Hash of the cluster and node names. Absent in old files. */
   readonly fingerprint?: string | undefined;
-  /** See {@link stampOf}. Absent in old files. */
+  /** Hash of the identity file's inode and creation time, used to detect a copied data folder. Absent in old files. */
   readonly stamp?: string | undefined;
 }
 
-/** The identity file's content, with its actual inode and stamp. */
+/**
+ * The content of a data folder's identity.json, with the file system metadata that reveals whether the file was copied.
+ */
 interface IdentityFile {
   readonly text: string;
   readonly inode: string;
@@ -49,11 +52,14 @@ const DAMAGE_FILE = 'damaged.txt';
 const DATA_PARTS = ['store', 'log'];
 
 export interface DataFolder {
-  /** False if file system metadata suggests that this folder is a copy of the one the node last voted from. */
+  /**
+   * False if file system metadata suggests that the data folder is a copy, such as a restored snapshot, and may
+   * therefore lack recent writes.
+   */
   readonly isOriginal: boolean;
   /**
-   * Marks this folder as the original with a new stamp, so an older copy is detected even if it is restored in place.
-   * Calls must not overlap. Throws if another process has changed the identity file.
+   * Rewrites the identity file with its new inode and creation time, so that older copies of the data folder are
+   * detected even if restored in place. Calls must not overlap. Throws if another process has changed the file.
    */
   stamp(): Promise<void>;
 }
@@ -65,7 +71,7 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
     await mkdir(folder, { recursive: true, mode: PRIVATE_FOLDER });
     await makePrivate(folder);
     const file = join(folder, IDENTITY_FILE);
-    // A folder with data but no identity file is treated as a copy, not as new.
+    // A folder with data but no identity file may be an outdated copy, so it is not treated as new.
     const isNew = ![IDENTITY_FILE, ...DATA_PARTS].some((part) => existsSync(join(folder, part)));
     if (isNew) {
       await writeIdentity(file, options);
@@ -75,7 +81,8 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
     let known = await readIdentity(file);
     if (known !== undefined) refuseForeign(folder, known.text, options);
     const stamp = async (): Promise<void> => {
-      // Never stamp a copy that was restored while the node was running.
+      // A changed identity file may mean that a copy replaced the folder while the node was running. Never mark that
+      // copy as the original.
       if (!isDeepStrictEqual(await readIdentity(file), known))
         throw new Error(`${file} was changed by another process`);
       known = await writeIdentity(file, options);
@@ -87,7 +94,10 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
   }
 }
 
-/** Writes a damage marker for the next start. Synchronous because the process is about to exit. */
+/**
+ * Writes a marker file that tells the node's next start that its data is damaged. Synchronous because the process is
+ * about to exit.
+ */
 export function markDamaged(folder: string, what: string): void {
   writeFileSync(join(folder, DAMAGE_FILE), `${what}\n`, { mode: PRIVATE_FILE, flush: true });
 }
@@ -131,8 +141,8 @@ async function writeIdentity(file: string, owner: Identity): Promise<IdentityFil
 }
 
 /**
- * Identifies a file by inode and creation time, because ext4 reuses a deleted file's inode. The values are hashed so
- * that one flipped bit cannot turn one file's stamp into another's.
+ * Returns a file's stamp: a hash of its inode and creation time. The inode alone is not unique, because ext4 reuses it
+ * after a deletion. Hashing keeps one flipped bit from turning one file's stamp into another's.
  */
 function stampOf({ ino, birthtimeNs }: BigIntStats): Omit<IdentityFile, 'text'> {
   return { inode: String(ino), stamp: hashOf([String(ino), String(birthtimeNs)]) };
@@ -146,7 +156,8 @@ function refuseForeign(folder: string, text: string, owner: Identity): void {
 
 function isOriginal({ text, inode, stamp }: IdentityFile, owner: Identity): boolean {
   if (text === formatIdentity(owner, inode, stamp)) return true;
-  // Earlier versions wrote no stamp, and the first ones no fingerprint either.
+  // Also accept identity files from earlier releases, which lack the `stamp` field and possibly the `fingerprint`
+  // field.
   if (text === formatIdentity(owner, inode)) return true;
   const found = parseIdentity(text);
   if (found === undefined || found.fingerprint !== undefined || found.stamp !== undefined) return false;

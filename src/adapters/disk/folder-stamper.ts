@@ -1,4 +1,7 @@
-/** Periodically renews a voter's data folder stamp so that a restored older copy is detected. */
+/**
+ * Periodically rewrites the data folder's identity file, so that the node can detect when an older copy of the folder
+ * is restored.
+ */
 import { FOLDER_STAMP_PERIOD_MS } from '../../core/defaults.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
@@ -18,16 +21,16 @@ export class FolderStamper {
     this.#last ??= this.#renew();
   }
 
-  /** Resolves after any stamp write in flight has finished. */
+  /** Stops the periodic rewrites of the identity file, after waiting for the one in flight. */
   async stop(): Promise<void> {
     await this.#last;
     this.#next?.cancel();
   }
 
   async #renew(): Promise<void> {
-    // No write depends on the stamp, so running out of disk space or file descriptors here is not fatal.
+    // Client writes do not depend on rewriting the identity file, so a failure such as a full disk is only logged.
     await this.folder.stamp().catch((error: unknown) => {
-      this.log.warn({ error: String(error) }, 'Failed to renew the data folder stamp; will retry');
+      this.log.warn({ error: String(error) }, "Failed to update the data folder's identity file; will retry");
     });
     this.#next = this.clock.setTimer(FOLDER_STAMP_PERIOD_MS, () => {
       this.#last = this.#renew();

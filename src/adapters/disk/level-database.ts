@@ -9,7 +9,10 @@ import type { Micros } from '../../core/register/ballot.js';
 import type { Expiry } from '../../ports/store.js';
 import { CodecError } from '../wire/codec-error.js';
 
-/** Key prefix of records. A one-byte prefix costs a third as much as a sublevel. */
+/**
+ * LevelDB key prefix of data records. A manual one-byte prefix is three times faster than the library's `sublevel`
+ * namespaces.
+ */
 export const RECORD_PREFIX = 'r';
 /** Exclusive upper bound of the record keys. */
 export const RECORDS_END = 's';
@@ -22,15 +25,15 @@ const METADATA_PREFIX = 'm';
 const FORMAT_KEY = `${METADATA_PREFIX}format`;
 const FORMAT = '3';
 /**
- * The format without a write-ahead log. It is upgraded on open so that a release that ignores the WAL refuses the
- * store.
+ * The previous store format, which had no write-ahead log. Opening such a store raises its format number, so that old
+ * releases refuse the store instead of ignoring its log.
  */
 const FORMAT_BEFORE = '2';
 
 const MEBIBYTE = 1024 * 1024;
 
 export interface LevelTuning {
-  /** Block cache size; default 64 MiB. Hot records are also cached above the store. */
+  /** LevelDB block cache size; default 64 MiB. The node has a separate cache for frequently used records. */
   readonly cacheBytes?: number | undefined;
   /** Memtable size; default 16 MiB. */
   readonly writeBufferBytes?: number | undefined;
@@ -40,7 +43,7 @@ export interface LevelTuning {
 
 /** Keys are UTF-8 and sort bytewise. Values are bytes. */
 export type LevelDatabase = Level<string, Uint8Array> & {
-  /** Available in Node, but omitted from the `level` types because browsers lack it. */
+  /** Reads a key synchronously. Declared here because the `level` package's types omit this Node-only method. */
   getSync(key: string): Uint8Array | undefined;
 };
 
@@ -103,7 +106,7 @@ async function checkFormat(database: LevelDatabase, folder: string): Promise<voi
 const DIGITS = 16;
 const KEY_AT = EXPIRY_PREFIX.length + DIGITS;
 
-/** Returns the index key of an expiry. These keys sort by expiry time. */
+/** Returns the LevelDB key of an entry in the expiry index. These keys sort by expiry time. */
 export function expiryKey({ expiresAt, key }: Expiry): string {
   return expiriesFrom(expiresAt) + key;
 }
@@ -118,5 +121,5 @@ export function parseExpiryKey(text: string): Expiry {
   const expiresAt = Number(text.slice(EXPIRY_PREFIX.length, KEY_AT));
   const expiry = { key: text.slice(KEY_AT), expiresAt };
   if (Number.isSafeInteger(expiresAt) && expiryKey(expiry) === text) return expiry;
-  throw new CodecError(`not an expiry: ${JSON.stringify(text)}`);
+  throw new CodecError(`invalid key in the expiry index: ${JSON.stringify(text)}`);
 }

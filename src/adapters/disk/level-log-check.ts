@@ -26,7 +26,7 @@ const MASK_DELTA = 0xa282ead8;
 export async function checkLogs(folder: string): Promise<void> {
   for (const file of (await readdir(folder)).filter((name) => /^\d+\.log$/.test(name)).sort()) {
     const log = await readIfExists(join(folder, file));
-    // The process which has the store open may just have removed it.
+    // The log file may be gone if another process has the database open and has just deleted the file.
     const at = log && lostAt(log);
     if (at !== undefined) throw new Error(`corruption: ${file} is damaged at byte ${at}, before intact writes`);
   }

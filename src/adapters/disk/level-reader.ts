@@ -8,7 +8,7 @@ import type { LevelDatabase } from './level-database.js';
 /** How long one call may block the event loop. Exceeding this indicates reads from disk. */
 const SYNC_BUDGET_MS = 2;
 const SYNC_KEYS_MAX = 128;
-/** How many calls go directly to the thread pool after one exceeds its budget. */
+/** After a synchronous read blocks the event loop for too long, this many later reads use the thread pool instead. */
 const CALLS_IN_POOL = 64;
 
 type Values = (Uint8Array | undefined)[];

@@ -33,7 +33,7 @@ import { readFailure, writeFailure } from './store-failures.js';
 import { LISTED_BYTES_MAX, LISTED_KEY_BYTES_MAX } from '../../core/defaults.js';
 
 interface LevelStoreOptions extends LevelTuning {
-  /** Created if it is missing; holds nothing but the store. */
+  /** The folder reserved for LevelDB's files. It is created if missing. */
   readonly folder: string;
 }
 
@@ -248,11 +248,11 @@ export class KeyPageBuilder {
   readonly #keys: string[] = [];
   readonly #deleted: DeletedKey[] = [];
   #last: string | null = null;
-  /** Number of records scanned, including those that hold only a promise. */
+  /** Number of records scanned for this page of keys, including records without a value. */
   looked = 0;
   /** Total size of the scanned records. */
   #readBytes = 0;
-  /** Bytes of the keys that the page keeps. */
+  /** Approximate size of the keys collected for this page of results, in bytes. */
   #keptBytes = 0;
 
   /** Returns whether the page has reached its record limit or a byte limit. */
@@ -260,7 +260,7 @@ export class KeyPageBuilder {
     return this.looked === limit || this.#readBytes > LISTED_BYTES_MAX || this.#keptBytes > LISTED_KEY_BYTES_MAX;
   }
 
-  /** Throws a CodecError for a record that is damaged. */
+  /** Adds a scanned record's key to the page of results. Throws a CodecError if the record is damaged. */
   add(key: string, record: Uint8Array): void {
     this.#last = key;
     this.looked += 1;
@@ -274,7 +274,7 @@ export class KeyPageBuilder {
     if (state !== null) this.#deleted.push({ key, accepted });
   }
 
-  /** Returns the page. Pass `more` as true if the range has further records. */
+  /** Returns the collected keys as one page of results. Pass `more` as true if the key range has further records. */
   page(more: boolean): KeyPage {
     return { keys: this.#keys, deleted: this.#deleted, through: more ? this.#last : null };
   }

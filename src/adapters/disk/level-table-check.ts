@@ -27,7 +27,8 @@ const SNAPPY = 1;
 export async function checkTables(folder: string): Promise<void> {
   for (const number of await tablesOf(folder)) {
     const file = `${String(number).padStart(6, '0')}.ldb`;
-    // LevelDB reports missing tables itself, and another process may have just compacted this one away.
+    // Skip a missing table file: another process may have just compacted it away, and LevelDB reports real losses
+    // itself.
     const table = await readIfExists(join(folder, file));
     if (table !== undefined && !isIntact(table)) throw new Error(`corruption: ${file} does not match its checksums`);
   }
@@ -40,7 +41,7 @@ async function tablesOf(folder: string): Promise<ReadonlySet<number>> {
   if (root === undefined) return new Set();
   const manifest = /^MANIFEST-\d+\n$/.test(root) ? await readIfExists(join(folder, root.trimEnd())) : undefined;
   if (manifest !== undefined) return tablesIn(manifest);
-  // Another process is opening the store.
+  // If LevelDB's CURRENT file has just changed, another process is opening the database, so skip the check.
   if ((await named()) !== root) return new Set();
   throw new Error('corruption: the file CURRENT does not point to an existing manifest');
 }
@@ -52,7 +53,7 @@ function tablesIn(manifest: Uint8Array): ReadonlySet<number> {
       const tag = edit.uint32();
       if (tag === COMPARATOR) edit.bytes();
       else edit.skip();
-      // For the following three tags, the skipped varint is the level.
+      // For the following three manifest tags, the varint skipped above is the LevelDB compaction level.
       if (tag === COMPACTED_UP_TO) edit.bytes();
       else if (tag === TABLE_DELETED) tables.delete(edit.uint32());
       else if (tag === TABLE_ADDED) {

@@ -35,9 +35,12 @@ const HAS_VALUE = 8;
 const KNOWN_FLAGS = 15;
 
 const CHECKSUM_AT = 1;
-/** The checksum covers everything from here to the end. */
+/** Offset of the flags byte in an encoded record. The checksum covers everything from here to the end. */
 const FLAGS_AT = 5;
-/** Size of the flags and maxOpTime, which start a record in memory (no format byte or checksum). */
+/**
+ * Size of a record's fixed-length fields (flags and maxOpTime), excluding the format byte and checksum that are added
+ * on disk.
+ */
 const FIXED_BYTES = 1 + TIME_BYTES;
 const HEAD_BYTES = FLAGS_AT + FIXED_BYTES;
 
@@ -48,9 +51,13 @@ const NAME_AT = NAME_LENGTH_AT + 1;
 
 const allocateBytes = slabAllocator(16 * 1024);
 
-/** Returns bytes in a shared slab; copy them to keep them. Throws {@link CodecError} for an inconsistent record. */
+/**
+ * Encodes a record into a shared buffer; copy the result before retaining it. Throws {@link CodecError} for an
+ * inconsistent record.
+ */
 export function encodeRecord(record: ReplicaRecord): Uint8Array {
-  // A large state stays in memory. Packing it releases the frame and slab that hold its value and window.
+  // A large state stays cached, so encode it into its own buffer. This lets the shared network buffers that it
+  // references be garbage collected.
   if (record.state !== null && record.state.size > SHARED_STATE_BYTES_MAX) encodeState(record.state);
   const bytes = allocateBytes(FLAGS_AT + recordBytes(record));
   bytes[0] = FORMAT;
@@ -114,17 +121,21 @@ function readRecord(
   const promise = (flags & PROMISED) === 0 ? NO_BALLOT : readBallot(bytes, start + FIXED_BYTES);
   const accepted = readAccepted(bytes, start);
   if (isNone(accepted)) {
-    if (afterPromise(bytes, start) !== end) throw new CodecError('a record without a state is followed by other bytes');
+    if (afterPromise(bytes, start) !== end) throw new CodecError('the stored record has unexpected trailing bytes');
     return { promised: promise, accepted, state: null, maxOpTime };
   }
   const promised = (flags & PROMISED_IS_ACCEPTED) === 0 ? promise : accepted;
   const at = afterBallot(bytes, afterPromise(bytes, start));
   const state = stateIn(bytes.subarray(at, end));
-  if (state.hasValue !== ((flags & HAS_VALUE) !== 0)) throw new CodecError('a record contradicts its state');
+  if (state.hasValue !== ((flags & HAS_VALUE) !== 0))
+    throw new CodecError("the stored record's has-value flag contradicts its content");
   return { promised, accepted, state, maxOpTime };
 }
 
-/** Returns whether the record has a value, without decoding it. False for a tombstone or a promise-only record. */
+/**
+ * Returns whether an encoded record has a value, without decoding it. False for a tombstone or a record that holds only
+ * a Paxos promise.
+ */
 export function recordHasValue(bytes: Uint8Array): boolean {
   return (verify(bytes) & HAS_VALUE) !== 0;
 }
@@ -138,11 +149,11 @@ function flagsOf({ promised, accepted, state }: ReplicaRecord): number {
 
 /** Verifies the record's header and checksum, and returns its flags. */
 function verify(bytes: Uint8Array): number {
-  if (bytes.length < HEAD_BYTES) throw new CodecError('a record is cut short');
-  if (bytes[0] !== FORMAT) throw new CodecError(`a record of unknown format ${bytes[0]}`);
+  if (bytes.length < HEAD_BYTES) throw new CodecError('the stored record is truncated');
+  if (bytes[0] !== FORMAT) throw new CodecError(`the stored record has unknown format ${bytes[0]}`);
   if (readUint32(bytes, CHECKSUM_AT) !== checksum(bytes)) throw new CodecError('the checksum of a record is wrong');
   const flags = bytes[FLAGS_AT]!;
-  if ((flags & ~KNOWN_FLAGS) !== 0) throw new CodecError(`a record with unknown flags ${flags}`);
+  if ((flags & ~KNOWN_FLAGS) !== 0) throw new CodecError(`the stored record has unknown flags ${flags}`);
   return flags;
 }
 
@@ -165,9 +176,9 @@ function writeBallot(bytes: Uint8Array, at: number, ballot: Ballot): number {
 }
 
 function readBallot(bytes: Uint8Array, at: number): Ballot {
-  if (at + NAME_AT > bytes.length) throw new CodecError('a record is cut short');
+  if (at + NAME_AT > bytes.length) throw new CodecError('the stored record is truncated');
   const length = bytes[at + NAME_LENGTH_AT]!;
-  if (at + NAME_AT + length > bytes.length) throw new CodecError('a record is cut short');
+  if (at + NAME_AT + length > bytes.length) throw new CodecError('the stored record is truncated');
   const time = readTime(bytes, at);
   if (time === 0) throw new CodecError('a record contains a ballot with time 0');
   return {

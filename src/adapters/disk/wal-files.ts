@@ -19,7 +19,7 @@ const NEEDS_FLUSH = process.platform === 'darwin';
 
 const writeBytes = promisify(write);
 
-/** `folder` is created if it is missing. */
+/** Opens the write-ahead log segment files in `folder`, creating the folder if it is missing. */
 export async function openLogFiles(folder: string): Promise<WalDisk> {
   await mkdir(folder, { recursive: true, mode: PRIVATE_FOLDER });
   const names = (await readdir(folder)).filter((name) => /^\d+\.log$/.test(name));

@@ -33,7 +33,8 @@ export class AuthGuard {
     const said = call.metadata.get('authorization')[0]?.toString();
     const { CN } = call.getAuthContext().sslPeerCertificate?.subject ?? {};
     const who = this.access.identify({
-      // A malformed authorization header must fail, not fall back to the certificate, which could be a gateway's.
+      // Treat a malformed authorization header as an invalid token. Falling back to the TLS certificate could give the
+      // caller a gateway's permissions.
       token: said === undefined || BEARER.test(said) ? said?.replace(BEARER, '') : '',
       certificate: typeof CN === 'string' ? CN : undefined,
     });
@@ -62,7 +63,9 @@ export class AuthGuard {
     );
   }
 
-  /** Calls `look` after every change to the users until the stream closes. */
+  /**
+   * Registers a callback that rechecks a stream's permissions whenever the user list changes, until the stream closes.
+   */
   watch(call: Pick<Call, 'once'>, look: () => void): void {
     this.#open.set(call, look);
     for (const event of ['close', 'cancelled', 'finish'] as const) call.once(event, () => this.#open.delete(call));

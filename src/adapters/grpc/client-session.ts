@@ -31,11 +31,11 @@ class CallEnd extends Error {
 interface GrpcClientStreamEvents {
   /** Handles one message. Throwing a CodecError ends the stream. */
   readonly received: (message: Buffer) => void;
-  /** Called once, with a {@link CallEnd} or what `received` threw. */
+  /** Called once when the stream ends, with its final gRPC status or the error that the `received` handler threw. */
   readonly ended: (why: unknown) => void;
 }
 
-/** One connection to a server. */
+/** One HTTP/2 connection to a gRPC server. */
 export class GrpcClientSession {
   readonly #session: ClientHttp2Session;
   readonly #authority: string;
@@ -50,7 +50,7 @@ export class GrpcClientSession {
     this.#session = connect(`${secure === undefined ? 'http' : 'https'}://${address}`, {
       ...secure,
       settings: { enablePush: false, initialWindowSize: FLOW_CONTROL_WINDOW_BYTES },
-      // Nodes and clients enforce their own limits on data in flight.
+      // Disable HTTP/2's session memory limit, because nodes and clients enforce their own limits on data in flight.
       maxSessionMemory: Number.MAX_SAFE_INTEGER,
     });
     const keepalive = setInterval(() => this.#ping(), KEEPALIVE_TIME_MS).unref();
@@ -142,7 +142,10 @@ class GrpcClientStream {
     this.#stream.end(withLength(message));
   }
 
-  /** Cancels this call and leaves the session open. Deferred for the same reason as {@link GrpcClientSession.close}. */
+  /**
+   * Cancels this call and leaves the HTTP/2 session open. Deferred because closing a stream during a read can corrupt
+   * memory (nodejs/node#65093).
+   */
   cancel(): void {
     setRealImmediate(() => this.#stream.close(constants.NGHTTP2_CANCEL));
   }
@@ -159,7 +162,7 @@ function endIn({
   'grpc-message': details,
   ':status': http,
 }: IncomingHttpHeaders): CallEnd | undefined {
-  if (code !== undefined) return new CallEnd(Number(code), decoded(String(details ?? 'the server ended it')));
+  if (code !== undefined) return new CallEnd(Number(code), decoded(String(details ?? 'the server ended the stream')));
   if (http === undefined || Number(http) === constants.HTTP_STATUS_OK) return undefined;
   return new CallEnd(status.UNAVAILABLE, `expected a gRPC response, but received HTTP status ${String(http)}`);
 }

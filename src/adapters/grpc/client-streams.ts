@@ -17,7 +17,7 @@ interface DialOptions {
   readonly wireVersion?: number | undefined;
   /** The cluster secret, for a peer link without TLS. Both sides prove that they know it before sending any frame. */
   readonly secret?: Uint8Array | undefined;
-  /** The first frame of each stream. */
+  /** Builds the handshake frame that starts each stream. `bulk` is true for the stream that carries large values. */
   readonly hello: (bulk: boolean) => Buffer;
   /** Handles one frame. Throwing closes both streams, with the error as the reason. */
   readonly received: (frame: Buffer) => void;

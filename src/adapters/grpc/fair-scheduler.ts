@@ -13,7 +13,7 @@ const SLICE_MS = 1;
 /** gRPC overhead charged per call. The smallest unary call was measured at 0.09 ms in total. */
 const CALL_MS = 0.07;
 
-/** `sinceMs` is when the work was submitted, on the monotonic clock. */
+/** A task for the scheduler. `sinceMs` is when the task was submitted, on the monotonic clock. */
 type Work = (sinceMs: number) => void;
 
 interface Caller {
@@ -39,7 +39,10 @@ export class FairScheduler {
     return this.clock.monotonicMs() - this.#startedMs > SLICE_MS;
   }
 
-  /** Runs the work now if that is fair and returns true. Otherwise queues it behind the connection's earlier work. */
+  /**
+   * Runs the work now and returns true if it is this connection's turn and the time budget allows. Otherwise queues the
+   * work and returns false.
+   */
   run(who: string, work: Work): boolean {
     const caller = this.#callerNamed(who);
     const isNext = this.#waiting.size === 0 || (caller.waiting.length === 0 && caller.servedMs <= this.#virtualTimeMs);
@@ -64,8 +67,8 @@ export class FairScheduler {
   }
 
   /**
-   * Like {@link atEnd}, but runs directly after the current socket read, which saves an event loop iteration. Use it
-   * only if all replies are ready by then, because splitting a batch costs more than it saves.
+   * Runs the work directly after the current socket read, which saves an event loop iteration over {@link atEnd}. Use
+   * it to flush replies only if all are ready, because sending two batches costs more than it saves.
    */
   afterReading(who: string, work: () => void): void {
     process.nextTick(() => this.#count(this.#callerNamed(who), work));
@@ -84,7 +87,7 @@ export class FairScheduler {
       caller = { servedMs: this.#virtualTimeMs, waiting: [] };
       this.#callers.set(who, caller);
     }
-    // An idle connection accumulates no credit.
+    // Advance an idle connection to the current virtual time, so that it cannot save up CPU time for a later burst.
     if (caller.waiting.length === 0) caller.servedMs = Math.max(caller.servedMs, this.#virtualTimeMs);
     return caller;
   }
@@ -124,7 +127,7 @@ export class FairScheduler {
       this.#serve(caller, work, sinceMs);
     }
     this.#usedMs = 0;
-    // Reset the accounting when the queue is empty.
+    // Forget each connection's CPU usage once no work is queued.
     if (this.#waiting.size === 0) this.#callers = new Map();
   }
 

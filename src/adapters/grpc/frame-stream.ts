@@ -1,6 +1,6 @@
 /**
- * Frame transport and backpressure shared by both ends of the Pipe and Link RPCs. It does not import the protos, which
- * take longer to load than a client takes to make a call.
+ * Sends frames with backpressure on client-to-node and node-to-node gRPC streams. This module avoids importing the
+ * protobuf definitions, because loading them would slow client startup.
  */
 import type { ServerDuplexStream } from '@grpc/grpc-js';
 import { WIRE_VERSION_MIN } from '../../core/wire-version.js';
@@ -49,7 +49,7 @@ export class FrameStream {
   }
 }
 
-/** The server's end of a Pipe or a Link. */
+/** The server's end of a bidirectional gRPC stream from a client or another node. */
 export type FrameCall = ServerDuplexStream<Buffer, Buffer>;
 interface FrameDuplex {
   write(frame: Buffer, taken: () => void): void;
@@ -58,7 +58,10 @@ interface FrameDuplex {
 export const PIPE_PATH = '/fulcrum.v1.Kv/Pipe';
 export const LINK_PATH = '/fulcrum.v1.Peer/Link';
 
-/** Carries the caller's highest wire version. A caller that omits it supports only the minimum version. */
+/**
+ * The gRPC header that carries the caller's highest wire protocol version. A caller that omits it supports only the
+ * minimum version.
+ */
 export const WIRE_VERSION_HEADER = 'fulcrum-wire-version';
 
 /** Negotiates the wire version of an inbound stream. Throws a CodecError if there is no common version. */
@@ -68,7 +71,10 @@ export function agreedWireVersion({ metadata }: Pick<FrameCall, 'metadata'>, own
   throw new CodecError(`the caller speaks wire version ${theirs} at most, this node ${WIRE_VERSION_MIN} at least`);
 }
 
-/** An identity codec. Handlers parse frames themselves so that they can explain why one is malformed. */
+/**
+ * A gRPC serializer that passes bytes through unchanged. Handlers parse frames themselves so that they can explain why
+ * one is malformed.
+ */
 export function asIs(bytes: Buffer): Buffer {
   return bytes;
 }

@@ -65,7 +65,7 @@ export function failure(error: ErrorDetails): CallStatus {
   return statusOf({ kind: 'error', error }, '');
 }
 
-/** Returns a definite error status for rejecting a call or closing a stream. */
+/** Returns the gRPC status for rejecting a call or closing a stream, marked as having changed no data. */
 export function refusal(code: ErrorCode, reason: string): CallStatus {
   return failure({ code, message: reason, definite: true, retryable: code === 'UNAVAILABLE' || code === 'OVERLOADED' });
 }
@@ -123,7 +123,9 @@ function codeOf(code: status | undefined, error: unknown): ErrorCode {
   return code === status.UNAUTHENTICATED ? 'UNAUTHENTICATED' : 'UNAVAILABLE';
 }
 
-/** grpc-js puts details through encodeURI, which throws at half of a surrogate pair. */
+/**
+ * Truncates a message for a gRPC status and replaces lone surrogates, on which grpc-js's call to encodeURI would throw.
+ */
 function detailsOf(message: string): string {
   return message.slice(0, DETAILS_CHARACTERS_MAX).toWellFormed();
 }

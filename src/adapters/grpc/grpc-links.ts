@@ -1,4 +1,4 @@
-/** Links between the nodes of a cluster over gRPC. */
+/** Manages this node's gRPC connections (links) to and from the other nodes of the cluster. */
 import { hostOf } from '../../core/cluster-file/address.js';
 import type { ProcessId } from '../../core/register/ballot.js';
 import { FRAME_BYTES_LIMIT } from '../../core/defaults.js';
@@ -71,7 +71,8 @@ export class GrpcLinks implements PeerTransport {
     if (links.length === 0) return;
     const bytes = encodeRequestFrame(frame, this.#receiver!.position());
     if (bytes.length > FRAME_BYTES_LIMIT) {
-      // The peer would close the link on an oversized frame, losing all other frames in flight.
+      // Discard an oversized frame. The peer would respond by closing the connection, losing all other frames in
+      // flight.
       this.#options.log.error({ kind: frame.kind, bytes: bytes.length }, 'Dropped a frame that exceeds the size limit');
       return;
     }
@@ -106,7 +107,7 @@ export class GrpcLinks implements PeerTransport {
     }
   }
 
-  /** The reason for each peer that rejects this node's link, by peer name. */
+  /** Maps each peer that rejects this node's connection to the reason it gave. */
   get refusals(): ReadonlyMap<string, string> {
     const refused = [...this.#outbound].map(([peer, link]) => [peer, link.refusal] as const);
     return new Map(refused.filter((one): one is [string, string] => one[1] !== undefined));

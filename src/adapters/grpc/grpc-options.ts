@@ -2,7 +2,7 @@
 import type { ChannelOptions } from '@grpc/grpc-js';
 import { FRAME_BYTES_LIMIT } from '../../core/defaults.js';
 
-/** Allowance for a frame's envelope or a unary message's non-payload fields. */
+/** Extra bytes allowed in a gRPC message beyond its payload, for protobuf framing and other fields. */
 const MESSAGE_SLACK_BYTES = 64 * 1024;
 export const MESSAGE_BYTES_MAX = FRAME_BYTES_LIMIT + MESSAGE_SLACK_BYTES;
 /**
@@ -11,7 +11,8 @@ export const MESSAGE_BYTES_MAX = FRAME_BYTES_LIMIT + MESSAGE_SLACK_BYTES;
 export const KEEPALIVE_TIME_MS = 10_000;
 const KEEPALIVE_TIMEOUT_MS = 5_000;
 /**
- * HTTP/2's default 64 KiB window holds fewer than two frames of a busy stream, which would stall for window updates.
+ * The HTTP/2 flow control window. The default of 64 KiB is so small that a busy stream would keep stalling for window
+ * updates.
  */
 export const FLOW_CONTROL_WINDOW_BYTES = 4 * 1024 * 1024;
 /** Maximum concurrent calls per connection. An SDK connection uses two. */

@@ -1,4 +1,6 @@
-/** The SDK's transport: multiplexes requests to a node over the Pipe RPC. */
+/**
+ * The SDK's transport: multiplexes requests to a node over long-lived bidirectional gRPC streams (the Kv.Pipe method).
+ */
 import type { ProcessId } from '../../core/register/ballot.js';
 import { LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import type { Hello, Pipe, PipeEvents, PipeRequest, PipeTransport } from '../../ports/pipe.js';
@@ -88,11 +90,14 @@ class GrpcPipe implements Pipe {
   #received(bytes: Buffer): void {
     const frame = decodeNodeFrame(bytes);
     if (frame.kind === 'hello') return this.#greeted(frame.hello);
-    if (!this.#isOpen) throw new CodecError('the node sent replies before its hello');
+    if (!this.#isOpen) throw new CodecError('the node sent replies before its handshake');
     if (frame.kind === 'replies') this.#events.replied(frame.replies, frame.clock);
     else this.#events.echoed(frame.ids);
   }
-  /** The first hello opens the connection. Later ones, including the second stream's, report cluster changes. */
+  /**
+   * Handles a node's handshake message. The first one marks the connection as open; later ones update the client's
+   * cluster information.
+   */
   #greeted(hello: Hello): void {
     if (this.#isOpen) return this.#events.changed(hello);
     this.#isOpen = true;

@@ -42,14 +42,14 @@ export interface GrpcServerOptions extends AdminHandlerDeps {
   readonly chaos?: NodeChaos | undefined;
   /** Generates an operation ID for a unary request that has none. */
   readonly mint: (key: string) => Ballot;
-  /** Takes over the streams that peers open. */
+  /** Handles each gRPC stream that another node opens to this one. */
   readonly link: (call: FrameCall) => void;
   readonly clock: Clock;
   readonly log: Log;
 }
 
 export interface GrpcServer {
-  /** host:port with the real port. */
+  /** The host:port that the server listens on, with the assigned port if port 0 was requested. */
   readonly address: string;
   /** Sets the health check status of the server and of the Kv service. */
   setServing(isServing: boolean): void;
@@ -63,7 +63,7 @@ export interface GrpcServer {
 /** How long calls may take to finish once the server is stopping, in milliseconds. */
 const STOP_GRACE_MS = 1_000;
 
-/** Rejects when the address cannot be listened on; the error's message names it. */
+/** Starts a node's gRPC server. If the address cannot be bound, rejects with an error that includes the address. */
 export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcServer> {
   const server = new RunningServer(options);
   await server.listen();

@@ -1,4 +1,4 @@
-/** Accepts links opened by peers, receives their requests and sends the replies. */
+/** Accepts connections from other nodes, receives their requests and sends the replies. */
 import type { ProcessId } from '../../core/register/ballot.js';
 import { describeMembership, sameMembership } from '../../core/members/membership.js';
 import type { Membership } from '../../core/ring.js';
@@ -76,7 +76,7 @@ export class InboundLinks {
   }
 
   #greet(hello: LinkHello, call: ServerStream, wireVersion: number): InboundLink | undefined {
-    // The node does not know its peers until it has started.
+    // Validate the caller's handshake only after this node has started, because until then it does not know its peers.
     const problem = this.#receiver === undefined ? undefined : this.#problemWith(hello);
     const isTaken = problem === undefined && this.#receiver?.met(hello) === true;
     if (!isTaken || this.#receiver === undefined) {
@@ -111,7 +111,8 @@ export class InboundLinks {
     if (hello.to !== process.node) return `this is node ${process.node}, the caller wants ${hello.to}`;
     if (!isPeer(from) && sameMembership({ ...members, nodes: [...members.nodes, from] }, hello.members))
       return `node ${from} is not a member of cluster ${cluster} yet: add it with \`fulcrum add\` or \`fulcrum node --join\``;
-    // Different membership epochs are allowed: the outdated node adopts the newer configuration once linked.
+    // Member lists must match only if both nodes have the same membership version (epoch). Otherwise the outdated node
+    // adopts the newer list after connecting.
     const isSame = epochs().config !== hello.epochs.config || sameMembership(members, hello.members);
     if (!isSame) return membersDiffer(process.node, members, from, hello.members);
     return isPeer(from) ? undefined : `node ${from} is not one of the other nodes of cluster ${cluster}`;
@@ -141,7 +142,7 @@ function membersDiffer(node: string, members: Membership, from: string, theirs: 
   );
 }
 
-/** One link: a stream for small values and one for large ones. */
+/** A connection from another node, consisting of a stream for small values and one for large values. */
 class InboundLink {
   readonly #peer: ProcessId;
   readonly #receiver: LinkReceiver;
@@ -158,7 +159,7 @@ class InboundLink {
 
   attach(call: ServerStream, bulk: boolean): void {
     if ((bulk ? this.#bulk : this.#small) !== undefined)
-      throw new CodecError('this stream of this link is open already');
+      throw new CodecError('this stream of the peer connection is open already');
     if (bulk) this.#bulk = call;
     else this.#small = call;
   }

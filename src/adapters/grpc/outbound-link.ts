@@ -1,4 +1,4 @@
-/** This node's link to one peer. It reconnects with backoff until the node stops. */
+/** This node's outgoing connection to one peer. It reconnects with backoff until the node stops. */
 import { exponentialBackoffMs } from '../../core/backoff.js';
 import { CONNECT_TIMEOUT_MS, RECONNECT_BACKOFF_MAX_MS, RECONNECT_BACKOFF_MIN_MS } from '../../core/defaults.js';
 import type { ProcessId } from '../../core/register/ballot.js';
@@ -90,7 +90,7 @@ export class OutboundLink {
   /** Closes the current connection and reconnects immediately. */
   reset(): void {
     if (this.#phase.name === 'stopped') return;
-    this.#drop('it was reset');
+    this.#drop('this node reset the connection');
     this.#failures = 0;
     this.#dial();
   }
@@ -119,7 +119,7 @@ export class OutboundLink {
       },
     });
     const timer = clock.setTimer(CONNECT_TIMEOUT_MS, () => {
-      this.#failed(`it did not answer within ${CONNECT_TIMEOUT_MS} ms`);
+      this.#failed(`the peer did not answer within ${CONNECT_TIMEOUT_MS} ms`);
     });
     this.#phase = { name: 'dialling', streams, timer, greeted: false };
   }
@@ -127,12 +127,12 @@ export class OutboundLink {
   #received(bytes: Buffer, streams: ClientStreams): void {
     const frame = decodeLinkReply(bytes);
     if (frame.kind !== 'hello') {
-      if (this.#phase.name !== 'up') throw new CodecError('the peer answered before its hello');
+      if (this.#phase.name !== 'up') throw new CodecError('the peer sent a reply before its handshake');
       return this.#options.receiver.answered(this.#phase.process, frame.position, frame.frame);
     }
     this.#check(frame.hello);
     if (this.#phase.name !== 'dialling') return;
-    // Frames can use either stream, so wait for the hello on both.
+    // The connection has two streams and frames can use either, so wait for the peer's handshake on both.
     if (!this.#phase.greeted) return void (this.#phase.greeted = true);
     this.#phase.timer.cancel();
     this.#phase = { name: 'up', streams, process: frame.hello.process };
@@ -175,7 +175,7 @@ export class OutboundLink {
     log.warn({ peer, address: this.#address, reason }, `No link to ${peer}: ${problem}`);
   }
 
-  /** Cancels the timer and closes the streams. Notifies the receiver if the link was up. */
+  /** Tears down the peer connection and any pending connect timer. Reports the peer as down if it was connected. */
   #drop(reason: string): void {
     const phase = this.#phase;
     this.#phase = STOPPED;

@@ -19,13 +19,13 @@ type Side = 'caller' | 'called';
 
 const writer = new FrameWriter();
 
-/** The connecting side of the handshake. */
+/** The connecting node's side of the challenge-response handshake that proves knowledge of the cluster secret. */
 export class CallerProof {
   readonly #nonce = randomBytes(NONCE_BYTES);
 
   constructor(private readonly secret: Uint8Array) {}
 
-  /** The first message of the stream. */
+  /** Returns the first message of the authentication handshake: the caller's random nonce. */
   greeting(): Buffer {
     return messageOf(this.#nonce);
   }
@@ -41,14 +41,17 @@ export class CallerProof {
   }
 }
 
-/** The accepting side of the handshake. */
+/** The accepting node's side of the challenge-response handshake that proves knowledge of the cluster secret. */
 export class ServerProof {
   readonly #nonce = randomBytes(NONCE_BYTES);
   #expected: Buffer | undefined;
 
   constructor(private readonly secret: Uint8Array) {}
 
-  /** Returns the challenge for the caller's first message, and the verification result for its second. */
+  /**
+   * Handles one authentication message. Answers the caller's nonce with this node's nonce and proof; on the next
+   * message, returns whether the caller's proof is valid.
+   */
   take(message: Buffer): { readonly answer: Buffer } | { readonly isProven: boolean } {
     if (this.#expected !== undefined)
       return { isProven: timingSafeEqual(bytesIn(message, PROOF_BYTES), this.#expected) };

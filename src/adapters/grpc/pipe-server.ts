@@ -1,4 +1,7 @@
-/** Serves the Pipe RPC: executes request frames, batches replies per event loop iteration and applies backpressure. */
+/**
+ * Serves the SDK's bidirectional gRPC streams (the Kv.Pipe method): executes requests, batches replies per event loop
+ * iteration and applies backpressure.
+ */
 import { LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import { invalidArgument, type ErrorDetails } from '../../core/errors.js';
 import { requestProblem, type Reply, type Request } from '../../core/request.js';
@@ -28,7 +31,7 @@ interface PipeServerOptions extends ReplyQueueDeps {
 
 export class PipeServer {
   readonly #sessions = new Map<string, ServedPipe>();
-  /** All open streams, including those that have not sent a hello. */
+  /** All open client streams, including those that have not sent their handshake yet. */
   readonly #calls = new Set<ServerStream>();
 
   constructor(private readonly options: PipeServerOptions) {}
@@ -74,7 +77,10 @@ export class PipeServer {
     return agreedWireVersion(call, this.options.editions().wireVersion);
   }
 
-  /** Attaches a stream to its session. The session key includes the user, so both streams have the same user. */
+  /**
+   * Attaches a stream to its client's session. The session key includes the user name, so a stream cannot join another
+   * user's session.
+   */
   #join(hello: ClientHello, call: ServerStream, who: Identity, wireVersion: number): ServedPipe {
     const name = `${who.name} ${hello.client.node}/${hello.client.incarnation}/${hello.pipe}`;
     let session = this.#sessions.get(name);
@@ -89,7 +95,10 @@ export class PipeServer {
   }
 }
 
-/** Requests between time slice checks. Reading the clock costs a tenth of the cheapest request. */
+/**
+ * How many requests run between checks of whether a client has used up its CPU time slice. Reading the clock for every
+ * request would add up to 10%.
+ */
 const REQUESTS_PER_CLOCK_CHECK = 16;
 
 /** One frame's requests, queued until the client drains its replies or gets its next time slice. */
@@ -122,7 +131,7 @@ class ServedPipe {
 
   attach(call: ServerStream, bulk: boolean): void {
     if ((bulk ? this.#bulk : this.#small) !== undefined)
-      throw new CodecError('this stream of this pipe is open already');
+      throw new CodecError('this stream of the client connection is open already');
     const queue = new ReplyQueue(call, this.#options, () => {
       if (this.#held.length > 0 || this.#isPaused) this.#waitForTurn();
     });
@@ -140,7 +149,7 @@ class ServedPipe {
     if (call.isBackedUp) this.#pauseReading();
   }
 
-  /** Resends the hello on whichever stream is open. */
+  /** Sends the client the current node and cluster information on whichever of its two streams is open. */
   announce(): void {
     (this.#small ?? this.#bulk)?.call.send(encodeNodeHello(this.#options.hello(), this.#wireVersion));
   }
@@ -161,7 +170,10 @@ class ServedPipe {
     this.#bulk?.close(reason);
   }
 
-  /** Executes queued requests while the client keeps reading replies, then resumes reading. */
+  /**
+   * Executes a client's queued requests. Reading from the client stays paused until the queue is empty and its replies
+   * have drained.
+   */
   #work(): void {
     while (this.#held.length > 0) {
       if (!this.#workOn(this.#held[0]!)) return this.#pauseReading();
@@ -210,8 +222,8 @@ class ServedPipe {
   }
 
   /**
-   * Queues a reply. `isAtOnce` marks a synchronous reply, which is flushed early because the frame's others are
-   * probably ready too.
+   * Queues a reply to the client. `isAtOnce` marks a reply computed synchronously, which is flushed early because the
+   * other replies of the same batch are probably ready too.
    */
   #reply(id: number, reply: Reply, isAtOnce = false): void {
     if (this.#isClosed) return;

@@ -3,7 +3,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 
-/** Resolved from the package root, because this module also runs inside a node's bundled program. */
+/**
+ * Path of the proto/ folder. It is resolved from the package root, because bundling changes this module's own location.
+ */
 export const PROTO_FOLDER = join(dirname(createRequire(import.meta.url).resolve('fulcrum-kv/package.json')), 'proto');
 
 /** The files that define services. */

@@ -1,4 +1,4 @@
-/** The server's end of one stream of frames. */
+/** The server's end of a bidirectional gRPC stream that carries frames (batches of messages). */
 import { CallMessages } from './call-messages.js';
 import type { RateLimitedLog } from './rate-limited-log.js';
 import { CodecError } from '../wire/codec-error.js';
@@ -51,7 +51,7 @@ export class ServerStream {
       broken: (why) => this.#failed(why),
       ended: () =>
         this.#schedule(() => {
-          this.#closed('the other side ended it');
+          this.#closed('the caller ended the stream');
           call.end();
         }),
     });
@@ -74,7 +74,7 @@ export class ServerStream {
     return this.#stream.queuedBytes;
   }
 
-  /** Does nothing once the stream is closed. */
+  /** Sends a frame, or does nothing if the stream is closed. */
   send(frame: Buffer): void {
     if (!this.#isClosed) this.#stream.send(frame);
   }
@@ -89,7 +89,7 @@ export class ServerStream {
     this.#readOrNot();
   }
 
-  /** Closes this stream because its paired stream has closed. */
+  /** Closes this stream because the other stream of the same connection has closed. */
   end(reason: string): void {
     this.refuse(refusal('UNAVAILABLE', reason));
   }

@@ -119,7 +119,8 @@ const PROBLEMS: readonly (readonly [RegExp, string])[] = [
   ],
   [/alert (bad |unsupported |unknown )?(certificate|ca\b)/, 'the node rejected the client certificate (tls.cert)'],
   [
-    // In TLS 1.3 the server verifies the client certificate after the client considers the handshake complete.
+    // A rejected client certificate looks like a dropped connection, because a TLS 1.3 server verifies it after the
+    // client considers the handshake complete.
     /No connection established.*(Failed to connect|ECONNRESET|socket disconnected|socket hang up|socket ended|closed it)/,
     'the server closed the connection immediately: either it requires TLS and the client certificate is missing or untrusted, or it is a proxy with no backend',
   ],

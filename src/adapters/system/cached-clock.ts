@@ -5,7 +5,10 @@
 import type { Micros } from '../../core/register/ballot.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 
-/** Uses before a cached reading is refreshed. This is on the order of ten microseconds of work. */
+/**
+ * How many times a cached clock reading is reused before the real clock is read again. This spans roughly ten
+ * microseconds of work.
+ */
 const USES_OF_A_READING = 32;
 
 const RESOLVED = Promise.resolve();
@@ -48,7 +51,7 @@ export class CachedClock implements Clock {
     this.#usesLeft = USES_OF_A_READING;
     if (this.#isForgetting) return;
     this.#isForgetting = true;
-    // Use a microtask, because `defer` from within deferred work would cost an extra event loop iteration.
+    // Invalidate the cached time in a microtask, because setImmediate could cost an extra event loop iteration.
     void RESOLVED.then(this.#forget);
   }
 

@@ -6,13 +6,13 @@ import { LOG_BYTES_MAX } from '../../core/defaults.js';
 const STDERR = 2;
 
 interface LoggerOptions {
-  /** Fields of every line, such as the node's name. */
+  /** Fields added to every log line, such as the node's name. */
   readonly fields: object;
   /** Minimum level to log; default `info`. */
   readonly level?: 'debug' | 'info' | 'warn' | 'error' | undefined;
-  /** File descriptor; default standard error. */
+  /** The file descriptor to log to; default standard error. */
   readonly descriptor?: number | undefined;
-  /** The path of the descriptor's file. Setting it enables log rotation. */
+  /** The path of the log file that `descriptor` refers to. Setting it enables log rotation. */
   readonly file?: string | undefined;
 }
 

@@ -3,8 +3,8 @@ import type { Metric, Registry } from 'prom-client';
 import type { HistogramFamily, HistogramSeries, MetricFamily, MetricsPage } from '../../ports/metrics.js';
 
 /**
- * Calls `collect` on every scrape; it must always return the same families. prom-client loads and starts monitoring the
- * event loop and garbage collector on the first scrape, so an unscraped node has no overhead.
+ * Creates the Prometheus metrics page. `collect` runs on every scrape and must always return the same metric families.
+ * prom-client loads and starts its process monitoring on the first scrape, so an unscraped node has no overhead.
  */
 export function createMetrics(collect: () => readonly MetricFamily[]): MetricsPage {
   let families: readonly MetricFamily[] = [];

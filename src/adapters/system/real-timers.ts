@@ -7,15 +7,19 @@ import { scheduler } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { Timer } from '../../ports/clock.js';
 
-// Captured at load time: node:test and Sinon replace both the globals and the properties of node:timers.
+// Capture the real timer functions at load time, because the fake timers of node:test and Sinon replace both the
+// globals and the exports of node:timers.
 const { setTimeout, clearTimeout, setImmediate } = timers;
 
-/** Node's own timer functions define their promisified form as a getter; fakes do not. */
+/** Detects fake timers: Node's own timer functions define `promisify.custom` as a getter, and fakes do not. */
 const areCapturedTimersReal = [setTimeout, setImmediate].every(
   (timer) => 'get' in (Object.getOwnPropertyDescriptor(timer, promisify.custom) ?? {}),
 );
 
-/** The slower fallback for fakes installed before this module was loaded. They leave this prototype alone. */
+/**
+ * A slower source of real timers, used if fake timers were installed before this module loaded. Fake timer libraries do
+ * not patch the scheduler's prototype.
+ */
 const realScheduler = Object.getPrototypeOf(scheduler) as typeof scheduler;
 
 /** Calls `run` once after `delayMs`. The timer keeps the process alive until it fires or is cancelled. */

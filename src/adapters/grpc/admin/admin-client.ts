@@ -22,10 +22,10 @@ import { CLIENT_OPTIONS } from '../grpc-options.js';
 import { ADMIN_SERVICE } from '../grpc-services.js';
 import { createDialer } from '../tls.js';
 
-/** Methods whose outcome is unknown if the response is lost. */
+/** Admin methods that may change state, so a lost response leaves their outcome unknown. */
 const INDEFINITE_METHODS: readonly Method[] = ['Conflicts', 'ChangeMembers', 'ChangeUser'];
 
-/** Failed calls reject with a FulcrumError. */
+/** Calls one node's Admin gRPC service. Failed calls reject with a FulcrumError. */
 export class AdminClient implements AdminCalls {
   #client: Client;
   readonly #dial: () => Client;
@@ -121,7 +121,10 @@ export class AdminClient implements AdminCalls {
     });
   }
 
-  /** Converts a gRPC error. `definite` applies only if the node did not report the outcome itself. */
+  /**
+   * Converts a gRPC error to a FulcrumError. `definite` (the call certainly changed nothing) is the fallback if the
+   * node did not report the outcome.
+   */
   #errorOf(error: ServiceError, definite: boolean): FulcrumError {
     return answeredError(error) ?? fromGrpc(error, this.#address, definite);
   }

@@ -37,7 +37,7 @@ export interface AdminHandlerDeps {
   readonly editions: () => ClusterVersions;
 }
 
-/** A handler for each method, by name. */
+/** Returns the gRPC handlers of the Admin service, keyed by method name. */
 export function adminHandlers({ admin, live, hello, editions }: AdminHandlerDeps): Record<string, UntypedHandleCall> {
   const status = (_call: ServerUnaryCall<object, object>, answer: sendUnaryData<object>): void => {
     answer(null, { ...statusMessage(hello(), admin.stats()), ...editions() });
@@ -95,7 +95,10 @@ function recordsHandler(admin: AdminService, hello: () => Hello) {
   };
 }
 
-/** Streams samples without conversion, because proto/live.proto uses the field names of core/live/live-sample.ts. */
+/**
+ * Streams the node's live statistics. Samples need no conversion, because proto/live.proto uses the field names of
+ * core/live/live-sample.ts.
+ */
 function watchHandler(live: LiveSource) {
   return (call: ServerWritableStream<object, object>): void => {
     const end = live.watch({

@@ -1,9 +1,9 @@
-/** The Chaos service of proto/chaos.proto. */
+/** Implements the Chaos gRPC service (proto/chaos.proto), which injects clock and disk faults into a node. */
 import type { sendUnaryData, ServerUnaryCall, UntypedHandleCall } from '@grpc/grpc-js';
 import type { ChaosState, ClockFault, DiskFault, NodeChaos } from '../../../ports/chaos.js';
 import { refusal } from '../grpc-errors.js';
 
-/** A larger clock offset would produce ballot times outside the valid range. */
+/** The largest clock offset that can be injected. A larger one would produce invalid write timestamps. */
 const OFFSET_MS_MAX = 365 * 24 * 3_600_000;
 const DRIFT_PPM_MAX = 1_000_000;
 const WRITE_DELAY_MS_MAX = 60_000;
@@ -12,7 +12,7 @@ const NOT_FOR_CHAOS =
   'clock and disk fault injection is not enabled on this node. Nothing was changed; ' +
   'start the cluster with "fulcrum up --chaos", or in a test with the library fulcrum-kv/chaos';
 
-/** The combined fields of all requests. Each method reads only its own, with proto defaults filled in. */
+/** The combined fields of the clock and disk fault requests. Each handler reads only the fields of its own request. */
 type Faults = ClockFault & DiskFault;
 
 /** Returns the handlers by method name. If `chaos` is undefined, they reject every call. */

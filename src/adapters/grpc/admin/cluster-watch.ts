@@ -15,7 +15,7 @@ export interface ClusterWatchOptions {
   readonly credentials?: Credentials | undefined;
 }
 
-/** Samples older than this are stale and ignored. */
+/** A node whose last statistics sample is older than this is treated as not responding. */
 const SILENT_AFTER_MS = 2.5 * LIVE_PERIOD_MS;
 
 class Subscription {
@@ -69,13 +69,16 @@ class Subscription {
 export class ClusterWatch {
   readonly #subscriptions: readonly Subscription[];
 
-  /** Subscribes immediately. A node counts as silent until its first sample arrives. */
+  /**
+   * Subscribes to every node's statistics immediately. A node is shown as not responding until its first sample
+   * arrives.
+   */
   constructor({ nodes, clock, credentials }: ClusterWatchOptions) {
     const dialling = createDialer(credentials);
     this.#subscriptions = nodes.map(({ address, id }) => new Subscription(address, id, clock, dialling));
   }
 
-  /** Whether every node has sent a recent sample. */
+  /** Whether every node has recently sent its statistics. */
   get isWhole(): boolean {
     return this.#subscriptions.every(({ sample }) => sample !== undefined);
   }

@@ -10,11 +10,13 @@ const FIXED_32 = 5;
 export function messageProblem(message: Buffer, texts: ReadonlySet<number>): string | undefined {
   for (let at = 0; at < message.length;) {
     const tag = varintAt(message, at);
-    if (tag === undefined) return 'a field without a valid tag';
+    if (tag === undefined) return 'the message has a field without a valid tag';
     const end = fieldEnd(message, tag.end, tag.value % 8);
-    if (end === undefined || end > message.length) return 'a field that is cut short or of an unknown kind';
+    if (end === undefined || end > message.length)
+      return 'the message has a field that is cut short or of an unknown kind';
     const isText = tag.value % 8 === DELIMITED && texts.has(Math.floor(tag.value / 8));
-    if (isText && !isUtf8(message.subarray(varintAt(message, tag.end)?.end, end))) return 'a text that is not UTF-8';
+    if (isText && !isUtf8(message.subarray(varintAt(message, tag.end)?.end, end)))
+      return 'the message has a string field that is not UTF-8';
     at = end;
   }
   return undefined;

@@ -8,7 +8,10 @@ import { MsgpackValueCodec } from '../../wire/value-codec.js';
 
 /** Keeps a reply below the 4 MiB that gRPC clients accept by default. */
 const JSON_BYTES_MAX = 4_000_000;
-/** JsonSizeBudget only estimates the length. It stops the conversion of a value that is far too large. */
+/**
+ * Conversion of a value to JSON is aborted once its estimated size exceeds this many bytes. The exact size is checked
+ * afterwards.
+ */
 const ESTIMATE_MAX = 8 * 1024 * 1024;
 
 const codec = new MsgpackValueCodec();
@@ -29,13 +32,14 @@ export function jsonFromStored(stored: Uint8Array): Uint8Array {
   try {
     value = codec.decode(stored.subarray(), 'msgpack');
   } catch (cause) {
-    throw unconvertible(`is not valid MessagePack (${messageOf(cause)})`);
+    throw unconvertible(`The stored value is not valid MessagePack (${messageOf(cause)})`);
   }
   const json = Buffer.from(JSON.stringify(toJson(value, new JsonSizeBudget(ESTIMATE_MAX))));
-  if (json.length > JSON_BYTES_MAX) throw unconvertible(`is ${json.length} bytes as JSON (maximum: ${JSON_BYTES_MAX})`);
+  if (json.length > JSON_BYTES_MAX)
+    throw unconvertible(`The stored value is ${json.length} bytes as JSON (maximum: ${JSON_BYTES_MAX})`);
   return json;
 }
 
 function unconvertible(problem: string): Error {
-  return invalidArgument(`The stored value ${problem}. It is unchanged. Read it without accept_encoding.`);
+  return invalidArgument(`${problem}. It is unchanged. Read it without accept_encoding.`);
 }

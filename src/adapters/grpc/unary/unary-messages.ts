@@ -21,7 +21,7 @@ export interface UnaryGet {
   readonly key: string;
   readonly level: string | number;
   readonly allowStale: boolean;
-  /** Empty if the caller has no cached version. */
+  /** The version of the value that the caller has cached, or empty if it has none. */
   readonly knownVersion?: string;
   readonly acceptEncoding?: string | number;
   readonly timeoutMs: number;
@@ -128,7 +128,7 @@ export function getReplyMessage(reply: ValueReply): object {
   };
 }
 
-/** Throws INVALID_ARGUMENT if the value cannot be converted. */
+/** Builds a Get response with the value as JSON. Throws INVALID_ARGUMENT if the value cannot be converted. */
 export function jsonReplyMessage(reply: ValueReply, stored: Uint8Array): { value: Uint8Array; encoding: string } {
   return { ...getReplyMessage(reply), value: jsonFromStored(stored), encoding: 'JSON' };
 }
@@ -158,7 +158,10 @@ function mutateRequest(message: UnaryMutation, mutation: Mutation, minter: Minte
   return { kind: 'mutate', key, level, operation, name, timeoutMs: timeoutOf(message) };
 }
 
-/** Conditions and idempotency keys require a majority under every policy. */
+/**
+ * Returns the consistency level for a write with a condition or idempotency key. Such writes need a majority, so ONE is
+ * rejected and the default is QUORUM.
+ */
 function majorityLevel(level: Level | null): Level {
   if (level === 'ONE') throw new CodecError('a condition or an operation_name needs level QUORUM or ALL, not ONE');
   return level ?? 'QUORUM';
@@ -172,7 +175,7 @@ export function knownOperation(text: string): OperationIdentity {
   return operation;
 }
 
-/** An enum's unknown values arrive as numbers. */
+/** Parses a consistency level from its protobuf enum name. Unknown enum values arrive as numbers and are rejected. */
 function levelOf(level: string | number): Level | null {
   if (level === 'LEVEL_DEFAULT') return null;
   if (!isLevel(level)) throw new CodecError(`${level} is not a level: ONE, QUORUM or ALL`);

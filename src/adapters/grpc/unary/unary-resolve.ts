@@ -20,7 +20,7 @@ export interface ResolveLookup {
   readonly isLatency: boolean;
 }
 
-/** The next step after a lookup: another lookup, a response or an error. */
+/** The next step after asking replicas whether a write was applied: ask more replicas, respond, or fail. */
 type LookupResult = ResolveLookup | { readonly message: object } | { readonly error: ErrorReply };
 
 export function lookupOf(message: UnaryResolve, mint: (key: string) => Ballot): ResolveLookup {
@@ -40,8 +40,8 @@ export function lookupOf(message: UnaryResolve, mint: (key: string) => Ballot): 
 }
 
 /**
- * Decides the next step from a lookup's reply. Ruling out a last-writer-wins write requires all replicas, because any
- * one of them may hold it.
+ * Interprets the replicas' answer to whether a write was applied. If a majority has not seen a last-writer-wins write,
+ * returns a second query to all replicas, because any one of them may hold the write.
  */
 export function afterLookup({ request, isLatency }: ResolveLookup, reply: Reply): LookupResult {
   if (reply.kind === 'mutated') return { message: { outcome: 'APPLIED', receipt: receiptMessage(reply) } };

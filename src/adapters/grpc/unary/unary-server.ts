@@ -43,12 +43,15 @@ interface Malformed {
   readonly malformed: string;
 }
 
-/** Each method reads the fields of its own message. */
+/** The combined fields of all unary request messages. Each handler reads only the fields of its own request. */
 type AnyMessage = UnaryGet & UnaryPut & UnaryList & UnaryResolve;
 
 type UnaryCall = ServerUnaryCall<AnyMessage | Malformed, object>;
 
-/** Sends a response. `bytes` counts against the unread reply budget until the call ends. */
+/**
+ * Sends a unary response. Its size, `bytes`, counts against the memory limit for undelivered replies until the call
+ * ends.
+ */
 type Answer = (error: CallStatus | null, message?: object, bytes?: number) => void;
 
 type Executor<R> = (what: R, caller: Caller, answer: Answer) => void;

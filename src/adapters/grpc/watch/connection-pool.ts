@@ -1,16 +1,25 @@
-/** The HTTP/2 connections that carry change streams. */
+/** Pools the HTTP/2 connections that carry watch streams (notifications of key changes). */
 import { GrpcClientSession } from '../client-session.js';
 import type { Dialer } from '../tls.js';
 
-/** Below the server's limit of concurrent streams, past which HTTP/2 queues a stream without any error. */
+/**
+ * Maximum watch streams per connection. This stays below the server's limit, beyond which HTTP/2 silently queues new
+ * streams.
+ */
 const STREAMS_MAX = 500;
-/** How long a connection that reached an unexpected node stays open, so that the streams for that node can find it. */
+/**
+ * If a load balancer routes a connection to a different node than requested, the connection stays open this long so
+ * that watches of that node can reuse it.
+ */
 const LINGER_MS = 1_500;
 
 interface Connection {
   readonly session: GrpcClientSession;
   readonly address: string;
-  /** The node that last answered, or until then the node that is wanted. Behind a load balancer they may differ. */
+  /**
+   * The name of the node at the other end. Until the first response this is the requested node, although a load
+   * balancer may choose another.
+   */
   node: string | undefined;
   streams: number;
 }

@@ -1,7 +1,10 @@
 /** Limits how many change streams are being opened at once: a burst of thousands blocks the event loop until keepalives fail. */
 import type { ChangeListener, ChangeTransport } from '../../../ports/changes.js';
 
-/** Per node, so that an unresponsive node does not delay the others. */
+/**
+ * Maximum watch streams being opened concurrently. The limit is per node, so that an unresponsive node does not delay
+ * the others.
+ */
 const OPENING_MAX = 64;
 
 interface Queue {
@@ -19,7 +22,8 @@ export function paced(transport: ChangeTransport): ChangeTransport {
       let close = (): void => undefined;
       const open = (): void => void (close = transport.follow(address, range, since, releasing, node));
       const release = (): void => {
-        // Deferred, so that closing many streams in a row does not open each queued one first.
+        // Open queued streams in a microtask, so that a caller that is cancelling many watches can cancel the queued
+        // ones before they open.
         if (queue.opening.delete(open)) queueMicrotask(() => drain(queue));
       };
       const releasing: ChangeListener = {

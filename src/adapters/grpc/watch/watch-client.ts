@@ -48,7 +48,8 @@ export class GrpcChangeTransport implements ChangeTransport {
       ended: (error) => {
         if (isOver) return;
         if (!isOpen) this.#pool.retire(connection);
-        // Older nodes refuse a new stream with this text while they load the users. An invalid token gets another text.
+        // While still loading the user list, nodes of older releases reject new streams with the "user was removed"
+        // message. Treat that as temporary; an invalid token produces a different message.
         const isStarting = !isOpen && messageOf(error).includes(NO_LONGER_USER);
         end(isStarting ? new Error('the node is starting') : fromGrpc(error, address, true));
       },

@@ -8,7 +8,7 @@ import { refusal, type CallStatus } from '../grpc-errors.js';
 import { NO_LONGER_USER, type AuthGuard } from '../auth-guard.js';
 
 interface KeyWatchMessage extends ChangedRange {
-  /** ID of the log to resume from. Empty to receive only new changes. */
+  /** ID of the node's change log from which to resume the watch. Empty to receive only new changes. */
   readonly log: string;
   readonly position: number;
 }
