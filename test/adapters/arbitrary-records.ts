@@ -1,4 +1,4 @@
-/** Random records and states, and random damage to bytes. */
+/** Generators for property tests: random replica records, key states and byte corruption. */
 import fc from 'fast-check';
 import { BALLOT_TIME_MAX, NO_BALLOT, type Ballot } from '../../src/core/register/ballot.js';
 import { OpWindow, type WindowEntry } from '../../src/core/register/op-window.js';

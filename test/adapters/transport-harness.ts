@@ -233,7 +233,7 @@ export class RawClient {
     this.client = new Client(address, shown, { 'grpc.max_send_message_length': -1 });
   }
 
-  /** The answer, or the error with its trailing metadata. */
+  /** The result of a unary gRPC call: the response, or the error with its trailing metadata. */
   unary(method: string, message: Uint8Array): Promise<Buffer | ServiceError> {
     return new Promise((resolve) => {
       const bytes = Buffer.from(message);

@@ -8,7 +8,7 @@ const byBytes = (a: string, b: string): number => Buffer.compare(Buffer.from(a),
 
 export function checkListing(check: Check): void {
   check(
-    'a listing separates values from tombstones, skips promise-only records and pages without gaps',
+    'a key listing separates live keys from tombstones, skips records with only a Paxos promise and pages without gaps',
     async (t, { store }) => {
       const keys = Array.from({ length: 1500 }, (_, i) => `key-${String(i).padStart(5, '0')}`);
       const hasValue = (i: number): boolean => i % 3 === 0 || i > 1400;
@@ -40,7 +40,7 @@ export function checkListing(check: Check): void {
   );
 
   check(
-    'promise-only records count towards the limit, and the page reports the last scanned key',
+    "records with only a Paxos promise count towards a key listing's limit, and the page reports the last scanned key",
     async (t, { store }) => {
       await write(store, [
         ...['a', 'b', 'c'].map((key) => ({ key, record: promiseOnly })),

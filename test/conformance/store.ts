@@ -65,7 +65,7 @@ function checkContents(check: Check): void {
     t.deepEqual(await read(store, []), []);
   });
 
-  check('an empty batch calls back', async (t, { store }) => {
+  check('writing an empty batch still invokes the callback', async (t, { store }) => {
     await write(store, []);
     t.deepEqual(await list(store), NO_KEYS);
   });

@@ -18,16 +18,16 @@ export interface Field<T> {
   unpack(raw: unknown): T;
 }
 
-/** One field for each property of a message besides its kind. */
+/** Maps each property of a message, except `kind`, to its field codec. */
 type Fields<M> = { readonly [F in Exclude<keyof M, 'kind'>]: Field<M[F]> };
-/** The fields of every kind of message. */
+/** Maps each message kind to the codecs of its fields. */
 type Schema<M extends { readonly kind: string }> = {
   readonly [K in M['kind']]: Fields<Extract<M, { readonly kind: K }>>;
 };
 
 const packr = new Packr({ useRecords: false, moreTypes: false });
 
-/** The unpack methods throw a CodecError for malformed input. */
+/** Encodes and decodes messages as MessagePack. The unpack methods throw a CodecError for malformed input. */
 export interface MessageCodec<M> {
   readonly pack: (message: M) => Uint8Array;
   readonly unpack: (bytes: Uint8Array) => M;
@@ -52,9 +52,10 @@ export function messageCodec<M extends { readonly kind: string }>(schema: Schema
   const messageOf = (raw: unknown): M => {
     if (!Array.isArray(raw)) return fail('a message');
     const known = typeof raw[0] === 'number' ? kinds[raw[0]] : undefined;
-    if (known === undefined) throw new CodecError('a message of unknown kind');
+    if (known === undefined) throw new CodecError('the message is of an unknown kind');
     const { kind, fields } = known;
-    if (raw.length !== fields.length + 1) throw new CodecError(`a message "${kind}" with ${raw.length - 1} fields`);
+    if (raw.length !== fields.length + 1)
+      throw new CodecError(`the "${kind}" message has the wrong number of fields: ${raw.length - 1}`);
     const message: { [field: string]: unknown } = { kind };
     for (let i = 0; i < fields.length; i += 1) message[fields[i]![0]] = fields[i]![1].unpack(raw[i + 1]);
     return message as unknown as M;
@@ -89,7 +90,7 @@ export function text(lengthMax: number): Field<string> {
   return {
     pack: same,
     unpack: (raw) =>
-      typeof raw === 'string' && raw.length <= lengthMax ? raw : fail(`a text of at most ${lengthMax} characters`),
+      typeof raw === 'string' && raw.length <= lengthMax ? raw : fail(`a string of at most ${lengthMax} characters`),
   };
 }
 
@@ -107,7 +108,7 @@ export const bytesField: Field<Uint8Array> = {
   unpack: (raw) => (types.isUint8Array(raw) ? raw : fail('bytes')),
 };
 
-/** A string enum field. */
+/** Returns a codec for a field that must be one of the given strings. */
 export function word<W extends string>(words: readonly W[]): Field<W> {
   return { pack: same, unpack: (raw) => words.find((known) => known === raw) ?? fail(words.join(' or ')) };
 }
@@ -118,11 +119,11 @@ export function list<T>(item: Field<T>, lengthMax: number): Field<readonly T[]> 
     unpack: (raw) =>
       Array.isArray(raw) && raw.length <= lengthMax
         ? (raw as unknown[]).map((value) => item.unpack(value))
-        : fail(`a list of at most ${lengthMax}`),
+        : fail(`a list of at most ${lengthMax} items`),
   };
 }
 
-/** A nullable field. */
+/** Wraps a field codec so that it also accepts null. */
 export function optional<T>(field: Field<T>): Field<T | null> {
   return {
     pack: (value) => (value === null ? null : field.pack(value)),
@@ -144,7 +145,7 @@ export function group<T extends object>(fields: { readonly [F in keyof T]: Field
   return {
     pack: (value) => entries.map(([name, field]) => field.pack(value[name as keyof T])),
     unpack: (raw) => {
-      if (!Array.isArray(raw) || raw.length !== entries.length) return fail(`a list of ${entries.length}`);
+      if (!Array.isArray(raw) || raw.length !== entries.length) return fail(`a list of ${entries.length} items`);
       const value: { [name: string]: unknown } = {};
       entries.forEach(([name, field], index) => (value[name] = field.unpack(raw[index])));
       return value as T;
@@ -154,7 +155,7 @@ export function group<T extends object>(fields: { readonly [F in keyof T]: Field
 
 export const micros = uint(BALLOT_TIME_MAX);
 
-/** A ballot field that also accepts NO_BALLOT. */
+/** The codec for a Paxos ballot. It also accepts the empty ballot, NO_BALLOT. */
 export const ballotField: Field<Ballot> = {
   pack: ({ time, node, incarnation, sub }) => [time, node, incarnation, sub],
   unpack: (raw) => {
@@ -168,10 +169,10 @@ export const ballotField: Field<Ballot> = {
 
 export const incarnationField: Field<string> = {
   pack: same,
-  unpack: (raw) => (isIncarnation(raw) ? raw : fail('an incarnation')),
+  unpack: (raw) => (isIncarnation(raw) ? raw : fail('an ID of 16 hexadecimal digits')),
 };
 
-/** A version field. The incarnation is empty if the version has no ballot. */
+/** The codec for a value's version. It also accepts an empty `incarnation` (the writer's process ID). */
 export const versionField = group<Version>({
   time: micros,
   incarnation: { pack: same, unpack: (raw) => (raw === '' ? raw : incarnationField.unpack(raw)) },
@@ -187,10 +188,10 @@ function unpacked(bytes: Uint8Array): unknown {
   try {
     return packr.unpack(bytes);
   } catch (cause) {
-    throw new CodecError('a message that is not MessagePack', { cause });
+    throw new CodecError('the message is not valid MessagePack', { cause });
   }
 }
 
 function fail(expected: string): never {
-  throw new CodecError(`a field that is not ${expected}`);
+  throw new CodecError(`invalid message field: expected ${expected}`);
 }

@@ -36,7 +36,8 @@ export class FrameReader {
 
   /** Throws if unread bytes remain. */
   end(): void {
-    if (!this.isAtEnd) throw new CodecError(`${this.#bytes.length - this.#at} bytes after the end of the frame`);
+    if (!this.isAtEnd)
+      throw new CodecError(`found ${this.#bytes.length - this.#at} unexpected bytes after the end of the frame`);
   }
 
   bool(): boolean {
@@ -51,7 +52,7 @@ export class FrameReader {
     if (token < 0x80) return token;
     if (token !== 0xcb) throw this.#unexpected('a number', token);
     const value = this.#view.getFloat64(this.#take(8));
-    if (!Number.isFinite(value)) throw new CodecError('a number that is not finite');
+    if (!Number.isFinite(value)) throw new CodecError('the frame contains a number that is not finite');
     return value;
   }
 
@@ -81,7 +82,7 @@ export class FrameReader {
     return true;
   }
 
-  /** Whether the next token begins a column of bytes. */
+  /** Returns whether the next MessagePack token starts a byte array, which is how a frame stores a column. */
   atColumn(): boolean {
     const token = this.#bytes[this.#at];
     return token === 0xc4 || token === 0xc5 || token === 0xc6;
@@ -90,8 +91,9 @@ export class FrameReader {
   /** Reads a UTF-8 string of at most `max` bytes. */
   text(max: number): string {
     const token = this.#token();
-    const length = (token & 0xe0) === 0xa0 ? token & 0x1f : this.#length(token, 0xd9, 'a text');
-    if (length > max) throw new CodecError(`a text of ${length} bytes where at most ${max} are allowed`);
+    const length = (token & 0xe0) === 0xa0 ? token & 0x1f : this.#length(token, 0xd9, 'a string');
+    if (length > max)
+      throw new CodecError(`the frame contains a string of ${length} bytes, but at most ${max} are allowed`);
     const at = this.#take(length);
     return length <= NAME_BYTES_MAX ? nameAt(this.#bytes, at, length) : this.getUtf8(at, at + length);
   }
@@ -102,14 +104,16 @@ export class FrameReader {
     let length = token & 0x0f;
     if (token === 0xdc) length = this.#view.getUint16(this.#take(2));
     else if ((token & 0xf0) !== 0x90) throw this.#unexpected('an array', token);
-    if (length > max) throw new CodecError(`an array of ${length} items where at most ${max} are allowed`);
+    if (length > max)
+      throw new CodecError(`the frame contains an array of ${length} items, but at most ${max} are allowed`);
     return length;
   }
 
   /** Reads the header of an array that must have exactly `length` items. */
   tuple(length: number): void {
     const found = this.array(length);
-    if (found !== length) throw new CodecError(`an array of ${found} items where ${length} are expected`);
+    if (found !== length)
+      throw new CodecError(`the frame contains an array of ${found} items, but ${length} are expected`);
   }
 
   texts(countMax: number, bytesMax: number): string[] {
@@ -122,7 +126,8 @@ export class FrameReader {
   /** Consumes a column of exactly `length` bytes and returns its offset for the `get` methods. */
   column(length: number): number {
     const found = this.#columnLength();
-    if (found !== length) throw new CodecError(`a column of ${found} bytes where ${length} are expected`);
+    if (found !== length)
+      throw new CodecError(`the frame contains a column of ${found} bytes, but ${length} are expected`);
     return this.#take(length);
   }
 
@@ -144,7 +149,7 @@ export class FrameReader {
     return this.#view.getFloat64(at, true);
   }
 
-  /** Returns a view of the frame. Copy it to retain it. */
+  /** Returns a view into the frame's buffer. Copy the bytes before retaining them. */
   getBytes(at: number, length: number): Uint8Array {
     return new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset + at, length);
   }
@@ -164,7 +169,7 @@ export class FrameReader {
   }
 
   #columnLength(): number {
-    return this.#length(this.#token(), 0xc4, 'a column of bytes');
+    return this.#length(this.#token(), 0xc4, 'a byte array');
   }
 
   #length(token: number, first: number, expected: string): number {
@@ -180,17 +185,17 @@ export class FrameReader {
 
   #take(length: number): number {
     const at = this.#at;
-    if (length > this.#bytes.length - at) throw new CodecError('the frame ends in the middle');
+    if (length > this.#bytes.length - at) throw new CodecError('the frame is truncated');
     this.#at = at + length;
     return at;
   }
 
   #unexpected(expected: string, token: number): CodecError {
-    return new CodecError(`byte ${this.#at - 1} is 0x${token.toString(16)} where ${expected} is expected`);
+    return new CodecError(`byte ${this.#at - 1} of the frame is 0x${token.toString(16)}, but ${expected} is expected`);
   }
 
   #openEnvelope(): void {
-    if (this.#token() !== ENVELOPE_TAG) throw new CodecError('not a Frame message with a payload');
+    if (this.#token() !== ENVELOPE_TAG) throw new CodecError('the input is not a Frame message with a payload');
     let length = 0;
     for (let weight = 1; ; weight *= 0x80) {
       const byte = this.#token();

@@ -8,9 +8,9 @@
 /** Bytes reserved for the protobuf envelope: one tag and a varint of at most five bytes. */
 const ENVELOPE_ROOM = 6;
 const SLAB_BYTES = 256 * 1024;
-/** A new frame starts a new slab if fewer bytes than this remain. */
+/** If the shared output buffer has fewer free bytes than this, the next frame starts in a new buffer. */
 const SLAB_REST_MIN = 16 * 1024;
-/** Field 1, length-delimited: `bytes payload = 1`. */
+/** The protobuf tag byte that starts every frame: field 1, length-delimited (`bytes payload = 1`). */
 export const ENVELOPE_TAG = 0x0a;
 
 export class FrameWriter {
@@ -102,7 +102,7 @@ export class FrameWriter {
     this.#bytes.set(value, this.#start + at);
   }
 
-  /** `length` must be the {@link utf8Bytes} of `value`. */
+  /** Writes a string as UTF-8 at an offset in the frame. `length` must be its size in bytes, from {@link utf8Bytes}. */
   putText(at: number, value: string, length: number): void {
     const bytes = this.#bytes;
     const start = this.#start + at;
@@ -142,7 +142,7 @@ export class FrameWriter {
     return this.#take(length);
   }
 
-  /** Moves the partly written frame to a new slab. */
+  /** Moves the partly written frame to a new buffer of at least `length` bytes. */
   #replace(length: number): void {
     const written = this.#bytes.subarray(this.#start, this.#at);
     const slab = Buffer.allocUnsafeSlow(Math.max(length, SLAB_BYTES));

@@ -58,13 +58,19 @@ export interface LinkHello {
   readonly members: Membership;
   /** The name of the intended recipient. */
   readonly to: string;
-  /** Identifies the link within the connecting process. Both streams of a link use the same number. */
+  /**
+   * A number that identifies this peer connection within the connecting process. Both streams of the connection send
+   * the same number.
+   */
   readonly link: number;
-  /** This is the stream for large values. */
+  /** True if this stream carries the connection's large values. */
   readonly bulk: boolean;
   /** The ID and position of the sender's write-ahead log. */
   readonly log: WalPosition;
-  /** The server's release and the negotiated wire version. The caller always sends the minimum version. */
+  /**
+   * The accepting node's release and the negotiated wire protocol version. The connecting node always puts the minimum
+   * version here.
+   */
   readonly edition: SoftwareVersion;
 }
 
@@ -104,7 +110,7 @@ export function encodeLinkHello(hello: LinkHello): Buffer {
   return writer.finish();
 }
 
-/** Decodes a request frame or a hello. Throws a CodecError for malformed input. */
+/** Decodes a request frame or a handshake from another node. Throws a CodecError for malformed input. */
 export function decodeLinkRequest(message: Buffer): LinkRequest {
   return readFrame(message, readLinkRequest);
 }
@@ -215,13 +221,14 @@ function readRequestFrame(reader: FrameReader, kind: number): RequestFrame | Hea
     case REPAIR:
       return { kind: 'repair', id, bulk, epochs, messages: readMessages(reader, repairRequests, count) };
     default:
-      throw new CodecError(`a frame of unknown kind ${kind}`);
+      throw new CodecError(`received a frame of unknown kind ${kind}`);
   }
 }
 
 function readPeerMessages<K extends PeerMessage['kind']>(reader: FrameReader, count: number, kind: K) {
   const messages = readMessages(reader, peerMessages, count);
-  if (messages.some((message) => message.kind !== kind)) throw new CodecError(`a frame "${kind}" with other messages`);
+  if (messages.some((message) => message.kind !== kind))
+    throw new CodecError(`the "${kind}" frame contains messages of another kind`);
   return messages as Extract<PeerMessage, { readonly kind: K }>[];
 }
 
@@ -231,7 +238,7 @@ function readCompared(reader: FrameReader, count: number): ReadMessage[] {
   return keys.map((key, i) => ({ kind: 'read', key, known: known[i]! }));
 }
 
-/** The sender has validated these keys, so an invalid key is a protocol error for the whole frame. */
+/** Reads keys sent by another node. That node has already validated them, so an invalid key rejects the whole frame. */
 function readKeys(reader: FrameReader, count: number): string[] {
   const keys = readTexts(reader, count);
   for (const key of keys) {
@@ -252,7 +259,7 @@ function readPackedFollows(reader: FrameReader, count: number): PackedFollows {
   const packed = reader.getBytes(at, length);
   const { context, messages } = replicationCodec.unpack(packed);
   if (messages.length !== count)
-    throw new CodecError('a replication frame whose write count does not match its header');
+    throw new CodecError('the number of writes in the replication frame does not match its header');
   return { context, messages, packed };
 }
 

@@ -35,7 +35,7 @@ type LinkReply = PositionedFrame<ReplyFrame> | { readonly kind: 'hello'; readonl
 
 const writer = new FrameWriter();
 
-/** `position` is this node's durable WAL position. */
+/** Encodes a reply to another node. `position` is how far this node's write-ahead log is synced to disk. */
 export function encodeReplyFrame(frame: ReplyFrame, position: number): Buffer {
   writer.begin().number(position);
   if (frame.kind === 'heartbeat') {
@@ -77,7 +77,7 @@ function partsOf(frame: Extract<ReplyFrame, { readonly replies: unknown }>): (re
   return frame.kind === 'forwarded' ? inParts(frame.replies, replyBytes) : inParts(frame.replies, repairReplyBytes);
 }
 
-/** Decodes a reply frame or a hello. Throws a CodecError for malformed input. */
+/** Decodes a reply frame or a handshake from another node. Throws a CodecError for malformed input. */
 export function decodeLinkReply(message: Buffer): LinkReply {
   return readFrame(message, readLinkReply);
 }
@@ -99,18 +99,18 @@ function readReplyFrame(reader: FrameReader, kind: number): ReplyFrame {
   const indexes = reader.nil() ? null : readNumbers(reader, INDEX_MAX);
   if (kind === UNIFORM) return { kind: 'uniform', to, bulk, indexes, reply: reader.bool() ? 'accepted' : 'same' };
   if (kind === AGREED) return { kind: 'agreed', to, bulk, exceptions: indexes ?? [] };
-  if (indexes === null) throw new CodecError('replies without the indexes of their messages');
+  if (indexes === null) throw new CodecError('the reply frame does not list the requests that it answers');
   if (kind === REPLIES) return { kind: 'replies', to, bulk, indexes, replies: readPeerReplies(reader, indexes.length) };
   if (kind === FORWARDED) return { kind: 'forwarded', to, bulk, indexes, replies: readReplies(reader, indexes.length) };
   if (kind === REPAIRED)
     return { kind: 'repaired', to, bulk, indexes, replies: readMessages(reader, repairReplies, indexes.length) };
-  throw new CodecError(`a frame of unknown kind ${kind}`);
+  throw new CodecError(`received a frame of unknown kind ${kind}`);
 }
 
 function readPeerReplies(reader: FrameReader, count: number): PeerReply[] {
   const replies = readMessages(reader, peerReplies, count);
   for (const reply of replies)
     if ('state' in reply && (reply.state === null) !== (reply.accepted === NO_BALLOT))
-      throw new CodecError('a state without its ballot');
+      throw new CodecError("a replica's reply must have both a state and an accepted ballot, or neither");
   return replies;
 }

@@ -45,7 +45,9 @@ const REPLICAS_MAX = 64;
 /** Fits a 253-character host name and a port. */
 const ADDRESS_LENGTH_MAX = 260;
 
-/** The name of a replica set, covering its members before and after a rebalance. */
+/**
+ * The codec for the name of a replica set. The length limit fits the node names from both before and after a rebalance.
+ */
 const homeSet = text(NODE_NAME_LENGTH_MAX * 32);
 
 /** An array of little-endian 32-bit integers. */
@@ -60,7 +62,7 @@ const wordsField: Field<Uint32Array> = {
   },
   unpack: (raw) => {
     const bytes = bytesField.unpack(raw);
-    if (bytes.length % 4 !== 0) throw new CodecError('digests that are cut short');
+    if (bytes.length % 4 !== 0) throw new CodecError('the list of Merkle tree digests is truncated');
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     return Uint32Array.from({ length: bytes.length / 4 }, (_, index) => view.getUint32(index * 4, true));
   },
@@ -72,12 +74,12 @@ const reason: Field<string> = {
   unpack: (raw) => text(REASON_CHARACTERS_MAX).unpack(raw),
 };
 
-/** Any ballot except NO_BALLOT. */
+/** A codec for Paxos ballots that rejects the empty ballot, NO_BALLOT. */
 const minted: Field<Ballot> = {
   pack: (ballot) => ballotField.pack(ballot),
   unpack: (raw) => {
     const ballot = ballotField.unpack(raw);
-    if (ballot === NO_BALLOT) throw new CodecError('a ballot without a node');
+    if (ballot === NO_BALLOT) throw new CodecError('the message contains a ballot without a node name');
     return ballot;
   },
 };
@@ -198,7 +200,7 @@ export const repairReplies = messageCodec<RepairReply>({
   record: { accepted: ballotField, state: optional(state), maxOpTime: micros },
 });
 
-/** Writes a frame's messages as its last column. */
+/** Packs the messages into one byte array and appends it to the frame. */
 export function writeMessages<M>(writer: FrameWriter, codec: MessageCodec<M>, messages: readonly M[]): void {
   const packed = codec.packAll(messages);
   writer.putBytes(writer.column(packed.length), packed);
@@ -207,6 +209,7 @@ export function writeMessages<M>(writer: FrameWriter, codec: MessageCodec<M>, me
 export function readMessages<M>(reader: FrameReader, codec: MessageCodec<M>, count: number): M[] {
   const { at, length } = reader.openColumn();
   const messages = codec.unpackAll(reader.getBytes(at, length));
-  if (messages.length !== count) throw new CodecError(`${messages.length} messages where ${count} are expected`);
+  if (messages.length !== count)
+    throw new CodecError(`the frame contains ${messages.length} messages, but ${count} are expected`);
   return messages;
 }

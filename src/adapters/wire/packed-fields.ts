@@ -1,7 +1,7 @@
 /**
- * Encodes node names, incarnations and timestamps in records and states. Decoded strings are interned because a few
- * processes write most states. The caches have a fixed size and evict on collision, so a flood of names cannot exhaust
- * memory.
+ * Encodes the node names, process IDs (incarnations) and timestamps in stored records. Decoded strings are interned
+ * because a few processes write most records. The caches have a fixed size and evict on collision, so a flood of names
+ * cannot exhaust memory.
  */
 import { NODE_NAME_LENGTH_MAX, type Micros } from '../../core/register/ballot.js';
 import { incarnationAt, packedIncarnation } from '../../core/register/packed-numbers.js';
@@ -17,12 +17,12 @@ const incarnationTexts: string[] = Array.from({ length: SLOTS }, () => '00000000
 /** Writes 16 hexadecimal digits as 8 bytes. */
 export function writeIncarnation(bytes: Uint8Array, at: number, incarnation: string): void {
   const { high, low, isWellFormed } = packedIncarnation(incarnation);
-  if (!isWellFormed) throw new CodecError(`not an incarnation: ${incarnation}`);
+  if (!isWellFormed) throw new CodecError(`a process ID must be 16 hexadecimal digits, not ${incarnation}`);
   writeUint32(bytes, at, high);
   writeUint32(bytes, at + 4, low);
 }
 
-/** The caller must ensure that 8 bytes are available. */
+/** Reads an 8-byte process ID as 16 hexadecimal digits. The caller must ensure that 8 bytes are available. */
 export function readIncarnation(bytes: Uint8Array, at: number): string {
   const high = readUint32(bytes, at);
   const low = readUint32(bytes, at + 4);
@@ -41,7 +41,7 @@ interface InternedName {
 }
 
 const names: (InternedName | undefined)[] = new Array<InternedName | undefined>(SLOTS).fill(undefined);
-/** Cache of the names that this process has encoded. Cleared when full. */
+/** Caches the UTF-8 bytes of node names. Cleared when full. */
 const packedNames = new Map<string, Uint8Array>();
 let lastName: InternedName | undefined;
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
@@ -70,7 +70,7 @@ function bytesOfName(name: string): Uint8Array {
   const known = packedNames.get(name);
   if (known !== undefined) return known;
   if (name.length === 0 || name.length > NODE_NAME_LENGTH_MAX || !name.isWellFormed()) {
-    throw new CodecError(`not a node's name: ${JSON.stringify(name)}`);
+    throw new CodecError(`invalid node name: ${JSON.stringify(name)}`);
   }
   const bytes = toUtf8.encode(name);
   if (packedNames.size >= SLOTS) packedNames.clear();
@@ -94,7 +94,8 @@ export function nameAt(bytes: Uint8Array, at: number, length: number): string {
 /** Decodes a node name and validates its length. */
 export function unpackName(bytes: Uint8Array, at: number, length: number): string {
   const text = nameAt(bytes, at, length);
-  if (text.length === 0 || text.length > NODE_NAME_LENGTH_MAX) throw new CodecError("a node's name has a wrong length");
+  if (text.length === 0 || text.length > NODE_NAME_LENGTH_MAX)
+    throw new CodecError('the encoded node name is empty or too long');
   return text;
 }
 
@@ -102,7 +103,7 @@ function decodeName(packed: Uint8Array): string {
   try {
     return utf8.decode(packed);
   } catch (cause) {
-    throw new CodecError('a name is not UTF-8', { cause });
+    throw new CodecError('the encoded name is not valid UTF-8', { cause });
   }
 }
 
@@ -116,12 +117,13 @@ export const TIME_BYTES = 8;
 
 /** Writes a timestamp as a 64-bit integer, which unlike a float cannot decode to NaN, a fraction or -0. */
 export function writeTime(bytes: Uint8Array, at: number, time: Micros): void {
-  if (!Number.isSafeInteger(time) || time < 0) throw new CodecError(`not a time in microseconds: ${time}`);
+  if (!Number.isSafeInteger(time) || time < 0)
+    throw new CodecError(`a timestamp must be a non-negative whole number of microseconds, not ${time}`);
   writeUint64(bytes, at, time);
 }
 
 export function readTime(bytes: Uint8Array, at: number): Micros {
   const time = readUint64(bytes, at);
-  if (time > Number.MAX_SAFE_INTEGER) throw new CodecError('a time is out of range');
+  if (time > Number.MAX_SAFE_INTEGER) throw new CodecError('the encoded timestamp is out of range');
   return time;
 }

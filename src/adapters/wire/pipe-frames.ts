@@ -1,4 +1,7 @@
-/** Encodes frames between the SDK and a node (the Pipe RPC): the frame kind, then the columns. */
+/**
+ * Encodes the frames (batches of requests or replies) that the SDK and a node exchange: the frame kind, then one column
+ * per field.
+ */
 import { BALLOT_TIME_MAX, type Micros, type ProcessId } from '../../core/register/ballot.js';
 import { POLICIES } from '../../core/policy.js';
 import type { Move } from '../../core/ring.js';
@@ -27,7 +30,7 @@ export interface ClientHello {
   readonly client: ProcessId;
   /** Identifies the connection within the client. Both of its streams use the same number. */
   readonly pipe: number;
-  /** This is the stream for large values. */
+  /** True if this stream carries the connection's large values. */
   readonly bulk: boolean;
 }
 
@@ -76,7 +79,9 @@ export function encodeEcho(batch: readonly Echo[]): Buffer {
   return writer.finish();
 }
 
-/** `wireVersion` is the negotiated version for the rest of the stream. */
+/**
+ * Encodes the handshake that a node sends to a client. `wireVersion` is the protocol version negotiated for the stream.
+ */
 export function encodeNodeHello(hello: Hello, wireVersion: number): Buffer {
   begin(HELLO);
   writer.number(wireVersion);
@@ -119,7 +124,7 @@ function readClientFrame(reader: FrameReader): ClientFrame {
   if (kind === HELLO) {
     return { kind: 'hello', hello: readClientHello(reader) };
   }
-  if (kind !== BATCH && kind !== ECHO) throw new CodecError(`a frame of unknown kind ${kind}`);
+  if (kind !== BATCH && kind !== ECHO) throw new CodecError(`received a frame of unknown kind ${kind}`);
   const ids = readIds(reader);
   return kind === BATCH ? readBatch(reader, ids) : readEcho(reader, ids);
 }
@@ -128,7 +133,7 @@ function readNodeFrame(reader: FrameReader): NodeFrame {
   const kind = reader.uint(ECHO);
   if (kind === HELLO) return { kind: 'hello', hello: readNodeHello(reader) };
   if (kind === ECHO) return { kind: 'echo', ids: readEcho(reader, readIds(reader)).echoes.map((echo) => echo.id) };
-  if (kind !== BATCH) throw new CodecError(`a frame of unknown kind ${kind}`);
+  if (kind !== BATCH) throw new CodecError(`received a frame of unknown kind ${kind}`);
   const clock = reader.uint(Number.MAX_SAFE_INTEGER);
   const ids = readIds(reader);
   const replies = readReplies(reader, ids.length);
@@ -192,7 +197,7 @@ export function readWireVersion(reader: FrameReader): number {
   const version = reader.uint(0xffff);
   if (version >= WIRE_VERSION_MIN && version <= WIRE_VERSION_MAX) return version;
   throw new CodecError(
-    `wire version ${version} where this side speaks ${WIRE_VERSION_MIN} to ${WIRE_VERSION_MAX}: upgrade the older side (see docs/upgrade.md)`,
+    `the other side uses wire version ${version}, but this side supports ${WIRE_VERSION_MIN} to ${WIRE_VERSION_MAX}: upgrade the older side (see docs/upgrade.md)`,
   );
 }
 

@@ -1,6 +1,6 @@
 /**
- * Encodes a key owner's writes for replication and the write-ahead log: a shared context, then operations and parent
- * ballots.
+ * Encodes a batch of writes for replication and the write-ahead log: the shared timestamp and settings, the operations,
+ * and for each one the ballot of the state that it applies to.
  */
 import { FRAME_OPERATIONS_MAX } from '../../core/defaults.js';
 import { WINDOW_ENTRIES_MAX } from '../../core/register/op-window.js';

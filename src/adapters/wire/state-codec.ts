@@ -48,7 +48,9 @@ const FLOOR_AT = VERSION_AT + VERSION_BYTES;
 const HEAD_BYTES = FLOOR_AT + TIME_BYTES;
 const LENGTH_BYTES = 4;
 
-/** Small states can share a slab because they are short-lived: node/records copies the ones it keeps. */
+/**
+ * Small encoded states share one buffer because they are short-lived: the node's record cache copies the ones it keeps.
+ */
 const allocateBytes = slabAllocator(SHARED_STATE_BYTES_MAX);
 
 /** Returns the encoded state. The array is cached, so do not modify it. */
@@ -60,11 +62,14 @@ export function encodeState(state: State): Uint8Array {
 export function decodeState(bytes: Uint8Array): State {
   const state = wholeState(bytes);
   if (OpWindow.fromBytes(state.window.bytes) === undefined)
-    throw new CodecError('the operation window of a state is damaged');
+    throw new CodecError("the key's stored list of recent operations is damaged");
   return state;
 }
 
-/** Returns a decoder for states that this process wrote. It skips validating the deduplication window. */
+/**
+ * Returns a decoder for key states that this process encoded itself. It skips validating their list of recent
+ * operations.
+ */
 export function ownStateReader(reading: RecordReadMode): (bytes: Uint8Array) => State {
   return reading === 'lent' ? unpack : reading === 'windowless' ? windowlessState : wholeState;
 }
@@ -85,7 +90,7 @@ function copyOf(bytes: Uint8Array): Uint8Array {
   return copy;
 }
 
-/** Decodes a peer's state and applies the same value limits as for clients. */
+/** Decodes a key's state received from another node, and enforces the same value size limit as for clients. */
 function readState(bytes: Uint8Array): State {
   const state = decodeState(bytes);
   // Pass only the length, because accessing `value` would allocate a view that the state retains.
@@ -127,10 +132,10 @@ function pack(state: State): Uint8Array {
 }
 
 function unpack(bytes: Uint8Array): State {
-  if (bytes.length < HEAD_BYTES) throw new CodecError('a state is cut short');
-  if (bytes[0] !== FORMAT) throw new CodecError(`a state of unknown format ${bytes[0]}`);
+  if (bytes.length < HEAD_BYTES) throw new CodecError('the encoded key state is truncated');
+  if (bytes[0] !== FORMAT) throw new CodecError(`the encoded key state has unknown format ${bytes[0]}`);
   const flags = bytes[FLAGS_AT]!;
-  if ((flags & ~KNOWN_FLAGS) !== 0) throw new CodecError(`a state with unknown flags ${flags}`);
+  if ((flags & ~KNOWN_FLAGS) !== 0) throw new CodecError(`the encoded key state has unknown flags ${flags}`);
   let at = HEAD_BYTES;
   let expiresAt: Micros = 0;
   if ((flags & EXPIRES) !== 0) {
@@ -147,7 +152,7 @@ function unpack(bytes: Uint8Array): State {
   const windowEnd = endOfBlock(bytes, at);
   const hasValue = (flags & HAS_VALUE) !== 0;
   const end = hasValue ? endOfBlock(bytes, windowEnd) : windowEnd;
-  if (end !== bytes.length) throw new CodecError('a state is followed by other bytes');
+  if (end !== bytes.length) throw new CodecError('the encoded key state has unexpected trailing bytes');
   const head = {
     version: readVersion(bytes, VERSION_AT),
     encoding: (flags & MSGPACK) === 0 ? 'bytes' : 'msgpack',
@@ -215,10 +220,10 @@ function endOfBlock(bytes: Uint8Array, at: number): number {
 }
 
 function requireBytes(bytes: Uint8Array, at: number, count: number): void {
-  if (at + count > bytes.length) throw new CodecError('a state is cut short');
+  if (at + count > bytes.length) throw new CodecError('the encoded key state is truncated');
 }
 
-/** A state field for non-columnar messages. */
+/** The codec for a key's state (its value and metadata) inside a MessagePack message. */
 export const stateField: Field<State> = {
   pack: encodeState,
   unpack: (raw) => readState(bytesField.unpack(raw)),

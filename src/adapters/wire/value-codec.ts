@@ -12,9 +12,10 @@ export class MsgpackValueCodec implements ValueCodec {
     moreTypes: true,
     useBigIntExtension: true,
     copyBuffers: true,
-    // Fulcrum never writes references, and a few in a crafted value could expand beyond the available memory.
+    // Disable shared object references. Fulcrum never writes them, and a malicious value could use them to exhaust
+    // memory.
     structuredClone: false,
-    // The normalizer calls toJSON, so that the result is checked too.
+    // ValueNormalizer calls toJSON instead of msgpackr, so that the returned value is validated too.
     useToJSON: false,
   });
 

@@ -8,9 +8,12 @@ import { errorFields, type Fields } from '../../core/error-fields.js';
 
 const TYPED_ARRAY = /^(?:(?:Int|Uint)(?:8|16|32)|Uint8Clamped|Float(?:32|64)|Big(?:Int|Uint)64)Array$/;
 
-/** Normalizes one value. Throws a TypeError for content that would not be read back. */
+/**
+ * Converts one value to types that msgpackr can encode. Throws a TypeError for content that encoding would lose or
+ * change.
+ */
 export class ValueNormalizer {
-  /** The extra fields of the errors in the result; undefined if there are none. */
+  /** The custom properties of each Error in the normalized value, or undefined if no Error has any. */
   errors: Map<Error, Fields> | undefined;
   #items = 0;
 
@@ -52,7 +55,10 @@ export class ValueNormalizer {
     return builtIn;
   }
 
-  /** Each item takes at least one byte, so counting stops sparse arrays and repeated references early. */
+  /**
+   * Enforces the limits on nesting depth and item count. Each item takes at least one byte, so counting items rejects
+   * oversized values, such as huge sparse arrays, before encoding.
+   */
   #enter(items: number, depth: number): void {
     if (depth > NESTING_MAX) throw new TypeError(`it contains itself, or is nested more than ${NESTING_MAX} deep`);
     this.#items += items;
@@ -82,7 +88,8 @@ export class ValueNormalizer {
     this.#enter(names.length, depth);
     let copy: Record<string, unknown> | undefined;
     for (const name of names) {
-      // msgpackr renames __proto__. It uses __keys__ in its table of shapes, so that field would corrupt later values.
+      // Reject two field names: msgpackr renames __proto__, and uses __keys__ internally, so such a field would corrupt
+      // later values.
       if (checkText(name) === '__proto__' || name === '__keys__') {
         throw new TypeError(`a field cannot be called "${name}". Use a Map, which takes any key`);
       }
@@ -93,7 +100,7 @@ export class ValueNormalizer {
     return copy ?? fields;
   }
 
-  /** `instanceof` also accepts proxies, such as reactive collections. */
+  /** Normalizes a Map or Set, including a Proxy of one. Returns undefined for other objects. */
   #collection(value: object, depth: number): object | undefined {
     const isMap = value instanceof Map || types.isMap(value);
     if (!isMap && !(value instanceof Set) && !types.isSet(value)) return undefined;
@@ -112,7 +119,8 @@ export class ValueNormalizer {
     const { name, message, cause } = error as unknown as Fields;
     const extra = { ...errorFields(error) };
     const copy = new Error('', { cause: this.normalize(cause, depth + 1) });
-    // msgpackr looks the name up in a plain object of constructors, and calls AggregateError with the wrong arguments.
+    // Store unusual error names as an extra field. msgpackr picks a constructor by name when decoding, which fails for
+    // AggregateError and for names such as "toString".
     if (typeof name === 'string' && name !== 'AggregateError' && !(name in Object.prototype))
       copy.name = checkText(name);
     else extra['name'] = name;
@@ -163,7 +171,7 @@ function instanceFields(value: object): Fields {
   throw new TypeError(`a ${classOf(value)} has no fields that could be stored: ${advice}`);
 }
 
-/** The built-in toJSON methods of Date and Buffer do not count, in any realm. */
+/** Returns whether an object has a toJSON method other than the built-in ones of Date and Buffer. */
 function hasCustomToJson(value: object): value is { toJSON(): unknown } {
   if (typeof (value as Fields)['toJSON'] !== 'function' || Buffer.isBuffer(value)) return false;
   if (!types.isDate(value)) return true;

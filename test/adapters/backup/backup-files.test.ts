@@ -9,7 +9,7 @@ import type { BackupEntry, BackupFile } from '../../../src/adapters/backup/part-
 import { fromTar, toTar } from '../../../src/adapters/backup/tar.js';
 import { CodecError } from '../../../src/adapters/wire/codec-error.js';
 
-/** About ten records per part file. */
+/** A small part size, so that each backup part file holds about ten records. */
 const PART_BYTES = 300;
 const ENTRIES = Array.from({ length: 100 }, (_, index) => entry(index));
 

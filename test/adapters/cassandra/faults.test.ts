@@ -36,7 +36,7 @@ test('a conditional write without a response is OUTCOME_UNKNOWN, and a retry ret
   t.like(await caller.keyspace.answer(request), { kind: 'mutated', existed: false, receipt: { replayed: true } });
 });
 
-test('retrying a timed-out LWW write does not overwrite a later write', async (t) => {
+test('retrying a timed-out last-writer-wins write does not overwrite a later write', async (t) => {
   const servers = new FakeCassandra();
   const caller = new Caller(servers);
   const request = caller.request('k', putOf('first'), 'QUORUM');
@@ -93,7 +93,7 @@ test('without a majority, an allowStale read uses one replica and is marked degr
   t.like(await caller.get('k', { allowStale: true }), { receipt: { guarantee: 'eventual', degraded: true, acks: 1 } });
 });
 
-test('under PC/EC, QUORUM calls are linearizable except directly after an LWW write', async (t) => {
+test('under the PC/EC policy, QUORUM calls are linearizable except directly after a last-writer-wins write', async (t) => {
   const servers = new FakeCassandra();
   const caller = new Caller(servers, 'PC/EC');
   const told = async (level: 'ONE' | 'QUORUM'): Promise<unknown> => {

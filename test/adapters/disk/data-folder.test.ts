@@ -12,7 +12,7 @@ async function newFolder(t: ExecutionContext): Promise<string> {
   return join(folder, 'data', 'n1');
 }
 
-test('a new data folder is created and counts as the original when reopened', async (t) => {
+test('a new data folder is created and is not mistaken for a copy when reopened', async (t) => {
   const folder = await newFolder(t);
   const options = { folder, cluster: 'c', node: 'n1' };
   t.true((await openDataFolder(options)).isOriginal);
@@ -20,7 +20,7 @@ test('a new data folder is created and counts as the original when reopened', as
   t.deepEqual(await readdir(folder), ['identity.json']);
 });
 
-test('a copied folder is detected as a copy until it is stamped', async (t) => {
+test('a copied data folder is detected as a copy until stamp() rewrites its identity file', async (t) => {
   const folder = await newFolder(t);
   const options = { folder, cluster: 'c', node: 'n1' };
   await openDataFolder(options);
@@ -45,7 +45,7 @@ async function usedFolder(t: ExecutionContext) {
   return { options, opened, file, text: await readFile(file, 'utf8') };
 }
 
-test('a copy is detected even if its identity file lists the correct inode', async (t) => {
+test('a copied data folder is detected even if its identity file lists the correct inode', async (t) => {
   const { options, text } = await usedFolder(t);
   const folder = `${options.folder}-copy`;
   await cp(options.folder, folder, { recursive: true });
@@ -55,7 +55,7 @@ test('a copy is detected even if its identity file lists the correct inode', asy
   t.false((await openDataFolder({ ...options, folder })).isOriginal);
 });
 
-test.serial('a copy is detected if it replaces a deleted file, whose inode ext4 reuses', async (t) => {
+test.serial('a copied identity file is detected even if it reuses the inode of the deleted original', async (t) => {
   for (let round = 0; round < 10; round += 1) {
     const { options, file, text } = await usedFolder(t);
     await rm(file);
@@ -64,9 +64,9 @@ test.serial('a copy is detected if it replaces a deleted file, whose inode ext4 
   }
 });
 
-test('a copy from before the last stamp is detected if it is restored in place', async (t) => {
+test('an outdated copy of a data folder is detected if it is restored in place', async (t) => {
   const { options, opened, file, text } = await usedFolder(t);
-  // The second stamp may reuse the original inode.
+  // The second rewrite of the identity file may reuse the original inode.
   await opened.stamp();
   await opened.stamp();
   t.true((await openDataFolder(options)).isOriginal);
@@ -74,7 +74,7 @@ test('a copy from before the last stamp is detected if it is restored in place',
   t.false((await openDataFolder(options)).isOriginal);
 });
 
-test('a running node refuses to stamp a copy that replaced its folder', async (t) => {
+test('a running node refuses to rewrite its identity file if a copy has replaced its data folder', async (t) => {
   const { options, opened } = await usedFolder(t);
   await rename(options.folder, `${options.folder}-aside`);
   await cp(`${options.folder}-aside`, options.folder, { recursive: true });
@@ -82,7 +82,7 @@ test('a running node refuses to stamp a copy that replaced its folder', async (t
   t.false((await openDataFolder(options)).isOriginal);
 });
 
-test('data without an identity file counts as a copy until it is stamped', async (t) => {
+test('a data folder without an identity file is treated as a copy until stamp() writes one', async (t) => {
   const options = { folder: await newFolder(t), cluster: 'c', node: 'n1' };
   await mkdir(join(options.folder, 'log'), { recursive: true });
   t.false((await openDataFolder(options)).isOriginal);
@@ -92,14 +92,14 @@ test('data without an identity file counts as a copy until it is stamped', async
   t.true((await openDataFolder(options)).isOriginal);
 });
 
-test('a folder remains the original after a move or chmod', async (t) => {
+test('a data folder is not mistaken for a copy after a move or chmod', async (t) => {
   const { options, file } = await usedFolder(t);
   await chmod(file, 0o660);
   await rename(options.folder, `${options.folder}-moved`);
   t.true((await openDataFolder({ ...options, folder: `${options.folder}-moved` })).isOriginal);
 });
 
-test('an identity file without a stamp is trusted and can be stamped', async (t) => {
+test('an older identity file without the stamp field is trusted and can be upgraded', async (t) => {
   const { options, file, text } = await usedFolder(t);
   await writeFile(file, text.replace(/,\s+"stamp": "\w+"/, ''));
   const earlier = await openDataFolder(options);
@@ -154,7 +154,7 @@ async function flippedIdentities(t: ExecutionContext) {
   return { options, file, flips };
 }
 
-test('a copy with any identity byte flipped still opens and is detected as a copy', async (t) => {
+test('a copied data folder still opens and is detected as a copy with any byte of its identity file corrupted', async (t) => {
   const { options, flips } = await flippedIdentities(t);
   const folder = `${options.folder}-copy`;
   await mkdir(folder);
@@ -164,7 +164,7 @@ test('a copy with any identity byte flipped still opens and is detected as a cop
   }
 });
 
-test("a folder with any identity byte flipped never counts as another node's original", async (t) => {
+test("no corrupt byte in an identity file makes a node trust another node's data folder", async (t) => {
   const { options, file, flips } = await flippedIdentities(t);
   for (const flipped of flips) {
     await writeFile(file, flipped);
@@ -182,7 +182,7 @@ test('no flipped byte downgrades an identity file to the older inode-only check'
   }
 });
 
-test('stamping rewrites a damaged identity file', async (t) => {
+test('stamp() rewrites a damaged identity file', async (t) => {
   const { options, file, flips } = await flippedIdentities(t);
   await writeFile(file, flips[0]!);
   const damaged = await openDataFolder(options);
@@ -191,7 +191,7 @@ test('stamping rewrites a damaged identity file', async (t) => {
   t.true((await openDataFolder(options)).isOriginal);
 });
 
-test("an earlier release's identity file is trusted, and tolerates a corrupt byte once stamped", async (t) => {
+test("an earlier release's identity file is trusted, and tolerates a corrupt byte once upgraded", async (t) => {
   const { options, file } = await flippedIdentities(t);
   for (const knowsInode of [false, true]) {
     const inode = knowsInode ? String((await stat(file, { bigint: true })).ino) : undefined;

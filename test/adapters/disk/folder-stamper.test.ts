@@ -4,7 +4,7 @@ import { FolderStamper } from '../../../src/adapters/disk/folder-stamper.js';
 import { FOLDER_STAMP_PERIOD_MS } from '../../../src/core/defaults.js';
 import { Timeline } from '../../node/timeline.js';
 
-/** Creates a stamper whose stamp calls the test completes manually. */
+/** Creates a FolderStamper whose identity file writes the test completes manually. */
 function rig() {
   const timeline = new Timeline();
   const calls: { resolve: () => void; reject: (error: Error) => void }[] = [];
@@ -14,7 +14,7 @@ function rig() {
   return { timeline, calls, warnings, stamper };
 }
 
-test('stamping begins at start(), never overlaps, and is retried after a failure', async (t) => {
+test('identity file rewrites begin at start(), never overlap, and are retried after a failure', async (t) => {
   const { timeline, calls, warnings, stamper } = rig();
   timeline.advance(FOLDER_STAMP_PERIOD_MS);
   t.is(calls.length, 0);
@@ -29,7 +29,7 @@ test('stamping begins at start(), never overlaps, and is retried after a failure
   t.deepEqual(warnings, [{ error: 'Error: no room' }]);
 });
 
-test('stop() waits for the stamp in flight and schedules no more', async (t) => {
+test('stop() waits for the identity file rewrite in flight and schedules no more', async (t) => {
   const { timeline, calls, stamper } = rig();
   stamper.start();
   const stopped = stamper.stop();

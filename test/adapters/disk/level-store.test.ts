@@ -148,7 +148,7 @@ test('a large last write with a missing middle block loses only that write', asy
   await reopened.close();
 });
 
-test('a folder that is open already is refused, and stays usable', async (t) => {
+test('opening a store twice fails and leaves the first instance usable', async (t) => {
   const folder = await newFolder(t);
   const store = await openLevelStore({ folder });
   const error = await refusal(t, folder);
@@ -170,7 +170,7 @@ test('a folder that another process has open is refused', async (t) => {
   await store.close();
 });
 
-test('a path that is a file is refused', async (t) => {
+test('opening a store fails if its path is a file instead of a folder', async (t) => {
   const file = join(await newFolder(t), 'file');
   await writeFile(file, '');
   t.regex((await refusal(t, file)).message, /cannot be opened/);
@@ -223,7 +223,7 @@ for (const format of ['1', '4']) {
   });
 }
 
-test('a damaged record is reported by its key, and the others are served', async (t) => {
+test('reading a damaged record fails with an error that names its key, and other records stay readable', async (t) => {
   const folder = await newFolder(t);
   const store = await openLevelStore({ folder });
   await write(store, [
@@ -287,12 +287,15 @@ test('a read that exceeds the synchronous limit returns all records in order', a
   }
   t.deepEqual(await list(store, {}, 3), { keys: ['big0', 'big1', 'big10'], deleted: [], through: 'big10' });
   const early = await list(store);
-  t.true(early.keys.length > 0 && early.keys.length < 100, 'a page of large values ends early');
+  t.true(
+    early.keys.length > 0 && early.keys.length < 100,
+    'a key listing returns a shorter page if the scanned values are large',
+  );
   t.is(early.through, early.keys.at(-1)!);
   await store.close();
 });
 
-test('long keys end a page early at the byte limit, without skipping any key', async (t) => {
+test('a listing of long keys ends each page at the byte limit, without skipping any key', async (t) => {
   const store = await openLevelStore({ folder: await newFolder(t) });
   t.teardown(() => store.close());
   const keys = Array.from({ length: 1_000 }, (_, index) => `${index}`.padStart(4, '0').padEnd(1_024, 'k'));

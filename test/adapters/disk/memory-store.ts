@@ -25,7 +25,7 @@ export class MemoryDisk {
 }
 
 export class MemoryStore implements LoggedStore {
-  /** Writes so far. */
+  /** The number of writes made to the store so far. */
   position = 0;
   readonly #records: Map<string, Uint8Array>;
   readonly #notes: Map<MetadataSpace, Map<string, Uint8Array>>;
@@ -104,7 +104,7 @@ export class MemoryStore implements LoggedStore {
     });
   }
 
-  /** Scans all records instead of keeping an index, so no expiry is ever stale. */
+  /** Lists expiring keys by scanning all records. There is no expiry index, so no stale entries are returned. */
   expiring(after: Expiry | null, until: Micros, limit: number, done: Done<readonly Expiry[]>): void {
     this.#later(done, [], () =>
       [...this.#records]

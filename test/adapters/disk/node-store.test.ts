@@ -113,7 +113,7 @@ test('WAL segments are reused, so repeated overwrites need no extra files', asyn
   await store.close();
 });
 
-test('the expiry listing excludes values that expire later', async (t) => {
+test('listing expiring keys excludes those that expire after the cutoff', async (t) => {
   const store = await openedNodeStore(await newFolder(t));
   const [soon, late] = [1_000, 2_000].map((expiresAt) => recordOf({ expiresAt }));
   await write(store, [
@@ -128,7 +128,10 @@ test('the expiry listing excludes values that expire later', async (t) => {
   await store.close();
 });
 
-/** A toy frame format: a time and a list of keys. Replay writes the time to each key that has no later one. */
+/**
+ * A minimal write-ahead log batch for tests: a timestamp and a list of keys. Replay stores the timestamp in each key
+ * unless the key holds a later one.
+ */
 const FRAMES: FrameReplay = {
   keysOf: (bytes) => Buffer.from(bytes).toString().split(' ').slice(1),
   replay: (bytes, recordOfKey) => {
@@ -143,13 +146,13 @@ function framed(time: number, ...keys: readonly string[]): StoreBatch {
   return { frames: [{ bytes: Buffer.from([time, ...keys].join(' ')), changes }], records: [], notes: [] };
 }
 
-test('frame writes are readable immediately and replay in order on top of the checkpoint', async (t) => {
+test('writes logged as replication batches are readable immediately and replay in order after the last checkpoint', async (t) => {
   const folder = await newFolder(t);
   const store = await openedNodeStore(folder, { frames: FRAMES });
   const write1 = (batch: StoreBatch): Promise<Error | null> => new Promise((resolve) => store.write(batch, resolve));
   await write1(framed(1, 'a', 'b', 'c'));
   await write1(framed(2, 'a', 'b'));
-  // Listing forces a checkpoint, which the replay starts from.
+  // Listing keys forces a checkpoint to LevelDB, from which the log replay then starts.
   await list(store);
   await write1({ ...framed(3, 'a'), records: [{ key: 'b', record: null }] });
   const times = async (one: typeof store): Promise<unknown[]> =>

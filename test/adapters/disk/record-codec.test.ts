@@ -60,7 +60,7 @@ test('a record whose state and ballot contradict each other is not encoded', (t)
   for (const record of impossible) t.throws(() => encodeRecord(record), { instanceOf: CodecError });
 });
 
-test('tombstones and promises have no value', (t) => {
+test('recordHasValue is false for tombstones and for records that hold only a Paxos promise', (t) => {
   t.false(recordHasValue(encodeRecord(tombstone)));
   t.false(recordHasValue(encodeRecord(promiseOnly)));
   t.false(recordHasValue(encodeRecord({ ...promiseOnly, promised: NO_BALLOT })));

@@ -32,7 +32,7 @@ export async function introduce(
   send(proof.answer(await answer));
 }
 
-/** Opens an authenticated link stream that has not sent its hello yet. */
+/** Opens an authenticated node-to-node stream that has not sent its handshake frame yet. */
 export async function provenStream(client: RawClient, secret = SECRET): Promise<ReturnType<RawClient['stream']>> {
   const call = client.stream(LINK_PATH);
   const heard = async (): Promise<Buffer> => ((await once(call, 'data')) as [Buffer])[0];
@@ -40,10 +40,10 @@ export async function provenStream(client: RawClient, secret = SECRET): Promise<
   return call;
 }
 
-/** The WAL position that test nodes report in their hello. */
+/** The write-ahead log position that test nodes report in their handshake. */
 export const LOG: WalPosition = { log: 'f'.repeat(16), position: 3 };
 
-/** One node's end of its peer links. It records all link events. */
+/** A test node that connects to its peers over gRPC and records every connection event. */
 export class LinkNode implements LinkReceiver {
   readonly logged = new FakeLog();
   readonly log = LOG;
@@ -72,7 +72,7 @@ export class LinkNode implements LinkReceiver {
     this.dial(peers);
   }
 
-  /** Starts the gRPC server without starting the links. */
+  /** Starts the gRPC server without opening or accepting peer connections. */
   async listen(cluster = 'linked', address = '127.0.0.1:0'): Promise<void> {
     this.links = new GrpcLinks({
       cluster,
@@ -144,7 +144,7 @@ export function node(name: string, incarnation = `${name.charCodeAt(0).toString(
   return new LinkNode({ node: name, incarnation });
 }
 
-/** `a` dials `b`; `b` knows `a` but cannot dial it. */
+/** Starts two test nodes: `a` connects to `b`, and `b` accepts `a` as a peer but cannot connect back. */
 export async function withPair(use: (a: LinkNode, b: LinkNode) => Promise<void>): Promise<void> {
   const a = node('a');
   const b = node('b');

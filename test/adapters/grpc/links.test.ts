@@ -17,7 +17,7 @@ function acceptOf(value: Uint8Array, id = 1): RequestFrame {
   return { kind: 'accept', id, bulk: value.length > 16 * 1024, epochs: EPOCHS, messages };
 }
 
-test("a link reports the peer's process ID and carries requests and replies", async (t) => {
+test("a peer connection reports the peer's process ID and carries requests and replies", async (t) => {
   await withPair(async (a, b) => {
     b.answer = () => ({ kind: 'uniform', to: 1, bulk: false, indexes: null, reply: 'accepted' });
     await until(() => a.ups.length === 1, 'the link is up');
@@ -63,7 +63,7 @@ test('a heartbeat reply includes the original send time', async (t) => {
   });
 });
 
-test('a restarted peer is reconnected and reported with its new incarnation', async (t) => {
+test('a restarted peer is reconnected and reported with its new process ID', async (t) => {
   const b = node('b');
   await b.start({ a: NOWHERE });
   const { address } = b.server;
@@ -83,7 +83,7 @@ test('a restarted peer is reconnected and reported with its new incarnation', as
   await again.stop();
 });
 
-test('a link that is reset goes down and comes up again', async (t) => {
+test('resetting a peer connection closes and reopens it', async (t) => {
   await withPair(async (a) => {
     await until(() => a.ups.length === 1, 'the link is up');
     a.links.reset('b');
@@ -137,7 +137,7 @@ test('a link with the wrong cluster, target or member is rejected, and both side
   await b.stop();
 });
 
-test('a node that is still starting rejects links only temporarily', async (t) => {
+test('a node that is still starting rejects peer connections only temporarily', async (t) => {
   const [a, b] = [node('a'), node('b')];
   await b.listen();
   await a.start({ b: b.server.address });

@@ -22,7 +22,7 @@ const warnings = ({ logged }: LinkNode): string[] => logged.lines.filter((line) 
 const failures = ({ logged }: LinkNode): string[] =>
   logged.lines.filter((line) => line.startsWith('The peer link is down'));
 
-/** `a` dials `b`. */
+/** Starts two test nodes, of which `a` connects to `b`. */
 async function withLink(a: Tls | undefined, b: Tls | undefined, use: (a: LinkNode, b: LinkNode) => Promise<void>) {
   const [from, to] = [node('a'), node('b')];
   from.tls = a;

@@ -6,7 +6,7 @@ import { connect, constants, type ClientHttp2Session, type ClientHttp2Stream } f
 
 /** Unsent data counts against the session's memory limit, and the default of 10 MB is too small. */
 const SESSION_MEGABYTES = 1_000;
-/** One byte for compression and four for the length. */
+/** Size of the gRPC message prefix: one byte for the compression flag and four for the length. */
 const PREFIX_BYTES = 5;
 
 export class UnreadStream {

@@ -31,7 +31,7 @@ test('a cancelled timer does not run', async (t) => {
   t.false(isLate);
 });
 
-test('incarnations are well formed and differ', (t) => {
+test('random process IDs are well formed and distinct', (t) => {
   const drawn = Array.from({ length: 100 }, () => systemRandom.hex64());
   t.true(drawn.every(isIncarnation));
   t.is(new Set(drawn).size, 100);

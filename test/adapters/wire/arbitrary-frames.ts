@@ -252,7 +252,7 @@ const peerReplies: fc.Arbitrary<PeerReply> = fc.oneof(
 const to = fc.nat({ max: Number.MAX_SAFE_INTEGER });
 const indexes = fc.uniqueArray(fc.integer({ min: 0, max: 4_095 }), { maxLength: 20 });
 
-/** Generates indexes and an equal number of replies. */
+/** Generates random replies, each with the index of the request that it answers. */
 function indexed<T>(items: fc.Arbitrary<T>): fc.Arbitrary<{ indexes: number[]; replies: T[] }> {
   return fc.tuple(indexes, fc.array(items, { minLength: 20, maxLength: 20 })).map(([list, of]) => ({
     indexes: list,

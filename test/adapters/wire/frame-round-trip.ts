@@ -1,4 +1,4 @@
-/** Selects the codec for each kind of sender of the frames in test/fixtures. */
+/** Decodes and re-encodes the frames recorded in test/fixtures, choosing the codec by who sent each frame. */
 import { decodeLinkRequest, encodeLinkHello, encodeRequestFrame } from '../../../src/adapters/wire/link-frames.js';
 import { decodeLinkReply, encodeReplyFrame } from '../../../src/adapters/wire/link-replies.js';
 import {

@@ -56,7 +56,7 @@ test('replies to clients are decoded as they were encoded', (t) => {
   );
 });
 
-test('echoes are decoded as they were encoded, in both directions', (t) => {
+test('echo (health probe) frames round-trip in both directions', (t) => {
   fc.assert(
     fc.property(echoBatches, (echoes) => {
       const frame = encodeEcho(echoes);
@@ -82,14 +82,14 @@ test('answers between nodes are decoded as they were encoded', (t) => {
   );
 });
 
-test('hellos are decoded as they were encoded', (t) => {
+test('handshake frames are decoded as they were encoded', (t) => {
   t.deepEqual(decodeClientFrame(encodeClientHello(clientHello)), { kind: 'hello', hello: clientHello });
   t.deepEqual(decodeNodeFrame(encodeNodeHello(nodeHello, 9)), { kind: 'hello', hello: nodeHello });
   t.deepEqual(decodeLinkRequest(encodeLinkHello(linkHello)), { kind: 'hello', hello: linkHello });
   t.deepEqual(decodeLinkReply(encodeLinkHello(linkHello)), { kind: 'hello', hello: linkHello });
 });
 
-test('a hello names lost nodes, but not to a client of wire version 8, which could not read it', (t) => {
+test("a node's handshake lists permanently lost nodes, except to wire version 8 clients, which cannot parse the list", (t) => {
   const hello = { ...nodeHello, lost: ['n2', 'n3'] };
   t.deepEqual(decodeNodeFrame(encodeNodeHello(hello, 9)), { kind: 'hello', hello });
   t.deepEqual(decodeNodeFrame(encodeNodeHello(hello, 8)), { kind: 'hello', hello: nodeHello });
@@ -178,7 +178,7 @@ test('replies that exceed one frame are split and keep their request indexes', (
   }
 });
 
-test('uniform replies and batches of short reads encode compactly', (t) => {
+test('batches of identical replies and of short reads encode compactly', (t) => {
   const uniform = encodeReplyFrame({ kind: 'uniform', to: 1, bulk: false, indexes: null, reply: 'accepted' }, 7);
   t.true(uniform.length < 20);
   const requests = Array.from({ length: FRAME_OPERATIONS_MAX }, (_, id) => ({ ...getOf('k'), id }));

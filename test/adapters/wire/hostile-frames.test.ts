@@ -168,7 +168,7 @@ test('an envelope with a wrong length or tag is rejected', (t) => {
   t.regex(refusalBy(t, decodeClientFrame, Buffer.from([0x12, 0x00])) ?? '', /not a Frame/);
 });
 
-test('ballots with an invalid time, node or incarnation are rejected', (t) => {
+test('ballots with an invalid timestamp, node name or process ID are rejected', (t) => {
   for (const wrong of [
     { time: 0 },
     { node: '' },
@@ -211,7 +211,7 @@ test('a peer that sends a key or a value beyond the limits is refused', (t) => {
     );
 });
 
-test('a state without the ballot it was accepted under is refused', (t) => {
+test("a replica's reply is rejected if it has a key's state but no accepted ballot", (t) => {
   const none = { time: 0, node: '', incarnation: '', sub: 0 };
   const found = { kind: 'found' as const, accepted: none, state: stateOf() };
   const frame = encodeReplyFrame({ kind: 'replies', to: 1, bulk: false, indexes: [0], replies: [found] }, 7);
@@ -257,7 +257,7 @@ test('a reply that sets an encoding for an omitted value is rejected', (t) => {
   t.regex(refusalBy(t, decodeNodeFrame, enveloped(payload)) ?? '', /the encoding of a value that is not sent/);
 });
 
-test('only a get request may carry a known version', (t) => {
+test("only a get request may include the client's cached version", (t) => {
   const known = { time: 5, incarnation: id.incarnation, sub: 1, index: 2 };
   const read = { kind: 'get', key: 'k', level: null, allowStale: false, timeoutMs: 9 } as const;
   const both = [{ ...read, known }, read].map((request, index) => ({ id: index, request }));

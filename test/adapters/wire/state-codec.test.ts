@@ -6,7 +6,7 @@ import { State, sameState } from '../../../src/core/register/state.js';
 import { stateOf, windowOf } from '../../conformance/records.js';
 import { mutationOf, mutations, states } from '../arbitrary-records.js';
 
-test('a state is decoded as it was encoded', (t) => {
+test("a key's state round-trips through the codec", (t) => {
   fc.assert(
     fc.property(states, (state) => {
       const decoded = decodeState(encodeState(state));
@@ -16,7 +16,7 @@ test('a state is decoded as it was encoded', (t) => {
   );
 });
 
-test('packing a state does not change its value or deduplication window', (t) => {
+test("encoding a key's state does not change its value or its list of recent operations", (t) => {
   const about = (state: State): unknown => {
     const { value, window, hasValue, valueLength } = state;
     return { value: value && Buffer.from(value), window: window.entries(), hasValue, valueLength };
@@ -65,7 +65,7 @@ test('a decoded state does not reference its input buffer', (t) => {
   }
 });
 
-test('states decoded one after the other do not overlap', (t) => {
+test('consecutively decoded states do not overwrite each other in memory', (t) => {
   const decoded = Array.from({ length: 200 }, (_, i) =>
     decodeState(encodeState(stateOf({ value: new Uint8Array(i * 7).fill(i) }))),
   );
@@ -74,7 +74,7 @@ test('states decoded one after the other do not overlap', (t) => {
   });
 });
 
-test('every truncation of a state is refused', (t) => {
+test('an encoded state truncated at any byte is rejected', (t) => {
   const bytes = encodeState(stateOf({ expiresAt: 9, window: windowOf(2) }));
   for (let length = 0; length < bytes.length; length += 1) {
     t.throws(() => decodeState(bytes.subarray(0, length)), { instanceOf: CodecError });
@@ -98,7 +98,7 @@ test('corrupted bytes are rejected or decode to a state with valid times', (t) =
   );
 });
 
-test('arbitrary bytes are refused or are a state', (t) => {
+test('decoding random bytes either throws or returns a valid state', (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       const framed = Uint8Array.from([1, ...bytes]);
@@ -126,7 +126,7 @@ test('a state that could not be read back is not encoded', (t) => {
   for (const state of impossible) t.throws(() => encodeState(state), { instanceOf: CodecError });
 });
 
-test('names and incarnations decode correctly when the intern tables overflow', (t) => {
+test('node names and process IDs decode correctly when the string caches overflow', (t) => {
   const owners = Array.from({ length: 5_000 }, (_, i) => ({
     node: `node-${i}`,
     incarnation: (0x1234_5678_0000 + i * 977).toString(16).padStart(16, '0'),

@@ -149,7 +149,7 @@ test('a class instance is stored as its toJSON result or its fields, and the arg
   t.deepEqual(roundTrip(value), ['http://localhost/', new Date(5), { x: 1 }]);
 });
 
-test('content that would be lost is refused, and later values are unaffected', (t) => {
+test('a value that encoding would alter is rejected, and later values still encode correctly', (t) => {
   for (const [value, message] of [
     [Object.assign(new Map(), { limit: 3 }), /"limit" of this Map/],
     [Object.assign(new Date(), { zone: 'UTC' }), /"zone" of this Date/],

@@ -1,4 +1,7 @@
-/** Encodes ballots as a dictionary of processes, followed by columns of dictionary indexes, times and sub-counters. */
+/**
+ * Encodes a list of Paxos ballots column by column: a dictionary of the processes that created them, then each ballot's
+ * dictionary index, timestamp and counter.
+ */
 import {
   BALLOT_TIME_MAX,
   isIncarnation,
@@ -16,7 +19,7 @@ import { indexAt, readIndexes, readUints, writeIndexes, writeNothing, writeUints
 
 /** Maximum size of the process dictionary, whose indexes are 16 bits. */
 const PROCESSES_MAX = 0x1_0000;
-/** A node's name is at most this many UTF-16 units, each at most three bytes. */
+/** Maximum size of a node name in UTF-8, which needs up to three bytes per UTF-16 code unit. */
 const NODE_NAME_BYTES_MAX = NODE_NAME_LENGTH_MAX * 3;
 
 export function writeBallots(writer: FrameWriter, ballots: readonly Ballot[]): void {
@@ -33,7 +36,7 @@ export function writeBallots(writer: FrameWriter, ballots: readonly Ballot[]): v
   writeUints(writer, subs);
 }
 
-/** @param allowNone - whether NO_BALLOT is valid */
+/** Reads `count` ballots from a frame. The empty ballot, NO_BALLOT, is rejected unless `allowNone` is true. */
 export function readBallots(reader: FrameReader, count: number, allowNone: boolean): Ballot[] {
   const processes = readProcesses(reader, count, allowNone);
   const indexes = readIndexes(reader, count, processes.length);
@@ -62,7 +65,7 @@ export function readProcess(reader: FrameReader): ProcessId {
 /** Reads the random 64-bit ID of a process or a write-ahead log. */
 export function readIncarnationText(reader: FrameReader): string {
   const incarnation = reader.text(16);
-  if (!isIncarnation(incarnation)) throw new CodecError('an identity that is not 16 hexadecimal digits');
+  if (!isIncarnation(incarnation)) throw new CodecError('a process or log ID must be 16 hexadecimal digits');
   return incarnation;
 }
 
@@ -75,7 +78,7 @@ export function readNodeName(reader: FrameReader): string {
 
 function readProcesses(reader: FrameReader, ballots: number, allowNone: boolean): ProcessId[] {
   const texts = reader.array(Math.min(ballots, PROCESSES_MAX) * 2);
-  if (texts % 2 !== 0) throw new CodecError('a process without an incarnation');
+  if (texts % 2 !== 0) throw new CodecError('the frame lists a node name without a process ID');
   const processes: ProcessId[] = [];
   for (let i = 0; i < texts; i += 2) processes.push(allowNone ? readProcessOrNone(reader) : readProcess(reader));
   return processes;
@@ -83,17 +86,17 @@ function readProcesses(reader: FrameReader, ballots: number, allowNone: boolean)
 
 function readProcessOrNone(reader: FrameReader): ProcessId {
   if (!reader.emptyText()) return readProcess(reader);
-  if (!reader.emptyText()) throw new CodecError('an incarnation without a node');
+  if (!reader.emptyText()) throw new CodecError('the frame lists a process ID without a node name');
   return NO_BALLOT;
 }
 
 function none(time: number, sub: number): Ballot {
-  if (time !== 0 || sub !== 0) throw new CodecError('a ballot without a node');
+  if (time !== 0 || sub !== 0) throw new CodecError('the frame contains a ballot without a node name');
   return NO_BALLOT;
 }
 
 function checkTime(time: number): number {
   if (!Number.isSafeInteger(time) || time <= 0 || time > BALLOT_TIME_MAX)
-    throw new CodecError(`${time} is not the time of a ballot`);
+    throw new CodecError(`${time} is not a valid ballot timestamp`);
   return time;
 }

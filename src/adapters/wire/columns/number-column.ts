@@ -19,7 +19,7 @@ export function readUints(reader: FrameReader, count: number, max = UINT_MAX): n
   const at = reader.column(count * 4);
   for (let i = 0; i < count; i += 1) {
     const value = reader.getUint(at + i * 4);
-    if (value > max) throw new CodecError(`${value} where at most ${max} is allowed`);
+    if (value > max) throw new CodecError(`the frame contains the number ${value}, but at most ${max} is allowed`);
     values[i] = value;
   }
   return values;
@@ -36,7 +36,8 @@ export function readIntegers(reader: FrameReader, count: number): number[] {
   const values = new Array<number>(count);
   for (let i = 0; i < count; i += 1) {
     const value = reader.getFloat(at + i * 8);
-    if (!Number.isSafeInteger(value) || value < 0) throw new CodecError(`${value} in a column of integers`);
+    if (!Number.isSafeInteger(value) || value < 0)
+      throw new CodecError(`expected a non-negative integer in the frame, found ${value}`);
     values[i] = value;
   }
   return values;
@@ -49,16 +50,19 @@ export function writeIndexes(writer: FrameWriter, indexes: readonly number[], si
   for (let i = 0; i < indexes.length; i += 1) writer.putWord(at + i * 2, indexes[i]!);
 }
 
-/** Checks that all indexes are below `size`. Returns the column's offset, or -1 if all indexes are implicitly 0. */
+/**
+ * Validates a column of indexes into a dictionary of `size` entries. Returns the column's offset, or -1 if the column
+ * is omitted because all indexes are 0.
+ */
 export function readIndexes(reader: FrameReader, count: number, size: number): number {
-  if (size === 0 && count > 0) throw new CodecError('an empty dictionary for a column that is not empty');
+  if (size === 0 && count > 0) throw new CodecError('the frame refers to entries of an empty dictionary');
   if (size <= 1) {
     if (!reader.nil()) throw new CodecError('unexpected indexes for a dictionary with at most one entry');
     return -1;
   }
   const at = reader.column(count * 2);
   for (let i = 0; i < count; i += 1) {
-    if (reader.getWord(at + i * 2) >= size) throw new CodecError('a position outside its dictionary');
+    if (reader.getWord(at + i * 2) >= size) throw new CodecError('a dictionary index in the frame is out of range');
   }
   return at;
 }
@@ -80,7 +84,8 @@ export function readNumbers(reader: FrameReader, max: number): number[] {
   if (!reader.atColumn()) return rising(1, reader.uint(max - Math.max(0, count - 1)), count);
   const numbers = readIntegers(reader, count);
   const wrong = numbers.find((number) => number > max);
-  if (wrong !== undefined) throw new CodecError(`${wrong} where at most ${max} is allowed`);
+  if (wrong !== undefined)
+    throw new CodecError(`the frame contains the number ${wrong}, but at most ${max} is allowed`);
   return numbers;
 }
 
@@ -95,7 +100,10 @@ function rising(step: number, first: number, count: number): number[] {
   return numbers;
 }
 
-/** Writes an empty dictionary, nil indexes and `columns` empty columns. */
+/**
+ * Encodes an empty list in the dictionary format: an empty dictionary, nil for the indexes, and `columns` empty
+ * columns.
+ */
 export function writeNothing(writer: FrameWriter, columns: number): void {
   writer.array(0);
   writer.nil();

@@ -34,12 +34,15 @@ const EXISTED_KNOWN = 1 << 4;
 const EXISTED = 1 << 5;
 const HAS_VERSION = 1 << 6;
 const HAS_RECEIPT = 1 << 7;
-/** The following flags apply to value replies. Other reply kinds reuse the same bits. */
+/** The following bit flags apply to replies to reads. Other kinds of reply give the same bits other meanings. */
 const UNCHANGED = 1 << 4;
 const BEHIND = 1 << 5;
-/** The version cannot be derived from the accepted ballot, so it is in the version column. */
+/** Flag: the reply's version is sent explicitly, because it cannot be derived from the reply's Paxos ballot. */
 const VERSION_APART = 1 << 6;
-/** The value has an entry in the expiry column. That column is omitted if no value expires. */
+/**
+ * Flag: the value has an expiry time, which is sent in the frame's expiry column. That column is omitted if no value
+ * expires.
+ */
 const EXPIRES = 1 << 7;
 const EXISTED_BITS = EXISTED_KNOWN | EXISTED;
 const USED_BITS: readonly number[] = [
@@ -49,10 +52,12 @@ const USED_BITS: readonly number[] = [
   HAS_VERSION | HAS_RECEIPT | EXISTED_BITS,
 ].map((bits) => bits | KIND_BITS);
 
-/** Columns that have entries for only some replies. */
+/** Collects the optional fields of a batch of replies, in one array per field. */
 class SparseColumns {
   readonly versions: Version[] = [];
-  /** One ballot per reply that has a receipt. */
+  /**
+   * The key's accepted Paxos ballot, for each reply that includes a receipt (the report of its consistency guarantee).
+   */
   readonly ballots: Ballot[] = [];
   readonly receipts = new Dictionary<ReceiptShape>(Object.is, (shape) => shape);
   readonly positions: number[] = [];
@@ -120,7 +125,10 @@ function gatherValue(reply: ValueReply, sparse: SparseColumns): number {
   return bits | PRESENT | (encoding === 'msgpack' ? MSGPACK : 0);
 }
 
-/** Omits the version if it can be derived from the accepted ballot, which is the usual case. */
+/**
+ * Adds a reply's version to the frame and returns the flag that marks it as present. Returns 0 instead if the receiver
+ * can derive the version from the reply's ballot, which is usual.
+ */
 function versionBits({ version, accepted }: ValueReply | MutateReply, sparse: SparseColumns): number {
   if (isVersionOf(version, accepted)) return 0;
   sparse.versions.push(version);
@@ -173,7 +181,7 @@ function countBits(bits: readonly number[]): Counts {
   for (const word of bits) {
     const kind = word & KIND_BITS;
     if ((word & ~USED_BITS[kind]!) !== 0)
-      throw new CodecError(`reply bits 0x${word.toString(16)} contradict each other`);
+      throw new CodecError(`the reply's flag bits 0x${word.toString(16)} contradict each other`);
     if (kind === VALUE) countValue(word, counts);
     const hasResult = kind === VALUE || kind === MUTATED;
     if (hasResult || (word & HAS_RECEIPT) !== 0) counts.answered += 1;
@@ -187,9 +195,9 @@ function countBits(bits: readonly number[]): Counts {
 
 function countValue(word: number, counts: Counts): void {
   if ((word & UNCHANGED) !== 0 && (word & MSGPACK) !== 0)
-    throw new CodecError('the encoding of a value that is not sent');
+    throw new CodecError('the reply specifies the encoding of a value that is not sent');
   if ((word & EXPIRES) === 0) return;
-  if ((word & PRESENT) === 0) throw new CodecError('the expiry of a value that is not there');
+  if ((word & PRESENT) === 0) throw new CodecError('the reply has an expiry time but no value');
   counts.expiries += 1;
 }
 

@@ -17,7 +17,10 @@ const RECEIPT_FIELDS = 16;
 const REPLICAS_MAX = 255;
 const ROUNDS_MAX = 0xffff;
 
-/** A frame's replies share a handful of receipts, each written once. */
+/**
+ * Writes the distinct receipts (reports of consistency guarantee and cost) of a batch of replies. Each reply refers to
+ * its receipt by index.
+ */
 export function writeReceipts(writer: FrameWriter, shapes: readonly ReceiptShape[]): void {
   writer.array(shapes.length);
   for (const shape of shapes) writeReceipt(writer, shape);
@@ -129,11 +132,14 @@ function readError(reader: FrameReader): ErrorDetails {
     retryAfterMs: reader.optionalUint(UINT_MAX),
     floor: reader.optionalUint(BALLOT_TIME_MAX),
   };
-  // The wire format has no field for the reason; nodes of every release send this fixed text instead.
+  // Recognize a stopping node by its fixed error message, because the wire format has no `reason` field.
   return error.message === STOPPING ? { ...error, reason: 'stopping' } : error;
 }
 
-/** Writes each page of keys separately. Pages are large and rare, so shared columns would not help. */
+/**
+ * Encodes the replies to key listing requests one by one. They are large and rare, so sharing columns between them
+ * would not help.
+ */
 export function writeLists(writer: FrameWriter, lists: readonly ListReply[]): void {
   writer.array(lists.length);
   for (const { keys, deleted, through } of lists) {

@@ -34,7 +34,10 @@ const EXPIRES = 1 << 10;
 const NAMED = 1 << 11;
 const REVERSE = 1 << 12;
 const KNOWN = 1 << 13;
-/** The request includes the state its session last saw: ballot and version for a read, only the ballot for a write. */
+/**
+ * Flag: the request identifies the latest write to the key that the client's session has seen (by ballot and version
+ * for a read, by ballot for a write).
+ */
 const AFTER = 1 << 14;
 const KNOWN_BITS = (1 << 15) - 1;
 
@@ -44,7 +47,7 @@ const TTL_MS_MAX = 8_000_000_000_000;
 /** The TTL column value that means "keep the current expiry". */
 const KEPT = 0;
 
-/** Columns that have entries for only some requests. */
+/** Collects the optional fields of a batch of requests, in one array per field. */
 class SparseColumns {
   readonly operations: Ballot[] = [];
   readonly fingerprints: number[] = [];
@@ -79,8 +82,8 @@ export function writeRequests(writer: FrameWriter, requests: readonly Request[])
 }
 
 /**
- * Throws a CodecError if the columns are inconsistent. Keys and values are validated later, so that an invalid one
- * fails only its own request.
+ * Decodes a batch of requests. Throws a CodecError if the frame is malformed. Keys and values are validated later, so
+ * that an invalid one fails only its own request.
  */
 export function readRequests(reader: FrameReader, count: number): Request[] {
   const bits = readUints(reader, count, KNOWN_BITS);
@@ -149,13 +152,13 @@ interface Counts {
   seenBallots: number;
 }
 
-/** Computes the length of each sparse column and rejects flags that are invalid for a request's kind. */
+/** Counts how many requests have each optional field, and rejects flags that are invalid for a request's kind. */
 function countBits(bits: readonly number[]): Counts {
   const counts: Counts = { mutations: 0, puts: 0, ttls: 0, versions: 0, names: 0, lists: 0, seenBallots: 0 };
   for (const word of bits) {
     const kind = word & KIND_BITS;
     if ((word & ~usedBits(kind)) !== 0)
-      throw new CodecError(`request bits 0x${word.toString(16)} contradict each other`);
+      throw new CodecError(`the request's flag bits 0x${word.toString(16)} contradict each other`);
     if (kind === LIST) counts.lists += 1;
     if ((word & KNOWN) !== 0) counts.versions += 1;
     if ((word & AFTER) !== 0) counts.seenBallots += 1;
@@ -167,7 +170,7 @@ function countBits(bits: readonly number[]): Counts {
     if ((word & EXPECT_VERSION) !== 0) counts.versions += 1;
     if ((word & NAMED) !== 0) counts.names += 1;
     if ((word & EXPECT_ABSENT) !== 0 && (word & EXPECT_VERSION) !== 0)
-      throw new CodecError('two expectations for one mutation');
+      throw new CodecError('a write cannot have both an ifAbsent and an ifVersion condition');
   }
   return counts;
 }
@@ -218,8 +221,9 @@ class RequestColumns {
     this.#members = readUints(reader, counts.lists);
     this.#ends = readTexts(reader, counts.lists);
     this.#seenBallots = readBallots(reader, counts.seenBallots, false);
-    if (this.#ttls.some((ttl) => ttl > TTL_MS_MAX)) throw new CodecError('a time to live out of range');
-    if (this.#operations.some((id) => id.sub !== 0)) throw new CodecError('an operation ID with a nonzero sub-counter');
+    if (this.#ttls.some((ttl) => ttl > TTL_MS_MAX)) throw new CodecError("the request's time to live is out of range");
+    if (this.#operations.some((id) => id.sub !== 0))
+      throw new CodecError('the operation ID is invalid: its sub-counter must be 0');
   }
 
   next(bits: number, key: string, timeoutMs: number): Request {
@@ -251,7 +255,7 @@ class RequestColumns {
 
   #operation(kind: number, bits: number): Operation {
     const form = FORMS[(bits >> FORM_SHIFT) & 3];
-    if (form === undefined) throw new CodecError('an operation of an unknown form');
+    if (form === undefined) throw new CodecError('the request has an unknown write mode');
     const at = this.#mutation++;
     const mutation = kind === PUT ? this.#put(bits) : ({ kind: 'delete', expect: this.#expectation(bits) } as const);
     return { id: this.#operations[at]!, form, mutation, fingerprint: this.#fingerprints[at]! };

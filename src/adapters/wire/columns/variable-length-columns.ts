@@ -10,7 +10,7 @@ import { utf8Bytes, type FrameWriter } from '../frame-writer.js';
  */
 const RUN_CHARACTERS = 256;
 
-/** Replaces invalid UTF-8. It is a lone surrogate, so `keyProblem` rejects it. */
+/** Placeholder for a string that is not valid UTF-8. It is a lone surrogate, so key validation rejects it later. */
 const NOT_UTF8 = '\ud800';
 
 export function writeTexts(writer: FrameWriter, texts: readonly string[]): void {
@@ -94,9 +94,9 @@ function copyBytes(reader: FrameReader, from: number, to: number): ArrayBuffer {
 
 interface Items {
   readonly count: number;
-  /** Offset of the column of lengths. */
+  /** Offset in the frame of the array that holds each item's length. */
   readonly lengths: number;
-  /** Offset of the concatenated bytes. */
+  /** Offset in the frame of the items' concatenated bytes. */
   readonly at: number;
   readonly length: number;
 }
@@ -106,7 +106,8 @@ function openItems(reader: FrameReader, count: number): Items {
   const { at, length } = reader.openColumn();
   let sum = 0;
   for (let i = 0; i < count; i += 1) sum += reader.getUint(lengths + i * 4);
-  if (sum !== length) throw new CodecError(`lengths that add up to ${sum} for ${length} bytes`);
+  if (sum !== length)
+    throw new CodecError(`the frame's item lengths add up to ${sum} bytes, but the items occupy ${length}`);
   return { count, lengths, at, length };
 }
 

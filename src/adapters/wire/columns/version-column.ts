@@ -1,4 +1,6 @@
-/** Encodes versions as a dictionary of incarnations, followed by one column per field. */
+/**
+ * Encodes a list of value versions: a dictionary of the writers' process IDs, followed by one column per version field.
+ */
 import { isIncarnation } from '../../../core/register/ballot.js';
 import { VERSION_INDEX_MAX, type Version } from '../../../core/register/version.js';
 import { CodecError } from '../codec-error.js';
@@ -32,7 +34,8 @@ export function writeVersions(writer: FrameWriter, versions: readonly Version[])
 
 export function readVersions(reader: FrameReader, count: number): Version[] {
   const incarnations = reader.texts(count, 16);
-  if (!incarnations.every(isIncarnation)) throw new CodecError('an incarnation that is not 16 hexadecimal digits');
+  if (!incarnations.every(isIncarnation))
+    throw new CodecError('the process ID in a version must be 16 hexadecimal digits');
   const positions = readIndexes(reader, count, incarnations.length);
   const times = readIntegers(reader, count);
   const subs = readUints(reader, count);

@@ -22,7 +22,7 @@ async function watching(t: ExecutionContext, live: FakeLive) {
   return { samples, ends, end, address: server.address };
 }
 
-test('a sample arrives unchanged over gRPC, including absent optional fields', async (t) => {
+test('a statistics sample arrives unchanged over gRPC, including absent optional fields', async (t) => {
   const live = new FakeLive();
   const { samples } = await watching(t, live);
   await until(() => live.count === 1, 'the stream was open');
@@ -63,7 +63,7 @@ test('a watcher over the limit is rejected with OVERLOADED', async (t) => {
   t.regex(ends[0]!.message, /reached its limit of live watchers/);
 });
 
-test('a watcher that never reads is dropped', async (t) => {
+test('a statistics subscriber that never reads its stream is disconnected', async (t) => {
   const live = new FakeLive();
   const { server } = await startWire({ live });
   t.teardown(() => server.stop());

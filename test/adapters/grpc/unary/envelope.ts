@@ -1,6 +1,6 @@
-/** Wraps and unwraps frame payloads independently of the production codec. */
+/** Adds and removes the protobuf wrapper of a frame, independently of the production codec. */
 
-/** `message Frame { bytes payload = 1; }` around a payload. */
+/** Wraps a payload in the protobuf message `Frame { bytes payload = 1; }`. */
 export function enveloped(payload: Uint8Array): Buffer {
   const length: number[] = [];
   let rest = payload.length;

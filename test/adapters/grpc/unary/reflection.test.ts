@@ -8,7 +8,7 @@ import { startWire } from '../../transport-harness.js';
 
 const PROTOS = join(dirname(createRequire(import.meta.url).resolve('@grpc/reflection')), '../proto/grpc/reflection');
 
-/** `list_services: ""`. */
+/** The gRPC reflection request that lists all services (`list_services: ""`). */
 const WELL_FORMED = Buffer.from([0x3a, 0x00]);
 
 interface Listed {

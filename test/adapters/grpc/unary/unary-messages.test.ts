@@ -27,7 +27,7 @@ const PUT: UnaryPut = {
   operationName: '',
 };
 
-test('a plain put follows the policy', (t) => {
+test("an unconditional put uses the write mode of the cluster's consistency policy", (t) => {
   t.like(putRequest(PUT, LATENCY), { level: null, name: null, operation: { form: 'latency' } });
 });
 
