@@ -86,8 +86,8 @@ function keyIn(pem: Uint8Array, name: string): KeyObject {
   try {
     return createPrivateKey(Buffer.from(pem));
   } catch (cause) {
-    const form = 'so supply one that begins with -----BEGIN PRIVATE KEY----- and needs no passphrase';
-    throw refusal(`${name} holds no private key in PEM form, ${form}`, cause);
+    const form = 'The key must begin with -----BEGIN PRIVATE KEY----- and need no passphrase';
+    throw refusal(`${name} holds no private key in PEM form. ${form}`, cause);
   }
 }
 

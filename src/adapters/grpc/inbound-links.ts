@@ -55,7 +55,7 @@ export class InboundLinks {
         }
         const frame = decodeLinkRequest(bytes);
         if ((frame.kind === 'hello') !== (link === undefined))
-          throw new CodecError('a hello must come first, and once');
+          throw new CodecError('the handshake must come first on a stream, and only once');
         if (frame.kind !== 'hello') return link?.asked(frame.position, frame.frame);
         const reason = certificateProblem(frame.hello.process.node, call);
         if (reason !== undefined) return this.#refuse(served, { code: 'PERMISSION_DENIED', reason });

@@ -44,7 +44,7 @@ export class PipeServer {
       received: (bytes, sinceMs) => {
         const frame = decodeClientFrame(bytes);
         if ((frame.kind === 'hello') !== (session === undefined))
-          throw new CodecError('a hello must come first, and once');
+          throw new CodecError('the handshake must come first on a stream, and only once');
         if (frame.kind === 'hello') session = this.#join(frame.hello, served, who as Identity, this.#agreed(call));
         else if (frame.kind === 'echo') session?.echo(frame.echoes, served);
         else session?.ask(frame.requests, sinceMs);

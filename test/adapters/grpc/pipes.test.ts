@@ -177,8 +177,8 @@ const BATCH_FRAME = encodeRequests([{ id: 1, request: get('k') }]);
 const HOSTILE: readonly (readonly [string, RegExp, readonly Buffer[]])[] = [
   ['garbage bytes', /Malformed frame/, [Buffer.from('GET / HTTP/1.1\r\n\r\n')]],
   ['an empty message', /Malformed frame/, [Buffer.alloc(0)]],
-  ['requests before its hello', /hello must come first/, [BATCH_FRAME]],
-  ['a second hello', /hello must come first/, [HELLO_FRAME, HELLO_FRAME]],
+  ['requests before its hello', /handshake must come first/, [BATCH_FRAME]],
+  ['a second hello', /handshake must come first/, [HELLO_FRAME, HELLO_FRAME]],
   ['a truncated frame', /Malformed frame/, [HELLO_FRAME, BATCH_FRAME.subarray(0, BATCH_FRAME.length - 3)]],
   [
     'a reply frame',

@@ -137,7 +137,7 @@ test('random bytes cause no error other than a CodecError', (t) => {
 const LIES: readonly (readonly [string, RegExp, readonly number[]])[] = [
   ['more operations than a frame may hold', /0 to 4096/, [0x02, 0xcb, 0x41, 0xf0, 0, 0, 0, 0, 0, 0]],
   ['a count that is not a number', /not finite/, [0x02, 0xcb, 0x7f, 0xf8, 0, 0, 0, 0, 0, 0]],
-  ['a column of four gigabytes', /ends in the middle|bytes where/, [0x02, 0x01, 0xc6, 0xff, 0xff, 0xff, 0xff]],
+  ['a column of four gigabytes', /frame is truncated|bytes, but/, [0x02, 0x01, 0xc6, 0xff, 0xff, 0xff, 0xff]],
   ['an array of four thousand million items', /0xdd/, [0x02, 0x01, 0xdd, 0xff, 0xff, 0xff, 0xff]],
   ['a map', /0x8f/, [0x02, 0x8f]],
   ['an extension type', /0xc9/, [0x02, 0xc9, 0xff, 0xff, 0xff, 0xff, 0x01]],
@@ -215,7 +215,7 @@ test("a replica's reply is rejected if it has a key's state but no accepted ball
   const none = { time: 0, node: '', incarnation: '', sub: 0 };
   const found = { kind: 'found' as const, accepted: none, state: stateOf() };
   const frame = encodeReplyFrame({ kind: 'replies', to: 1, bulk: false, indexes: [0], replies: [found] }, 7);
-  t.regex(refusalBy(t, decodeLinkReply, frame) ?? '', /without its ballot/);
+  t.regex(refusalBy(t, decodeLinkReply, frame) ?? '', /both a state and an accepted ballot/);
 });
 
 function sampleReplies(): PipeReply[] {

@@ -182,7 +182,7 @@ function strictly(name: string, { requestDeserialize }: Method): (bytes: Buffer)
   const texts = textFieldsOf(name);
   return (bytes) => {
     const problem = messageProblem(bytes, texts);
-    if (problem !== undefined) return { malformed: `the message has ${problem}` };
+    if (problem !== undefined) return { malformed: problem };
     try {
       return requestDeserialize(bytes);
     } catch (error) {
