@@ -40,9 +40,7 @@ export async function locateNodes(options: NodesOptions): Promise<Located> {
   return { nodes: cluster.topology.nodes.map(clientAddress), ...(given ?? (await clientCredentials(cluster))) };
 }
 
-/**
- * Returns the nodes to connect to and their credentials, or FULCRUM_URL if it names another database such as Cassandra.
- */
+/** Returns the nodes to connect to and their credentials, or FULCRUM_URL if it names another kind of database. */
 export async function locateStore(options: NodesOptions): Promise<Located | { readonly url: string }> {
   const url = process.env['FULCRUM_URL'];
   const isNamed = options.nodes !== undefined || options.cluster !== undefined;
