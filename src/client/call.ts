@@ -31,6 +31,8 @@ export interface AttemptChannel {
   readonly isSilent: boolean;
   /** When the node last sent a large value, which may delay its other replies. */
   readonly largeMs: number;
+  /** False if the node runs a release without cluster-wide scans, or is another kind of database. */
+  readonly coordinatesScans: boolean;
   readonly breaker: CircuitBreaker;
   readonly load: LoadScore;
   /** The time until which the node asked this client to back off. Until then, reads prefer other nodes. */
@@ -113,6 +115,11 @@ export abstract class Call extends ListEntry {
   /** Whether the call has an idempotency key (`opId`). */
   get isNamed(): boolean {
     return false;
+  }
+
+  /** Whether the node understands this call's request. */
+  isSupportedBy(_carrier: AttemptChannel): boolean {
+    return true;
   }
 
   /** Describes the call in messages, for example `put of "greeting"`. */

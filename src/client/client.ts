@@ -9,7 +9,7 @@ import type { Settings } from './calls/settings.js';
 import { SESSION, type SessionOptions } from './calls/options.js';
 import { KeyCalls } from './key-calls.js';
 import { Engine, type EngineDeps } from './calls/engine.js';
-import { listKeys, type ListKeysOptions } from './scan/key-listing.js';
+import { listKeys, type ListKeysOptions } from './scan/key-pages.js';
 import type { ClientListener } from './events.js';
 import type { ClientMetrics } from './metrics.js';
 import type { ClusterView } from './nodes/cluster-view.js';
@@ -245,7 +245,7 @@ export class Client extends KeyCalls {
   }
 
   /**
-   * Internal, for `fulcrum export`: yields pages of all keys that have a value, in byte order. Fails if a key could be
+   * Internal, for backups: yields pages of all keys that may have a value, in byte order. Fails if a key could be
    * missed because too many nodes are unreachable.
    */
   listKeys(options: ListKeysOptions = {}): AsyncGenerator<readonly string[], void, undefined> {

@@ -74,7 +74,7 @@ export function readableParts(grants: Grants, range: KeyRange): readonly KeyRang
 }
 
 /** Adjusts the last page of a readable subrange so that the scan continues with the next subrange. */
-export function pageOfPart(page: KeyPage, part: KeyRange, isLast: boolean): KeyPage {
+export function pageOfPart<Page extends Pick<KeyPage, 'through'>>(page: Page, part: KeyRange, isLast: boolean): Page {
   if (page.through !== null || isLast) return page;
   return { ...page, through: part.reverse ? part.from : part.to };
 }

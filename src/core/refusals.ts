@@ -237,6 +237,25 @@ export function membershipMismatch(): ErrorReply {
   );
 }
 
+/** Refuses a scan because too few of the replicas `homes` can be read, so that their keys could be missing. */
+export function scanIncomplete(homes: readonly string[], shortfall: Shortfall): ErrorReply {
+  return notNow(
+    'UNAVAILABLE',
+    `keys cannot be listed at ${shortfall.level}: ${names(shortfall.missing)} cannot be read, and keys whose replicas ` +
+      `are ${homes.join(', ')} could be missing. Nothing was changed; when these nodes are back, continue from the last ` +
+      'cursor or start again',
+    counts(shortfall),
+  );
+}
+
+/** Refuses to coordinate a scan during a rolling upgrade. The SDK then merges the nodes' key lists itself. */
+export function scanUnsupported(): ErrorReply {
+  return never(
+    'CONDITION_FAILED',
+    'a node of the cluster runs a release that cannot serve a cluster-wide scan. Nothing was read; finish the upgrade',
+  );
+}
+
 export function notReplica(): ErrorReply {
   return notNow(
     'STALE_EPOCH',

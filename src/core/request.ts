@@ -2,6 +2,7 @@
  * Client requests and replies, shared by the SDK's multiplexed stream, unary gRPC calls and forwarding between nodes.
  */
 import type { Ballot, Micros } from './register/ballot.js';
+import { LARGE_VALUE_BYTES } from './defaults.js';
 import type { ErrorDetails } from './errors.js';
 import type { SeenState } from './session/seen-state.js';
 import { rangeProblem, type KeyPage, type KeyRange } from './scan/key-range.js';
@@ -12,7 +13,7 @@ import type { ReceiptShape } from './receipt.js';
 import type { State, ValueEncoding } from './register/state.js';
 import type { Version } from './register/version.js';
 
-export type Request = GetRequest | MutateRequest | ListRequest;
+export type Request = GetRequest | MutateRequest | ListRequest | ScanRequest;
 
 interface RequestBase {
   /** The time remaining until the request's deadline. */
@@ -50,7 +51,7 @@ export interface MutateRequest extends RequestBase {
   readonly above?: Ballot | undefined;
 }
 
-/** Lists one node's keys in order. A scan merges the listings of several nodes. */
+/** Lists one node's keys in order. A client that cannot use {@link ScanRequest} merges the listings of all nodes. */
 export interface ListRequest extends RequestBase, KeyRange {
   readonly kind: 'list';
   /** The caller's membership epoch, used to detect that keys have moved. Undefined skips the check. */
@@ -64,6 +65,32 @@ export interface ListRequest extends RequestBase, KeyRange {
   readonly level?: Level | undefined;
 }
 
+/**
+ * What a scan returns.
+ * - `values`: the keys that have a value at the requested level, with their values.
+ * - `keys`: the same keys without values.
+ * - `candidates`: every key that may have a value, even if only one reachable replica holds it.
+ * - `records`: the candidates and the deleted keys.
+ */
+export const SCAN_RESULTS = ['values', 'keys', 'candidates', 'records'] as const;
+export type ScanResult = (typeof SCAN_RESULTS)[number];
+
+/** Reads one page of the whole cluster's keys. Any node can coordinate it (docs/protocol.md rule 22). */
+export interface ScanRequest extends RequestBase, KeyRange {
+  readonly kind: 'scan';
+  readonly level: Level | null;
+  /** The maximum number of keys to return. */
+  readonly limit: number;
+  readonly returns: ScanResult;
+  /** For `candidates` and `records`: how long to wait for the remaining nodes once enough have replied. */
+  readonly graceMs?: number | undefined;
+}
+
+/** Whether the request concerns a range of keys, not a single key. */
+export function isRangeRequest(request: Request): request is ListRequest | ScanRequest {
+  return request.kind === 'list' || request.kind === 'scan';
+}
+
 /** Returns the approximate size of a request's key and value. */
 export function sizeOf(request: GetRequest | MutateRequest): number {
   if (request.kind === 'get') return request.key.length;
@@ -71,7 +98,7 @@ export function sizeOf(request: GetRequest | MutateRequest): number {
   return request.key.length + (mutation.kind === 'put' ? mutation.value.length : 0);
 }
 
-export type Reply = ValueReply | MutateReply | ListReply | ErrorReply;
+export type Reply = ValueReply | MutateReply | ListReply | PageReply | ErrorReply;
 
 export interface ValueReply {
   readonly kind: 'value';
@@ -113,6 +140,19 @@ export interface ListReply extends KeyPage {
   readonly kind: 'keys';
 }
 
+export interface PageReply {
+  readonly kind: 'page';
+  readonly keys: readonly string[];
+  /** One result per key if the request asked for values; otherwise empty. */
+  readonly items: readonly ValueReply[];
+  /** The key after which the next page starts; null at the end of the range. */
+  readonly through: string | null;
+  /** The nodes that could not be read. */
+  readonly missing: readonly string[];
+}
+
+export const NO_PAGE: PageReply = { kind: 'page', keys: [], items: [], through: null, missing: [] };
+
 export interface ErrorReply {
   readonly kind: 'error';
   readonly error: ErrorDetails;
@@ -129,9 +169,15 @@ export interface ErrorReply {
   readonly serverMicros?: number | undefined;
 }
 
+/** Whether the reply is large enough to delay others, so that it travels on a connection's second stream. */
+export function isLargeReply(reply: Reply): boolean {
+  if (reply.kind === 'value') return reply.value !== null && reply.value.length > LARGE_VALUE_BYTES;
+  return reply.kind === 'page' && reply.items.reduce((sum, { value }) => sum + value!.length, 0) > LARGE_VALUE_BYTES;
+}
+
 /** Returns an error message if the request's key, value or range is invalid. */
 export function requestProblem(request: Request): string | undefined {
-  if (request.kind === 'list') return rangeProblem(request);
+  if (isRangeRequest(request)) return rangeProblem(request);
   const problem = keyProblem(request.key);
   if (problem !== undefined || request.kind === 'get') return problem;
   const { mutation } = request.operation;

@@ -5,7 +5,7 @@
 
 /** Every handshake uses this version, because the other side's version is not known yet. */
 export const WIRE_VERSION_MIN = 8;
-export const WIRE_VERSION_MAX = 9;
+export const WIRE_VERSION_MAX = 10;
 
 /** The wire version that introduced each feature. */
 const FEATURE_VERSIONS = {
@@ -13,9 +13,13 @@ const FEATURE_VERSIONS = {
   release: 9,
   /** A node's data can be declared lost. An older node would still count that node as a voter. */
   acceptedLoss: 9,
+  /** A node coordinates a scan of the whole cluster, and reads key ranges from its peers. */
+  rangeReads: 10,
 } as const;
 
-export function supportsFeature(what: keyof typeof FEATURE_VERSIONS, wireVersion: number): boolean {
+export type WireFeature = keyof typeof FEATURE_VERSIONS;
+
+export function supportsFeature(what: WireFeature, wireVersion: number): boolean {
   return wireVersion >= FEATURE_VERSIONS[what];
 }
 

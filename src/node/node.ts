@@ -13,6 +13,7 @@ import {
   type MutateRequest,
   type Reply,
   type Request,
+  type ScanRequest,
   type ValueReply,
 } from '../core/request.js';
 import { Ring, MEMBERSHIP_KEY } from '../core/ring.js';
@@ -36,6 +37,7 @@ import { wireMembership, type MembershipComponents } from './membership-wiring.j
 import { readBackupRecords } from './repair/backup-reads.js';
 import { refusalOf, SELF, type NodeClock, type Source } from './requests/request-check.js';
 import type { CoordinatorContext } from './requests/coordinator-context.js';
+import { ScanService } from './scan/scan-service.js';
 import { createNodeContext } from './create-node-context.js';
 import * as refusals from '../core/refusals.js';
 import type { NodeOptions } from './node-options.js';
@@ -56,6 +58,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
   readonly #membership: MembershipComponents;
   readonly #coordinator: Coordinator;
   readonly #localReads: LocalReadFastPath;
+  readonly #scans: ScanService;
   readonly #tools: CoordinatorContext;
   readonly #admission = new Admission();
   readonly #executeInternal: Kv['execute'] = (request, done) => this.#execute(request, done, SELF);
@@ -106,6 +109,13 @@ export class Node implements Kv, NodeClock, RequestOwner {
     });
     this.#coordinator = new Coordinator(this.#tools, this.#background.policy, this.#background);
     this.#localReads = new LocalReadFastPath(this, this.#tools, this.#background.policy, this.#admission);
+    this.#scans = new ScanService({
+      tools: this.#tools,
+      store,
+      epochs: () => (this.#membership.members.votes ? this.epochs : undefined),
+      policy: () => this.stand.policy,
+      execute: this.#executeInternal,
+    });
     this.#tools.timed = (write) => this.live.timed(write);
     this.#tools.replica.watchedBy(this.#background);
   }
@@ -124,6 +134,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
         epochs: () => this.epochs,
         position: () => this.#options.store.position,
         replica: this.#tools.replica,
+        scans: this.#scans,
         execute: (request, done, from) => this.#execute(request, done, { origin: 'peer', connection: from }),
       }),
     );
@@ -277,7 +288,18 @@ export class Node implements Kv, NodeClock, RequestOwner {
     else if (!members.votes) done(refusals.notVoting(members.standing.reason));
     else if (request.kind === 'list')
       listLocalKeys({ ...this.#options, admission: this.#admission, node: this }, request, connection, done);
+    else if (request.kind === 'scan') this.#scan(request, done, connection);
     else this.#executeOnKey(request, done, source);
+  }
+
+  #scan(request: ScanRequest, done: Done, connection: string): void {
+    const full = this.#admission.take(0, connection);
+    if (full !== undefined) return done(refusals.overloaded(full));
+    this.#scans.page(request, (reply) => {
+      this.#admission.release(0, connection);
+      done(reply);
+      if (this.#stopping && this.#admission.requests === 0) this.#drained?.();
+    });
   }
 
   #executeOnKey(request: GetRequest | MutateRequest, done: (reply: Reply) => void, source: Source): void {

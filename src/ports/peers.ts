@@ -9,7 +9,7 @@ import type {
   WriteMessage,
 } from '../core/register/peer-message.js';
 import type { PackedFollows } from './codecs.js';
-import type { RepairReply, RepairRequest } from '../core/repair/repair-message.js';
+import type { BackgroundMessage, RepairReply } from '../core/repair/repair-message.js';
 import type { Reply, Request } from '../core/request.js';
 
 /**
@@ -31,7 +31,7 @@ export type RequestFrame =
   | SingleReplyFrame
   | (FrameHead & { readonly kind: 'read'; readonly messages: readonly ReadMessage[] })
   | (FrameHead & { readonly kind: 'forward'; readonly messages: readonly Request[] })
-  | (FrameHead & { readonly kind: 'repair'; readonly messages: readonly RepairRequest[] });
+  | (FrameHead & { readonly kind: 'repair'; readonly messages: readonly BackgroundMessage[] });
 
 /** A batch of consensus writes that skip the prepare round and are replicated in one round trip. */
 export interface FollowFrame extends FrameHead, PackedFollows {
@@ -124,6 +124,8 @@ export interface PeerTransport {
   send(to: readonly string[], frame: RequestFrame | Heartbeat): void;
   /** Returns the bytes waiting in the send queue for this peer. */
   queuedBytes(peer: string): number;
+  /** Returns the wire version of the link to this peer. */
+  wireVersion(peer: string): number;
   /** Reconnects to a peer whose link is open but unresponsive. */
   reset(peer: string): void;
   stop(): Promise<void>;

@@ -23,6 +23,8 @@ export interface Hello {
   /** If two nodes report different memberships, the higher epoch is current. */
   readonly membersEpoch: number;
   readonly clock: Micros;
+  /** The wire version of the connection. Omitted by a back end that is not a Fulcrum node. */
+  readonly wireVersion?: number | undefined;
 }
 
 export interface NodeAddress {

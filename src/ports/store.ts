@@ -1,5 +1,5 @@
 import type { Micros } from '../core/register/ballot.js';
-import type { KeyPage, KeyRange } from '../core/scan/key-range.js';
+import type { KeyRange } from '../core/scan/key-range.js';
 import type { ReplicaRecord } from '../core/register/register.js';
 
 export interface StoreEntry {
@@ -64,6 +64,15 @@ export interface RecordPage {
   readonly more: boolean;
 }
 
+/** The records at the start of a key range, in scan order. */
+export interface RangePage {
+  readonly entries: readonly StoreEntry[];
+  /** The last key examined; null at the end of the range. */
+  readonly through: string | null;
+}
+
+export const NO_ENTRIES: RangePage = { entries: [], through: null };
+
 /** An entry of the expiry index. */
 export interface Expiry {
   readonly key: string;
@@ -79,8 +88,11 @@ export interface Store {
   read(keys: readonly string[], done: Done<readonly (ReplicaRecord | undefined)[]>): void;
   /** Writes the batch atomically, and calls back after it is synced to disk (docs/protocol.md rule 3). */
   write(batch: StoreBatch, done: (error: Error | null) => void): void;
-  /** Lists the keys in a range. Examines at most `limit` records, including those that hold only a promise. */
-  list(range: KeyRange, limit: number, done: Done<KeyPage>): void;
+  /**
+   * Reads at most `limit` records of a range, including those that hold only a promise; fewer if they are large. Sees
+   * every completed write. The records only serve reads: their operation windows may be missing.
+   */
+  range(range: KeyRange, limit: number, done: Done<RangePage>): void;
   /**
    * Pages through all records in key order, including tombstones and records with only a Paxos promise. Pass '' as
    * `after` to start.

@@ -69,6 +69,12 @@ export class FakeKv implements Kv {
     if (request.kind === 'list') {
       return { kind: 'keys', keys: [...this.stored.keys()].sort(), deleted: [], through: null };
     }
+    if (request.kind === 'scan') {
+      const keys = [...this.stored.keys()].sort();
+      const get = { kind: 'get', level: request.level, allowStale: false, timeoutMs: request.timeoutMs } as const;
+      const items = keys.map((key) => this.#answer({ ...get, key })).filter((item) => item.kind === 'value');
+      return { kind: 'page', keys, items, through: null, missing: [] };
+    }
     const absent = { value: null, encoding: 'bytes', version: NO_VERSION, accepted: NO_BALLOT } as const;
     const stored = this.stored.get(request.key) ?? absent;
     const reply = { kind: 'value', ...stored, receipt: receiptOf('get', request.level), serverMicros: 250 } as const;

@@ -1,4 +1,5 @@
 /** Promise wrappers for the callback-based Store methods. */
+import { keyPageOf } from '../../src/node/requests/local-listing.js';
 import type { ReplicaRecord } from '../../src/core/register/register.js';
 import type { KeyPage, KeyRange } from '../../src/core/scan/key-range.js';
 import type { Expiry, MetadataEntry, MetadataChange, RecordPage, Store, StoreChange } from '../../src/ports/store.js';
@@ -48,8 +49,8 @@ export const EVERYTHING: KeyRange = { from: '', to: '', reverse: false };
 
 export function list(store: Store, range: Partial<KeyRange> = {}, limit = 1000): Promise<KeyPage> {
   return new Promise((resolve, reject) => {
-    store.list({ ...EVERYTHING, ...range }, limit, (error, page) => {
-      if (error === null) resolve(page);
+    store.range({ ...EVERYTHING, ...range }, limit, (error, page) => {
+      if (error === null) resolve(keyPageOf(page, 0));
       else reject(error);
     });
   });

@@ -101,7 +101,7 @@ function checkCalls(check: Check): void {
         });
       }),
       new Promise<boolean>((resolve) => {
-        store.list(EVERYTHING, 1, () => {
+        store.range(EVERYTHING, 1, () => {
           resolve(returned.yet);
         });
       }),

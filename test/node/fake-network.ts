@@ -1,3 +1,4 @@
+import { WIRE_VERSION_MAX } from '../../src/core/wire-version.js';
 import type { ProcessId } from '../../src/core/register/ballot.js';
 import type {
   Heartbeat,
@@ -117,6 +118,7 @@ export class FakeTransport implements PeerTransport {
   readonly resets: string[] = [];
   queued = 0;
   stopped = false;
+  version = WIRE_VERSION_MAX;
 
   constructor(
     private readonly network: FakeNetwork,
@@ -129,6 +131,10 @@ export class FakeTransport implements PeerTransport {
 
   send(to: readonly string[], frame: RequestFrame | Heartbeat): void {
     for (const peer of to) this.network.send(this.node, peer, frame);
+  }
+
+  wireVersion(): number {
+    return this.version;
   }
 
   know(): void {

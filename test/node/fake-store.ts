@@ -1,11 +1,12 @@
 import type { ReplicaRecord } from '../../src/core/register/register.js';
-import type { KeyPage, KeyRange } from '../../src/core/scan/key-range.js';
+import type { KeyRange } from '../../src/core/scan/key-range.js';
 import type {
   Done,
   Expiry,
   LoggedStore,
   MetadataEntry,
   MetadataSpace,
+  RangePage,
   RecordPage,
   StoreBatch,
   StoreChange,
@@ -57,7 +58,7 @@ export class FakeStore implements LoggedStore {
     });
   }
 
-  list(range: KeyRange, limit: number, done: Done<KeyPage>): void {
+  range(range: KeyRange, limit: number, done: Done<RangePage>): void {
     this.#later(false, () => done(this.failure, listRecords(this.records, range, limit)));
   }
 

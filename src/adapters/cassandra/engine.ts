@@ -61,6 +61,7 @@ export class Keyspace {
   /** Executes a request. Failures resolve as error replies. */
   answer(request: Request): Promise<Reply> {
     if (request.kind === 'list') return this.#order.page(request).catch(failureReply);
+    if (request.kind === 'scan') return Promise.resolve(refusals.scanUnsupported());
     if (isReserved(request.key)) return Promise.resolve(refusals.reservedKey());
     if (request.kind === 'get') return this.#rows.get(request);
     if (request.name === null) return this.#rows.mutate(request);

@@ -50,7 +50,7 @@ export class FaultyStore implements LoggedStore {
   }
 
   readonly read: Store['read'] = (...asked) => this.real.read(...asked);
-  readonly list: Store['list'] = (...asked) => this.real.list(...asked);
+  readonly range: Store['range'] = (...asked) => this.real.range(...asked);
   readonly scan: Store['scan'] = (...asked) => this.real.scan(...asked);
   readonly notes: Store['notes'] = (...asked) => this.real.notes(...asked);
   readonly expiring: Store['expiring'] = (...asked) => this.real.expiring(...asked);

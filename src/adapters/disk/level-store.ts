@@ -1,7 +1,7 @@
 /** A node's LevelDB store, which receives the records checkpointed from the write-ahead log. */
 import { closedFailure } from '../../core/errors.js';
 import type { Micros } from '../../core/register/ballot.js';
-import { endOfPrefix, NO_KEYS, type KeyPage, type KeyRange, type DeletedKey } from '../../core/scan/key-range.js';
+import { endOfPrefix, type KeyRange } from '../../core/scan/key-range.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import {
   type Done,
@@ -9,6 +9,8 @@ import {
   type Expiry,
   type MetadataEntry,
   type MetadataSpace,
+  NO_ENTRIES,
+  type RangePage,
   type RecordPage,
   type Store,
   type StoreBatch,
@@ -28,9 +30,9 @@ import {
   type LevelTuning,
 } from './level-database.js';
 import { LevelReader } from './level-reader.js';
-import { decodeRecord, encodeRecord, recordHasValue } from './record-codec.js';
+import { decodeRecord, encodeRecord, viewRecord } from './record-codec.js';
 import { readFailure, writeFailure } from './store-failures.js';
-import { LISTED_BYTES_MAX, LISTED_KEY_BYTES_MAX } from '../../core/defaults.js';
+import { LISTED_BYTES_MAX } from '../../core/defaults.js';
 
 interface LevelStoreOptions extends LevelTuning {
   /** The folder reserved for LevelDB's files. It is created if missing. */
@@ -47,10 +49,6 @@ interface Change {
   /** Null deletes the key. */
   readonly value: Uint8Array | null;
 }
-
-/** Entries fetched per iterator call when listing keys. */
-const LIST_STEP = 512;
-const LIST_STEP_BYTES = 256 * 1024;
 
 const NO_RECORDS: RecordPage = { entries: [], more: false };
 
@@ -77,8 +75,8 @@ class LevelStore implements Store {
     this.#change(() => changesOf(batch), done);
   }
 
-  list(range: KeyRange, limit: number, done: Done<KeyPage>): void {
-    this.#answer(this.#listKeys(range, limit), done, NO_KEYS);
+  range(range: KeyRange, limit: number, done: Done<RangePage>): void {
+    this.#answer(this.#readRange(range, limit), done, NO_ENTRIES);
   }
 
   scan(after: string, limit: number, done: Done<RecordPage>): void {
@@ -157,23 +155,27 @@ class LevelStore implements Store {
     );
   }
 
-  async #listKeys({ from, to, reverse }: KeyRange, limit: number): Promise<KeyPage> {
+  async #readRange({ from, to, reverse }: KeyRange, limit: number): Promise<RangePage> {
     if (this.#closing !== undefined) throw closedFailure();
-    const page = new KeyPageBuilder();
     const iterator = this.#database.iterator({
       gte: RECORD_PREFIX + from,
       lt: to === '' ? RECORDS_END : RECORD_PREFIX + to,
       reverse,
-      highWaterMarkBytes: LIST_STEP_BYTES,
+      highWaterMarkBytes: LISTED_BYTES_MAX,
     });
+    const entries: StoreEntry[] = [];
+    let bytesRead = 0;
     try {
       for (;;) {
-        const entries = await iterator.nextv(Math.min(LIST_STEP, limit - page.looked + 1));
-        if (entries.length === 0) return page.page(false);
-        for (const [prefixed, bytes] of entries) {
-          if (page.isFull(limit)) return page.page(true);
-          const key = prefixed.slice(RECORD_PREFIX.length);
-          decodeAt(key, bytes, (record) => page.add(key, record));
+        // Read one record beyond the limit, to find out whether the range continues.
+        const found = await iterator.nextv(limit - entries.length + 1);
+        if (found.length === 0) return { entries, through: null };
+        for (const entry of found) {
+          if (entries.length === limit || bytesRead > LISTED_BYTES_MAX)
+            return { entries, through: entries.at(-1)!.key };
+          const key = entry[0].slice(RECORD_PREFIX.length);
+          bytesRead += entry[1].length;
+          entries.push({ key, record: decodeAt(key, entry[1], viewRecord) });
         }
       }
     } finally {
@@ -240,42 +242,5 @@ function decodeAt<T>(key: string, bytes: Uint8Array, decode: (bytes: Uint8Array)
     throw new CodecError(`The record of key ${JSON.stringify(key)} on this node's disk is damaged: ${reason}.`, {
       cause,
     });
-  }
-}
-
-/** Builds a page of keys from scanned records without retaining their values. */
-export class KeyPageBuilder {
-  readonly #keys: string[] = [];
-  readonly #deleted: DeletedKey[] = [];
-  #last: string | null = null;
-  /** Number of records scanned for this page of keys, including records without a value. */
-  looked = 0;
-  /** Total size of the scanned records. */
-  #readBytes = 0;
-  /** Approximate size of the keys collected for this page of results, in bytes. */
-  #keptBytes = 0;
-
-  /** Returns whether the page has reached its record limit or a byte limit. */
-  isFull(limit: number): boolean {
-    return this.looked === limit || this.#readBytes > LISTED_BYTES_MAX || this.#keptBytes > LISTED_KEY_BYTES_MAX;
-  }
-
-  /** Adds a scanned record's key to the page of results. Throws a CodecError if the record is damaged. */
-  add(key: string, record: Uint8Array): void {
-    this.#last = key;
-    this.looked += 1;
-    this.#readBytes += record.length;
-    this.#keptBytes += key.length;
-    if (recordHasValue(record)) {
-      this.#keys.push(key);
-      return;
-    }
-    const { state, accepted } = decodeRecord(record);
-    if (state !== null) this.#deleted.push({ key, accepted });
-  }
-
-  /** Returns the collected keys as one page of results. Pass `more` as true if the key range has further records. */
-  page(more: boolean): KeyPage {
-    return { keys: this.#keys, deleted: this.#deleted, through: more ? this.#last : null };
   }
 }

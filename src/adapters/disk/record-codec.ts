@@ -72,6 +72,12 @@ export function decodeRecord(bytes: Uint8Array): ReplicaRecord {
   return readRecord(bytes, FLAGS_AT, bytes.length, decodeState);
 }
 
+/** Like {@link decodeRecord}, but the value is a view of `bytes` and the operation window is not validated. */
+export function viewRecord(bytes: Uint8Array): ReplicaRecord {
+  verify(bytes);
+  return readRecord(bytes, FLAGS_AT, bytes.length, ownStateReader('lent'));
+}
+
 export const recordCodec: RecordCodec = {
   encode: encodeRecord,
   decode: decodeRecord,
@@ -132,14 +138,6 @@ function readRecord(
   return { promised, accepted, state, maxOpTime };
 }
 
-/**
- * Returns whether an encoded record has a value, without decoding it. False for a tombstone or a record that holds only
- * a Paxos promise.
- */
-export function recordHasValue(bytes: Uint8Array): boolean {
-  return (verify(bytes) & HAS_VALUE) !== 0;
-}
-
 function flagsOf({ promised, accepted, state }: ReplicaRecord): number {
   const hasValue = state?.hasValue === true ? HAS_VALUE : 0;
   if (isNone(accepted)) return isNone(promised) ? 0 : PROMISED;
@@ -147,14 +145,13 @@ function flagsOf({ promised, accepted, state }: ReplicaRecord): number {
   return hasValue | ACCEPTED | (isNone(promised) ? 0 : PROMISED);
 }
 
-/** Verifies the record's header and checksum, and returns its flags. */
-function verify(bytes: Uint8Array): number {
+/** Verifies the record's header and checksum. */
+function verify(bytes: Uint8Array): void {
   if (bytes.length < HEAD_BYTES) throw new CodecError('the stored record is truncated');
   if (bytes[0] !== FORMAT) throw new CodecError(`the stored record has unknown format ${bytes[0]}`);
   if (readUint32(bytes, CHECKSUM_AT) !== checksum(bytes)) throw new CodecError('the checksum of a record is wrong');
   const flags = bytes[FLAGS_AT]!;
   if ((flags & ~KNOWN_FLAGS) !== 0) throw new CodecError(`the stored record has unknown flags ${flags}`);
-  return flags;
 }
 
 function checksum(bytes: Uint8Array): number {

@@ -4,7 +4,7 @@ import type { ProcessId } from '../../core/register/ballot.js';
 import { FRAME_BYTES_LIMIT } from '../../core/defaults.js';
 import type { MemberAddress } from '../../core/members/rebalance-plan.js';
 import type { Membership } from '../../core/ring.js';
-import type { SoftwareVersion, ClusterVersions } from '../../core/wire-version.js';
+import { WIRE_VERSION_MIN, type SoftwareVersion, type ClusterVersions } from '../../core/wire-version.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { Epochs, Heartbeat, LinkReceiver, PeerTransport, RequestFrame } from '../../ports/peers.js';
@@ -105,6 +105,10 @@ export class GrpcLinks implements PeerTransport {
       if (known !== undefined) known.setAddress(dialled);
       else if (this.#receiver !== undefined) this.#open(peer, dialled, this.#receiver);
     }
+  }
+
+  wireVersion(peer: string): number {
+    return this.#outbound.get(peer)?.edition.wireVersion ?? WIRE_VERSION_MIN;
   }
 
   /** Maps each peer that rejects this node's connection to the reason it gave. */

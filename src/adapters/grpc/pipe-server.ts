@@ -2,9 +2,8 @@
  * Serves the SDK's bidirectional gRPC streams (the Kv.Pipe method): executes requests, batches replies per event loop
  * iteration and applies backpressure.
  */
-import { LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import { invalidArgument, type ErrorDetails } from '../../core/errors.js';
-import { requestProblem, type Reply, type Request } from '../../core/request.js';
+import { isLargeReply, requestProblem, type Reply, type Request } from '../../core/request.js';
 import type { SoftwareVersion } from '../../core/wire-version.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Identity } from '../../ports/access.js';
@@ -227,8 +226,7 @@ class ServedPipe {
    */
   #reply(id: number, reply: Reply, isAtOnce = false): void {
     if (this.#isClosed) return;
-    const isLarge = reply.kind === 'value' && reply.value !== null && reply.value.length > LARGE_VALUE_BYTES;
-    const queue = isLarge ? (this.#bulk ?? this.#small) : (this.#small ?? this.#bulk);
+    const queue = isLargeReply(reply) ? (this.#bulk ?? this.#small) : (this.#small ?? this.#bulk);
     queue?.add(id, reply);
     queue?.flushLater(isAtOnce);
   }

@@ -43,7 +43,7 @@ export class ReplyQueue {
    * Queues a reply. A read result over the memory budget is replaced by OVERLOADED, because reads are safe to retry.
    */
   add(id: number, given: Reply): void {
-    const isRead = given.kind === 'value' || given.kind === 'keys';
+    const isRead = given.kind === 'value' || given.kind === 'keys' || given.kind === 'page';
     const isLetGo = isRead && !this.#parts.unread.hasRoomFor(this.call.remote);
     const reply: Reply = isLetGo ? { kind: 'error', error: REPLY_DROPPED } : given;
     this.#waiting.push({ id, reply });

@@ -2,7 +2,8 @@
 import { FRAME_BYTES_MAX, FRAME_OPERATIONS_MAX } from '../../core/defaults.js';
 import type { PeerReply } from '../../core/register/peer-message.js';
 import type { RepairReply } from '../../core/repair/repair-message.js';
-import type { ListReply, Reply, Request } from '../../core/request.js';
+import { isRangeRequest, type ListReply, type PageReply, type Reply, type Request } from '../../core/request.js';
+import { rowsBytes } from '../../core/scan/range-rows.js';
 
 /** Estimated overhead per item, excluding keys, values and strings. */
 const ITEM_BYTES = 64;
@@ -32,7 +33,7 @@ export function inParts<T>(items: readonly T[], bytesOf: (item: T) => number): (
 }
 
 export function requestBytes(request: Request): number {
-  if (request.kind === 'list') return ITEM_BYTES + (request.from.length + request.to.length) * UNIT_BYTES;
+  if (isRangeRequest(request)) return ITEM_BYTES + (request.from.length + request.to.length) * UNIT_BYTES;
   return ITEM_BYTES + request.key.length * UNIT_BYTES + valueBytes(request);
 }
 
@@ -51,6 +52,8 @@ export function replyBytes(reply: Reply): number {
       return ITEM_BYTES;
     case 'keys':
       return ITEM_BYTES + listBytes(reply);
+    case 'page':
+      return ITEM_BYTES + pageBytes(reply);
     case 'error':
       return ITEM_BYTES + reply.error.message.length * UNIT_BYTES;
   }
@@ -59,6 +62,11 @@ export function replyBytes(reply: Reply): number {
 function listBytes({ keys, deleted }: ListReply): number {
   const live = keys.reduce((sum, key) => sum + key.length * UNIT_BYTES, 0);
   return deleted.reduce((sum, { key }) => sum + key.length * UNIT_BYTES + ITEM_BYTES, live);
+}
+
+function pageBytes({ keys, items }: PageReply): number {
+  const keyBytes = keys.reduce((sum, key) => sum + key.length * UNIT_BYTES, 0);
+  return items.reduce((sum, { value }) => sum + ITEM_BYTES + value!.length, keyBytes);
 }
 
 export function peerReplyBytes(reply: PeerReply): number {
@@ -70,6 +78,7 @@ export function peerReplyBytes(reply: PeerReply): number {
 
 export function repairReplyBytes(reply: RepairReply): number {
   if (reply.kind === 'record') return ITEM_BYTES * 2 + (reply.state?.size ?? 0);
+  if (reply.kind === 'rows') return ITEM_BYTES + rowsBytes(reply.rows);
   if (reply.kind === 'digests') return ITEM_BYTES + reply.digests.byteLength;
   if (reply.kind === 'keys')
     return reply.keys.reduce((sum, { key }) => sum + key.length * UNIT_BYTES + ITEM_BYTES, ITEM_BYTES);

@@ -4,12 +4,12 @@ import { NO_BALLOT, NODE_NAME_LENGTH_MAX, type Ballot } from '../../core/registe
 import type { NodeDelay, TimedWrite } from '../../core/live/peer-latency-samples.js';
 import { DEPTH, LEAVES } from '../../core/repair/merkle-tree.js';
 import type { KeyBallot } from '../../core/repair/merkle-comparison.js';
-import { KEY_BYTES_MAX } from '../../core/defaults.js';
+import { KEY_BYTES_MAX, LIST_BATCH_MAX } from '../../core/defaults.js';
 import type { Layout, MemberAddress } from '../../core/members/rebalance-plan.js';
 import type { Membership } from '../../core/ring.js';
 import type { VoterId, MembershipConfig } from '../../core/members/membership-config.js';
 import { POLICIES, type PolicyState } from '../../core/policy.js';
-import type { RepairReply, RepairRequest } from '../../core/repair/repair-message.js';
+import type { BackgroundMessage, RepairReply } from '../../core/repair/repair-message.js';
 import type { Move } from '../../core/ring.js';
 import type { PeerMessage, PeerReply } from '../../core/register/peer-message.js';
 import type { Precedent } from '../../core/register/register.js';
@@ -35,6 +35,7 @@ import {
   type Field,
   type MessageCodec,
 } from './field-codecs.js';
+import { checkField, createdField, markField, rangeField, rowsField } from './range-codec.js';
 import { stateField as state } from './state-codec.js';
 
 const REASON_CHARACTERS_MAX = 1_024;
@@ -156,7 +157,7 @@ const seats = group<MembershipConfig>({
 
 const stand = group<PolicyState>({ epoch: uint(0xffff_ffff), policy: word(POLICIES), settled: flag });
 
-export const repairRequests = messageCodec<RepairRequest>({
+export const repairRequests = messageCodec<BackgroundMessage>({
   inspect: { key: keyField },
   collect: { key: keyField, accepted: ballotField, before: micros },
   hint: { target: text(NODE_NAME_LENGTH_MAX), key: keyField, ballot: ballotField, state },
@@ -172,6 +173,13 @@ export const repairRequests = messageCodec<RepairRequest>({
   moved: { epoch: uint(0xffff_ffff) },
   ahead: { after: text(KEY_BYTES_MAX), epoch: uint(0xffff_ffff) },
   record: { key: keyField, settled: flag },
+  range: {
+    range: rangeField,
+    limit: uint(LIST_BATCH_MAX),
+    valuesFrom: list(nodeName, NODES_MAX),
+    digestOnly: flag,
+    check: optional(checkField),
+  },
 });
 
 export const repairReplies = messageCodec<RepairReply>({
@@ -198,6 +206,14 @@ export const repairReplies = messageCodec<RepairReply>({
   moved: { permille: uint(1_000) },
   ahead: { keys: list(keyField, KEYS_MAX), more: flag, floor: ballotField },
   record: { accepted: ballotField, state: optional(state), maxOpTime: micros },
+  rows: {
+    rows: rowsField,
+    digest: optional(wordsField),
+    through: optional(keyField),
+    mark: markField,
+    isChecked: flag,
+    created: optional(createdField),
+  },
 });
 
 /** Packs the messages into one byte array and appends it to the frame. */

@@ -157,7 +157,7 @@ function readClientHello(reader: FrameReader): ClientHello {
 }
 
 function readNodeHello(reader: FrameReader): Hello {
-  readWireVersion(reader);
+  const wireVersion = readWireVersion(reader);
   const cluster = reader.text(CLUSTER_NAME_BYTES_MAX);
   const process = readProcess(reader);
   const policy = readWord(reader, POLICIES);
@@ -167,7 +167,7 @@ function readNodeHello(reader: FrameReader): Hello {
   const nodes: NodeAddress[] = [];
   for (let i = 0; i < count; i += 2) nodes.push({ id: readNodeName(reader), address: reader.text(ADDRESS_BYTES_MAX) });
   const members = { replicas, nodes, move: readMove(reader), membersEpoch: reader.uint(Number.MAX_SAFE_INTEGER) };
-  const hello = { cluster, process, policy, policyEpoch, ...members, clock: reader.uint(BALLOT_TIME_MAX) };
+  const hello = { cluster, process, policy, policyEpoch, ...members, clock: reader.uint(BALLOT_TIME_MAX), wireVersion };
   return reader.isAtEnd ? hello : { ...hello, lost: readNodeNames(reader) };
 }
 

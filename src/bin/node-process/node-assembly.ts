@@ -41,6 +41,7 @@ import { createPlatform, type NodePlatform } from './node-chaos.js';
 import { replayOf } from '../../node/replica/owner-path.js';
 import { localNodeVersion } from './node-version.js';
 import { openNodeStore, readNodeMetadata, type NodeStoreOptions } from './node-store.js';
+import { WIRE_VERSION_MAX } from '../../core/wire-version.js';
 import { clusterOf, dialledBy, helloOf, type Cluster } from './initial-membership.js';
 import { listening, opened } from '../cluster/start-failure.js';
 
@@ -144,7 +145,13 @@ export class NodeAssembly {
     const http = await this.#startHttp(node, kv, users);
     const hello = (): Hello => helloOf(node, self, topology);
     const grpc = await this.#startGrpc(node, { kv, hello, users, links });
-    const pipes = (this.pipes = new InProcessTransport({ kv, access: users, hello, now: node.now, clock }));
+    const pipes = (this.pipes = new InProcessTransport({
+      kv,
+      access: users,
+      hello: () => ({ ...hello(), wireVersion: WIRE_VERSION_MAX }),
+      now: node.now,
+      clock,
+    }));
     this.#undo.push(() => pipes.stop());
     const served = [grpc, pipes];
     announce = () => served.forEach((one) => one.announce());

@@ -1,4 +1,4 @@
-/** The three kinds of call: read a key, change a key, list a node's keys. */
+/** The kinds of call: read a key, change a key, scan the cluster, list a node's keys. */
 import type { Micros } from '../../core/register/ballot.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { SeenState } from '../../core/session/seen-state.js';
@@ -7,7 +7,7 @@ import { majority, requiredReplicas, type Level } from '../../core/level.js';
 import { makeOperation, type Operation } from '../../core/register/operation.js';
 import { formatHandle } from '../../core/register/operation-id.js';
 import { servesWithoutMajority, type Policy } from '../../core/policy.js';
-import type { MutateReply, Reply, Request, ValueReply } from '../../core/request.js';
+import type { MutateReply, PageReply, Reply, Request, ScanRequest, ValueReply } from '../../core/request.js';
 import type { Version } from '../../core/register/version.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { Call, type AttemptChannel, type CallClass } from '../call.js';
@@ -152,6 +152,56 @@ export class MutateCall extends Call {
     const { level, mutation, name } = this.write;
     if (!servesWithoutMajority(policy)) return requiredReplicas(level, replicas);
     return mutation.expect === null && name === null ? 1 : majority(replicas);
+  }
+}
+
+/** The parameters of one page of a scan. */
+export type ScanQuery = Omit<ScanRequest, 'kind' | 'timeoutMs'>;
+
+/** Requests one page of the cluster's keys from a node that coordinates the scan. */
+export class ScanCall extends Call {
+  readonly mutates = false;
+  readonly operation = 'list';
+  readonly level = null;
+
+  /** @param anchor - Selects the node, so that scans of one range reach the node that knows its deleted spans. */
+  constructor(
+    anchor: string,
+    deadlineMs: number,
+    private readonly query: ScanQuery,
+    private readonly waiter: Waiter<PageReply>,
+  ) {
+    super(anchor, deadlineMs, 0, null, 'list');
+  }
+
+  override get title(): string {
+    return 'listing of keys';
+  }
+
+  override isSupportedBy(carrier: AttemptChannel): boolean {
+    return carrier.coordinatesScans;
+  }
+
+  request(timeoutMs: number): Request {
+    return { kind: 'scan', ...this.query, timeoutMs };
+  }
+
+  answer(reply: Reply): boolean {
+    if (reply.kind !== 'page') return false;
+    this.waiter.resolve(reply, reply);
+    return true;
+  }
+
+  fail(error: FulcrumError): void {
+    this.waiter.reject(error);
+  }
+
+  override timeIn(reply: Reply): Micros {
+    return reply.kind === 'page' ? reply.items.reduce((time, item) => Math.max(time, newestTime(item)), 0) : 0;
+  }
+
+  required(): number {
+    return 1;
   }
 }
 

@@ -2,6 +2,7 @@
 import type { Micros } from '../../core/register/ballot.js';
 import { RETRY_ATTEMPTS } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
+import { scanUnsupported } from '../../core/refusals.js';
 import type { ErrorReply, Reply } from '../../core/request.js';
 import { Aborts } from './aborts.js';
 import {
@@ -43,6 +44,8 @@ export type EngineDeps = Omit<NodeChannelDeps, 'sink' | 'events' | 'breaker' | '
 export class Engine implements AttemptSink, AdmissionHandler {
   readonly nodes: NodePool;
   readonly events: Events;
+  /** The number of writes that were sent and have ended, successfully or not. */
+  writesEnded = 0;
   readonly #attemptTimeoutMs: number;
   readonly #time: ClusterClock;
   readonly #deadlines: TimerWheel<Call | Straggler>;
@@ -172,6 +175,8 @@ export class Engine implements AttemptSink, AdmissionHandler {
     const now = this.now();
     const carrier = this.nodes.route(call, now);
     call.tries += 1;
+    if (carrier !== undefined && !call.isSupportedBy(carrier))
+      return this.#reject(call, new FulcrumError(scanUnsupported().error));
     if (carrier !== undefined) return void this.#send(call, carrier, now);
     const refusal = this.nodes.refusal(call, now);
     // A new call fails fast on open breakers. A call that has already started waits for them until its deadline.
@@ -282,7 +287,8 @@ export class Engine implements AttemptSink, AdmissionHandler {
     if (delayMs === undefined || waitedMs < delayMs) return;
     const carrier = this.nodes.routeHedge(call, now);
     call.hedges += 1;
-    if (carrier === undefined || !this.#retries.tryHedge(call, this.#admission.inFlight)) return;
+    if (carrier === undefined || !call.isSupportedBy(carrier)) return;
+    if (!this.#retries.tryHedge(call, this.#admission.inFlight)) return;
     const { name: node } = carrier;
     if (this.events.isHeard) this.events.emit({ kind: 'hedge', operation: call.title, node, afterMs: waitedMs });
     this.#observers.meters.hedges += 1;
@@ -312,6 +318,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
   }
 
   #finish(call: Call, error?: FulcrumError): void {
+    if (call.mutates) this.writesEnded += 1;
     call.phase = 'ended';
     this.#observers.ended(call, error, this.now());
     this.#deadlines.cancel(call);

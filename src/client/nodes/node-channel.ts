@@ -2,13 +2,13 @@
 import { exponentialBackoffMs } from '../../core/backoff.js';
 import {
   CONNECT_TIMEOUT_MS,
-  LARGE_VALUE_BYTES,
   PIPE_RECONNECT_MAX_MS,
   RECONNECT_BACKOFF_MIN_MS,
   SUSPECT_AFTER_MS,
   TOTAL_TIMEOUT_MS,
 } from '../../core/defaults.js';
-import type { Reply } from '../../core/request.js';
+import { isLargeReply } from '../../core/request.js';
+import { supportsFeature } from '../../core/wire-version.js';
 import type { Timer } from '../../ports/clock.js';
 import type { Hello, PipeReply } from '../../ports/pipe.js';
 import type { Random } from '../../ports/random.js';
@@ -60,6 +60,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   heldUntilMs = -Infinity;
   cutOffUntilMs = -Infinity;
   largeMs = -Infinity;
+  coordinatesScans = false;
   /** True while calls that would normally go to this node are redirected to other nodes. */
   isPassedOver = false;
   /** The state reported in the last `connection` event. */
@@ -177,6 +178,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   opened(hello: Hello, exchange: ClockExchange): void {
     this.tried = true;
     this.problem = undefined;
+    this.coordinatesScans = supportsFeature('rangeReads', hello.wireVersion ?? 0);
     this.#open = true;
     this.#failures = 0;
     this.breaker.heard(exchange.receivedMs);
@@ -190,7 +192,7 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
   heard(batch: readonly PipeReply[]): void {
     // Check whether the batch holds a large value. Nodes never batch those with small ones, so the first reply is
     // enough.
-    const isLarge = isLargeValue(batch[0]?.reply);
+    const isLarge = batch.length > 0 && isLargeReply(batch[0]!.reply);
     if (!isLarge && !this.#isTroubled) return;
     const nowMs = this.#deps.clock.monotonicMs();
     if (isLarge) this.largeMs = nowMs;
@@ -238,8 +240,4 @@ export class NodeChannel implements AttemptChannel, ConnectionOwner, Scored {
     const tookMs = this.#deps.clock.monotonicMs() - this.#startedMs;
     return Math.max(bound * jitter - tookMs, Math.min(bound, RECONNECT_BACKOFF_MIN_MS) * jitter);
   }
-}
-
-function isLargeValue(reply: Reply | undefined): boolean {
-  return reply?.kind === 'value' && reply.value !== null && reply.value.length > LARGE_VALUE_BYTES;
 }

@@ -99,6 +99,14 @@ export class NodePool implements NodeChannelOwner {
     return this.#known().nodes.map(({ id }) => ({ id, pipe: this.#byId.get(id) }));
   }
 
+  /** Whether every connected node can coordinate a scan. Without a connection, the nodes last seen decide. */
+  get coordinatesScans(): boolean {
+    const open = this.#pipes.filter((pipe) => pipe.open);
+    return open.length > 0
+      ? open.every((pipe) => pipe.coordinatesScans)
+      : this.#pipes.some((pipe) => pipe.coordinatesScans);
+  }
+
   /** The hash ring that maps keys to replicas. */
   get ring(): Ring {
     return this.#ring;

@@ -1,4 +1,7 @@
-/** Lists the cluster's keys in order by merging the key lists of enough nodes to cover every replica set. */
+/**
+ * Lists the cluster's keys in order by merging the key lists of enough nodes to cover every replica set. The client does
+ * this itself only if no node can coordinate the scan.
+ */
 import { LIST_GRACE_MS, LIST_BATCH_MAX } from '../../core/defaults.js';
 import { FulcrumError, retryableRefusal } from '../../core/errors.js';
 import { compareIn, restAfter, type KeyPage, type KeyRange } from '../../core/scan/key-range.js';
@@ -8,53 +11,18 @@ import type { Clock } from '../../ports/clock.js';
 import { ListCall } from '../calls/calls.js';
 import type { Engine } from '../calls/engine.js';
 import type { NodeChannel } from '../nodes/node-channel.js';
-import { checkTimeout, refuse } from '../calls/settings.js';
-import { rangeOf, type RangeOptions } from './scan-options.js';
 
 /** Options for callers that also want keys stored on only a minority of their replicas. */
-interface StragglerOptions {
+export interface StragglerOptions {
   /** How long to wait for a slow node after enough others have replied, in milliseconds. Default: 100. */
   readonly graceMs?: number | undefined;
   /** Called for each failed or slow node that is skipped while keys are listed, possibly more than once per node. */
   readonly onMissing?: ((node: string) => void) | undefined;
 }
 
-export interface ListKeysOptions extends RangeOptions, StragglerOptions {
-  /** The timeout for fetching one page from a node, including retries, in milliseconds. */
-  readonly timeoutMs?: number | undefined;
-  /** The number of records that a node examines per request. Default: 1000. */
-  readonly pageSize?: number | undefined;
-}
-
 export interface ListingDeps {
   readonly engine: Engine;
   readonly clock: Clock;
-}
-
-/** Yields keys in byte order. Throws UNAVAILABLE once so many nodes are unreachable that a key could be missing. */
-export async function* listKeys(
-  parts: ListingDeps,
-  options: ListKeysOptions & { readonly timeoutMs: number },
-): AsyncGenerator<readonly string[], void, undefined> {
-  const { pageSize = LIST_BATCH_MAX } = options;
-  if (!Number.isSafeInteger(pageSize) || pageSize < 1) refuse('pageSize must be a whole number of at least 1');
-  const timeoutMs = checkTimeout('timeoutMs', options.timeoutMs);
-  let range: KeyRange = rangeOf(options);
-  let listing = new KeyListing(parts, range, 'QUORUM', options);
-  while (!listing.isDone) {
-    try {
-      await listing.feed(pageSize, parts.engine.exactNow() + timeoutMs);
-    } catch (error) {
-      if (listing.through === undefined) throw error;
-      // Resume after the last listed key with a new deadline, because one hung node may have used up the previous
-      // deadline.
-      range = restAfter(range, listing.through);
-      listing = new KeyListing(parts, range, 'QUORUM', options);
-      continue;
-    }
-    const keys = listing.take(Infinity).map(({ key }) => key);
-    if (keys.length > 0) yield keys;
-  }
 }
 
 /** The deadline and abort signal of a page request. */

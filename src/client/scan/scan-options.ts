@@ -46,6 +46,8 @@ export interface ScanItem<T = unknown> {
   readonly value: T;
   /** The opaque version, as returned by `get`. */
   readonly version: string;
+  /** The expiry time in Unix milliseconds on the cluster's clock. Present only if the value has a TTL. */
+  readonly expiresAtMs?: number | undefined;
   /** Which replicas served the read of this key, and with what consistency guarantee. */
   readonly receipt: Receipt;
 }

@@ -1,164 +1,62 @@
-/** Reads one page of a scan: lists keys and reads their values until an item, size or time limit is reached. */
-import { LIST_BATCH_MAX, PAGE_BYTES_MAX, PAGE_EXAMINED_MAX } from '../../core/defaults.js';
-import type { KeyRange } from '../../core/scan/key-range.js';
-import type { Level } from '../../core/level.js';
+/** Reads one page of a scan from a coordinating node, in as many requests as it takes to fill the page. */
+import { PAGE_BYTES_MAX, PAGE_ITEMS_MAX } from '../../core/defaults.js';
 import { utf8Length } from '../../core/limits.js';
-import type { Candidate } from '../../core/scan/scan-merge.js';
-import type { ValueEncoding } from '../../core/register/state.js';
+import type { PageReply } from '../../core/request.js';
+import { restAfter } from '../../core/scan/key-range.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
-import { runBatch } from '../calls/batch.js';
-import { GetCall } from '../calls/calls.js';
-import { KeyListing, type ListingDeps } from './key-listing.js';
-import type { GetResult } from '../results.js';
+import { toGetResult } from '../results.js';
+import { readListedPage } from './listed-page.js';
+import { itemOf, type PageDeps, type PagePlan, type ReadPage } from './page-plan.js';
+import { requestPage } from './request-page.js';
 import type { ScanItem } from './scan-options.js';
 
-export interface PageDeps extends ListingDeps {
-  readonly codec: ValueCodec;
+export async function readPage(deps: PageDeps, plan: PagePlan): Promise<ReadPage> {
+  const { engine, codec } = deps;
+  const { level } = plan;
+  const page = new PageBuilder(codec);
+  let { range, skip } = plan;
+  for (;;) {
+    const wanted = plan.items - page.items.length;
+    const size =
+      skip > 0
+        ? ({ returns: 'keys', limit: Math.min(skip, PAGE_ITEMS_MAX) } as const)
+        : ({ returns: 'values', limit: wanted } as const);
+    const reply = await requestPage(engine, { ...range, level, ...size }, plan);
+    if (reply === undefined) return page.items.length > 0 ? page : readListedPage(deps, { ...plan, range, skip });
+    if (skip > 0) skip -= reply.keys.length;
+    else if (!page.add(reply)) return page;
+    page.position = reply.through ?? undefined;
+    if (page.position === undefined) return page;
+    const isLate = size.returns === 'values' && engine.now() >= plan.hurryMs;
+    if (isLate || page.items.length >= plan.enough || page.isLarge) return page;
+    range = restAfter(range, page.position);
+  }
 }
 
-/** The range, level and limits of one page. */
-export interface PagePlan {
-  readonly range: KeyRange;
-  readonly level: Level;
-  readonly items: number;
-  /** The number of items to skip before the page starts. */
-  readonly skip: number;
-  /** The deadline of the page, on the monotonic clock. */
-  readonly deadlineMs: number;
-  /** A soft deadline, after which a partial page is returned if at least one key has been processed. */
-  readonly hurryMs: number;
-  readonly signal: AbortSignal | undefined;
-}
-
-export interface ReadPage {
-  readonly items: readonly ScanItem[];
-  /** The last key that was processed, or undefined at the end of the range. */
-  readonly position: string | undefined;
-}
-
-/** The number of values read concurrently: enough to keep the connections busy without starving other calls. */
-const READ_CONCURRENCY = 256;
-
-export function readPage(parts: PageDeps, plan: PagePlan): Promise<ReadPage> {
-  return new PageReader(parts, plan).read();
-}
-
-/** A read result and the size of its key and value. */
-interface SizedResult {
-  readonly result: GetResult;
-  readonly bytes: number;
-}
-
-class PageReader {
-  readonly #listing: KeyListing;
-  readonly #items: ScanItem[] = [];
+class PageBuilder implements ReadPage {
+  readonly items: ScanItem[] = [];
+  position: string | undefined;
   #bytes = 0;
-  #examined = 0;
-  /** The number of records to request from each node next. */
-  #ask: number;
-  #position: string | undefined;
-
-  constructor(
-    private readonly parts: PageDeps,
-    private readonly plan: PagePlan,
-  ) {
-    this.#listing = new KeyListing(parts, plan.range, plan.level);
-    // Request one extra record to find out whether there is a next page.
-    this.#ask = Math.min(plan.items + plan.skip + 1, LIST_BATCH_MAX);
-  }
-
-  async read(): Promise<ReadPage> {
-    await this.#skip();
-    for (;;) {
-      const candidates = this.#listing.take(Math.min(this.plan.items - this.#items.length, READ_CONCURRENCY));
-      if (candidates.length > 0) {
-        if (!this.#add(candidates, await this.#values(candidates)) || this.#isFull) return this.#ended();
-      } else {
-        this.#position = this.#listing.through ?? this.#position;
-        if (this.#listing.isDone || this.#hasDoneEnough()) return this.#ended();
-        await this.#feed();
-      }
-    }
-  }
-
-  /** Skips `plan.skip` items. Reads a key only if the nodes' key lists leave it unclear whether the key has a value. */
-  async #skip(): Promise<void> {
-    for (let left = this.plan.skip; left > 0;) {
-      const candidates = this.#listing.take(Math.min(left, LIST_BATCH_MAX));
-      const doubtful = candidates.filter(({ sure }) => !sure);
-      const found = (await this.#values(doubtful)).filter(({ result }) => result.found).length;
-      left -= candidates.length - doubtful.length + found;
-      if (candidates.length > 0) continue;
-      if (this.#listing.isDone) return;
-      await this.#feed();
-    }
-    this.#examined = 0;
-  }
-
-  async #feed(): Promise<void> {
-    const { deadlineMs, signal } = this.plan;
-    await this.#listing.feed(this.#ask, deadlineMs, signal);
-    this.#examined += this.#ask;
-    // If another fetch is needed, the range is probably full of deleted keys, so request more records.
-    this.#ask = Math.min(this.#ask * 2, LIST_BATCH_MAX);
-  }
-
-  /** Appends the found values to the page. Returns false if one would exceed the page's byte limit. */
-  #add(candidates: readonly Candidate[], values: readonly SizedResult[]): boolean {
-    for (let i = 0; i < candidates.length; i += 1) {
-      const { result, bytes } = values[i]!;
-      if (result.found) {
-        if (this.#items.length > 0 && this.#bytes + bytes > PAGE_BYTES_MAX) return false;
-        this.#bytes += bytes;
-        const { key, value, version, receipt } = result;
-        this.#items.push({ key, value, version: version!, receipt });
-      }
-      this.#position = candidates[i]!.key;
-    }
-    return true;
-  }
-
-  get #isFull(): boolean {
-    return this.#items.length === this.plan.items || this.#bytes >= PAGE_BYTES_MAX;
-  }
-
-  #hasDoneEnough(): boolean {
-    if (this.#position === undefined) return false;
-    return this.#examined >= PAGE_EXAMINED_MAX || this.parts.engine.now() >= this.plan.hurryMs;
-  }
-
-  #ended(): ReadPage {
-    const isAtEnd = this.#listing.isDone && this.#listing.through === this.#position;
-    return { items: this.#items, position: isAtEnd ? undefined : this.#position };
-  }
-
-  /** Reads the keys' values in order. Throws if any read fails, so that a page never silently omits a key. */
-  async #values(candidates: readonly Candidate[]): Promise<SizedResult[]> {
-    const { engine, codec } = this.parts;
-    const { level, deadlineMs, signal } = this.plan;
-    const keys = candidates.map(({ key }) => key);
-    const scales = keys.map(() => new MeasuringCodec(codec));
-    const read = { level, allowStale: false, known: undefined, after: undefined, target: null };
-    const entries = await runBatch<GetResult>(keys, (index, waiter) => {
-      engine.start(new GetCall(keys[index]!, deadlineMs, read, scales[index]!, waiter), signal);
-    });
-    return entries.map((entry, index) => {
-      if (!entry.ok) throw entry.error;
-      return { result: entry.result, bytes: scales[index]!.bytes + utf8Length(entry.key) };
-    });
-  }
-}
-
-/** A codec wrapper that records the encoded size of the value it decodes. */
-class MeasuringCodec implements ValueCodec {
-  bytes = 0;
 
   constructor(private readonly codec: ValueCodec) {}
 
-  encode: ValueCodec['encode'] = (value) => this.codec.encode(value);
+  /** Whether another item of average size would exceed the byte limit, so that a further request would be wasted. */
+  get isLarge(): boolean {
+    return this.#bytes + this.#bytes / this.items.length > PAGE_BYTES_MAX;
+  }
 
-  decode(bytes: Uint8Array, encoding: ValueEncoding): unknown {
-    this.bytes = bytes.length;
-    return this.codec.decode(bytes, encoding);
+  /** Decodes and appends a reply's items. Returns false if the byte limit ended the page before the last one. */
+  add({ keys, items }: PageReply): boolean {
+    for (let at = 0; at < items.length; at += 1) {
+      const key = keys[at]!;
+      const item = items[at]!;
+      this.#bytes += utf8Length(key) + item.value!.length;
+      if (this.items.length > 0 && this.#bytes > PAGE_BYTES_MAX) return false;
+      const result = toGetResult(key, item, this.codec);
+      if (result instanceof Error) throw result;
+      this.items.push(itemOf(result));
+      this.position = key;
+    }
+    return true;
   }
 }

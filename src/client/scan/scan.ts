@@ -1,5 +1,5 @@
 /** Implements `client.scan` and `client.page`. */
-import { PAGE_BYTES_MAX, PAGE_ITEMS_MAX } from '../../core/defaults.js';
+import { PAGE_ITEMS_MAX } from '../../core/defaults.js';
 import { restAfter, type KeyRange } from '../../core/scan/key-range.js';
 import type { Level } from '../../core/level.js';
 import { defaultLevel } from '../../core/policy.js';
@@ -17,14 +17,17 @@ import {
   type ScanItem,
   type ScanOptions,
 } from './scan-options.js';
-import { readPage, type PageDeps, type PagePlan, type ReadPage } from './scan-page.js';
+import type { PageDeps, PagePlan, ReadPage } from './page-plan.js';
+import { Prefetch } from './prefetch.js';
+import { readPage } from './scan-page.js';
 
 interface ScannerDeps extends PageDeps {
   readonly seal: CursorSigner;
 }
 
-/** The page size of `scan`: the number of 4 KiB values that fit a page's byte limit. */
-const SCAN_ITEMS = Math.min(PAGE_BYTES_MAX / 4_096, PAGE_ITEMS_MAX);
+/** `scan` starts with a small page and multiplies the size for each further one, up to the limit of a page. */
+const SCAN_FIRST_ITEMS = 64;
+const SCAN_GROWTH = 4;
 /** After this fraction of its timeout, a page is returned partially filled rather than risk timing out. */
 const SOFT_DEADLINE_SHARE = 0.5;
 
@@ -49,7 +52,8 @@ export class Scanner {
     const cursor = options.cursor === undefined ? undefined : cursors.read(options.cursor, range, given);
     const level = given ?? cursor?.level ?? this.#level();
     const rest = cursor === undefined ? range : restAfter(range, cursor.position);
-    const page = await this.#read(rest, level, { items, skip: offset ?? 0 }, this.#bounds(options));
+    const plan = { range: rest, anchor: range.from, level, items, enough: items, skip: offset ?? 0 };
+    const page = await this.#read(plan, this.#bounds(options));
     const hasMore = page.position !== undefined;
     return {
       items: page.items,
@@ -74,21 +78,38 @@ export class Scanner {
     limit: number,
     bounds: Bounds,
   ): AsyncGenerator<ScanItem, void, undefined> {
-    let rest = range;
-    for (let left = limit; left > 0;) {
-      const page = await this.#read(rest, level, { items: Math.min(left, SCAN_ITEMS), skip: 0 }, bounds);
-      yield* page.items;
-      if (page.position === undefined) return;
-      rest = restAfter(range, page.position);
-      left -= page.items.length;
+    let [rest, left, size] = [range, limit, SCAN_FIRST_ITEMS];
+    const read = (): Promise<ReadPage> => {
+      const plan = { range: rest, anchor: range.from, level, items: Math.min(left, size), enough: 1, skip: 0 };
+      return this.#read(plan, bounds);
+    };
+    let next: Prefetch | undefined;
+    // Prefetching stops once a page was wasted, because the caller is then slow or writes as it scans.
+    let prefetches = true;
+    for (;;) {
+      const prefetched = await next?.take();
+      prefetches &&= next === undefined || prefetched !== undefined;
+      // The caller may have aborted the scan after the prefetch completed.
+      const { items, position } =
+        prefetched === undefined || bounds.signal?.aborted === true ? await read() : prefetched;
+      const isFirst = rest === range;
+      left -= items.length;
+      size = Math.min(size * SCAN_GROWTH, PAGE_ITEMS_MAX);
+      const hasMore = position !== undefined && left > 0;
+      if (hasMore) rest = restAfter(range, position);
+      // The first page starts no prefetch, because many scans only want their first items.
+      next = hasMore && prefetches && !isFirst ? new Prefetch(this.parts.engine, read()) : undefined;
+      // Let the request leave before the caller's loop occupies the event loop.
+      if (next !== undefined) await new Promise<void>((resolve) => this.parts.clock.defer(resolve));
+      for (const item of items) yield item;
+      if (!hasMore) return;
     }
   }
 
-  #read(range: KeyRange, level: Level, size: Pick<PagePlan, 'items' | 'skip'>, bounds: Bounds): Promise<ReadPage> {
-    const { timeoutMs, signal } = bounds;
+  #read(plan: Omit<PagePlan, 'deadlineMs' | 'hurryMs' | 'signal'>, { timeoutMs, signal }: Bounds): Promise<ReadPage> {
     const nowMs = this.parts.engine.exactNow();
     const times = { deadlineMs: nowMs + timeoutMs, hurryMs: nowMs + timeoutMs * SOFT_DEADLINE_SHARE };
-    return readPage(this.parts, { range, level, ...size, ...times, signal });
+    return readPage(this.parts, { ...plan, ...times, signal });
   }
 
   #cursors(): Cursors {

@@ -10,7 +10,7 @@ import type { ChangeTransport } from '../../ports/changes.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import { pause } from '../calls/aborts.js';
 import type { Engine } from '../calls/engine.js';
-import { KeyListing } from '../scan/key-listing.js';
+import { KeyPages } from '../scan/key-pages.js';
 import type { GetResult } from '../results.js';
 import { ChangeStreams } from './change-streams.js';
 import type { SharedReads } from './shared-reads.js';
@@ -58,7 +58,7 @@ interface Waiting {
 /** The progress of a scan over the watched range. */
 interface Snapshot {
   readonly tellsDeleted: boolean;
-  listing: KeyListing | undefined;
+  listing: KeyPages | undefined;
   /** The last key that the snapshot delivered. */
   through: string;
 }
@@ -317,10 +317,9 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
   async #keysOf(snapshot: Snapshot): Promise<readonly string[]> {
     const { engine } = this.#deps;
     const rest = snapshot.through === '' ? this.#range : restAfter(this.#range, snapshot.through);
-    snapshot.listing ??= new KeyListing(this.#deps, rest, 'QUORUM', { deleted: snapshot.tellsDeleted });
+    snapshot.listing ??= new KeyPages(this.#deps, rest, { deleted: snapshot.tellsDeleted });
     try {
-      await snapshot.listing.feed(LIST_BATCH_MAX, engine.exactNow() + LISTING_TIMEOUT_MS, this.#end.signal);
-      return snapshot.listing.take(Infinity).map(({ key }) => key);
+      return await snapshot.listing.next(LIST_BATCH_MAX, engine.exactNow() + LISTING_TIMEOUT_MS, this.#end.signal);
     } catch (error) {
       if (!(error instanceof FulcrumError) || !error.retryable || this.#end.signal.aborted) throw error;
       await this.#listAgain(snapshot);

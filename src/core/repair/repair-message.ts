@@ -8,6 +8,7 @@ import type { TimedWrite } from '../live/peer-latency-samples.js';
 import type { KeyBallot } from './merkle-comparison.js';
 import type { PolicyState } from '../policy.js';
 import type { TransferredRecord } from '../register/replica-catch-up.js';
+import type { RangeMessage, RangeReply } from '../scan/range-rows.js';
 import type { State } from '../register/state.js';
 import type { VoterId, MembershipConfig } from '../members/membership-config.js';
 
@@ -60,6 +61,9 @@ export type RepairRequest =
   /** Fetch a full record. With `settled`, a majority must first hold it with no higher promise (rule 18c). */
   | { readonly kind: 'record'; readonly key: string; readonly settled: boolean };
 
+/** A request that travels in a `repair` frame. A replica checks the epochs only for a range read. */
+export type BackgroundMessage = RepairRequest | RangeMessage;
+
 /** The requests that concern membership and recovery, or whose replies depend on the membership epoch. */
 export type MemberRequest = Extract<
   RepairRequest,
@@ -91,6 +95,7 @@ export type RepairReply =
    */
   | { readonly kind: 'ahead'; readonly keys: readonly string[]; readonly more: boolean; readonly floor: Ballot }
   | ({ readonly kind: 'record' } & TransferredRecord)
+  | RangeReply
   /** The node cannot serve the request at the moment. */
   | { readonly kind: 'declined'; readonly reason: string };
 

@@ -68,6 +68,10 @@ export function publicRange(range: KeyRange): KeyRange | undefined {
   return open.to !== '' && compareKeys(open.from, open.to) >= 0 ? undefined : open;
 }
 
+export function isInRange(key: string, { from, to }: { readonly from: string; readonly to: string }): boolean {
+  return compareKeys(from, key) <= 0 && (to === '' || compareKeys(key, to) < 0);
+}
+
 /** Compares two keys in the order of a range. */
 export function compareIn({ reverse }: KeyRange, a: string, b: string): number {
   return reverse ? compareKeys(b, a) : compareKeys(a, b);

@@ -4,7 +4,8 @@
  */
 import type { Micros } from '../../core/register/ballot.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
-import type { RecordCodec } from '../../ports/codecs.js';
+import { compareIn, type KeyRange } from '../../core/scan/key-range.js';
+import type { RecordCodec, RecordReadMode } from '../../ports/codecs.js';
 import {
   METADATA_SPACES,
   type MetadataChange,
@@ -13,10 +14,15 @@ import {
   type StoreChange,
 } from '../../ports/store.js';
 import { RecordTable } from '../records/record-table.js';
+import type { Unflushed } from './range-overlay.js';
+import { SortedKeys } from './sorted-keys.js';
 
 /** Maximum changes flushed to the backing store in one write. Encoding this many takes about half a millisecond. */
 const SLICE_CHANGES = 128;
 const SLICE_BYTES = 256 * 1024;
+
+/** Maximum keys sorted in one event loop iteration, which takes about two milliseconds. */
+const SORT_STEP_KEYS = 4_096;
 
 export type Slices = Generator<StoreBatch, void>;
 
@@ -24,6 +30,9 @@ export type Slices = Generator<StoreBatch, void>;
 interface Generation {
   readonly records: RecordTable;
   readonly removed: Set<string>;
+  /** The keys that the backing store may not have yet. */
+  readonly added: SortedKeys;
+  isEmpty: boolean;
   next: Generation | undefined;
 }
 
@@ -33,8 +42,8 @@ export class PendingChanges {
   #newest: Generation;
   readonly #notes = new Map(METADATA_SPACES.map((space) => [space, new Map<string, Uint8Array | null>()]));
   /**
-   * Keys whose creation or deletion may not be flushed yet. They must be flushed before the backing store can list keys
-   * correctly.
+   * Keys whose creation or deletion may not be flushed yet. They must be flushed before `Store.scan` can page through
+   * the backing store.
    */
   readonly #unlisted = new Set<string>();
   readonly #expiring = new Map<string, Micros>();
@@ -67,6 +76,26 @@ export class PendingChanges {
   pinnedLookup(): (key: string) => ReplicaRecord | null | undefined {
     const oldest = this.#oldest;
     return (key) => newestFrom(oldest, key);
+  }
+
+  /** Sorts some of the added keys. Returns true once so few are left that {@link within} does not block for long. */
+  sortSome(): boolean {
+    const behind = [this.#oldest, this.#newest].find(({ added }) => added.unsorted > SORT_STEP_KEYS);
+    behind?.added.sort(SORT_STEP_KEYS);
+    return behind === undefined;
+  }
+
+  /**
+   * Returns the unflushed changes for a read of the first `count` keys of a range, or undefined if there are none. Call
+   * it before reading the backing store, like {@link pinnedLookup}.
+   */
+  within(range: KeyRange, count: number): Unflushed | undefined {
+    const [oldest, newest] = [this.#oldest, this.#newest];
+    if (oldest.isEmpty && newest.isEmpty) return undefined;
+    let keys = newest.added.within(range, count);
+    if (oldest !== newest)
+      keys = [...new Set([...oldest.added.within(range, count), ...keys])].sort((a, b) => compareIn(range, a, b));
+    return { keys, recordOf: (key) => newestFrom(oldest, key, 'windowless') };
   }
 
   /**
@@ -116,11 +145,19 @@ export class PendingChanges {
   }
 
   #generation(): Generation {
-    return { records: new RecordTable(Infinity, this.codec, this.seed), removed: new Set(), next: undefined };
+    return {
+      records: new RecordTable(Infinity, this.codec, this.seed),
+      removed: new Set(),
+      added: new SortedKeys(),
+      isEmpty: true,
+      next: undefined,
+    };
   }
 
   #addRecord({ key, record, overwrites }: StoreChange): void {
-    const { records, removed } = this.#newest;
+    const { records, removed, added } = this.#newest;
+    this.#newest.isEmpty = false;
+    if (overwrites !== true && record !== null) added.add(key);
     if (record === null) {
       records.delete(key);
       removed.add(key);
@@ -144,10 +181,14 @@ export class PendingChanges {
   }
 }
 
-function newestFrom({ records, removed, next }: Generation, key: string): ReplicaRecord | null | undefined {
-  const newer = next && newestFrom(next, key);
+function newestFrom(
+  { records, removed, next }: Generation,
+  key: string,
+  reading?: RecordReadMode,
+): ReplicaRecord | null | undefined {
+  const newer = next && newestFrom(next, key, reading);
   if (newer !== undefined) return newer;
-  return records.get(key)?.record ?? (removed.has(key) ? null : undefined);
+  return records.get(key, reading)?.record ?? (removed.has(key) ? null : undefined);
 }
 
 /**

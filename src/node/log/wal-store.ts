@@ -6,7 +6,7 @@ import { closedFailure } from '../../core/errors.js';
 import { PayloadWriter } from '../../core/log/payload.js';
 import type { Micros } from '../../core/register/ballot.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
-import { NO_KEYS, type KeyPage, type KeyRange } from '../../core/scan/key-range.js';
+import type { KeyRange } from '../../core/scan/key-range.js';
 import type { Clock } from '../../ports/clock.js';
 import type { RecordCodec } from '../../ports/codecs.js';
 import type {
@@ -15,6 +15,7 @@ import type {
   LoggedStore,
   MetadataEntry,
   MetadataSpace,
+  RangePage,
   RecordPage,
   Store,
   StoreBatch,
@@ -22,6 +23,7 @@ import type {
 import { writeBatch } from './batch-codec.js';
 import { Checkpoints } from './checkpoints.js';
 import type { PendingChanges, Slices } from './pending-changes.js';
+import { overlay } from './range-overlay.js';
 import type { WriteAheadLog } from './write-ahead-log.js';
 
 export interface WalStoreDeps {
@@ -90,9 +92,13 @@ export class WalStore implements LoggedStore {
     });
   }
 
-  list(range: KeyRange, limit: number, done: Done<KeyPage>): void {
-    const { store, pending } = this.#deps;
-    this.#afterFlush(pending.unlisted(), done, NO_KEYS, () => store.list(range, limit, done));
+  range(range: KeyRange, limit: number, done: Done<RangePage>): void {
+    const { store, pending, clock } = this.#deps;
+    if (!pending.sortSome()) return clock.defer(() => this.range(range, limit, done));
+    const unflushed = pending.within(range, limit + 1);
+    store.range(range, limit, (error, stored) => {
+      done(error, error === null && unflushed !== undefined ? overlay(stored, unflushed, range, limit) : stored);
+    });
   }
 
   scan(after: string, limit: number, done: Done<RecordPage>): void {

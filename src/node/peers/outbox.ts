@@ -1,11 +1,11 @@
 /** Batches the outgoing messages of one event loop iteration into one frame per message kind and set of targets. */
 import { FRAME_BYTES_MAX, FRAME_OPERATIONS_MAX, LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import type { PeerMessage } from '../../core/register/peer-message.js';
-import type { RepairRequest } from '../../core/repair/repair-message.js';
+import type { BackgroundMessage } from '../../core/repair/repair-message.js';
 import { sizeOf, type Request } from '../../core/request.js';
 import { PendingReplies, type ReplySink } from './pending-replies.js';
 
-export type LinkMessage = PeerMessage | Request | RepairRequest;
+export type LinkMessage = PeerMessage | Request | BackgroundMessage;
 export type FrameKind = PeerMessage['kind'] | 'forward' | 'repair';
 
 /** An outgoing frame (a batch of messages) that has not been sent yet. */

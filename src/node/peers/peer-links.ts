@@ -10,8 +10,9 @@ import type { MemberAddress } from '../../core/members/rebalance-plan.js';
 import type { WalPosition } from '../../core/members/wal-position.js';
 import type { LinkStats } from '../../core/live/node-stats.js';
 import type { PeerMessage } from '../../core/register/peer-message.js';
-import type { RepairRequest } from '../../core/repair/repair-message.js';
+import type { BackgroundMessage } from '../../core/repair/repair-message.js';
 import type { Request } from '../../core/request.js';
+import { supportsFeature, type WireFeature } from '../../core/wire-version.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type {
@@ -104,6 +105,11 @@ export class PeerLinks implements LinkReceiver {
     return this.#peers.get(id)?.linkUp === true;
   }
 
+  /** Whether the link to the peer uses a wire version that has the feature. */
+  supports(id: string, feature: WireFeature): boolean {
+    return supportsFeature(feature, this.#options.transport.wireVersion(id));
+  }
+
   isVoter(id: string): boolean {
     return this.#peers.get(id)?.votes === true;
   }
@@ -162,10 +168,10 @@ export class PeerLinks implements LinkReceiver {
   }
 
   /**
-   * Sends a repair or membership request. The peer handles it even if the two nodes have different policy or membership
-   * epochs.
+   * Sends a repair, membership or range request. The peer handles the first two even if the two nodes have different
+   * policy or membership epochs.
    */
-  repair(target: string, request: RepairRequest, sink: ReplySink, token = 0): void {
+  repair(target: string, request: BackgroundMessage, sink: ReplySink, token = 0): void {
     this.#queue('repair', [target], request, sink, token);
   }
 

@@ -3,6 +3,7 @@ import type { WalPosition } from '../../core/members/wal-position.js';
 import type { PeerMessage } from '../../core/register/peer-message.js';
 import type { RepairReply, RepairRequest } from '../../core/repair/repair-message.js';
 import type { Reply, Request } from '../../core/request.js';
+import type { RangeMessage } from '../../core/scan/range-rows.js';
 import type { UserListVersion } from '../../ports/access.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Epochs, Heartbeat, ReplyFrame, RequestFrame } from '../../ports/peers.js';
@@ -33,13 +34,14 @@ export interface PeerService {
     otherEpoch(peer: string): void;
     answer(from: string, request: RepairRequest, done: (reply: RepairReply) => void): void;
   };
+  readonly scans: { answer(message: RangeMessage, epochs: Epochs, done: (reply: RepairReply) => void): void };
   readonly users: UserListVersion;
   /** Executes a request that a peer has forwarded. */
   readonly execute: (request: Request, done: (reply: Reply) => void, from: string) => void;
 }
 
 export function answerFrame(
-  { replica, background, execute, epochs, members, users }: PeerService,
+  { replica, background, execute, epochs, members, scans, users }: PeerService,
   clock: Clock,
   from: string,
   frame: RequestFrame | Heartbeat,
@@ -50,14 +52,17 @@ export function answerFrame(
   const own = epochs();
   const isSame = frame.epochs.policy === own.policy && frame.epochs.config === own.config;
   const current = isSame && members.votes;
-  if (!isSame && frame.kind !== 'repair') background.otherEpoch(from);
+  const needsSameEpochs = frame.kind !== 'repair' || frame.messages.some(({ kind }) => kind === 'range');
+  if (!isSame && needsSameEpochs) background.otherEpoch(from);
   if (frame.kind === 'follow' || frame.kind === 'compare' || frame.kind === 'write')
     return handleBatch(replica, frame, from, current, respond);
   const answers = new ReplyBatcher(frame.id, frame.messages.length, respond, clock);
   if (frame.kind === 'repair')
-    frame.messages.forEach((request, index) =>
-      background.answer(from, request, (reply) => answers.onReply(index, from, { kind: 'repaired', reply })),
-    );
+    frame.messages.forEach((request, index) => {
+      const done = (reply: RepairReply): void => answers.onReply(index, from, { kind: 'repaired', reply });
+      if (request.kind === 'range') scans.answer(request, frame.epochs, done);
+      else background.answer(from, request, done);
+    });
   else if (frame.kind === 'forward')
     frame.messages.forEach((request, index) =>
       execute(request, (reply) => answers.onReply(index, from, { kind: 'forwarded', reply }), from),

@@ -1,5 +1,6 @@
 /** Batches the replies to a peer's request frame into as few frames as possible. */
 import { LARGE_VALUE_BYTES } from '../../core/defaults.js';
+import { rowsBytes } from '../../core/scan/range-rows.js';
 import type { Clock } from '../../ports/clock.js';
 import type { ReplyFrame } from '../../ports/peers.js';
 import type { PeerAnswer, ReplySink } from './pending-replies.js';
@@ -83,6 +84,7 @@ export class ReplyBatcher implements ReplySink {
 
 function isBulk(answer: PeerAnswer): boolean {
   const reply = 'reply' in answer ? answer.reply : answer;
+  if (reply.kind === 'rows') return rowsBytes(reply.rows) > LARGE_VALUE_BYTES;
   const bytes = reply.kind === 'value' ? reply.value?.length : 'state' in reply ? reply.state?.valueLength : 0;
   return (bytes ?? 0) > LARGE_VALUE_BYTES;
 }

@@ -7,9 +7,11 @@ import { compareBallots, isNone, type Ballot } from '../../core/register/ballot.
 import type { ReplicaRecord } from '../../core/register/register.js';
 import type { MetadataChange, Store, StoreChange, StoreFrame } from '../../ports/store.js';
 import type { RecordTable } from '../records/record-table.js';
+import type { CreatedKeys } from './created-keys.js';
 
 interface GroupCommitOptions {
   readonly store: Store;
+  readonly created: CreatedKeys;
   /** The record cache, which is updated as soon as a change is added. */
   readonly cache: RecordTable;
   /**
@@ -116,7 +118,8 @@ export class GroupCommit {
   /** Callbacks waiting for the commit in flight. */
   #written: (() => void)[] = [];
 
-  #install({ key, record }: NewRecord): void {
+  #install({ key, record, overwrites }: NewRecord): void {
+    if (!overwrites && record.state?.hasValue === true) this.options.created.add(key);
     this.options.cache.set(key, record, this.#number);
     this.#arm();
   }
@@ -145,9 +148,12 @@ export class GroupCommit {
     this.#written = this.#waiting;
     this.#waiting = [];
     this.#writing = true;
+    const { created } = this.options;
+    const createdCount = created.count;
     this.options.store.write(batch, (error) => {
-      if (error !== null) this.#fail(error);
-      else this.#onWritten(number, count);
+      if (error !== null) return this.#fail(error);
+      created.durable = createdCount;
+      this.#onWritten(number, count);
     });
   };
 

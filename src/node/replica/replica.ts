@@ -42,6 +42,7 @@ import type { FollowCodec, RecordCodec } from '../../ports/codecs.js';
 import type { Random } from '../../ports/random.js';
 import type { MetadataChange, Store } from '../../ports/store.js';
 import { floorEntry } from './persistent-metadata.js';
+import { CreatedKeys } from './created-keys.js';
 import { GroupCommit, newRecord } from './group-commit.js';
 import { OwnerPath } from './owner-path.js';
 import { RecordTable, type CachedRecord } from '../records/record-table.js';
@@ -80,6 +81,7 @@ export class Replica {
    * Applies writes from a key's owner, the node (possibly this one) that may skip the Paxos prepare phase for that key.
    */
   readonly ownerPath: OwnerPath;
+  readonly created = new CreatedKeys();
   readonly #context: ReplicaContext;
 
   constructor(options: ReplicaOptions) {
@@ -87,7 +89,7 @@ export class Replica {
     this.#floor = options.floor;
     const cache = new RecordTable(options.cacheBytesMax, options.recordCodec, options.random.unit() * 2 ** 32);
     this.#registers = new RecordLoader({ ...options, cache }, () => emptyRecord(this.#floor));
-    this.#commit = new GroupCommit({ ...options, cache, floor: () => this.#floor });
+    this.#commit = new GroupCommit({ ...options, cache, created: this.created, floor: () => this.#floor });
     const followed = (step: RecordStep): void => this.#watcher.followed(step);
     this.ownerPath = new OwnerPath({ ...options, registers: this.#registers, commit: this.#commit, followed });
     this.#context = new Context(options.clock, () => this.#floor);

@@ -3,6 +3,7 @@ import { CLIENTS_LIMITED_MAX, LARGE_IN_FLIGHT_BYTES, LARGE_VALUE_BYTES } from '.
 import type { ClientLimit } from '../../core/limits/token-bucket.js';
 import { ThroughputEstimator } from '../../core/limits/throughput-estimator.js';
 import {
+  isRangeRequest,
   sizeOf,
   type ErrorReply,
   type GetRequest,
@@ -53,7 +54,7 @@ export class ClientAdmission {
 
   #costOf(request: Request): number {
     const { perByte = 0 } = this.#limit;
-    return perByte === 0 || request.kind === 'list' ? 1 : 1 + sizeOf(request) * perByte;
+    return perByte === 0 || isRangeRequest(request) ? 1 : 1 + sizeOf(request) * perByte;
   }
 
   #bucketOf(client: string, nowMs: number): TokenBucket {

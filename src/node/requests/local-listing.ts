@@ -2,14 +2,14 @@
  * Lists this node's keys and write conflicts. Each request first reserves memory for a full page, and is rejected if
  * the node is overloaded.
  */
-import { LIST_BATCH_MAX, LISTED_BYTES_MAX } from '../../core/defaults.js';
+import { LIST_BATCH_MAX, LISTED_BYTES_MAX, LISTED_KEY_BYTES_MAX } from '../../core/defaults.js';
 import { FulcrumError } from '../../core/errors.js';
 import type { Micros } from '../../core/register/ballot.js';
-import { compareIn, NO_KEYS, publicRange, type KeyPage, type KeyRange } from '../../core/scan/key-range.js';
+import { NO_KEYS, publicRange, type DeletedKey, type KeyPage } from '../../core/scan/key-range.js';
 import type { ListRequest, Reply } from '../../core/request.js';
 import type { AdminService } from '../../ports/admin.js';
 import type { Epochs } from '../../ports/peers.js';
-import type { Done, Store } from '../../ports/store.js';
+import type { Done, RangePage, Store } from '../../ports/store.js';
 import type { Admission } from './load-shedding.js';
 import * as refusals from '../../core/refusals.js';
 
@@ -44,30 +44,25 @@ export function listLocalKeys(
     admission.release(LISTED_BYTES_MAX, connection);
     done(error === null ? { kind: 'keys', ...page } : refusals.unreadable(error.message));
   };
-  store.list(range, Math.min(Math.max(1, request.limit), LIST_BATCH_MAX), (error, page) => {
-    if (error === null && page.keys.length > 0) withoutExpired(parts, range, page, answer);
-    else answer(error, page);
+  store.range(range, Math.min(Math.max(1, request.limit), LIST_BATCH_MAX), (error, page) => {
+    answer(error, keyPageOf(page, node.now()));
   });
 }
 
 /** Reports expired keys as deleted, even if their tombstones have not been written yet. */
-function withoutExpired({ store, node }: ListDeps, range: KeyRange, page: KeyPage, done: Done<KeyPage>): void {
-  const time = node.now();
-  store.expiring(null, time, LIST_BATCH_MAX, (failure, expiries) => {
-    const listed = new Set(page.keys);
-    const due = expiries.map(({ key }) => key).filter((key) => listed.has(key));
-    if (failure !== null || due.length === 0) return done(failure, page);
-    // Check the records, because a key may have been rewritten with a later expiry.
-    store.read(due, (error, records) => {
-      const expired = due.flatMap((key, index) => {
-        const record = records[index];
-        return record?.state?.isExpired(time) === true ? { key, accepted: record.accepted } : [];
-      });
-      for (const { key } of expired) listed.delete(key);
-      const deleted = [...page.deleted, ...expired].sort((a, b) => compareIn(range, a.key, b.key));
-      done(error, { ...page, keys: [...listed], deleted });
-    });
-  });
+export function keyPageOf({ entries, through }: RangePage, now: Micros): KeyPage {
+  const keys: string[] = [];
+  const deleted: DeletedKey[] = [];
+  let bytes = 0;
+  for (const [index, { key, record }] of entries.entries()) {
+    if (bytes > LISTED_KEY_BYTES_MAX) return { keys, deleted, through: entries[index - 1]!.key };
+    bytes += key.length;
+    const { accepted, state } = record;
+    if (state === null) continue;
+    if (state.hasValue && !state.isExpired(now)) keys.push(key);
+    else deleted.push({ key, accepted });
+  }
+  return { keys, deleted, through };
 }
 
 /** Lists one page of the writes that this node discarded in conflicts. */

@@ -42,10 +42,10 @@ export function readReceipt(shapes: ReceiptShapes, pending: PendingRequest, plan
  * Returns the read's guarantee. It is at most `quorum` if the state came from a last-writer-wins write or is not on a
  * majority (docs/protocol.md rule 12).
  */
-function guaranteeOf(
+export function guaranteeOf(
   replicas: number,
   { required, consistent, degraded }: ReadPlan,
-  { state, holding }: Read,
+  { state, holding }: { readonly state: Pick<State, 'weak'> | null; readonly holding: number },
 ): Guarantee {
   if (required < majority(replicas)) return 'eventual';
   if (!consistent) return degraded ? 'eventual' : 'quorum';

@@ -1,7 +1,16 @@
 /** Enforces user permissions. Only the node that receives a request checks it; peers trust forwarded requests. */
 import { pageOfPart, prefixFor, readableParts, type Grants, type Right } from '../../core/permissions.js';
 import { NO_KEYS } from '../../core/scan/key-range.js';
-import type { GetRequest, ListRequest, Reply, Request, ValueReply } from '../../core/request.js';
+import {
+  isRangeRequest,
+  NO_PAGE,
+  type GetRequest,
+  type ListRequest,
+  type Reply,
+  type Request,
+  type ScanRequest,
+  type ValueReply,
+} from '../../core/request.js';
 import type { Access, Identity } from '../../ports/access.js';
 import type { Caller, Kv } from '../../ports/kv.js';
 
@@ -31,7 +40,7 @@ export class AuthorizedKv implements Kv {
     const { who = ANONYMOUS } = caller ?? {};
     const { grants } = who;
     const right = request.kind === 'mutate' ? 'write' : 'read';
-    if (request.kind === 'list') {
+    if (isRangeRequest(request)) {
       if (grants === undefined) this.#refuse(who, right, '', done);
       else this.#list(request, grants, done, caller);
     } else if (grants !== undefined && this.#may(grants, right, request.key)) this.kv.execute(request, done, caller);
@@ -60,11 +69,11 @@ export class AuthorizedKv implements Kv {
   /**
    * Restricts a request to list keys to the ranges that the user may read. Other keys are neither scanned nor revealed.
    */
-  #list(request: ListRequest, grants: Grants, done: (reply: Reply) => void, caller?: Caller): void {
+  #list(request: ListRequest | ScanRequest, grants: Grants, done: (reply: Reply) => void, caller?: Caller): void {
     const [part, ...others] = readableParts(grants, request);
-    if (part === undefined) return done({ kind: 'keys', ...NO_KEYS });
+    if (part === undefined) return done(request.kind === 'scan' ? NO_PAGE : { kind: 'keys', ...NO_KEYS });
     const answered = (reply: Reply): void => {
-      done(reply.kind === 'keys' ? { kind: 'keys', ...pageOfPart(reply, part, others.length === 0) } : reply);
+      done(reply.kind === 'keys' || reply.kind === 'page' ? pageOfPart(reply, part, others.length === 0) : reply);
     };
     this.kv.execute({ ...request, ...part }, answered, caller);
   }

@@ -4,18 +4,20 @@
 import type { Micros } from '../../../src/core/register/ballot.js';
 import type { ReplicaRecord } from '../../../src/core/register/register.js';
 import { isInRange } from '../../core/scan/in-range.js';
-import { NO_KEYS, type KeyPage, type KeyRange } from '../../../src/core/scan/key-range.js';
+import type { KeyRange } from '../../../src/core/scan/key-range.js';
 import type {
   Done,
   Expiry,
   MetadataEntry,
   MetadataSpace,
   LoggedStore,
+  RangePage,
   RecordPage,
   StoreBatch,
 } from '../../../src/ports/store.js';
-import { KeyPageBuilder } from '../../../src/adapters/disk/level-store.js';
+import { NO_ENTRIES } from '../../../src/ports/store.js';
 import { decodeRecord, encodeRecord } from '../../../src/adapters/disk/record-codec.js';
+import { LISTED_BYTES_MAX } from '../../../src/core/defaults.js';
 import { closedFailure } from '../../../src/core/errors.js';
 
 /** The data of a MemoryStore. Like a folder, it outlives the store. */
@@ -94,13 +96,18 @@ export class MemoryStore implements LoggedStore {
     );
   }
 
-  list(range: KeyRange, limit: number, done: Done<KeyPage>): void {
-    this.#later(done, NO_KEYS, () => {
+  range(range: KeyRange, limit: number, done: Done<RangePage>): void {
+    this.#later(done, NO_ENTRIES, () => {
       const found = this.#keysAfter('').filter((key) => isInRange(key, range));
       if (range.reverse) found.reverse();
-      const page = new KeyPageBuilder();
-      for (const key of found.slice(0, limit)) page.add(key, this.#records.get(key)!);
-      return page.page(found.length > limit);
+      const entries = [];
+      let bytes = 0;
+      for (const key of found) {
+        if (entries.length === limit || bytes > LISTED_BYTES_MAX) return { entries, through: entries.at(-1)!.key };
+        bytes += this.#records.get(key)!.length;
+        entries.push({ key, record: decodeRecord(this.#records.get(key)!) });
+      }
+      return { entries, through: null };
     });
   }
 

@@ -1,9 +1,8 @@
 import test from 'ava';
 import fc from 'fast-check';
 import { CodecError } from '../../../src/adapters/wire/codec-error.js';
-import { decodeRecord, encodeRecord, recordHasValue } from '../../../src/adapters/disk/record-codec.js';
-import { NO_BALLOT } from '../../../src/core/register/ballot.js';
-import { ballotAt, plain, promiseOnly, recordOf, stateOf, tombstone } from '../../conformance/records.js';
+import { decodeRecord, encodeRecord, viewRecord } from '../../../src/adapters/disk/record-codec.js';
+import { ballotAt, plain, promiseOnly, recordOf, stateOf } from '../../conformance/records.js';
 import { mutationOf, mutations, records } from '../arbitrary-records.js';
 
 test('a record is decoded as it was encoded', (t) => {
@@ -11,7 +10,7 @@ test('a record is decoded as it was encoded', (t) => {
     fc.property(records, (record) => {
       const bytes = encodeRecord(record);
       t.deepEqual(plain(decodeRecord(bytes)), plain(record));
-      t.is(recordHasValue(bytes), record.state !== null && record.state.value !== null);
+      t.deepEqual(plain(viewRecord(bytes)), plain(record));
     }),
   );
 });
@@ -21,7 +20,7 @@ test('random corruption of a record is detected', (t) => {
     fc.property(records, mutations, (record, mutation) => {
       const damaged = mutationOf(encodeRecord(record), mutation);
       t.throws(() => decodeRecord(damaged), { instanceOf: CodecError });
-      t.throws(() => recordHasValue(damaged), { instanceOf: CodecError });
+      t.throws(() => viewRecord(damaged), { instanceOf: CodecError });
     }),
     { numRuns: 2_000 },
   );
@@ -58,11 +57,4 @@ test('a record whose state and ballot contradict each other is not encoded', (t)
     { ...recordOf(), accepted: { ...ballotAt(1), node: '' } },
   ];
   for (const record of impossible) t.throws(() => encodeRecord(record), { instanceOf: CodecError });
-});
-
-test('recordHasValue is false for tombstones and for records that hold only a Paxos promise', (t) => {
-  t.false(recordHasValue(encodeRecord(tombstone)));
-  t.false(recordHasValue(encodeRecord(promiseOnly)));
-  t.false(recordHasValue(encodeRecord({ ...promiseOnly, promised: NO_BALLOT })));
-  t.true(recordHasValue(encodeRecord(recordOf({ value: new Uint8Array(0) }))));
 });

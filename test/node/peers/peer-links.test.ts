@@ -69,6 +69,7 @@ class Bench {
     const service: PeerService = {
       epochs: () => epochs,
       position: () => 0,
+      scans: { answer: () => undefined },
       members: {
         log: { log: id.repeat(8), position: 0 },
         votes: true,

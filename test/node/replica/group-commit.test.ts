@@ -1,4 +1,5 @@
 import test from 'ava';
+import { CreatedKeys } from '../../../src/node/replica/created-keys.js';
 import { NO_BALLOT, type Ballot } from '../../../src/core/register/ballot.js';
 import { emptyRecord } from '../../../src/core/register/register.js';
 import { GroupCommit, type NewRecord } from '../../../src/node/replica/group-commit.js';
@@ -20,6 +21,7 @@ class Bench {
   readonly cache = new RecordTable(1 << 16, recordCodec, 1);
   readonly commit = new GroupCommit({
     cache: this.cache,
+    created: new CreatedKeys(),
     besides: () => undefined,
     store: this.store,
     floor: () => NO_BALLOT,

@@ -14,7 +14,8 @@ const FRAMES = 100_000;
 const ADA = { name: 'ada', read: ['a'], write: ['ab'], admin: [], token: hash('ada:secret') };
 
 function isAllowed(request: Request): boolean {
-  if (request.kind !== 'list') return may(ADA, request.kind === 'get' ? 'read' : 'write', request.key);
+  if (request.kind === 'get' || request.kind === 'mutate')
+    return may(ADA, request.kind === 'get' ? 'read' : 'write', request.key);
   return compareKeys(request.from, 'a') >= 0 && request.to !== '' && compareKeys(request.to, 'b') <= 0;
 }
 

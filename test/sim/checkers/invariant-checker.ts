@@ -177,7 +177,7 @@ export class InvariantChecker implements Observer {
   }
 
   answered(node: string, request: Request, reply: Reply): void {
-    if (reply.kind === 'keys' || request.kind === 'list') return;
+    if (reply.kind === 'keys' || reply.kind === 'page' || request.kind === 'list' || request.kind === 'scan') return;
     const coordinator = reply.receipt?.coordinator ?? node;
     const held = this.#diskOf(coordinator).synced(request.key)?.accepted ?? NO_BALLOT;
     // The disk with a write's only copy can be lost while the write's reply is still being forwarded to the client.

@@ -22,7 +22,7 @@ export interface Disks {
   holds(node: string, key: string, version: Version): boolean;
 }
 
-type Answer = Exclude<Reply, { kind: 'keys' }>;
+type Answer = Exclude<Reply, { kind: 'keys' | 'page' }>;
 
 const HINTS_MAX = 10_000;
 

@@ -118,7 +118,8 @@ export function describeReply(reply: Reply): string {
     case 'error':
       return `${reply.error.code}${reply.error.definite ? '' : ' (unknown)'}`;
     case 'keys':
-      return 'keys';
+    case 'page':
+      return reply.kind;
   }
 }
 

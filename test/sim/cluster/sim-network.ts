@@ -1,4 +1,5 @@
 /** The network between simulated nodes, with seeded delays, message loss, duplication and partitions. */
+import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
 import type { ProcessId } from '../../../src/core/register/ballot.js';
 import type {
   Heartbeat,
@@ -100,6 +101,7 @@ export class SimNetwork {
         for (const peer of to) this.#send(node, peer, frame);
       },
       queuedBytes: () => 0,
+      wireVersion: () => WIRE_VERSION_MAX,
       reset: (peer) => {
         this.#drop(node, peer, 'reset', true);
       },

@@ -65,7 +65,7 @@ export class SimRecords {
     return {
       read: (keys, done) => answer(done, () => keys.map((key) => this.#records.get(key))),
       write: (batch, done) => change(() => this.#write(batch), done),
-      list: (range, limit, done) => answer(done, () => listRecords(this.#records, range, limit)),
+      range: (range, limit, done) => answer(done, () => listRecords(this.#records, range, limit)),
       scan: (after, limit, done) => {
         const keys = [...this.#records.keys()].filter((key) => key > after).sort();
         const entries = keys.slice(0, limit).map((key) => ({ key, record: this.#records.get(key)! }));

@@ -10,7 +10,7 @@ export class SimSession {
 
   /** Adds the session's last seen version of the key to a request. */
   withSeenVersion(request: Request): Request {
-    if (request.kind === 'list') return request;
+    if (request.kind === 'list' || request.kind === 'scan') return request;
     const standing = this.#standings.of(request.key);
     if (standing === undefined) return request;
     return request.kind === 'get' ? { ...request, after: standing } : { ...request, above: standing.accepted };

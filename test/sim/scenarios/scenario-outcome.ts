@@ -16,6 +16,7 @@ export function describeOutcome(reply: Reply): string {
     case 'error':
       return `${reply.error.code}${reply.error.definite ? '' : ' (unknown)'}`;
     case 'keys':
+    case 'page':
       return reply.keys.join(' ');
   }
 }

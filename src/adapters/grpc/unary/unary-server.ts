@@ -218,6 +218,8 @@ function replyMessage(reply: Exclude<Reply, { kind: 'error' }>, operationId: str
       return mutateReplyMessage(reply, operationId);
     case 'keys':
       return listReplyMessage(reply);
+    case 'page':
+      throw new Error('no unary call requests a page');
   }
 }
 

@@ -2,7 +2,7 @@
 import { isNone, NO_BALLOT, type Ballot, type Micros } from '../../../core/register/ballot.js';
 import type { ErrorDetails } from '../../../core/errors.js';
 import type { ReceiptShape } from '../../../core/receipt.js';
-import type { ErrorReply, ListReply, MutateReply, Reply, ValueReply } from '../../../core/request.js';
+import type { ErrorReply, ListReply, MutateReply, PageReply, Reply, ValueReply } from '../../../core/request.js';
 import { NO_VERSION, versionOf, type Version } from '../../../core/register/version.js';
 import { readBallots, writeBallots } from './ballot-column.js';
 import { readByteArrays, writeByteArrays } from './variable-length-columns.js';
@@ -21,6 +21,7 @@ import {
   writeIntegers,
   writeUints,
 } from './number-column.js';
+import { readPage, writePage } from './page-columns.js';
 import { readVersions, writeVersions } from './version-column.js';
 
 const VALUE = 0;
@@ -44,11 +45,13 @@ const VERSION_APART = 1 << 6;
  * expires.
  */
 const EXPIRES = 1 << 7;
+/** Flag of a KEYS reply: it is a page of a scan. The pages follow all other columns. */
+const PAGE = 1 << 4;
 const EXISTED_BITS = EXISTED_KNOWN | EXISTED;
 const USED_BITS: readonly number[] = [
   PRESENT | MSGPACK | UNCHANGED | BEHIND | VERSION_APART | EXPIRES,
   EXISTED_BITS | VERSION_APART,
-  0,
+  PAGE,
   HAS_VERSION | HAS_RECEIPT | EXISTED_BITS,
 ].map((bits) => bits | KIND_BITS);
 
@@ -66,6 +69,7 @@ class SparseColumns {
   readonly expiries: Micros[] = [];
   readonly errors: ErrorDetails[] = [];
   readonly lists: ListReply[] = [];
+  readonly pages: PageReply[] = [];
 }
 
 export function writeReplies(writer: FrameWriter, replies: readonly Reply[]): void {
@@ -81,13 +85,25 @@ export function writeReplies(writer: FrameWriter, replies: readonly Reply[]): vo
   if (sparse.expiries.length > 0) writeIntegers(writer, sparse.expiries);
   writeErrors(writer, sparse.errors);
   writeLists(writer, sparse.lists);
+  for (const page of sparse.pages) writePage(writer, page, writeReplies);
 }
 
 export function readReplies(reader: FrameReader, count: number): Reply[] {
+  return repliesOf(reader, readUints(reader, count, 0xff));
+}
+
+/** Reads the items of a page. Only values are allowed, so pages cannot nest. */
+function readItems(reader: FrameReader, count: number): ValueReply[] {
   const bits = readUints(reader, count, 0xff);
+  if (bits.some((word) => (word & (KIND_BITS | PRESENT | UNCHANGED)) !== (VALUE | PRESENT)))
+    throw new CodecError('an item of the page has no value');
+  return repliesOf(reader, bits) as ValueReply[];
+}
+
+function repliesOf(reader: FrameReader, bits: readonly number[]): Reply[] {
   const columns = new ReplyColumns(reader, countBits(bits));
-  const replies = new Array<Reply>(count);
-  for (let i = 0; i < count; i += 1) replies[i] = columns.next(bits[i]!);
+  const replies = new Array<Reply>(bits.length);
+  for (let i = 0; i < bits.length; i += 1) replies[i] = columns.next(bits[i]!);
   return replies;
 }
 
@@ -101,6 +117,9 @@ function gather(reply: Reply, sparse: SparseColumns): number {
     case 'keys':
       sparse.lists.push(reply);
       return KEYS;
+    case 'page':
+      sparse.pages.push(reply);
+      return KEYS | PAGE;
     case 'error':
       sparse.errors.push(reply.error);
       if (reply.version !== undefined) sparse.versions.push(reply.version);
@@ -174,10 +193,11 @@ interface Counts {
   expiries: number;
   errors: number;
   lists: number;
+  pages: number;
 }
 
 function countBits(bits: readonly number[]): Counts {
-  const counts: Counts = { answered: 0, versions: 0, values: 0, expiries: 0, errors: 0, lists: 0 };
+  const counts: Counts = { answered: 0, versions: 0, values: 0, expiries: 0, errors: 0, lists: 0, pages: 0 };
   for (const word of bits) {
     const kind = word & KIND_BITS;
     if ((word & ~USED_BITS[kind]!) !== 0)
@@ -187,7 +207,7 @@ function countBits(bits: readonly number[]): Counts {
     if (hasResult || (word & HAS_RECEIPT) !== 0) counts.answered += 1;
     if ((word & (hasResult ? VERSION_APART : HAS_VERSION)) !== 0) counts.versions += 1;
     if ((word & PRESENT) !== 0 && (word & UNCHANGED) === 0) counts.values += 1;
-    if (kind === KEYS) counts.lists += 1;
+    if (kind === KEYS) counts[(word & PAGE) === 0 ? 'lists' : 'pages'] += 1;
     if (kind === ERROR) counts.errors += 1;
   }
   return counts;
@@ -213,12 +233,14 @@ class ReplyColumns {
   readonly #expiries: readonly Micros[];
   readonly #errors: readonly ErrorDetails[];
   readonly #lists: readonly ListReply[];
+  readonly #pages: readonly PageReply[];
   #version = 0;
   #answer = 0;
   #value = 0;
   #expiry = 0;
   #error = 0;
   #list = 0;
+  #page = 0;
 
   constructor(reader: FrameReader, counts: Counts) {
     this.#reader = reader;
@@ -231,6 +253,7 @@ class ReplyColumns {
     this.#expiries = counts.expiries === 0 ? [] : readIntegers(reader, counts.expiries);
     this.#errors = readErrors(reader, counts.errors);
     this.#lists = readLists(reader, counts.lists);
+    this.#pages = counts.pages === 0 ? [] : Array.from({ length: counts.pages }, () => readPage(reader, readItems));
   }
 
   next(bits: number): Reply {
@@ -240,7 +263,7 @@ class ReplyColumns {
       case MUTATED:
         return this.#mutateReply(bits);
       case KEYS:
-        return this.#lists[this.#list++]!;
+        return (bits & PAGE) === 0 ? this.#lists[this.#list++]! : this.#pages[this.#page++]!;
       default:
         return this.#errorReply(bits);
     }

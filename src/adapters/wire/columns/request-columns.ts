@@ -9,7 +9,13 @@ import {
   type Mutation,
   type Operation,
 } from '../../../core/register/operation.js';
-import type { GetRequest, MutateRequest, Request } from '../../../core/request.js';
+import {
+  isRangeRequest,
+  SCAN_RESULTS,
+  type GetRequest,
+  type MutateRequest,
+  type Request,
+} from '../../../core/request.js';
 import type { Version } from '../../../core/register/version.js';
 import { readBallots, writeBallots } from './ballot-column.js';
 import { readByteArrays, writeByteArrays, readTexts, writeTexts } from './variable-length-columns.js';
@@ -28,6 +34,8 @@ const LEVEL_SHIFT = 2;
 const STALE = 1 << 4;
 const MSGPACK = 1 << 5;
 const FORM_SHIFT = 6;
+/** Flag of a LIST request: the node coordinates a scan. The form bits then say what the scan returns. */
+const SCAN = 1 << 5;
 const EXPECT_ABSENT = 1 << 8;
 const EXPECT_VERSION = 1 << 9;
 const EXPIRES = 1 << 10;
@@ -56,6 +64,7 @@ class SparseColumns {
   readonly versions: Version[] = [];
   readonly names: string[] = [];
   readonly limits: number[] = [];
+  /** The membership epoch of each listing, or the grace period of each scan. */
   readonly members: number[] = [];
   readonly ends: string[] = [];
   readonly seenBallots: Ballot[] = [];
@@ -65,7 +74,7 @@ export function writeRequests(writer: FrameWriter, requests: readonly Request[])
   const sparse = new SparseColumns();
   const bits = requests.map((request) => gather(request, sparse));
   writeUints(writer, bits);
-  const keys = requests.map((request) => (request.kind === 'list' ? request.from : request.key));
+  const keys = requests.map((request) => (isRangeRequest(request) ? request.from : request.key));
   writeTexts(writer, keys);
   const timeouts = requests.map((request) => Math.min(Math.max(Math.ceil(request.timeoutMs), 0), UINT_MAX));
   writeUints(writer, timeouts);
@@ -100,8 +109,10 @@ function gather(request: Request, sparse: SparseColumns): number {
   if (request.kind === 'get') return gatherGet(request, sparse);
   sparse.limits.push(Math.min(request.limit, UINT_MAX));
   sparse.ends.push(request.to);
-  sparse.members.push(request.members ?? 0);
-  return LIST | (request.reverse ? REVERSE : 0);
+  const bits = LIST | (request.reverse ? REVERSE : 0);
+  sparse.members.push((request.kind === 'list' ? request.members : request.graceMs) ?? 0);
+  if (request.kind === 'list') return bits;
+  return bits | SCAN | levelBits(request.level) | (SCAN_RESULTS.indexOf(request.returns) << FORM_SHIFT);
 }
 
 function gatherGet({ level, allowStale, known, after }: GetRequest, sparse: SparseColumns): number {
@@ -157,7 +168,7 @@ function countBits(bits: readonly number[]): Counts {
   const counts: Counts = { mutations: 0, puts: 0, ttls: 0, versions: 0, names: 0, lists: 0, seenBallots: 0 };
   for (const word of bits) {
     const kind = word & KIND_BITS;
-    if ((word & ~usedBits(kind)) !== 0)
+    if ((word & ~usedBits(word)) !== 0)
       throw new CodecError(`the request's flag bits 0x${word.toString(16)} contradict each other`);
     if (kind === LIST) counts.lists += 1;
     if ((word & KNOWN) !== 0) counts.versions += 1;
@@ -175,10 +186,10 @@ function countBits(bits: readonly number[]): Counts {
   return counts;
 }
 
-function usedBits(kind: number): number {
+function usedBits(word: number): number {
   const level = 3 << LEVEL_SHIFT;
   const mutation = KIND_BITS | level | (3 << FORM_SHIFT) | EXPECT_ABSENT | EXPECT_VERSION | NAMED | AFTER;
-  switch (kind) {
+  switch (word & KIND_BITS) {
     case GET:
       return KIND_BITS | level | STALE | KNOWN | AFTER;
     case PUT:
@@ -186,7 +197,7 @@ function usedBits(kind: number): number {
     case DELETE:
       return mutation;
     default:
-      return KIND_BITS | REVERSE;
+      return KIND_BITS | REVERSE | ((word & SCAN) === 0 ? 0 : SCAN | level | (3 << FORM_SHIFT));
   }
 }
 
@@ -250,7 +261,10 @@ class RequestColumns {
     const at = this.#list++;
     const reverse = (bits & REVERSE) !== 0;
     const members = this.#members[at]! || undefined;
-    return { kind: 'list', from, to: this.#ends[at]!, reverse, limit: this.#limits[at]!, members, timeoutMs };
+    const [to, limit] = [this.#ends[at]!, this.#limits[at]!];
+    if ((bits & SCAN) === 0) return { kind: 'list', from, to, reverse, limit, members, timeoutMs };
+    const returns = SCAN_RESULTS[(bits >> FORM_SHIFT) & 3]!;
+    return { kind: 'scan', from, to, reverse, level: levelOf(bits), limit, returns, graceMs: members, timeoutMs };
   }
 
   #operation(kind: number, bits: number): Operation {

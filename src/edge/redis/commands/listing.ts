@@ -1,5 +1,5 @@
 /** SCAN, KEYS, DBSIZE and FLUSHDB. They list keys from enough nodes to cover the entire keyspace. */
-import type { ListKeysOptions } from '../../../client/scan/key-listing.js';
+import type { ListKeysOptions } from '../../../client/scan/key-pages.js';
 import { literalPrefix, matchesGlob } from '../rules/glob.js';
 import { BYTES_PREFIX, bytesOfKey, latin1OfKey } from '../rules/key-names.js';
 import { parseSafeInteger } from '../rules/numbers.js';

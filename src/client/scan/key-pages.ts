@@ -1,0 +1,77 @@
+/** Lists every key that may have a value, without reading values. Backups, watch snapshots and Redis SCAN use it. */
+import { LIST_BATCH_MAX, LIST_GRACE_MS } from '../../core/defaults.js';
+import { restAfter, type KeyRange } from '../../core/scan/key-range.js';
+import type { ScanMergeOptions } from '../../core/scan/scan-merge.js';
+import { checkTimeout, refuse } from '../calls/settings.js';
+import { KeyListing, type ListingDeps, type StragglerOptions } from './key-listing.js';
+import { requestPage } from './request-page.js';
+import { rangeOf, type RangeOptions } from './scan-options.js';
+
+export interface ListKeysOptions extends RangeOptions, StragglerOptions {
+  /** The timeout for fetching one page, including retries, in milliseconds. */
+  readonly timeoutMs?: number | undefined;
+  /** The number of keys to request at a time. Default: 1000. */
+  readonly pageSize?: number | undefined;
+}
+
+/** Yields keys in byte order. Throws UNAVAILABLE once so many nodes are unreachable that a key could be missing. */
+export async function* listKeys(
+  deps: ListingDeps,
+  options: ListKeysOptions & { readonly timeoutMs: number },
+): AsyncGenerator<readonly string[], void, undefined> {
+  const { pageSize = LIST_BATCH_MAX } = options;
+  if (!Number.isSafeInteger(pageSize) || pageSize < 1) refuse('pageSize must be a whole number of at least 1');
+  const timeoutMs = checkTimeout('timeoutMs', options.timeoutMs);
+  let range = rangeOf(options);
+  let pages = new KeyPages(deps, range, options);
+  while (!pages.isDone) {
+    let keys: readonly string[];
+    try {
+      keys = await pages.next(pageSize, deps.engine.exactNow() + timeoutMs);
+    } catch (error) {
+      if (pages.through === undefined) throw error;
+      // Resume after the last listed key with a new deadline, because one hung node may have used up the previous one.
+      range = restAfter(range, pages.through);
+      pages = new KeyPages(deps, range, options);
+      continue;
+    }
+    if (keys.length > 0) yield keys;
+  }
+}
+
+/** Pages through the keys of a range, including those that only a minority of their replicas holds. */
+export class KeyPages {
+  isDone = false;
+  /** The last key that was returned or skipped, or undefined at the start. */
+  through: string | undefined;
+  /** Takes over if the cluster cannot coordinate scans. */
+  #listing: KeyListing | undefined;
+
+  constructor(
+    private readonly deps: ListingDeps,
+    private readonly range: KeyRange,
+    private readonly options: ScanMergeOptions & StragglerOptions,
+  ) {}
+
+  /** Returns the next keys, which may be none. Throws UNAVAILABLE if a key could be missed. */
+  async next(limit: number, deadlineMs: number, signal?: AbortSignal): Promise<readonly string[]> {
+    const { deleted = false, graceMs = LIST_GRACE_MS, onMissing } = this.options;
+    const rest = this.through === undefined ? this.range : restAfter(this.range, this.through);
+    if (this.#listing === undefined) {
+      const query = { ...rest, level: 'QUORUM', limit, returns: deleted ? 'records' : 'candidates', graceMs } as const;
+      const reply = await requestPage(this.deps.engine, query, { anchor: this.range.from, deadlineMs, signal });
+      if (reply !== undefined) {
+        for (const node of reply.missing) onMissing?.(node);
+        this.isDone = reply.through === null;
+        this.through = reply.through ?? this.through;
+        return reply.keys;
+      }
+    }
+    const listing = (this.#listing ??= new KeyListing(this.deps, rest, 'QUORUM', this.options));
+    await listing.feed(limit, deadlineMs, signal);
+    const keys = listing.take(Infinity).map(({ key }) => key);
+    this.isDone = listing.isDone;
+    this.through = listing.through ?? this.through;
+    return keys;
+  }
+}

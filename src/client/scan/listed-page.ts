@@ -1,0 +1,141 @@
+/**
+ * Reads one page of a scan if no node can coordinate it, as during a rolling upgrade: lists the keys and reads each
+ * value until an item, size or time limit is reached.
+ */
+import { LIST_BATCH_MAX, PAGE_BYTES_MAX, PAGE_EXAMINED_MAX } from '../../core/defaults.js';
+import { utf8Length } from '../../core/limits.js';
+import type { Candidate } from '../../core/scan/scan-merge.js';
+import type { ValueEncoding } from '../../core/register/state.js';
+import type { ValueCodec } from '../../ports/value-codec.js';
+import { runBatch } from '../calls/batch.js';
+import { GetCall } from '../calls/calls.js';
+import { KeyListing } from './key-listing.js';
+import { itemOf, type PageDeps, type PagePlan, type ReadPage } from './page-plan.js';
+import type { GetResult } from '../results.js';
+import type { ScanItem } from './scan-options.js';
+
+/** The number of values read concurrently: enough to keep the connections busy without starving other calls. */
+const READ_CONCURRENCY = 256;
+
+export function readListedPage(parts: PageDeps, plan: PagePlan): Promise<ReadPage> {
+  return new PageReader(parts, plan).read();
+}
+
+/** A read result and the size of its key and value. */
+interface SizedResult {
+  readonly result: GetResult;
+  readonly bytes: number;
+}
+
+class PageReader {
+  readonly #listing: KeyListing;
+  readonly #items: ScanItem[] = [];
+  #bytes = 0;
+  #examined = 0;
+  /** The number of records to request from each node next. */
+  #ask: number;
+  #position: string | undefined;
+
+  constructor(
+    private readonly parts: PageDeps,
+    private readonly plan: PagePlan,
+  ) {
+    this.#listing = new KeyListing(parts, plan.range, plan.level);
+    // Request one extra record to find out whether there is a next page.
+    this.#ask = Math.min(plan.items + plan.skip + 1, LIST_BATCH_MAX);
+  }
+
+  async read(): Promise<ReadPage> {
+    await this.#skip();
+    for (;;) {
+      const candidates = this.#listing.take(Math.min(this.plan.items - this.#items.length, READ_CONCURRENCY));
+      if (candidates.length > 0) {
+        if (!this.#add(candidates, await this.#values(candidates)) || this.#isFull) return this.#ended();
+      } else {
+        this.#position = this.#listing.through ?? this.#position;
+        if (this.#listing.isDone || this.#hasDoneEnough()) return this.#ended();
+        await this.#feed();
+      }
+    }
+  }
+
+  /** Skips `plan.skip` items. Reads a key only if the nodes' key lists leave it unclear whether the key has a value. */
+  async #skip(): Promise<void> {
+    for (let left = this.plan.skip; left > 0;) {
+      const candidates = this.#listing.take(Math.min(left, LIST_BATCH_MAX));
+      const doubtful = candidates.filter(({ sure }) => !sure);
+      const found = (await this.#values(doubtful)).filter(({ result }) => result.found).length;
+      left -= candidates.length - doubtful.length + found;
+      if (candidates.length > 0) continue;
+      if (this.#listing.isDone) return;
+      await this.#feed();
+    }
+    this.#examined = 0;
+  }
+
+  async #feed(): Promise<void> {
+    const { deadlineMs, signal } = this.plan;
+    await this.#listing.feed(this.#ask, deadlineMs, signal);
+    this.#examined += this.#ask;
+    // If another fetch is needed, the range is probably full of deleted keys, so request more records.
+    this.#ask = Math.min(this.#ask * 2, LIST_BATCH_MAX);
+  }
+
+  /** Appends the found values to the page. Returns false if one would exceed the page's byte limit. */
+  #add(candidates: readonly Candidate[], values: readonly SizedResult[]): boolean {
+    for (let i = 0; i < candidates.length; i += 1) {
+      const { result, bytes } = values[i]!;
+      if (result.found) {
+        if (this.#items.length > 0 && this.#bytes + bytes > PAGE_BYTES_MAX) return false;
+        this.#bytes += bytes;
+        this.#items.push(itemOf(result));
+      }
+      this.#position = candidates[i]!.key;
+    }
+    return true;
+  }
+
+  get #isFull(): boolean {
+    return this.#items.length === this.plan.items || this.#bytes >= PAGE_BYTES_MAX;
+  }
+
+  #hasDoneEnough(): boolean {
+    if (this.#position === undefined) return false;
+    return this.#examined >= PAGE_EXAMINED_MAX || this.parts.engine.now() >= this.plan.hurryMs;
+  }
+
+  #ended(): ReadPage {
+    const isAtEnd = this.#listing.isDone && this.#listing.through === this.#position;
+    return { items: this.#items, position: isAtEnd ? undefined : this.#position };
+  }
+
+  /** Reads the keys' values in order. Throws if any read fails, so that a page never silently omits a key. */
+  async #values(candidates: readonly Candidate[]): Promise<SizedResult[]> {
+    const { engine, codec } = this.parts;
+    const { level, deadlineMs, signal } = this.plan;
+    const keys = candidates.map(({ key }) => key);
+    const scales = keys.map(() => new MeasuringCodec(codec));
+    const read = { level, allowStale: false, known: undefined, after: undefined, target: null };
+    const entries = await runBatch<GetResult>(keys, (index, waiter) => {
+      engine.start(new GetCall(keys[index]!, deadlineMs, read, scales[index]!, waiter), signal);
+    });
+    return entries.map((entry, index) => {
+      if (!entry.ok) throw entry.error;
+      return { result: entry.result, bytes: scales[index]!.bytes + utf8Length(entry.key) };
+    });
+  }
+}
+
+/** A codec wrapper that records the encoded size of the value it decodes. */
+class MeasuringCodec implements ValueCodec {
+  bytes = 0;
+
+  constructor(private readonly codec: ValueCodec) {}
+
+  encode: ValueCodec['encode'] = (value) => this.codec.encode(value);
+
+  decode(bytes: Uint8Array, encoding: ValueEncoding): unknown {
+    this.bytes = bytes.length;
+    return this.codec.decode(bytes, encoding);
+  }
+}

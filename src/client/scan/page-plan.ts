@@ -1,0 +1,38 @@
+/** The input and result of reading one page, shared by the two ways to read it. */
+import type { Level } from '../../core/level.js';
+import type { KeyRange } from '../../core/scan/key-range.js';
+import type { ValueCodec } from '../../ports/value-codec.js';
+import type { GetResult } from '../results.js';
+import type { ListingDeps } from './key-listing.js';
+import type { PageBounds } from './request-page.js';
+import type { ScanItem } from './scan-options.js';
+
+export interface PageDeps extends ListingDeps {
+  readonly codec: ValueCodec;
+}
+
+/** The range, level and limits of one page. */
+export interface PagePlan extends PageBounds {
+  readonly range: KeyRange;
+  readonly level: Level;
+  /** The maximum number of items. */
+  readonly items: number;
+  /** With this many items, the page needs no further request. */
+  readonly enough: number;
+  /** The number of items to skip before the page starts. */
+  readonly skip: number;
+  /** A soft deadline, after which a partial page is returned if at least one key has been processed. */
+  readonly hurryMs: number;
+}
+
+export interface ReadPage {
+  readonly items: readonly ScanItem[];
+  /** The last key that was processed, or undefined at the end of the range. */
+  readonly position: string | undefined;
+}
+
+/** The result must have a value. */
+export function itemOf({ key, value, version, expiresAtMs, receipt }: GetResult): ScanItem {
+  if (expiresAtMs === undefined) return { key, value, version: version!, receipt };
+  return { key, value, version: version!, receipt, expiresAtMs };
+}

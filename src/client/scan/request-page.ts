@@ -1,0 +1,27 @@
+/** Sends one request for a page to a node that coordinates the scan. */
+import type { FulcrumError } from '../../core/errors.js';
+import type { PageReply } from '../../core/request.js';
+import { ScanCall, type ScanQuery } from '../calls/calls.js';
+import type { Engine } from '../calls/engine.js';
+
+export interface PageBounds {
+  /** The lower bound of the caller's whole range. All its pages go to the same node. */
+  readonly anchor: string;
+  /** The deadline, on the monotonic clock. */
+  readonly deadlineMs: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** Resolves with undefined if the cluster cannot coordinate scans, so that the client must merge key lists itself. */
+export function requestPage(
+  engine: Engine,
+  query: ScanQuery,
+  { anchor, deadlineMs, signal }: PageBounds,
+): Promise<PageReply | undefined> {
+  if (!engine.nodes.coordinatesScans) return Promise.resolve(undefined);
+  return new Promise((resolve, fail) => {
+    const reject = (error: FulcrumError): void =>
+      error.code === 'CONDITION_FAILED' ? resolve(undefined) : fail(error);
+    engine.start(new ScanCall(anchor, deadlineMs, query, { resolve, reject }), signal);
+  });
+}

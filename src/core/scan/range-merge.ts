@@ -1,0 +1,110 @@
+/**
+ * Merges the rows that replicas returned for one key range, and finds the keys on which enough replicas agree
+ * (docs/protocol.md rule 22).
+ */
+import { countBits, requiredReplicas, type Level } from '../level.js';
+import { compareBallots } from '../register/ballot.js';
+import { compareIn, type KeyRange } from './key-range.js';
+import type { RangeRow, RowContent, RowStatus } from './range-rows.js';
+
+/** One replica's rows, which are complete up to and including `through`. */
+export interface Listing {
+  readonly node: string;
+  readonly rows: readonly RangeRow[];
+  /** Null if the rows reach the end of the range. */
+  readonly through: string | null;
+}
+
+/** What the replicas hold for one key. Replica sets are bitmasks in ring order. */
+export interface MergedRow {
+  /** The row with the highest ballot. */
+  readonly row: RangeRow;
+  readonly homes: readonly string[];
+  /** `differs` means that the key needs a read of its own. */
+  readonly status: RowStatus | 'differs';
+  /** The value under the highest ballot, if a replica sent it. */
+  readonly content: RowContent | null;
+  /** The replicas that hold the highest ballot. */
+  readonly holding: number;
+  /** The replicas that returned a listing. */
+  readonly answered: number;
+}
+
+export interface MergedRange {
+  readonly rows: readonly MergedRow[];
+  /** The key up to which every listing is complete; null at the end of the range. */
+  readonly through: string | null;
+}
+
+export interface MergeRules {
+  readonly range: KeyRange;
+  readonly level: Level;
+  readonly homesOf: (key: string) => readonly string[];
+}
+
+export function mergeListings(listings: readonly Listing[], rules: MergeRules): MergedRange {
+  const { range } = rules;
+  const through = commonEnd(listings, range);
+  const next = listings.map(() => 0);
+  const rows: MergedRow[] = [];
+  for (;;) {
+    const key = leastKey(listings, next, range);
+    if (key === undefined || (through !== null && compareIn(range, key, through) > 0)) return { rows, through };
+    const merged = takeKey(listings, next, key, rules);
+    if (merged !== undefined) rows.push(merged);
+  }
+}
+
+function commonEnd(listings: readonly Listing[], range: KeyRange): string | null {
+  let end: string | null = null;
+  for (const { through } of listings)
+    if (through !== null && (end === null || compareIn(range, through, end) < 0)) end = through;
+  return end;
+}
+
+function leastKey(listings: readonly Listing[], next: readonly number[], range: KeyRange): string | undefined {
+  let least: string | undefined;
+  for (let i = 0; i < listings.length; i += 1) {
+    const key = listings[i]!.rows[next[i]!]?.key;
+    if (key !== undefined && key !== least && (least === undefined || compareIn(range, key, least) < 0)) least = key;
+  }
+  return least;
+}
+
+/** Advances every listing past `key` and combines their rows. Rows of nodes that are not replicas are ignored. */
+function takeKey(
+  listings: readonly Listing[],
+  next: number[],
+  key: string,
+  { level, homesOf }: MergeRules,
+): MergedRow | undefined {
+  const homes = homesOf(key);
+  let best: RangeRow | undefined;
+  let content: RowContent | null = null;
+  let [holding, answered, isMixed] = [0, 0, false];
+  for (let i = 0; i < listings.length; i += 1) {
+    const { node, rows } = listings[i]!;
+    const row = rows[next[i]!];
+    const hasKey = row?.key === key;
+    if (hasKey) next[i]! += 1;
+    const index = homes.indexOf(node);
+    if (index < 0) continue;
+    answered |= 1 << index;
+    if (!hasKey) continue;
+    const order = best === undefined ? 1 : row === best ? 0 : compareBallots(row.accepted, best.accepted);
+    if (order < 0) continue;
+    if (order > 0) {
+      best = row;
+      content = null;
+      holding = 0;
+      isMixed = false;
+    }
+    holding |= 1 << index;
+    content ??= row.content;
+    // Replicas with the same ballot can still disagree on whether the value has expired.
+    isMixed ||= row.status !== best!.status;
+  }
+  if (best === undefined) return undefined;
+  const isAgreed = !isMixed && countBits(holding) >= requiredReplicas(level, homes.length);
+  return { row: best, homes, status: isAgreed ? best.status : 'differs', content, holding, answered };
+}

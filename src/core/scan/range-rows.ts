@@ -1,0 +1,98 @@
+/** The messages with which a coordinator reads a key range from a replica (docs/protocol.md rule 22). */
+import type { Ballot, Micros } from '../register/ballot.js';
+import type { StateFields } from '../register/state.js';
+import { hashRecord } from '../repair/merkle-tree.js';
+import { hashText } from '../hash.js';
+import { utf8Length } from '../limits.js';
+import type { KeyRange } from './key-range.js';
+
+/** The encoded size of a row without its key and value. */
+const ROW_BYTES = 64;
+
+/** The parts of a state that a scan returns to its caller. */
+export type RowContent = Pick<StateFields, 'version' | 'value' | 'encoding' | 'expiresAt' | 'weak'>;
+
+/** Expiry is judged by the clock of the replica that lists the row. */
+export const ROW_STATUSES = ['live', 'deleted', 'expired'] as const;
+export type RowStatus = (typeof ROW_STATUSES)[number];
+
+/** One replica's durable record of a key. A record that holds only a promise has no row. */
+export interface RangeRow {
+  readonly key: string;
+  readonly accepted: Ballot;
+  readonly status: RowStatus;
+  /** Null unless the row is live and this replica was chosen to send the value. */
+  readonly content: RowContent | null;
+}
+
+/** A position in the sequence of keys that one process of a replica has created. */
+export interface CreationMark {
+  readonly incarnation: string;
+  readonly position: number;
+}
+
+/** Asks whether any key in a range has received a value since the mark. */
+export interface CreationCheck {
+  readonly from: string;
+  readonly to: string;
+  readonly since: CreationMark;
+}
+
+/** The lowest and highest of the keys that were created. */
+export interface CreatedBounds {
+  readonly first: string;
+  readonly last: string;
+}
+
+export interface RangeMessage {
+  readonly kind: 'range';
+  /** May be empty, if only the result of `check` is needed. */
+  readonly range: KeyRange;
+  /** The maximum number of records to examine. */
+  readonly limit: number;
+  /** Of these nodes, the first that replicates a key sends its value. */
+  readonly valuesFrom: readonly string[];
+  /** If true, the reply has a digest instead of the rows. */
+  readonly digestOnly: boolean;
+  readonly check: CreationCheck | null;
+}
+
+export interface RangeReply {
+  readonly kind: 'rows';
+  /** The rows in scan order. Empty if the reply has a digest. */
+  readonly rows: readonly RangeRow[];
+  readonly digest: Uint32Array | null;
+  /** The last key examined; null at the end of the range. */
+  readonly through: string | null;
+  /** Taken before the rows were read, so any creation that the rows do not show comes after it. */
+  readonly mark: CreationMark;
+  /** False if the replica no longer remembers back to the mark of the message's `check`. */
+  readonly isChecked: boolean;
+  /** The keys that `check` found, or null if there are none. */
+  readonly created: CreatedBounds | null;
+}
+
+export function statusOf({ expiresAt }: RowContent, hasValue: boolean, now: Micros): RowStatus {
+  if (!hasValue) return 'deleted';
+  return expiresAt > 0 && expiresAt <= now ? 'expired' : 'live';
+}
+
+/** Returns an upper bound on the encoded size of the rows. */
+export function rowsBytes(rows: readonly RangeRow[]): number {
+  return rows.reduce((sum, { key, content }) => sum + ROW_BYTES + utf8Length(key) + (content?.value?.length ?? 0), 0);
+}
+
+/** Returns a 64-bit hash of the rows' keys, ballots and statuses. Equal ballots imply equal states (rule 5). */
+export function digestOf(rows: readonly RangeRow[]): Uint32Array {
+  let [low, high] = [0x2f6b_1c35, 0x71a9_40d3];
+  for (const { key, accepted, status } of rows) {
+    const salt = status === 'expired' ? 1 : 0;
+    low = hashRecord(hashText(key, low ^ salt), accepted);
+    high = hashRecord(hashText(key, high ^ salt), accepted);
+  }
+  return Uint32Array.of(low, high);
+}
+
+export function sameDigest(a: Uint32Array, b: Uint32Array): boolean {
+  return a.length === b.length && a.every((word, index) => word === b[index]);
+}

@@ -1,0 +1,74 @@
+/** Builds the results, with their receipts, for the keys of a range read on which the replicas agree. */
+import { countBits, requiredReplicas, type Level } from '../../core/level.js';
+import { isConsensus, type Policy } from '../../core/policy.js';
+import type { ReceiptShape } from '../../core/receipt.js';
+import type { ValueReply } from '../../core/request.js';
+import type { MergedRow } from '../../core/scan/range-merge.js';
+import { serverMicros, unreachableOf, type CoordinatorContext } from '../requests/coordinator-context.js';
+import { guaranteeOf } from '../requests/read-receipt.js';
+
+/** The last receipt that was built for a replica set. Nearly all keys of a set share it. */
+interface Built {
+  readonly holding: number;
+  readonly weak: boolean;
+  readonly receipt: ReceiptShape;
+}
+
+export class AgreedItems {
+  readonly #tools: CoordinatorContext;
+  readonly #level: Level;
+  readonly #isConsistent: boolean;
+  readonly #serverMicros: number;
+  readonly #built = new Map<readonly string[], Built>();
+
+  constructor(
+    { tools, policy }: { readonly tools: CoordinatorContext; readonly policy: () => Policy },
+    { level, startedMs }: { readonly level: Level; readonly startedMs: number },
+  ) {
+    this.#tools = tools;
+    this.#level = level;
+    this.#isConsistent = isConsensus(policy(), level);
+    this.#serverMicros = serverMicros(tools.clock, startedMs);
+  }
+
+  /** The row must be live and have its content. */
+  of(merged: MergedRow): ValueReply {
+    const { value, encoding, version, expiresAt, weak } = merged.content!;
+    return {
+      kind: 'value',
+      value,
+      encoding,
+      version,
+      accepted: merged.row.accepted,
+      unchanged: undefined,
+      behind: undefined,
+      expiresAt: expiresAt === 0 ? undefined : expiresAt,
+      state: undefined,
+      receipt: this.#receiptOf(merged, weak),
+      serverMicros: this.#serverMicros,
+    };
+  }
+
+  #receiptOf({ homes, holding, answered }: MergedRow, weak: boolean): ReceiptShape {
+    const built = this.#built.get(homes);
+    if (built?.holding === holding && built.weak === weak) return built.receipt;
+    const [level, consistent] = [this.#level, this.#isConsistent];
+    const required = requiredReplicas(level, homes.length);
+    const receipt = this.#tools.shapes.of(homes, {
+      operation: 'get',
+      level,
+      required,
+      unreachable: unreachableOf(this.#tools, homes),
+      guarantee:
+        level === 'ONE'
+          ? 'eventual'
+          : guaranteeOf(homes.length, { required, consistent, degraded: false }, { state: { weak }, holding }),
+      answered: consistent ? holding : answered,
+      durableCopies: countBits(holding),
+      rounds: answered === 2 ** homes.indexOf(this.#tools.self.node) ? 0 : 1,
+      afterLatencyWrite: consistent && weak,
+    });
+    this.#built.set(homes, { holding, weak, receipt });
+    return receipt;
+  }
+}

@@ -1,0 +1,170 @@
+/**
+ * Coordinates one page of a cluster-wide scan. Keys on which the replicas agree are answered from the range read, and
+ * each other key is read by itself (docs/protocol.md rule 22).
+ */
+import { LIST_BATCH_MAX, PAGE_BYTES_MAX, PAGE_ITEMS_MAX } from '../../core/defaults.js';
+import type { Level } from '../../core/level.js';
+import { utf8Length } from '../../core/limits.js';
+import { servesWithoutMajority, type Policy } from '../../core/policy.js';
+import type { ErrorReply, Reply, ScanRequest, ValueReply } from '../../core/request.js';
+import { SPAN_TOMBSTONES_MIN } from '../../core/scan/deleted-spans.js';
+import { restAfter, type KeyRange } from '../../core/scan/key-range.js';
+import type { MergedRow } from '../../core/scan/range-merge.js';
+import type { Kv } from '../../ports/kv.js';
+import { AgreedItems } from './agreed-items.js';
+import { RangeReader, type RangeRead, type RangeReaderDeps } from './range-reader.js';
+
+/** Once a page has made progress, it ends after this long or half of its timeout, and the caller asks for the rest. */
+const PAGE_TIME_MS = 200;
+/** The number of keys that are read individually at a time, which bounds the memory held by their values. */
+const READ_CONCURRENCY = 32;
+/** How much more each further read of a page examines, because the range then has many deleted keys. */
+const GROWTH = 4;
+
+export interface PageCallDeps extends RangeReaderDeps {
+  readonly policy: () => Policy;
+  /** Runs a read of one key, on this node or on one of the key's replicas. */
+  readonly execute: Kv['execute'];
+}
+
+export interface PagePlan {
+  readonly request: ScanRequest;
+  /** The requested range without the reserved keys. */
+  readonly range: KeyRange;
+  readonly level: Level;
+  /** When the request arrived, on the monotonic clock. */
+  readonly startedMs: number;
+}
+
+export class PageCall {
+  readonly #reader: RangeReader;
+  readonly #limit: number;
+  /** False if the caller wants every key that may have a value, without reads of single keys. */
+  readonly #confirms: boolean;
+  readonly #deadlineMs: number;
+  readonly #hurryMs: number;
+  readonly #keys: string[] = [];
+  readonly #items: ValueReply[] = [];
+  readonly #missing = new Set<string>();
+  #bytes = 0;
+  /** The number of keys that the next range read covers. */
+  #readKeys: number;
+  /** The last key that was returned or skipped. */
+  #position: string | undefined;
+
+  constructor(
+    private readonly deps: PageCallDeps,
+    private readonly plan: PagePlan,
+    private readonly done: (reply: Reply) => void,
+  ) {
+    const { request, level, startedMs } = plan;
+    const { returns, timeoutMs } = request;
+    this.#readKeys = this.#limit = Math.min(Math.max(1, request.limit), PAGE_ITEMS_MAX);
+    this.#confirms = returns === 'values' || returns === 'keys';
+    this.#deadlineMs = startedMs + timeoutMs;
+    this.#hurryMs = startedMs + Math.min(PAGE_TIME_MS, timeoutMs / 2);
+    this.#reader = new RangeReader(deps, {
+      level,
+      asksAll: !this.#confirms,
+      skipsDeleted: returns !== 'records',
+      withValues: returns === 'values',
+      graceMs: this.#confirms ? 0 : (request.graceMs ?? 0),
+      deadlineMs: this.#deadlineMs,
+    });
+  }
+
+  start(): void {
+    const { range } = this.plan;
+    const rest = this.#position === undefined ? range : restAfter(range, this.#position);
+    this.#reader.read(rest, this.#readKeys, (read) => {
+      if ('error' in read) return this.#fail(read);
+      for (const node of read.missing) this.#missing.add(node);
+      this.#take(read, new AgreedItems(this.deps, this.plan), 0, new Map());
+    });
+  }
+
+  /** Adds the rows from index `from` on to the page. `single` holds the replies to reads of single keys. */
+  #take(read: RangeRead, agreed: AgreedItems, from: number, single: ReadonlyMap<MergedRow, Reply>): void {
+    const { rows, through } = read;
+    for (let at = from; at < rows.length; at += 1) {
+      const merged = rows[at]!;
+      const { key } = merged.row;
+      if (!this.#isOmitted(merged)) {
+        if (this.#isFull) return this.#finish();
+        if (!this.#needsRead(merged, read)) {
+          if (!this.#add(key, this.plan.request.returns === 'values' ? agreed.of(merged) : undefined))
+            return this.#finish();
+        } else {
+          const reply = single.get(merged);
+          if (reply === undefined) return this.#readSingly(read, agreed, at);
+          if (reply.kind !== 'value') return this.#fail(reply as ErrorReply);
+          if (reply.value !== null && !this.#add(key, reply)) return this.#finish();
+        }
+      }
+      this.#position = key;
+    }
+    if (through === null) return this.#finish(null);
+    this.#position = through;
+    if (this.#isFull || this.#isLate) return this.#finish();
+    this.#readKeys = Math.min(Math.max(this.#readKeys * GROWTH, SPAN_TOMBSTONES_MIN * 2), LIST_BATCH_MAX);
+    this.start();
+  }
+
+  #isOmitted({ status }: MergedRow): boolean {
+    return (status === 'deleted' || status === 'expired') && this.plan.request.returns !== 'records';
+  }
+
+  #needsRead({ status, content, homes }: MergedRow, { choice }: RangeRead): boolean {
+    if (!this.#confirms) return false;
+    if (status === 'differs' || (content === null && this.plan.request.returns === 'values')) return true;
+    // A policy that prefers consistency refuses even a read at ONE without a majority. The read of the key does that.
+    return choice.withoutMajority.has(homes) && !servesWithoutMajority(this.deps.policy());
+  }
+
+  /** Reads the next few keys that the range read could not answer, then continues with the row at index `from`. */
+  #readSingly(read: RangeRead, agreed: AgreedItems, from: number): void {
+    if (this.#position !== undefined && this.#isLate) return this.#finish();
+    const { level } = this.plan;
+    const wanted: MergedRow[] = [];
+    for (let at = from; at < read.rows.length && wanted.length < READ_CONCURRENCY; at += 1) {
+      const merged = read.rows[at]!;
+      if (!this.#isOmitted(merged) && this.#needsRead(merged, read)) wanted.push(merged);
+    }
+    const replies = new Map<MergedRow, Reply>();
+    const timeoutMs = this.#deadlineMs - this.deps.tools.clock.monotonicMs();
+    for (const merged of wanted) {
+      this.deps.execute({ kind: 'get', key: merged.row.key, level, allowStale: false, timeoutMs }, (reply) => {
+        if (replies.set(merged, reply).size === wanted.length) this.#take(read, agreed, from, replies);
+      });
+    }
+  }
+
+  /** Appends a key and its value. Returns false if they do not fit. */
+  #add(key: string, item: ValueReply | undefined): boolean {
+    const isKept = item !== undefined && this.plan.request.returns === 'values';
+    const bytes = utf8Length(key) + (isKept ? item.value!.length : 0);
+    if (this.#keys.length > 0 && this.#bytes + bytes > PAGE_BYTES_MAX) return false;
+    this.#bytes += bytes;
+    this.#keys.push(key);
+    if (isKept) this.#items.push(item);
+    return true;
+  }
+
+  get #isFull(): boolean {
+    return this.#keys.length === this.#limit || this.#bytes >= PAGE_BYTES_MAX;
+  }
+
+  get #isLate(): boolean {
+    return this.deps.tools.clock.monotonicMs() >= this.#hurryMs;
+  }
+
+  /** Returns what was read before the failure, if anything. The caller meets the failure again on the next page. */
+  #fail(reply: ErrorReply): void {
+    if (this.#position === undefined) this.done(reply);
+    else this.#finish();
+  }
+
+  #finish(through: string | null = this.#position!): void {
+    this.done({ kind: 'page', keys: this.#keys, items: this.#items, through, missing: [...this.#missing] });
+  }
+}

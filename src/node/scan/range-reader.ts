@@ -1,0 +1,156 @@
+/**
+ * Reads consecutive parts of a key range from enough replicas for the level. It skips remembered spans of deleted keys,
+ * and repeats a read during which the policy or membership changed (docs/protocol.md rule 22).
+ */
+import { requiredReplicas, type Level } from '../../core/level.js';
+import * as refusals from '../../core/refusals.js';
+import type { ErrorReply } from '../../core/request.js';
+import { afterSpan, type DeletedSpan, type DeletedSpans } from '../../core/scan/deleted-spans.js';
+import type { KeyRange } from '../../core/scan/key-range.js';
+import { mergeListings, type MergedRange } from '../../core/scan/range-merge.js';
+import type { Epochs } from '../../ports/peers.js';
+import type { LocalRangeDeps } from './local-range.js';
+import { RangeRound, type RoundPlan, type RoundResult } from './range-round.js';
+import type { ReplicaChoice, ReplicaChooser } from './replica-choice.js';
+
+/** How long to wait for a policy or membership change to reach the other nodes before reading again. */
+const EPOCH_RETRY_MS = 20;
+
+export interface RangeReaderDeps extends LocalRangeDeps {
+  readonly chooser: ReplicaChooser;
+  readonly spans: DeletedSpans;
+  /** Returns the current epochs, or undefined if this node does not vote. */
+  readonly epochs: () => Epochs | undefined;
+}
+
+export interface RangeReaderOptions extends Pick<RoundPlan, 'withValues' | 'graceMs' | 'deadlineMs'> {
+  readonly level: Level;
+  /** Ask every reachable node, to find keys that only a minority holds. */
+  readonly asksAll: boolean;
+  /** False if the caller needs the deleted keys too. */
+  readonly skipsDeleted: boolean;
+}
+
+export interface RangeRead extends MergedRange {
+  readonly choice: ReplicaChoice;
+  /** The members that were unreachable, or that were asked and did not reply. */
+  readonly missing: readonly string[];
+}
+
+type Done = (read: RangeRead | ErrorReply) => void;
+
+/** One attempt to read a range. */
+interface Attempt {
+  readonly range: KeyRange;
+  readonly keys: number;
+  readonly epochs: Epochs;
+  readonly signature: string;
+  readonly plan: RoundPlan;
+  readonly done: Done;
+}
+
+export class RangeReader {
+  #skips: boolean;
+  /** The span that reached the end of the previous read. */
+  #previous: DeletedSpan | undefined;
+
+  constructor(
+    private readonly deps: RangeReaderDeps,
+    private readonly options: RangeReaderOptions,
+  ) {
+    this.#skips = options.skipsDeleted;
+  }
+
+  /** Reads about `keys` keys from the start of the range. Each call must continue where the previous one ended. */
+  read(range: KeyRange, keys: number, done: Done): void {
+    const { tools, chooser, spans } = this.deps;
+    const { level, asksAll, withValues, graceMs, deadlineMs } = this.options;
+    const epochs = this.deps.epochs();
+    if (epochs === undefined) return done(refusals.notVoting('the node stopped voting during the scan'));
+    if (tools.clock.monotonicMs() >= deadlineMs) return done(refusals.timeout('the replicas did not return the range'));
+    const usable = this.#usableNodes();
+    if (!usable.slice(1).every((peer) => tools.links.supports(peer, 'rangeReads')))
+      return done(refusals.scanUnsupported());
+    const choice = chooser.choose(usable, level, asksAll);
+    if (choice.short !== undefined) return done(this.#incomplete(choice.short, usable));
+    const signature = `${epochs.policy} ${epochs.config} ${level} ${choice.asked.join(' ')}`;
+    const skipped = this.#skips ? spans.at(range, signature) : undefined;
+    const rest = skipped === undefined ? range : afterSpan(range, skipped);
+    const plan = { choice, range: rest, limit: this.#limitFor(keys), withValues, skipped, graceMs, deadlineMs };
+    const attempt = { range, keys, epochs, signature, plan, done };
+    new RangeRound(this.deps, plan, (result) => this.#ended(attempt, result)).start();
+  }
+
+  /** Returns this node and its usable peers. Each node prefers its successors, which spreads the load. */
+  #usableNodes(): string[] {
+    const { self, ring, links } = this.deps.tools;
+    const after = ring.nodes.indexOf(self.node) + 1;
+    const peers = [...ring.nodes.slice(after), ...ring.nodes.slice(0, after)].filter(
+      (node) => node !== self.node && links.reachable(node) && links.canSend(node),
+    );
+    return [self.node, ...peers.sort((a, b) => Number(links.isCold(a)) - Number(links.isCold(b)))];
+  }
+
+  /** Returns how many records each replica must examine to cover `keys` keys, with a margin for uneven placement. */
+  #limitFor(keys: number): number {
+    const { replicas, nodes } = this.deps.tools.ring;
+    return Math.min(keys, Math.ceil((1.25 * keys * replicas) / nodes.length) + 4);
+  }
+
+  #ended(attempt: Attempt, result: RoundResult | Error): void {
+    const { range, keys, epochs, plan, done } = attempt;
+    if (result instanceof Error) return done(refusals.unreadable(result.message));
+    const { clock, self } = this.deps.tools;
+    const again = (): void => this.read(range, keys, done);
+    const now = this.deps.epochs();
+    if (now?.policy !== epochs.policy || now.config !== epochs.config) return again();
+    const nodes = [...result.replies.keys()];
+    const isComplete = plan.choice.asked.every((node) => result.replies.has(node));
+    const short = isComplete ? undefined : plan.choice.shortOf(nodes);
+    if (!nodes.includes(self.node)) return done(refusals.timeout('this node did not read the range from its disk'));
+    if (short !== undefined) {
+      const mayRetry = result.wasDeclined && clock.monotonicMs() + EPOCH_RETRY_MS < plan.deadlineMs;
+      return mayRetry ? void clock.setTimer(EPOCH_RETRY_MS, again) : done(this.#incomplete(short, nodes));
+    }
+    if (plan.skipped !== undefined && !this.#confirm(plan.skipped, result)) return again();
+    done(this.#merge(attempt, result, isComplete));
+  }
+
+  /** Whether every replica that listed the span found it unchanged. If not, makes sure that it is not tried again. */
+  #confirm(span: DeletedSpan, { replies }: RoundResult): boolean {
+    const { spans } = this.deps;
+    for (const node of span.marks.keys()) {
+      const reply = replies.get(node);
+      if (reply === undefined) this.#skips = false;
+      else if (!reply.isChecked) spans.forget(span);
+      else if (reply.created === null) continue;
+      else spans.split(span, reply.created);
+      return false;
+    }
+    return true;
+  }
+
+  #merge({ signature, plan }: Attempt, { replies }: RoundResult, isComplete: boolean): RangeRead {
+    const { ring } = this.deps.tools;
+    const { choice, range, skipped } = plan;
+    const used = isComplete ? choice.asked : [...replies.keys()];
+    const listings = used.map((node) => ({ node, rows: replies.get(node)!.rows, through: replies.get(node)!.through }));
+    const homesOf = (key: string): readonly string[] => ring.homeReplicas(key);
+    const { rows, through } = mergeListings(listings, { range, level: this.options.level, homesOf });
+    const previous = this.#previous;
+    this.#previous = undefined;
+    if (isComplete && this.#skips) {
+      const marks = new Map(used.map((node) => [node, replies.get(node)!.mark]));
+      this.#previous = this.deps.spans.learn({ signature, marks, range, rows, skipped, previous });
+    }
+    const silent = choice.asked.filter((node) => !replies.has(node));
+    return { rows, through, choice, missing: [...choice.missing, ...silent] };
+  }
+
+  #incomplete(homes: readonly string[], answered: readonly string[]): ErrorReply {
+    const { level } = this.options;
+    const missing = homes.filter((node) => !answered.includes(node));
+    const required = requiredReplicas(level, homes.length);
+    return refusals.scanIncomplete(homes, { level, required, received: homes.length - missing.length, missing });
+  }
+}

@@ -1,0 +1,63 @@
+/** A node's entry points for scans: pages that clients request, and range reads that peers request. */
+import { defaultLevel } from '../../core/policy.js';
+import type { RepairReply } from '../../core/repair/repair-message.js';
+import { NO_PAGE, type Reply, type ScanRequest } from '../../core/request.js';
+import { DeletedSpans } from '../../core/scan/deleted-spans.js';
+import { publicRange } from '../../core/scan/key-range.js';
+import type { RangeMessage } from '../../core/scan/range-rows.js';
+import type { Epochs } from '../../ports/peers.js';
+import { readLocalRange } from './local-range.js';
+import { PageCall, type PageCallDeps } from './page-call.js';
+import { ReplicaChooser } from './replica-choice.js';
+
+/** Further pages wait in order. Each running page may hold a few MiB, on this node and on its peers. */
+const RUNNING_PAGES_MAX = 32;
+
+export class ScanService {
+  readonly #deps: PageCallDeps;
+  readonly #waiting: (() => void)[] = [];
+  #running = 0;
+
+  constructor(deps: Omit<PageCallDeps, 'chooser' | 'spans'>) {
+    this.#deps = { ...deps, chooser: new ReplicaChooser(deps.tools.ring), spans: new DeletedSpans() };
+  }
+
+  /** Coordinates one page of a scan of the whole cluster. */
+  page(request: ScanRequest, done: (reply: Reply) => void): void {
+    const { tools, policy } = this.#deps;
+    const range = publicRange(request);
+    if (range === undefined) return done(NO_PAGE);
+    const level = request.level ?? defaultLevel(policy());
+    const plan = { request, range, level, startedMs: tools.clock.monotonicMs() };
+    const call = new PageCall(this.#deps, plan, (reply) => {
+      const next = this.#waiting.shift();
+      if (next === undefined) this.#running -= 1;
+      else tools.clock.defer(next);
+      done(reply);
+    });
+    if (this.#running === RUNNING_PAGES_MAX) return void this.#waiting.push(() => call.start());
+    this.#running += 1;
+    call.start();
+  }
+
+  /**
+   * Reads a range for a peer whose epochs are `theirs`. They are checked again after the read, because this node may
+   * have handed keys over and deleted them meanwhile (docs/protocol.md rule 18a).
+   */
+  answer(message: RangeMessage, theirs: Epochs, done: (reply: RepairReply) => void): void {
+    const isCurrent = (): boolean => {
+      const own = this.#deps.epochs();
+      return own?.policy === theirs.policy && own.config === theirs.config;
+    };
+    if (!isCurrent()) return done(OTHER_EPOCH);
+    readLocalRange(this.#deps, message, (reply) => {
+      if (reply instanceof Error) done({ kind: 'declined', reason: reply.message });
+      else done(isCurrent() ? reply : OTHER_EPOCH);
+    });
+  }
+}
+
+const OTHER_EPOCH: RepairReply = {
+  kind: 'declined',
+  reason: 'the node does not vote, or has a different policy or membership epoch',
+};
