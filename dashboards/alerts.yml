@@ -123,6 +123,15 @@ groups:
           summary: '{{ $labels.instance }} is at or near its request limit.'
           description: The node sheds load with OVERLOADED, which is definite; clients back off.
 
+      - alert: FulcrumCompactionFails
+        expr: increase(fulcrum_compactions_total{outcome="failed"}[10m]) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} cannot free the disk space of deleted data.'
+          description: The usual cause is a nearly full disk. The node's log has the error.
+
       - alert: FulcrumCertificateEnds
         expr: fulcrum_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 1h

@@ -9,6 +9,7 @@ import { root } from './root.mjs';
 /** Tests that are slow, or that need the npm registry or a program other than Node. */
 const EXTENDED = [
   'test/adapters/disk/data-folder.test.ts',
+  'test/adapters/disk/level-compactor.test.ts',
   'test/adapters/disk/level-store.test.ts',
   'test/adapters/disk/level-table-check.test.ts',
   'test/adapters/grpc/fairness.test.ts',

@@ -1,3 +1,4 @@
+import type { DiskStats } from '../core/live/node-stats.js';
 import type { Layout } from '../core/members/rebalance-plan.js';
 import type { ProcessId } from '../core/register/ballot.js';
 import type { Policy, PolicyState } from '../core/policy.js';
@@ -22,6 +23,8 @@ export interface NodeOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly store: LoggedStore;
+  /** Reports the disk use of `store`. */
+  readonly diskStats?: () => DiskStats;
   readonly transport: PeerTransport;
   readonly log: Log;
   readonly cacheBytesMax: number;

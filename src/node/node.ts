@@ -218,6 +218,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
       ...this.#tools.counters,
       expiredSwept: this.#background.expiredSwept,
       ...this.#tools.replica.stats(),
+      disk: this.#options.diskStats?.(),
     };
   }
 

@@ -45,6 +45,10 @@ export interface LevelTuning {
 export type LevelDatabase = Level<string, Uint8Array> & {
   /** Reads a key synchronously. Declared here because the `level` package's types omit this Node-only method. */
   getSync(key: string): Uint8Array | undefined;
+  /** Returns the size of a key range in the table files, without the memtable. */
+  approximateSize(start: Buffer, end: Buffer, options: { keyEncoding: 'buffer' }): Promise<number>;
+  compactRange(start: Buffer, end: Buffer, options: { keyEncoding: 'buffer' }): Promise<void>;
+  getProperty(name: string): string;
 };
 
 /** Throws {@link FulcrumError} if the folder is locked, read-only, damaged or in an unsupported format. */
@@ -72,7 +76,7 @@ function levelAt(folder: string, tuning: LevelTuning): LevelDatabase {
     writeBufferSize: tuning.writeBufferBytes ?? 16 * MEBIBYTE,
     maxFileSize: 16 * MEBIBYTE,
     maxOpenFiles: 1000,
-  });
+  }) as LevelDatabase;
 }
 
 /**

@@ -29,6 +29,7 @@ import {
   type LevelDatabase,
   type LevelTuning,
 } from './level-database.js';
+import { LevelCompactor, type CompactionOptions } from './level-compactor.js';
 import { LevelReader } from './level-reader.js';
 import { decodeRecord, encodeRecord, viewRecord } from './record-codec.js';
 import { readFailure, writeFailure } from './store-failures.js';
@@ -37,18 +38,19 @@ import { LISTED_BYTES_MAX } from '../../core/defaults.js';
 interface LevelStoreOptions extends LevelTuning {
   /** The folder reserved for LevelDB's files. It is created if missing. */
   readonly folder: string;
+  /** Enables background compaction. */
+  readonly compaction?: CompactionOptions | undefined;
 }
 
 /** Throws {@link FulcrumError} if the folder is locked, read-only, damaged or in an unsupported format. */
 export async function openLevelStore(options: LevelStoreOptions): Promise<Store> {
-  return new LevelStore(await openLevelDatabase(options.folder, options), options.folder);
+  return new LevelStore(await openLevelDatabase(options.folder, options), options);
 }
 
-interface Change {
-  readonly key: string;
-  /** Null deletes the key. */
-  readonly value: Uint8Array | null;
-}
+/** A null value deletes the key. Only the compactor deletes keys that are not text. */
+type Change =
+  | { readonly key: string; readonly value: Uint8Array | null }
+  | { readonly key: Buffer; readonly value: null };
 
 const NO_RECORDS: RecordPage = { entries: [], more: false };
 
@@ -56,15 +58,19 @@ class LevelStore implements Store {
   readonly #database: LevelDatabase;
   readonly #folder: string;
   readonly #reader: LevelReader;
+  readonly #compactor: LevelCompactor | undefined;
   /** Resolves when all queued writes have completed. */
   #written = Promise.resolve();
   #failure: Error | undefined;
   #closing: Promise<void> | undefined;
 
-  constructor(database: LevelDatabase, folder: string) {
+  constructor(database: LevelDatabase, { folder, compaction }: LevelStoreOptions) {
     this.#database = database;
     this.#folder = folder;
     this.#reader = new LevelReader(database);
+    const remove = (keys: readonly Buffer[], done: (error: Error | null) => void): void =>
+      this.#change(() => keys.map((key) => ({ key, value: null })), done);
+    this.#compactor = compaction && new LevelCompactor({ ...compaction, database, folder, remove });
   }
 
   read(keys: readonly string[], done: Done<readonly (ReplicaRecord | undefined)[]>): void {
@@ -72,7 +78,13 @@ class LevelStore implements Store {
   }
 
   write(batch: StoreBatch, done: (error: Error | null) => void): void {
-    this.#change(() => changesOf(batch), done);
+    this.#change(
+      () => changesOf(batch),
+      (error) => {
+        if (error === null) this.#compactor?.changed(batch);
+        done(error);
+      },
+    );
   }
 
   range(range: KeyRange, limit: number, done: Done<RangePage>): void {
@@ -103,7 +115,7 @@ class LevelStore implements Store {
 
   /** Waits for queued writes and rejects later calls. */
   close(): Promise<void> {
-    this.#closing ??= this.#written.then(() => this.#database.close());
+    this.#closing ??= Promise.all([this.#written, this.#compactor?.stop()]).then(() => this.#database.close());
     return this.#closing;
   }
 
@@ -129,7 +141,8 @@ class LevelStore implements Store {
       // Use a chained batch, because the array form costs three times as much per record.
       const batch = this.#database.batch();
       for (const { key, value } of changes) {
-        if (value === null) batch.del(key);
+        if (typeof key !== 'string') batch.del(key, { keyEncoding: 'buffer' });
+        else if (value === null) batch.del(key);
         else batch.put(key, value);
       }
       await batch.write({ sync: true });

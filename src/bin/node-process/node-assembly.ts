@@ -4,6 +4,7 @@ import { nodeNamed, type Topology } from '../../core/cluster-file/topology.js';
 import { formatAddress, hostOf, parseAddress } from '../../core/cluster-file/address.js';
 import { certificateExpiryMs } from '../../adapters/cluster-file/certificate-files.js';
 import { readDamageMarker, markDamaged, openDataFolder, setAside } from '../../adapters/disk/data-folder.js';
+import { DiskMonitor } from '../../adapters/disk/disk-monitor.js';
 import { FolderStamper } from '../../adapters/disk/folder-stamper.js';
 import { CodecError } from '../../adapters/wire/codec-error.js';
 import { damagedBefore, DamagedStore } from '../../adapters/disk/store-failures.js';
@@ -97,6 +98,7 @@ export class NodeAssembly {
   readonly #undo: Step[] = [];
   /** Log of recent key changes, streamed to clients that watch keys. */
   readonly #changes: ChangeLog;
+  readonly #disk: DiskMonitor;
   #stopping = false;
   #stamper: FolderStamper | undefined;
   #isIntact = false;
@@ -110,6 +112,7 @@ export class NodeAssembly {
     this.#options = options;
     this.#platform = createPlatform(self.node, topology.chaos === true);
     this.#changes = new ChangeLog(self, systemClock);
+    this.#disk = new DiskMonitor(options.folder, options.log);
     this.#identity = { cluster: topology.name, node: self.node, pid: process.pid, incarnation: self.incarnation };
   }
 
@@ -171,7 +174,7 @@ export class NodeAssembly {
   async #openStore(): Promise<LoggedStore> {
     const { self, topology, folder, log } = this.#options;
     const dataFolder = await opened(openDataFolder({ folder, cluster: topology.name, node: self.node }));
-    const system = { clock: systemClock, random: systemRandom };
+    const system = { clock: systemClock, random: systemRandom, compaction: { listener: this.#disk } };
     const options = { ...system, folder, log, frames: replayOf(replicationCodec), took: this.#changes.took };
     const damage = topology.nodes.length === 1 ? undefined : await readDamageMarker(folder);
     const opening = damage === undefined ? openNodeStore(options) : Promise.reject(damagedBefore(damage));
@@ -179,6 +182,8 @@ export class NodeAssembly {
     this.#isIntact = dataFolder.isOriginal && real.isWhole;
     const store = this.#platform.store(real);
     this.#undo.push(() => store.close());
+    await this.#disk.start();
+    this.#undo.push(() => this.#disk.stop());
     this.#stamper = new FolderStamper(dataFolder, systemClock, log);
     this.#undo.push(() => this.#stamper?.stop());
     return store;
@@ -232,6 +237,7 @@ export class NodeAssembly {
       clock: this.#platform.clock,
       random: systemRandom,
       store,
+      diskStats: () => this.#disk.stats,
       cacheBytesMax: cacheBytesHere(),
       transport: links,
       log,

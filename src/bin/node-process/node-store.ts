@@ -1,5 +1,6 @@
 /** Opens a node's storage: a write-ahead log (WAL) in front of LevelDB. */
 import { join } from 'node:path';
+import type { CompactionOptions } from '../../adapters/disk/level-compactor.js';
 import { openLevelStore } from '../../adapters/disk/level-store.js';
 import { openLogFiles } from '../../adapters/disk/wal-files.js';
 import { recordCodec } from '../../adapters/disk/record-codec.js';
@@ -20,14 +21,16 @@ export interface NodeStoreOptions extends Pick<
 > {
   /** Path of the node's data folder, which holds the LevelDB store and the write-ahead log. */
   readonly folder: string;
+  /** Enables background compaction of the LevelDB store. */
+  readonly compaction?: CompactionOptions | undefined;
 }
 
 /**
  * Opens a node's store. Throws {@link FulcrumError} if the folder is locked, not writable, corrupt or in a newer
  * format.
  */
-export async function openNodeStore({ folder, ...options }: NodeStoreOptions): Promise<WalStore> {
-  const store = await openLevelStore({ folder: join(folder, 'store') });
+export async function openNodeStore({ folder, compaction, ...options }: NodeStoreOptions): Promise<WalStore> {
+  const store = await openLevelStore({ folder: join(folder, 'store'), compaction });
   const logFolder = join(folder, 'log');
   try {
     const disk = await openLogFiles(logFolder);

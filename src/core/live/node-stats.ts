@@ -81,6 +81,17 @@ export interface NodeStats extends NodeState {
   readonly cacheHits: number;
   readonly cacheMisses: number;
   readonly cachedBytes: number;
+  /** Undefined if the node's store has no files, as in the simulator. */
+  readonly disk?: DiskStats | undefined;
+}
+
+/** Current disk use, and background compactions since startup. */
+export interface DiskStats {
+  readonly storeBytes: number;
+  readonly walBytes: number;
+  readonly compactions: number;
+  readonly compactionFailures: number;
+  readonly reclaimedBytes: number;
 }
 
 /** Upper bounds of the latency buckets in seconds; one more bucket holds everything above. */

@@ -5,6 +5,7 @@ import { LATENCY_BOUNDS_SECONDS, type LiveStats, type NodeStats, type PeerStats 
 import { POLICIES } from '../../core/policy.js';
 import type { HistogramFamily, HistogramSeries, Labels, MetricFamily, Sample } from '../../ports/metrics.js';
 import { counter, counters, gauge, gauges, sample, seconds } from '../metric-families.js';
+import { diskMetrics } from './disk-metrics.js';
 
 const STATES = ['alive', 'suspected', 'dead'] as const;
 
@@ -36,6 +37,7 @@ export function nodeMetrics(stats: NodeStats, bounds: readonly number[] = LATENC
       sample(stats.cacheHits, { result: 'hit' }),
       sample(stats.cacheMisses, { result: 'miss' }),
     ]),
+    ...(stats.disk === undefined ? [] : diskMetrics(stats.disk)),
     ...repairMetrics(stats),
     ...peerGauges(stats.peers),
     ...policyGauges(stats.stand),

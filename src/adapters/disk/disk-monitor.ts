@@ -1,0 +1,66 @@
+/** Tracks a node's disk use and the results of its background compactions. */
+import { readdir, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { DiskStats } from '../../core/live/node-stats.js';
+import type { Log } from '../../ports/log.js';
+import type { CompactionListener } from './level-compactor.js';
+
+const PERIOD_MS = 5_000;
+
+export class DiskMonitor implements CompactionListener {
+  #stats: DiskStats = { storeBytes: 0, walBytes: 0, compactions: 0, compactionFailures: 0, reclaimedBytes: 0 };
+  #timer: NodeJS.Timeout | undefined;
+  #isStopped = false;
+
+  /** @param folder - The node's data folder. */
+  constructor(
+    private readonly folder: string,
+    private readonly log: Log,
+  ) {}
+
+  /** The sizes are those of the last periodic measurement, so reading them does no I/O. */
+  get stats(): DiskStats {
+    return this.#stats;
+  }
+
+  /** Measures the folders now, and then periodically until {@link stop}. */
+  async start(): Promise<void> {
+    try {
+      const storeBytes = await folderBytes(join(this.folder, 'store'));
+      const walBytes = await folderBytes(join(this.folder, 'log'));
+      this.#stats = { ...this.#stats, storeBytes, walBytes };
+    } catch (error) {
+      if (!this.#isStopped) this.log.warn({ error }, 'Disk use could not be measured; its metrics are out of date');
+    }
+    if (!this.#isStopped) this.#timer = setTimeout(() => void this.start(), PERIOD_MS).unref();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    clearTimeout(this.#timer);
+  }
+
+  compacted(bytes: number): void {
+    const { compactions, reclaimedBytes } = this.#stats;
+    this.#stats = { ...this.#stats, compactions: compactions + 1, reclaimedBytes: reclaimedBytes + bytes };
+  }
+
+  failed(error: unknown): void {
+    this.#stats = { ...this.#stats, compactionFailures: this.#stats.compactionFailures + 1 };
+    this.log.error({ error }, 'Compaction failed; deleted data still takes up disk space');
+  }
+}
+
+/** Handles one file at a time, to leave the thread pool to the write-ahead log. */
+async function folderBytes(folder: string): Promise<number> {
+  let bytes = 0;
+  for (const name of await readdir(folder)) {
+    try {
+      bytes += (await stat(join(folder, name))).size;
+    } catch (error) {
+      // A compaction may have removed the file since it was listed.
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    }
+  }
+  return bytes;
+}

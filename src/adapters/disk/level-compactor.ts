@@ -1,0 +1,151 @@
+/**
+ * Returns the disk space of deleted and overwritten data in the background. LevelDB compacts only when a level grows,
+ * so deletions alone free nothing. The compactor works on one small key range at a time and pauses in between.
+ */
+import { statfs } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { StoreBatch } from '../../ports/store.js';
+import type { LevelDatabase } from './level-database.js';
+import { BYTE_KEYS, diskBytesOf, estimateGarbage, keyAfter, splitIntoRanges, type ByteRange } from './level-garbage.js';
+
+const MEBIBYTE = 1024 * 1024;
+
+/** LevelDB cannot interrupt a compaction, so the size of a range also bounds the delay of a shutdown. */
+const RANGE_BYTES = 32 * MEBIBYTE;
+/** A range is compacted if at least this much of it, and at least half of it, is garbage. */
+const GARBAGE_BYTES_MIN = 4 * MEBIBYTE;
+/** Live data that one pass reads to find garbage. A large store exceeds this by the minimum per range. */
+const PASS_SAMPLE_BYTES = 32 * MEBIBYTE;
+const RANGE_SAMPLE_BYTES_MIN = 256 * 1024;
+/** Free space that a compaction needs besides the range's live data, for LevelDB's memtable and upper levels. */
+const SPARE_BYTES = 64 * MEBIBYTE;
+const PERIOD_MS = 2_000;
+/** The pause after each range, as a multiple of the time that the range took. */
+const PAUSE_FACTOR = 3;
+/** The time between passes, as a multiple of the time that the last pass spent on ranges where it freed nothing. */
+const REST_FACTOR = { afterDeletions: 30, afterWrites: 200 };
+const HEAVY_DELETIONS = 100;
+const RETRY_MS = 60_000;
+
+export interface CompactionListener {
+  compacted(reclaimedBytes: number): void;
+  failed(error: unknown): void;
+}
+
+export interface CompactionOptions {
+  readonly listener: CompactionListener;
+  /** How often to check whether a pass is due. */
+  readonly periodMs?: number;
+  /** Returns the free space of the store's file system. */
+  readonly freeBytes?: () => Promise<number>;
+}
+
+interface CompactorDeps extends CompactionOptions {
+  readonly database: LevelDatabase;
+  readonly folder: string;
+  /** Deletes keys through the store's write queue. */
+  readonly remove: (keys: readonly Buffer[], done: (error: Error | null) => void) => void;
+}
+
+export class LevelCompactor {
+  readonly #deps: CompactorDeps;
+  readonly #stop = new AbortController();
+  readonly #running: Promise<void>;
+  /** Starts as true, because an earlier process may have left garbage. */
+  #hasChanged = true;
+  #deletions = 0;
+
+  constructor(deps: CompactorDeps) {
+    this.#deps = deps;
+    this.#running = this.#run();
+  }
+
+  /** Records a write to the store. The compactor does no work while the store is unchanged. */
+  changed({ records }: StoreBatch): void {
+    this.#hasChanged = true;
+    for (const { record } of records) if (record === null || record.state?.hasValue === false) this.#deletions += 1;
+  }
+
+  /** Resolves once the compactor no longer uses the database. */
+  stop(): Promise<void> {
+    this.#stop.abort();
+    return this.#running;
+  }
+
+  async #run(): Promise<void> {
+    const { listener, periodMs = PERIOD_MS } = this.#deps;
+    let [endedMs, overheadMs] = [0, 0];
+    while (await this.#pause(periodMs)) {
+      const rest = this.#deletions >= HEAVY_DELETIONS ? REST_FACTOR.afterDeletions : REST_FACTOR.afterWrites;
+      if (!this.#hasChanged || performance.now() < endedMs + rest * overheadMs) continue;
+      this.#hasChanged = false;
+      this.#deletions = 0;
+      try {
+        overheadMs = await this.#pass();
+      } catch (error) {
+        if (this.#stop.signal.aborted) return;
+        listener.failed(error);
+        this.#hasChanged = true;
+        await this.#pause(RETRY_MS);
+      }
+      endedMs = performance.now();
+    }
+  }
+
+  /** Compacts every range that is mostly garbage. Returns the time spent on ranges where nothing was freed. */
+  async #pass(): Promise<number> {
+    const { database } = this.#deps;
+    const ranges = splitIntoRanges(database, RANGE_BYTES);
+    const sampleBytes = Math.max(RANGE_SAMPLE_BYTES_MIN, PASS_SAMPLE_BYTES / ranges.length);
+    let overheadMs = 0;
+    for (const range of ranges) {
+      const startedMs = performance.now();
+      const reclaimed = await this.#reclaim(range, sampleBytes);
+      const tookMs = performance.now() - startedMs;
+      if (reclaimed < GARBAGE_BYTES_MIN / 2) overheadMs += tookMs;
+      if (!(await this.#pause(PAUSE_FACTOR * tookMs))) break;
+    }
+    return overheadMs;
+  }
+
+  /** Compacts the range if that is worthwhile, and returns the number of bytes freed. */
+  async #reclaim(range: ByteRange, sampleBytes: number): Promise<number> {
+    const { database, listener } = this.#deps;
+    if ((await diskBytesOf(database, range)) < GARBAGE_BYTES_MIN) return 0;
+    const { diskBytes, liveBytes } = await estimateGarbage(database, range, sampleBytes);
+    if (diskBytes - liveBytes < Math.max(GARBAGE_BYTES_MIN, liveBytes)) return 0;
+    await this.#requireSpace(liveBytes + SPARE_BYTES);
+    // LevelDB rewrites a table of the deepest level only if newer data overlaps it. Deleting an unused key in each
+    // table creates that overlap.
+    const markers = [range.from, ...range.tableStarts].map(keyAfter);
+    await this.#remove(markers);
+    await database.compactRange(range.from, range.to, BYTE_KEYS);
+    // compactRange reports no errors. LevelDB returns them from the next write.
+    await this.#remove(markers.slice(0, 1));
+    const reclaimed = Math.max(0, diskBytes - (await diskBytesOf(database, range)));
+    listener.compacted(reclaimed);
+    return reclaimed;
+  }
+
+  /** LevelDB rejects all writes after a failed compaction, so none is started that could fill the disk. */
+  async #requireSpace(bytes: number): Promise<void> {
+    const { folder, freeBytes = () => statfs(folder).then(({ bavail, bsize }) => bavail * bsize) } = this.#deps;
+    const free = await freeBytes();
+    if (free >= bytes) return;
+    throw new Error(
+      `Compacting the store in ${folder} needs ${Math.ceil(bytes / MEBIBYTE)} MiB of free disk space, but only ` +
+        `${Math.floor(free / MEBIBYTE)} MiB are free. No data was changed. Free some space; the node tries again in a minute.`,
+    );
+  }
+
+  #remove(keys: readonly Buffer[]): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#deps.remove(keys, (error) => (error === null ? resolve() : reject(error)));
+    });
+  }
+
+  /** Resolves with false as soon as the compactor is stopped. */
+  #pause(ms: number): Promise<boolean> {
+    return sleep(ms, true, { signal: this.#stop.signal, ref: false }).catch(() => false);
+  }
+}
