@@ -123,7 +123,7 @@ export function renderVerdicts(result: CheckResult): string {
     ...violations.slice(0, 1).map(({ key, explanation }) => `${checker}: key ${JSON.stringify(key)}: ${explanation}`),
     ...(undecidedKeys.length > 0
       ? [
-          `${checker}: ${undecidedKeys.length} keys exceeded the search budget, first ${JSON.stringify(undecidedKeys[0])}`,
+          `${checker}: ${undecidedKeys.length} keys exceeded the search budget; the first is ${JSON.stringify(undecidedKeys[0])}`,
         ]
       : []),
   ]);
@@ -133,5 +133,6 @@ export function renderVerdicts(result: CheckResult): string {
 }
 
 function rowOf({ checker, verdict, checkedOperations, violations }: Verdict): string[] {
-  return [checker, verdict, String(checkedOperations), String(violations.length)];
+  const label = verdict === 'valid' && checkedOperations === 0 ? 'unchecked' : verdict;
+  return [checker, label, String(checkedOperations), String(violations.length)];
 }

@@ -67,7 +67,7 @@ test('the verdict is undecided if the linearizability search for a key reaches i
   const load = { seed: 1, clients: 12, operations: 300, versioned: false, gets: 0.3, cas: 0.2 };
   const result = check(atomicHistory(load), { budget: 20 });
   t.is(result.verdict, 'undecided');
-  t.regex(renderVerdicts(result), /exceeded the search budget, first "k0"/);
+  t.regex(renderVerdicts(result), /exceeded the search budget; the first is "k0"/);
 });
 
 test('the receipt checker runs only with the replicas option, and the convergence checker only with the dumps option', (t) => {
@@ -116,6 +116,12 @@ for (const [what, calls, reason] of [
     }
   });
 }
+
+test('the verdict table does not show a checker as valid if it checked no operation', (t) => {
+  const table = renderVerdicts(check([call('a', 0, 1, 'put', { value: 'y' }, {}), bareRead].flat()));
+  t.regex(table, /linearizability +unchecked +0 +0/);
+  t.notRegex(table, / valid +0 /);
+});
 
 test('a chaos run is conclusive only if a fault took effect, a write succeeded and a key was read after healing', (t) => {
   const pause = { title: 'pause n1', fromMs: 0, confirmedMs: 1, toMs: 2, problem: undefined };
