@@ -178,7 +178,7 @@ export class CassandraCluster implements AsyncDisposable {
   #node(id: string): CassandraNode {
     const node = this.plan.nodes.find((one) => one.id === id);
     if (node !== undefined) return node;
-    throw invalidArgument(`There is no node ${id}, only ${this.plan.nodes.map((one) => one.id).join(', ')}.`);
+    throw invalidArgument(`There is no node ${id}. The nodes are ${this.plan.nodes.map((one) => one.id).join(', ')}.`);
   }
 
   #child(id: string): ChildHandle {

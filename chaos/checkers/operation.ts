@@ -32,18 +32,20 @@ export function pairOperations(events: readonly HistoryEvent[]): Operation[] {
     const index = open.get(event.process);
     const started = index === undefined ? undefined : starts[index];
     if (event.type === 'invoke') {
-      if (started !== undefined) throw badEvent(line, event, 'this process has an operation open already');
+      if (started !== undefined)
+        throw badEvent(line, event, 'this process invoked an operation before its previous one completed');
       open.set(event.process, starts.length);
       operations.push(join(starts.length, event, rank, undefined, Infinity));
       starts.push({ invoke: event, rank });
       return;
     }
-    if (started === undefined || index === undefined) throw badEvent(line, event, 'this process has no operation open');
+    if (started === undefined || index === undefined)
+      throw badEvent(line, event, 'this process completed an operation that it never invoked');
     if (started.invoke.key !== event.key || started.invoke.kind !== event.kind) {
       throw badEvent(
         line,
         event,
-        `the open operation is a ${started.invoke.kind} of ${JSON.stringify(started.invoke.key)}`,
+        `this completion does not match the invoked operation, which is a ${started.invoke.kind} of ${JSON.stringify(started.invoke.key)}`,
       );
     }
     open.delete(event.process);

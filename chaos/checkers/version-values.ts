@@ -12,7 +12,7 @@ export function checkVersionValues(operations: readonly Operation[]): Verdict {
         (first, one) => writtenValue(first) === writtenValue(one),
         `version ${version} has two values`,
       ),
-      ...unlikeFirst(named.filter(isMutation), mayShare, `version ${version} was made by two mutations`),
+      ...unlikeFirst(named.filter(isMutation), mayShare, `version ${version} was created by two different writes`),
     ]);
     return { checked: answered.length, violations };
   });

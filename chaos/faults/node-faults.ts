@@ -202,5 +202,5 @@ export function nodeAmong<Node extends { readonly id: string }>(nodes: readonly 
   const node = nodes.find((one) => one.id === id);
   if (node !== undefined) return node;
   const known = nodes.map((one) => one.id).join(', ');
-  throw invalidArgument(`There is no node ${JSON.stringify(id)}, only ${known}.`);
+  throw invalidArgument(`There is no node ${JSON.stringify(id)}. The nodes are ${known}.`);
 }

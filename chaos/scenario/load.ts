@@ -28,7 +28,7 @@ export async function findScenario(nameOrPath: string): Promise<Required<Scenari
   if (found !== undefined) return found;
   const known = shipped.map(({ name }) => name).join(', ');
   throw invalidArgument(
-    `There is no scenario ${JSON.stringify(nameOrPath)}, only ${known}; or name a file of your own.`,
+    `There is no scenario ${JSON.stringify(nameOrPath)}. Give the path of a scenario file, or one of: ${known}.`,
   );
 }
 

@@ -49,11 +49,11 @@ export function outcomeOf(call: CallSummary, failure: FulcrumError): FulcrumErro
   if (failure.code === 'OUTCOME_UNKNOWN') return reportedUnknown(call, failure);
   if (!call.mutates || call.unresolved === 0) return asDefinite(failure);
   const last = causeOnly(failure.message);
-  const why = failure.definite ? `an attempt was left unanswered, and the last one failed (${last})` : last;
+  const why = failure.definite ? `one attempt got no reply, and the last attempt failed (${last})` : last;
   const message =
     `the outcome of the ${call.title} is unknown: ${why}. It may have been applied, or may still be; ` +
     (call.isNamed
-      ? 'send it again under the same opId, it takes effect once'
+      ? 'send it again with the same opId, which applies it at most once'
       : 'call client.resolve(key, error.operation) before you decide to send it again');
   return new FulcrumError(
     { code: 'OUTCOME_UNKNOWN', message, definite: false, missing: failure.missing, retryable: call.isNamed },
@@ -140,7 +140,7 @@ export function outOfTime(call: CallSummary): FulcrumError {
 
 export function queueIsFull(call: CallSummary, waiting: number): FulcrumError {
   const message =
-    `the ${call.title} was not sent: ${waiting} calls of this client are waiting already. ` +
+    `the ${call.title} was not sent: ${waiting} calls are already queued in this client. ` +
     'Wait for some of them, or raise maxWaiting';
   return retryableRefusal('OVERLOADED', message);
 }
@@ -210,7 +210,7 @@ export function throttledHere(call: CallSummary, reason: unknown): FulcrumError 
 
 export function aboveBurst(call: CallSummary, cost: number, burst: number): FulcrumError {
   const message =
-    `the ${call.title} was not sent: it costs ${cost} tokens, and the throttle of this client never holds more than ` +
-    `${burst}. Raise its burst, or send less at once`;
+    `the ${call.title} was not sent: it costs ${cost} tokens, but the burst size of this client's throttle is ` +
+    `${burst}. Raise the burst size, or send a smaller request`;
   return invalidArgument(message);
 }

@@ -47,7 +47,7 @@ export function isReserved(key: string): boolean {
 /** Returns an error message if the idempotency key is invalid. */
 export function idempotencyKeyProblem(name: string): string | undefined {
   if (name.length === 0 || name.length > OPERATION_NAME_LENGTH_MAX) {
-    return `an operation id is 1 to ${OPERATION_NAME_LENGTH_MAX} characters; this one is ${name.length}`;
+    return `an operation id must have 1 to ${OPERATION_NAME_LENGTH_MAX} characters; this one has ${name.length}`;
   }
   return name.isWellFormed()
     ? undefined

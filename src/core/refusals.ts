@@ -154,7 +154,7 @@ export interface Found {
 
 export function conditionFailed(found: Found): ErrorReply {
   const message = found.existed
-    ? "the key's version differs from the expected one. Nothing was changed; read it and decide again"
+    ? "the key's version differs from the expected one. Nothing was changed; read the key again to get its current version"
     : 'the key has no value. Nothing was changed';
   return { ...found, kind: 'error', error: { code: 'CONDITION_FAILED', message, definite: true, retryable: false } };
 }
@@ -162,7 +162,7 @@ export function conditionFailed(found: Found): ErrorReply {
 /** Describes the skew between two clocks. It names both hosts, since either clock may be the wrong one. */
 export function skewed(who: string, { replica, ahead }: Skew): string {
   return (
-    `the clock of ${who} is ${(ahead / 1e6).toFixed(1)} s ahead of that of ${replica} ` +
+    `the clock of ${who} is ${(ahead / 1e6).toFixed(1)} s ahead of the clock of ${replica} ` +
     `(maximum skew: ${CLOCK_BOUND_MS / 1_000} s)`
   );
 }

@@ -13,7 +13,7 @@ interface Call {
 }
 
 export const NO_LONGER_USER =
-  'This user may not use the cluster any more: it was removed, or has another token. What was unanswered may have been done.';
+  'This user may not use the cluster any more: the user was removed, or its token was rotated. Requests in flight may have been applied.';
 
 const BEARER = /^bearer +/i;
 

@@ -68,7 +68,9 @@ export const WIRE_VERSION_HEADER = 'fulcrum-wire-version';
 export function agreedWireVersion({ metadata }: Pick<FrameCall, 'metadata'>, own: number): number {
   const theirs = Number(metadata.get(WIRE_VERSION_HEADER)[0] ?? WIRE_VERSION_MIN);
   if (Number.isInteger(theirs) && theirs >= WIRE_VERSION_MIN) return Math.min(theirs, own);
-  throw new CodecError(`the caller speaks wire version ${theirs} at most, this node ${WIRE_VERSION_MIN} at least`);
+  throw new CodecError(
+    `the caller supports wire versions up to ${theirs}, but this node requires at least ${WIRE_VERSION_MIN}. Upgrade the caller`,
+  );
 }
 
 /**

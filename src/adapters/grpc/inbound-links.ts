@@ -80,7 +80,10 @@ export class InboundLinks {
     const problem = this.#receiver === undefined ? undefined : this.#problemWith(hello);
     const isTaken = problem === undefined && this.#receiver?.met(hello) === true;
     if (!isTaken || this.#receiver === undefined) {
-      this.#refuse(call, problem ?? { code: 'UNAVAILABLE', reason: 'this node is not serving links now' });
+      this.#refuse(
+        call,
+        problem ?? { code: 'UNAVAILABLE', reason: 'this node is not accepting this peer connection at the moment' },
+      );
       return undefined;
     }
     const link = this.#join(hello, this.#receiver);
@@ -108,7 +111,8 @@ export class InboundLinks {
     const from = hello.process.node;
     if (hello.cluster !== cluster)
       return `node ${process.node} belongs to cluster ${cluster}, but the caller belongs to ${hello.cluster}`;
-    if (hello.to !== process.node) return `this is node ${process.node}, the caller wants ${hello.to}`;
+    if (hello.to !== process.node)
+      return `this is node ${process.node}, but the caller expected node ${hello.to} at this address`;
     if (!isPeer(from) && sameMembership({ ...members, nodes: [...members.nodes, from] }, hello.members))
       return `node ${from} is not a member of cluster ${cluster} yet: add it with \`fulcrum add\` or \`fulcrum node --join\``;
     // Member lists must match only if both nodes have the same membership version (epoch). Otherwise the outdated node
@@ -159,7 +163,7 @@ class InboundLink {
 
   attach(call: ServerStream, bulk: boolean): void {
     if ((bulk ? this.#bulk : this.#small) !== undefined)
-      throw new CodecError('this stream of the peer connection is open already');
+      throw new CodecError('the peer opened a duplicate stream on one connection');
     if (bulk) this.#bulk = call;
     else this.#small = call;
   }

@@ -50,7 +50,7 @@ export class MessageReader {
     if (all[at] !== 0) throw new CodecError('compressed messages are not supported');
     const length = all.readUInt32BE(at + 1);
     if (length > this.maxBytes)
-      throw new OversizedMessage(`a message of ${length} bytes is larger than max, ${this.maxBytes}`);
+      throw new OversizedMessage(`a message of ${length} bytes is larger than the maximum of ${this.maxBytes} bytes`);
     this.#needed += length;
     return all.length - at >= this.#needed;
   }

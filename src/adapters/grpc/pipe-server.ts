@@ -130,7 +130,7 @@ class ServedPipe {
 
   attach(call: ServerStream, bulk: boolean): void {
     if ((bulk ? this.#bulk : this.#small) !== undefined)
-      throw new CodecError('this stream of the client connection is open already');
+      throw new CodecError('the client opened a duplicate stream on one connection');
     const queue = new ReplyQueue(call, this.#options, () => {
       if (this.#held.length > 0 || this.#isPaused) this.#waitForTurn();
     });

@@ -115,7 +115,7 @@ const PROBLEMS: readonly (readonly [RegExp, string])[] = [
   ],
   [
     /wrong version number|packet length too long/,
-    'this side speaks TLS and the other one does not: the cluster runs without it, or this is not its gRPC port',
+    'the server did not answer with TLS: the cluster runs without TLS, or this is not its gRPC port',
   ],
   [/alert (bad |unsupported |unknown )?(certificate|ca\b)/, 'the node rejected the client certificate (tls.cert)'],
   [

@@ -105,5 +105,5 @@ function parse(lines: readonly string[], file: string): HistoryEvent[] {
   const isLog = lines.some((line) => /^INFO\s+jepsen/.test(line));
   const events = isLog ? parseJepsenRegisterLog(lines) : parseHistory(lines);
   if (events.length > 0) return events;
-  throw invalidArgument(`${file} contains no operations`);
+  throw invalidArgument(`${file === '-' ? 'Standard input' : file} contains no operations`);
 }

@@ -73,7 +73,7 @@ async function givenValue(text: string | undefined, { file, jsonValue }: PutOpti
 async function bytesOf(file: string | undefined): Promise<Buffer> {
   if (file !== undefined && file !== '-') return readAll(createReadStream(file), file);
   if (process.stdin.isTTY && file === undefined) {
-    throw invalidArgument('There is no value: give one after the key, or --file, or pipe it in.');
+    throw invalidArgument('There is no value to store. Give it after the key, with --file, or on standard input.');
   }
   return readAll(process.stdin, 'standard input');
 }

@@ -10,7 +10,8 @@ export function receiptLine(receipt: Receipt): string {
   if (missing.length > 0) parts.push(`without ${missing.join(', ')}`);
   if (receipt.degraded) parts.push('degraded');
   if (receipt.superseded) parts.push('superseded by a newer write');
-  if (receipt.afterLatencyWrite) parts.push('after a write at ONE: linearizable again once written at QUORUM');
+  if (receipt.afterLatencyWrite)
+    parts.push('after a write at ONE: this key is linearizable again once it is written at QUORUM');
   parts.push(`${serverMs.toFixed(1)} ms`);
   return parts.join(' · ');
 }

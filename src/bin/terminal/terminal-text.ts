@@ -18,7 +18,7 @@ interface Shown {
 export function shownValue(content: string | Uint8Array): Shown {
   const text = typeof content === 'string' ? content : decoded(content);
   if (text === undefined || /[^\P{Cc}\t\n\r]/u.test(text)) {
-    const note = `${Buffer.byteLength(content)} bytes that are not plain text: get them with > FILE, or with --json`;
+    const note = `${Buffer.byteLength(content)} bytes that are not plain text: redirect the output to a file, or use --json`;
     return { text: '', note };
   }
   if (text.length <= CHARACTERS_MAX) return { text: text.endsWith('\n') ? text : `${text}\n`, note: undefined };

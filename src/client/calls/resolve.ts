@@ -138,7 +138,7 @@ export async function resolve(key: string, sought: WriteRef, parts: ResolveDeps)
 async function resolveOnAllReplicas(key: string, sought: WriteRef, parts: ResolveDeps): Promise<Resolution> {
   const reason =
     'a majority does not have the write, but a replica that did not answer may have applied it or may still apply it. ' +
-    'That copy is overwritten when the replica returns. Call resolve again then';
+    'Call resolve again when that replica is reachable';
   const last = await parts.look(sought, 'ALL').catch((error: unknown) => {
     if (error instanceof FulcrumError && error.code !== 'ABORTED') return undefined;
     throw error;

@@ -75,7 +75,7 @@ export class LoadScore implements Scored {
   }
 
   #ended(): void {
-    if (this.#inFlight === 0) throw new Error('a request ended that was never started, or ended before');
+    if (this.#inFlight === 0) throw new Error('a request was reported as finished, but none is in flight');
     this.#inFlight -= 1;
   }
 

@@ -70,7 +70,7 @@ const CLIENT_LIMIT: Schema = {
       type: 'number',
       minimum: 0,
       default: 0,
-      description: 'the extra cost per byte of key and value, in requests, at least 0',
+      description: 'the number of extra requests that each byte of key and value counts as (0 or more)',
     },
   },
 };
@@ -146,7 +146,7 @@ export const CLUSTER_SCHEMA: Schema = {
     insecure: {
       type: 'boolean',
       default: false,
-      description: 'true to let nodes be reached from other machines without TLS and without users, else false',
+      description: 'true to accept connections from other machines without TLS or authentication, otherwise false',
     },
     counterfactuals: {
       type: 'number',

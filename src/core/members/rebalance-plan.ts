@@ -121,7 +121,7 @@ function goalOf({ nodes, replicas }: Membership, change: LayoutChange): Membersh
     case 'replicas':
       if (change.replicas > REPLICAS_MAX) return `a key has at most ${REPLICAS_MAX} replicas`;
       if (change.replicas <= nodes.length) return { nodes, replicas: change.replicas };
-      return `${change.replicas} replicas of each key need as many nodes, and there are ${nodes.length}: add one first`;
+      return `${change.replicas} replicas of each key need as many nodes, but the cluster has ${nodes.length}: add a node first`;
   }
 }
 

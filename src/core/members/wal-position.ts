@@ -16,7 +16,7 @@ export interface ReportedWalPosition extends WalPosition {
 
 /** Compares the WAL found at startup with the position that `peer` last saw. Returns a message if data was lost. */
 export function dataLossEvidence(found: WalPosition, peer: string, heard: WalPosition): string | undefined {
-  if (found.log !== heard.log) return `node ${peer} last saw it with a different disk`;
+  if (found.log !== heard.log) return `node ${peer} last saw this node with a different disk`;
   if (found.position >= heard.position) return undefined;
-  return `its log ended at entry ${found.position} when it started, and node ${peer} had seen entry ${heard.position}`;
+  return `this node's write-ahead log ended at entry ${found.position} at startup, but node ${peer} had seen entry ${heard.position}`;
 }

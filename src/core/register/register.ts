@@ -126,7 +126,7 @@ export function accept(
   if (record.state !== null && sameBallot(ballot, record.accepted)) {
     return sameState(record.state, state)
       ? { kind: 'unchanged' }
-      : { kind: 'alarm', reason: 'two different states have the same ballot' };
+      : { kind: 'alarm', reason: 'protocol violation: two different states of one key have the same ballot' };
   }
   const refusal = refuseBallot(record, ballot, context, precedent);
   if (refusal !== null) return refusal;

@@ -83,7 +83,7 @@ export class MerkleComparison {
   onDigests(theirs: Uint32Array): MerkleStep {
     const asked = this.#asked;
     this.#asked = undefined;
-    if (asked === undefined) return { do: 'fail', reason: 'received digests that were not requested' };
+    if (asked === undefined) return { do: 'fail', reason: 'the peer sent Merkle tree digests that were not requested' };
     const ours = this.#forest.answer(asked);
     if (ours?.length !== theirs.length)
       return { do: 'fail', reason: `received ${theirs.length} digest words, expected ${ours?.length ?? 0}` };

@@ -38,7 +38,7 @@ export function encodeCursor({ level, fingerprint, reverse, position }: Cursor):
 export function openCursor(bytes: Uint8Array | undefined): Sealed | string {
   if (bytes === undefined || bytes.length === 0) return NOT_OURS;
   if (bytes[0]! > VERSION) {
-    return `was made by a later version of the SDK (its version is ${bytes[0]}, this one reads up to ${VERSION}): update this one, or begin without a cursor`;
+    return `was made by a later version of the SDK (cursor version ${bytes[0]}, supported up to ${VERSION}): upgrade this SDK, or start without a cursor`;
   }
   const parts = splitMac(bytes);
   return bytes[0] !== VERSION || parts === undefined || parts.encoded.length <= HEAD_BYTES ? NOT_OURS : parts;

@@ -46,7 +46,7 @@ export async function postUnder(client: Writing, prefix: string, exchange: Gatew
     return { ...answer, headers: { ...answer.headers, location: locationOf(key) } };
   } catch (error) {
     if (!(error instanceof FulcrumError) || error.code !== 'CONDITION_FAILED') throw error;
-    const detail = `${JSON.stringify(key)} already exists. This Idempotency-Key was used more than 24 hours ago.`;
+    const detail = `${JSON.stringify(key)} already exists: a request with the same Idempotency-Key created it more than 24 hours ago. Nothing was changed. Use a new Idempotency-Key.`;
     return problem(409, detail, { code: error.code, definite: error.definite }, { location: locationOf(key) });
   }
 }

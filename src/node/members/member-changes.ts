@@ -87,7 +87,8 @@ export class MemberChanges {
     const alive = lost.filter((node) => links.isUp(node) && links.isVoter(node));
     if (alive.length > 0) return `cannot declare a live voter lost: ${alive.join(', ')}`;
     const missing = others.filter((node) => !links.isUp(node) || !links.isVoter(node));
-    if (missing.length > 0) return `no vote from ${missing.join(', ')}: wait for recovery, or accept that loss too`;
+    if (missing.length > 0)
+      return `these nodes are unreachable or not voting: ${missing.join(', ')}. Wait for them to recover, or declare them lost too`;
     if (!members.votes && members.standing.phase !== 'in doubt') return members.standing.reason;
     if (!members.votes && others.length > 0)
       return `${self.node} may have lost data itself: send the request to a voting node`;

@@ -155,7 +155,10 @@ export class MemberLifecycle {
       hasLearnt ? withVoter(seats, seat) : withLearner(seats, seat);
     this.#deps.register.change(this.seats, step, (seats) => {
       if (seats === undefined)
-        return done({ kind: 'declined', reason: 'the membership configuration cannot be changed at the moment' });
+        return done({
+          kind: 'declined',
+          reason: 'the membership change conflicts with the current configuration, or no majority confirmed it',
+        });
       this.adopt(seats, () => done({ kind: 'seats', seats: this.seats, votes: this.votes, doubt: '' }));
     });
   }

@@ -100,7 +100,10 @@ export class MembershipHandler {
         return done(mover.answer(request.epoch));
       case 'ahead':
         if (request.epoch !== members.seats.epoch)
-          return done({ kind: 'declined', reason: `this node is at membership epoch ${members.seats.epoch}` });
+          return done({
+            kind: 'declined',
+            reason: `the request is for membership epoch ${request.epoch}, but this node is at epoch ${members.seats.epoch}`,
+          });
         return done({ kind: 'ahead', ...trees.ahead(request.after), floor: tools.replica.floor });
       case 'record':
         if (!request.settled) return tools.replica.durable(request.key, replyWithRecord(done));

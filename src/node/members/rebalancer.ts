@@ -80,7 +80,7 @@ export class Rebalancer {
   answer(epoch: number): RepairReply {
     if (epoch === this.#deps.members.seats.epoch && epoch === this.#epoch)
       return { kind: 'moved', permille: this.#permille };
-    return { kind: 'declined', reason: 'this node is at a different membership epoch' };
+    return { kind: 'declined', reason: `this node is not running the rebalance step of membership epoch ${epoch}` };
   }
 
   /** This node's progress in the current rebalance step, 0 to 1. */

@@ -144,7 +144,10 @@ export class PolicyManager {
    */
   barrier(epoch: number): RepairReply {
     if (epoch !== this.#state.epoch)
-      return { kind: 'declined', reason: `this node is at policy epoch ${this.#state.epoch}` };
+      return {
+        kind: 'declined',
+        reason: `the request is for policy epoch ${epoch}, but this node is at epoch ${this.#state.epoch}`,
+      };
     if (this.#barrier?.epoch !== epoch) this.#beginBarrier(epoch);
     const barrier = this.#barrier!;
     return { kind: 'barrier', done: barrier.done, permille: this.#permille(barrier), keys: barrier.keys };

@@ -127,7 +127,7 @@ test('a link with the wrong cluster, target or member is rejected, and both side
     () => said(stranger.logged, 'belongs to cluster linked, but the caller belongs to other'),
     'the stranger knows why',
   );
-  await until(() => said(misled.logged, 'this is node b, the caller wants c'), 'the misled one knows why');
+  await until(() => said(misled.logged, 'this is node b, but the caller expected node c'), 'the misled one knows why');
   await until(() => said(unknown.logged, 'node z is not one of the other nodes'), 'the unknown one knows why');
   t.true(said(b.logged, 'Refused a link'));
   for (const refused of [stranger, misled, unknown, newcomer]) {
@@ -141,7 +141,10 @@ test('a node that is still starting rejects peer connections only temporarily', 
   const [a, b] = [node('a'), node('b')];
   await b.listen();
   await a.start({ b: b.server.address });
-  await until(() => a.logged.lines.some((line) => line.includes('not serving links now')), 'it has said so');
+  await until(
+    () => a.logged.lines.some((line) => line.includes('not accepting this peer connection')),
+    'it has said so',
+  );
   t.is(a.links.refusals.size, 0);
   b.links.start(b);
   b.dial({ a: NOWHERE });

@@ -74,7 +74,7 @@ for (const [what, sides, expected] of [
     () => [shownBy(ours, LOOPBACK), checkedTls(ours.issue('a client', LOOPBACK, true))],
     /is not for servers/,
   ],
-  ['without TLS', () => [shownBy(ours, LOOPBACK), undefined], /this side speaks TLS and the other one does not/],
+  ['without TLS', () => [shownBy(ours, LOOPBACK), undefined], /the server did not answer with TLS/],
 ] as const) {
   test(`a peer ${what} is rejected with one logged warning`, async (t) => {
     const [dialling, dialled] = sides();

@@ -82,7 +82,8 @@ test('a client gets the highest common wire version, or the minimum if it announ
   }
   t.like(await ending(open(String(OLD - 1))), {
     code: status.INVALID_ARGUMENT,
-    details: 'Malformed frame: the caller speaks wire version 7 at most, this node 8 at least. The stream is closed.',
+    details:
+      'Malformed frame: the caller supports wire versions up to 7, but this node requires at least 8. Upgrade the caller. The stream is closed.',
   });
   raw.close();
   await server.stop();

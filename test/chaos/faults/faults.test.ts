@@ -48,9 +48,12 @@ test.serial('after a disk loss, the node restarts empty and its peers detect the
   await comesAndGoes(t, cluster, loseDisk(cluster, 'n3'));
   const log = join(cluster.nodes[2]!.folder, 'node.log');
   t.true(
-    await waitUntil(async () => (await readFile(log, 'utf8')).includes('last saw it with a different disk'), WAIT_MS),
+    await waitUntil(
+      async () => (await readFile(log, 'utf8')).includes('last saw this node with a different disk'),
+      WAIT_MS,
+    ),
   );
-  await t.throwsAsync(loseDisk(cluster, 'n9').inject(), { message: /no node "n9", only n1, n2, n3/ });
+  await t.throwsAsync(loseDisk(cluster, 'n9').inject(), { message: /no node "n9"\. The nodes are n1, n2, n3/ });
 });
 
 test.serial('a partition can be injected and healed', async (t) => {

@@ -236,10 +236,7 @@ test('a write in flight when all nodes are killed has an unknown outcome', async
   for (const node of cluster.nodes) cluster.pipeTo(node).lose('killed');
   await clock.pass(5_000);
   t.false((await put).definite);
-  t.regex(
-    (await put).message,
-    /unknown: an attempt was left unanswered, and the last one failed \(no node is available/,
-  );
+  t.regex((await put).message, /unknown: one attempt got no reply, and the last attempt failed \(no node is available/);
 });
 
 test('an unknown outcome that a node reports is passed on as it is', async (t) => {

@@ -74,5 +74,8 @@ test('a different WAL id or a lower position indicates data loss', (t) => {
   t.is(dataLossEvidence({ log: N3.log, position: 7 }, 'n1', heard), undefined);
   t.is(dataLossEvidence({ log: N3.log, position: 9 }, 'n1', heard), undefined);
   t.regex(dataLossEvidence({ log: N3.log, position: 6 }, 'n1', heard)!, /ended at entry 6 .* node n1 had seen entry 7/);
-  t.regex(dataLossEvidence({ log: N2.log, position: 9 }, 'n1', heard)!, /node n1 last saw it with a different disk/);
+  t.regex(
+    dataLossEvidence({ log: N2.log, position: 9 }, 'n1', heard)!,
+    /node n1 last saw this node with a different disk/,
+  );
 });

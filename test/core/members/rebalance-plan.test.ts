@@ -98,7 +98,7 @@ test('the replication factor of a one-node cluster grows with each join, up to t
 
 test('an impossible membership change returns the reason', (t) => {
   const three = layoutOf(['n1', 'n2', 'n3']);
-  t.regex(withChange(three, { kind: 'replicas', replicas: 4 }) as string, /need as many nodes, and there are 3/);
+  t.regex(withChange(three, { kind: 'replicas', replicas: 4 }) as string, /need as many nodes, but the cluster has 3/);
   const thirty = layoutOf(Array.from({ length: 30 }, (_, index) => `n${index + 1}`));
   t.regex(withChange(thirty, { kind: 'replicas', replicas: 10 }) as string, /at most 9 replicas/);
   t.regex(withChange(thirty, add('n31')) as string, /at most 30 nodes/);

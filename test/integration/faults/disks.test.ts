@@ -77,7 +77,7 @@ test.serial('a node with a wiped disk recovers all data from its peers before vo
   await rm(folder, { recursive: true });
   await cluster.restart('n3');
   await assertRecovered(t, started);
-  t.regex(await readNodeLog(folder), /"doubt":"node n[12] last saw it with a different disk"/);
+  t.regex(await readNodeLog(folder), /"doubt":"node n[12] last saw this node with a different disk"/);
 });
 
 test.serial('a node restored from a stale disk copy recovers missing writes before voting', async (t) => {
@@ -89,7 +89,7 @@ test.serial('a node restored from a stale disk copy recovers missing writes befo
   await client.put('key/7', 7, { level: 'ALL' });
   await copy.heal();
   await assertRecovered(t, started, { later: 'than the copy' });
-  t.regex(await readNodeLog(folder), /its log ended at entry \d+ when it started, and node n[12] had seen entry \d+/);
+  t.regex(await readNodeLog(folder), /log ended at entry \d+ at startup, but node n[12] had seen entry \d+/);
 });
 
 test.serial('a node moves a corrupt store aside and recovers from its peers', async (t) => {

@@ -30,9 +30,9 @@ test('the results of add, remove and replace survive a cluster restart', async (
 
   const tooMany = await fulcrum('replicas', '5');
   t.is(tooMany.code, 2);
-  t.regex(tooMany.err, /5 replicas of each key need as many nodes, and there are 3: add one first/);
+  t.regex(tooMany.err, /5 replicas of each key need as many nodes, but the cluster has 3: add a node first/);
 
-  t.regex((await done('remove', 'n9')).out, /There is no n9 in the cluster/);
+  t.regex((await done('remove', 'n9')).out, /Node n9 is not a member of the cluster/);
 
   await done('kill', 'n3');
   t.regex((await done('replace', 'n3')).out, /n3 recovered its data from the other replicas/);

@@ -49,7 +49,10 @@ test('with two of three disks wiped, keys are unavailable until the loss is acce
     keysWithoutCopy: 0,
   });
   t.is((await refusal(client.get('key/7', { timeoutMs: 1_000 }))).code, 'UNAVAILABLE', 'a dry run changes nothing');
-  t.regex((await members('--accept-loss', 'n2')).err, /no vote from n3: wait for recovery, or accept that loss too/);
+  t.regex(
+    (await members('--accept-loss', 'n2')).err,
+    /these nodes are unreachable or not voting: n3. Wait for them to recover, or declare them lost too/,
+  );
 
   const accepted = await members('--accept-loss', LOST.join());
   t.is(accepted.code, 0, accepted.err);

@@ -64,12 +64,12 @@ test('a new WAL ID is persisted with its membership configuration before that ta
   heard.expect(new Map([['n2', NEW_LOG]]));
   t.regex(
     heard.doubt(end('2', 8, NEW_LOG))!,
-    /last saw it with a different disk/,
+    /last saw this node with a different disk/,
     'this process still uses the old configuration',
   );
   const afterCrash = new PeerWalPositions('n1', heard.unwritten()!);
   t.is(afterCrash.doubt(end('2', 8, NEW_LOG)), undefined);
-  t.regex(afterCrash.doubt(end('2', 9))!, /last saw it with a different disk/);
+  t.regex(afterCrash.doubt(end('2', 9))!, /last saw this node with a different disk/);
 });
 
 test('a configuration that names an already known WAL keeps its recorded position', (t) => {

@@ -40,7 +40,7 @@ test('the error names the node whose clock is ahead, even with the third node do
   cluster.network.isolate('n2');
   const error = cluster.error(cluster.put('n3', key, 'fast'));
   t.like(error, { code: 'CLOCK_SKEW', definite: true });
-  t.regex(error.message, /the clock of n3 is 3600\.0 s ahead of that of n1/);
+  t.regex(error.message, /the clock of n3 is 3600\.0 s ahead of the clock of n1/);
 });
 
 test('a last-writer-wins write that misses its level because of a slow clock names that node', (t) => {
@@ -50,5 +50,5 @@ test('a last-writer-wins write that misses its level because of a slow clock nam
   cluster.of('n3').clock.skewMs = -HOUR_MS;
   const error = cluster.error(cluster.put('n1', key, 'v', { level: 'QUORUM' }));
   t.is(error.code, 'LEVEL_NOT_MET');
-  t.regex(error.message, /3600\.0 s ahead of that of n3/);
+  t.regex(error.message, /3600\.0 s ahead of the clock of n3/);
 });

@@ -17,7 +17,7 @@ export const LOSS_SCENARIOS: readonly DirectedScenario[] = [
       run 3s
       members                               => n1 voting, n2 in doubt, n3 in doubt
       r: get x within 500ms via n1          => UNAVAILABLE
-      l: accept-loss n2 via n1              => no vote from n3: wait for recovery, or accept that loss too
+      l: accept-loss n2 via n1              => these nodes are unreachable or not voting: n3. Wait for them to recover, or declare them lost too
       m: accept-loss n2,n3 via n1           => taken on
       s: get x via n1                       => 1 linearizable
       run 3s

@@ -59,7 +59,7 @@ function changePolicyHandler(admin: AdminService) {
       const known = POLICIES.join(', ');
       call.emit(
         'error',
-        refusal('INVALID_ARGUMENT', `policy is one of ${known}, not "${policy}". Nothing was changed.`),
+        refusal('INVALID_ARGUMENT', `policy must be one of ${known}, not "${policy}". Nothing was changed.`),
       );
       return;
     }
@@ -75,7 +75,7 @@ function conflictsHandler(admin: AdminService) {
   return ({ request }: ServerUnaryCall<ConflictsRequest, object>, answer: sendUnaryData<object>): void => {
     const limit = request.limit === 0 ? CONFLICTS_DEFAULT : request.limit;
     if (limit > CONFLICTS_MAX) {
-      answer(refusal('INVALID_ARGUMENT', `limit is at most ${CONFLICTS_MAX}, not ${limit}`));
+      answer(refusal('INVALID_ARGUMENT', `limit must be at most ${CONFLICTS_MAX}, not ${limit}`));
       return;
     }
     admin.conflicts(request.after, limit, (error, conflicts, next) => {

@@ -29,8 +29,8 @@ export function chaosHandlers(chaos: NodeChaos | undefined): Record<string, Unty
   return {
     State: handler(() => undefined),
     SetClock: handler((node, { offsetMs, driftPpm }) => {
-      if (!isWithin(offsetMs, OFFSET_MS_MAX)) return `offset_ms is at most ${OFFSET_MS_MAX}, positive or negative`;
-      if (!isWithin(driftPpm, DRIFT_PPM_MAX)) return `drift_ppm is at most ${DRIFT_PPM_MAX}, positive or negative`;
+      if (!isWithin(offsetMs, OFFSET_MS_MAX)) return `offset_ms must be at most ${OFFSET_MS_MAX}, positive or negative`;
+      if (!isWithin(driftPpm, DRIFT_PPM_MAX)) return `drift_ppm must be at most ${DRIFT_PPM_MAX}, positive or negative`;
       node.setClock({ offsetMs, driftPpm });
       return undefined;
     }),

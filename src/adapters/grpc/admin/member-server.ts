@@ -55,6 +55,6 @@ function changeOf({ action, node, at, replicas, lost }: ChangeRequest): MemberCh
     case 'ACCEPT_LOSS':
       return lost.length > 0 ? { kind: 'accept-loss', lost } : 'ACCEPT_LOSS requires at least one node name';
     default:
-      return 'action is ADD, REMOVE, REPLICAS or ACCEPT_LOSS';
+      return 'action must be ADD, REMOVE, REPLICAS or ACCEPT_LOSS';
   }
 }

@@ -23,7 +23,7 @@ export function userHandlers(service: UserService | undefined): Record<string, U
     if (service === undefined) return answer(none);
     const asked = changeOf(request);
     if (asked === undefined)
-      return answer(refusal('INVALID_ARGUMENT', 'action is ADD, REMOVE, ROTATE or OPEN. Nothing was changed.'));
+      return answer(refusal('INVALID_ARGUMENT', 'action must be ADD, REMOVE, ROTATE or OPEN. Nothing was changed.'));
     service.changeUser(asked, (error, token = '') => {
       if (error === null) answer(null, { token });
       else answer(failure(error));

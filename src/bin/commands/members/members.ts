@@ -53,7 +53,7 @@ export function memberTable({ nodes, replicas, wanted, wireVersion }: Members, {
   const going = wanted === null ? [] : [`rebalancing to ${wanted.nodes.join(', ')}, ${replicasOf(wanted.replicas)}`];
   const highest = Math.max(...nodes.map((node) => node.wireVersion));
   const held =
-    highest === wireVersion ? [] : [`wire version ${wireVersion} is used until every node speaks ${highest}`];
+    highest === wireVersion ? [] : [`wire version ${wireVersion} is used until every node supports version ${highest}`];
   return [
     replicasOf(replicas),
     textTable(['node', 'state', 'keys', 'gRPC', 'release', ''], rows, style),

@@ -25,7 +25,7 @@ async function remove(id: string, options: NodesOptions, output: Output): Promis
   if (before.nodes.every((node) => node.id !== id)) {
     // An interrupted `remove` may have completed without updating the cluster file.
     await recordChange(change, before, options);
-    output.result({ node: id, ...before }, `There is no ${id} in the cluster`, ...memberTable(before, output));
+    output.result({ node: id, ...before }, `Node ${id} is not a member of the cluster`, ...memberTable(before, output));
     return;
   }
   const members = await changeMembers(`remove ${id}`, change, options);

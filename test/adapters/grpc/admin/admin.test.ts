@@ -151,7 +151,7 @@ test('ChangeMembers accepts all four actions and explains invalid requests', asy
     [{ action: 'ADD', node: 'n4' }, /the addresses of n4 must be host:port, not none/],
     [{ action: 'ADD', node: 'n4', at: { ...at, http: 'nowhere' } }, /host:port, not nowhere/],
     [{ action: 'REPLICAS' }, /replication factor must be at least 1/],
-    [{}, /action is ADD, REMOVE, REPLICAS or ACCEPT_LOSS/],
+    [{}, /action must be ADD, REMOVE, REPLICAS or ACCEPT_LOSS/],
     [{ action: 'ACCEPT_LOSS' }, /ACCEPT_LOSS requires at least one node name/],
     [{ action: 'ADD', node: 'eve', at }, /The membership is unchanged: eve may not/],
   ] as const;
