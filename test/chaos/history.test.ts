@@ -69,7 +69,7 @@ test('concatenated histories are ordered by event time', (t) => {
 test('pairing rejects a completion without an invocation, overlapping invocations and mismatched kinds', (t) => {
   const [invoke, end] = get('c1', 1, 2, null) as [HistoryEvent, HistoryEvent];
   t.throws(() => pairOperations([end]), { message: /event 1 .*never invoked/ });
-  t.throws(() => pairOperations([invoke, invoke]), { message: /event 2 .*open already/ });
+  t.throws(() => pairOperations([invoke, invoke]), { message: /event 2 .*before its previous one completed/ });
   t.throws(() => pairOperations([invoke, { ...end, kind: 'put' }]), {
     message: /event 2 .*the invoked operation, which is a get/,
   });

@@ -211,7 +211,7 @@ test('an oversized frame closes its stream without affecting other clients', asy
   call.write(encodeEcho([{ id: 1, key: 'k', value: new Uint8Array(5 * 1024 * 1024) }]));
   const { code, details } = await ending(call);
   t.is(code, status.RESOURCE_EXHAUSTED);
-  t.regex(details, /larger than max/);
+  t.regex(details, /larger than the maximum/);
   await stillServes(t, wire);
   raw.close();
   await wire.server.stop();
@@ -225,7 +225,7 @@ test('opening the same stream of a connection twice is rejected', async (t) => {
   await new Promise((resolve) => first.once('data', resolve));
   const second = raw.stream(PIPE);
   second.write(HELLO_FRAME);
-  t.regex((await ending(second)).details, /open already/);
+  t.regex((await ending(second)).details, /duplicate stream/);
   raw.close();
   await wire.server.stop();
 });

@@ -71,8 +71,8 @@ test('a latency of 0 still gives a positive score', (t) => {
 });
 
 test('ending a request that was not started throws', (t) => {
-  t.throws(() => new LoadScore().abandoned(), { message: /never started/ });
-  t.throws(() => heard(1, 0).answered(1, 0), { message: /never started/ });
+  t.throws(() => new LoadScore().abandoned(), { message: /none is in flight/ });
+  t.throws(() => heard(1, 0).answered(1, 0), { message: /none is in flight/ });
 });
 
 test('the latency estimate stays between the lowest and highest recorded latency', (t) => {
