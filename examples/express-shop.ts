@@ -27,10 +27,10 @@ declare module 'express-session' {
 await using cluster = await startCluster({ nodes: 3 });
 // Equivalent to: npx fulcrum redis
 const command = join(dirname(createRequire(import.meta.url).resolve('fulcrum-kv/package.json')), 'src/bin/fulcrum.mjs');
-const door = spawn(process.execPath, [command, 'redis', '--cluster', cluster.file, '--port', '0', '--json'], {
+const endpoint = spawn(process.execPath, [command, 'redis', '--cluster', cluster.file, '--port', '0', '--json'], {
   stdio: ['ignore', 'pipe', 'inherit'],
 });
-const [said] = (await once(door.stdout, 'data')) as [Buffer];
+const [said] = (await once(endpoint.stdout, 'data')) as [Buffer];
 const { url } = JSON.parse(String(said)) as { readonly url: string };
 console.log(`the shop connects to the Redis endpoint at ${url}`);
 
@@ -79,5 +79,5 @@ console.log(
 
 server.close();
 await redis.close();
-door.kill();
-await once(door, 'exit');
+endpoint.kill();
+await once(endpoint, 'exit');

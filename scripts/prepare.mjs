@@ -1,7 +1,7 @@
 /** Installs dependencies and builds the checkout if needed. Runs before `npm ci`, so it cannot import packages. */
 import { join } from 'node:path';
 import { build, buildIsStale } from './build.mjs';
-import { exclusively } from './exclusively.mjs';
+import { exclusively } from './file-lock.mjs';
 import { install, installIsStale, isNestedInstall } from './install.mjs';
 import { root } from './root.mjs';
 

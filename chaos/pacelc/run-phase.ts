@@ -10,7 +10,7 @@ import type { CheckResult } from '../check.js';
 import type { HistoryEvent } from '../history.js';
 import { labelOf } from '../history-writer.js';
 import { Callers } from '../run/callers.js';
-import { awaitConvergence, readFinals } from '../run/replicas.js';
+import { awaitConvergence, readFinals } from '../run/replica-convergence.js';
 import { judge } from '../run/run-scenario.js';
 import type { SystemUnderTest } from '../system-under-test.js';
 import { keysOf, halfAndHalf } from '../workloads.js';

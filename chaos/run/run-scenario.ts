@@ -14,7 +14,7 @@ import { COUNTER_PREFIX, WORKLOADS } from '../workloads.js';
 import { Callers } from './callers.js';
 import { policiesOn, assertScenarioSupported, startSubject, type Engine, type SubjectOptions } from './engines.js';
 import { measure, type Measured } from './run-metrics.js';
-import { awaitConvergence, readFinals, repair, type Converged } from './replicas.js';
+import { awaitConvergence, readFinals, repair, type Converged } from './replica-convergence.js';
 import { StepPlayer, type Span } from './step-player.js';
 
 export interface RunOptions extends SubjectOptions {

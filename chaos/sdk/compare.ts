@@ -14,7 +14,7 @@ import { Callers, groupOf } from '../run/callers.js';
 import { isAnswered, latencyOf } from '../run/run-metrics.js';
 import { judge, runProblem } from '../run/run-scenario.js';
 import { StepPlayer } from '../run/step-player.js';
-import { SITUATION_SECONDS, situations, type Situation } from './situations.js';
+import { SITUATION_SECONDS, situations, type Situation } from './node-failure-cases.js';
 
 export interface Side {
   readonly situation: string;

@@ -168,7 +168,7 @@ export class Attempt implements PipeRequest {
     readonly carrier: AttemptChannel,
     public request: Request,
     /** The timeout of this attempt, in milliseconds. */
-    public patienceMs: number,
+    public waitLimitMs: number,
     readonly previous: Attempt | null,
   ) {}
 }
@@ -188,7 +188,7 @@ export function hasPendingAttempt(call: Call): boolean {
 export function earliestTimeoutMs(call: Call): number {
   let dueMs = Infinity;
   for (let attempt = call.last; attempt !== null; attempt = attempt.previous) {
-    if (isPending(attempt) && attempt.sentMs > 0) dueMs = Math.min(dueMs, attempt.sentMs + attempt.patienceMs);
+    if (isPending(attempt) && attempt.sentMs > 0) dueMs = Math.min(dueMs, attempt.sentMs + attempt.waitLimitMs);
   }
   return dueMs;
 }

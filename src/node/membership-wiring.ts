@@ -30,8 +30,8 @@ export interface MembershipComponents {
 
 export function wireMembership(parts: MembershipWiringDeps): MembershipComponents {
   const { tools, ring, background, execute } = parts;
-  const { trees, mender, givingWay } = background;
-  const learner = new Learner({ tools, ring, trees, mender, givingWay, epoch: () => members.seats.epoch });
+  const { trees, keyRepair, throttle } = background;
+  const learner = new Learner({ tools, ring, trees, keyRepair, throttle, epoch: () => members.seats.epoch });
   const register = new MembershipRegister(tools, execute, (seats) => members.adopt(seats));
   const members: MemberLifecycle = new MemberLifecycle({
     ...parts,
@@ -53,10 +53,10 @@ export function wireMembership(parts: MembershipWiringDeps): MembershipComponent
     tools,
     ring,
     trees,
-    mender,
+    keyRepair,
     members,
     mover,
-    givingWay,
+    throttle,
     epoch: () => members.seats.epoch,
     others: (request, done) => background.answer(request, done),
   });

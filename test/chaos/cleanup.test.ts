@@ -10,7 +10,7 @@ import { waitUntil } from '../../cluster/processes/wait.js';
 import { ask, startSubject } from './proxy-server/server-under-test.js';
 
 const WAIT_MS = 60_000;
-const program = fileURLToPath(new URL('./holds-a-chaos-cluster.js', import.meta.url));
+const program = fileURLToPath(new URL('./chaos-cluster-process.js', import.meta.url));
 
 async function nothingIsLeft(t: ExecutionContext, which: string, signal: NodeJS.Signals, env = {}): Promise<void> {
   const child = spawn(process.execPath, [program, which], {

@@ -114,7 +114,7 @@ test.serial('a node that cannot start is reported with the end of its log', asyn
 
 for (const signal of ['SIGKILL', 'SIGINT'] as const) {
   test.serial(`when the parent receives ${signal}, its nodes exit and its folder is removed`, async (t) => {
-    const program = fileURLToPath(new URL('./holds-a-cluster.js', import.meta.url));
+    const program = fileURLToPath(new URL('./cluster-process.js', import.meta.url));
     const child = spawn(process.execPath, [program], { stdio: ['ignore', 'pipe', 'inherit'] });
     t.teardown(() => child.kill('SIGKILL'));
     let said = '';

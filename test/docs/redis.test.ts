@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { UNSUPPORTED_GROUPS } from '../../src/edge/redis/commands/unsupported.js';
-import { REDIS_COMMANDS } from '../../src/edge/redis/commands/table.js';
+import { REDIS_COMMANDS } from '../../src/edge/redis/commands/command-table.js';
 import { CHECKOUT } from './code-blocks.js';
 
 test('docs/redis.md lists each Redis command correctly as supported or unsupported', (t) => {

@@ -30,14 +30,16 @@ export function openNodeRedisEndpoint(
     for (let said = ''; !end.signal.aborted;) {
       try {
         // Load the Redis modules lazily, because most nodes have no Redis endpoint.
-        const [{ openRedisEndpoint: openRedisDoor }, { connectInProcess: connectOwn }] = await Promise.all([
+        const [{ openRedisEndpoint }, { connectInProcess }] = await Promise.all([
           import('../redis-endpoint.js'),
           import('./in-process-client.js'),
         ]);
-        const connectAs = (token: string): ReturnType<typeof connectOwn> =>
-          connectOwn({ self, nodes, tls, pipes }, 'redis', token);
+        const connectAs = (token: string): ReturnType<typeof connectInProcess> =>
+          connectInProcess({ self, nodes, tls, pipes }, 'redis', token);
         // Test a read before opening the Redis port, because a node rejects all requests just after it starts.
-        const endpoint = await openRedisDoor({ connectAs, ...where }, (nobody) => nobody?.get(PROBED).then(nothing));
+        const endpoint = await openRedisEndpoint({ connectAs, ...where }, (nobody) =>
+          nobody?.get(PROBED).then(nothing),
+        );
         log.info({ redis }, "The node's Redis endpoint is listening");
         return endpoint;
       } catch (error) {

@@ -15,16 +15,16 @@ const ANSWER_MARGIN_MS = 50;
  * The last attempt gets all of the call's remaining time.
  */
 export function timeoutForAttempt(call: Call, attemptTimeoutMs: number, leftMs: number, largeBytes: number): number {
-  const patienceMs = scaledTimeoutMs(attemptTimeoutMs, 1, isLarge(call) ? largeBytes : 0);
-  return call.tries < RETRY_ATTEMPTS ? patienceMs : Math.max(patienceMs, leftMs);
+  const waitLimitMs = scaledTimeoutMs(attemptTimeoutMs, 1, isLarge(call) ? largeBytes : 0);
+  return call.tries < RETRY_ATTEMPTS ? waitLimitMs : Math.max(waitLimitMs, leftMs);
 }
 
 /** Extends an attempt's timeout if it is sent in a large batch, which the node needs longer to process. */
 export function allowForBurst(attempt: Attempt, attemptTimeoutMs: number, calls: number): void {
-  const patienceMs = Math.min(scaledTimeoutMs(attemptTimeoutMs, calls, 0), attempt.call.deadlineMs - attempt.sentMs);
-  if (patienceMs <= attempt.patienceMs) return;
-  attempt.patienceMs = patienceMs;
-  attempt.request = { ...attempt.request, timeoutMs: timeForNode(patienceMs) };
+  const waitLimitMs = Math.min(scaledTimeoutMs(attemptTimeoutMs, calls, 0), attempt.call.deadlineMs - attempt.sentMs);
+  if (waitLimitMs <= attempt.waitLimitMs) return;
+  attempt.waitLimitMs = waitLimitMs;
+  attempt.request = { ...attempt.request, timeoutMs: timeForNode(waitLimitMs) };
 }
 
 /**
@@ -32,13 +32,13 @@ export function allowForBurst(attempt: Attempt, attemptTimeoutMs: number, calls:
  * read's timeout restarts whenever the node sends a large value, because the reply may be queued behind such values.
  */
 export function isLate(
-  { call, carrier, sentMs, patienceMs }: Attempt,
+  { call, carrier, sentMs, waitLimitMs }: Attempt,
   attemptTimeoutMs: number,
   nowMs: number,
 ): boolean {
   const isLast = call.tries >= RETRY_ATTEMPTS;
   const sinceMs = call.mutates ? sentMs : Math.max(sentMs, carrier.largeMs);
-  return nowMs - sinceMs >= (carrier.isSilent && !isLast ? attemptTimeoutMs : patienceMs);
+  return nowMs - sinceMs >= (carrier.isSilent && !isLast ? attemptTimeoutMs : waitLimitMs);
 }
 
 /** Returns when to check the call's attempts next. Attempts with an extended timeout are checked at each heartbeat. */

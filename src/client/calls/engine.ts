@@ -196,9 +196,9 @@ export class Engine implements AttemptSink, AdmissionHandler {
 
   #send(call: Call, carrier: AttemptChannel, now: number): Attempt {
     const leftMs = call.deadlineMs - now;
-    const patienceMs = timeoutForAttempt(call, this.#attemptTimeoutMs, leftMs, this.#admission.largeBytes);
-    const timeoutMs = timeForNode(Math.min(patienceMs, leftMs));
-    const attempt = new Attempt(call, carrier, call.request(timeoutMs, now, this.#time), patienceMs, call.last);
+    const waitLimitMs = timeoutForAttempt(call, this.#attemptTimeoutMs, leftMs, this.#admission.largeBytes);
+    const timeoutMs = timeForNode(Math.min(waitLimitMs, leftMs));
+    const attempt = new Attempt(call, carrier, call.request(timeoutMs, now, this.#time), waitLimitMs, call.last);
     const leave = carrier.breaker.tryAcquire(now);
     if (!leave.granted) throw new Error(`node ${carrier.name} was chosen although its breaker is open`);
     attempt.lease = leave;
@@ -332,7 +332,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
   /** Releases an attempt of a finished call. An unanswered attempt stays tracked for the node's circuit breaker. */
   #releaseAttempt(attempt: Attempt): void {
     const straggler = isPending(attempt) && attempt.sentMs > 0 ? this.#stragglers.take(attempt) : undefined;
-    if (straggler !== undefined) return this.#deadlines.schedule(straggler, attempt.sentMs + attempt.patienceMs);
+    if (straggler !== undefined) return this.#deadlines.schedule(straggler, attempt.sentMs + attempt.waitLimitMs);
     this.#report(attempt, 'nothing');
     attempt.carrier.forget(attempt);
   }

@@ -248,11 +248,11 @@ export class NodePool implements NodeChannelOwner {
     const known = this.#hello?.nodes.map(({ id }) => id).join(' ');
     if (latest.membersEpoch !== this.#hello?.membersEpoch)
       this.#ring = new Ring({ nodes, replicas: latest.replicas, move: latest.move, lost: latest.lost ?? [] });
-    const isNews = this.#hello !== undefined && (this.#hello.policy !== latest.policy || known !== nodes.join(' '));
+    const hasChanged = this.#hello !== undefined && (this.#hello.policy !== latest.policy || known !== nodes.join(' '));
     this.#hello = latest;
     this.#homes.clear();
     const { events } = this.#deps;
-    if (isNews && events.isHeard) events.emit({ kind: 'cluster', policy: latest.policy, nodes });
+    if (hasChanged && events.isHeard) events.emit({ kind: 'cluster', policy: latest.policy, nodes });
   }
 
   /** Runs after a connection opens or fails: discovers more nodes and updates the pending `connect` call. */

@@ -54,7 +54,7 @@ export class ChangeDeduplicator {
       if (result.receipt.degraded && (isBehind || isNone(change))) return FAILED;
       if (isBehind && !isLast) return EARLY;
       if (isBehind && !result.found) return { kind: 'news', result };
-      return this.#isNews(key, accepted, result.version) ? { kind: 'news', result } : KNOWN;
+      return this.#isNewState(key, accepted, result.version) ? { kind: 'news', result } : KNOWN;
     } catch (error) {
       if (!(error instanceof FulcrumError)) throw error;
       // The user lost read permission after the node reported the change.
@@ -64,7 +64,7 @@ export class ChangeDeduplicator {
     }
   }
 
-  #isNews(key: string, accepted: Ballot, version: string | undefined): boolean {
+  #isNewState(key: string, accepted: Ballot, version: string | undefined): boolean {
     const told = this.#of(key);
     const order = compareBallots(accepted, told?.accepted ?? NO_BALLOT);
     if (order > 0 || told === undefined) this.#keep(key, { accepted, version });

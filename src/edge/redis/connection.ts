@@ -6,7 +6,7 @@ import type { Socket } from 'node:net';
 import type { Receipt } from '../../core/receipt.js';
 import type { CommandCall, Command } from './commands/command.js';
 import { unsupportedCommand } from './commands/unsupported.js';
-import { commandNamed } from './commands/table.js';
+import { commandNamed } from './commands/command-table.js';
 import type { ServerContext } from './server-context.js';
 import { replyFailure, NO_AUTH } from './error-replies.js';
 import { CommandReader, ProtocolError, type ReaderLimits } from './resp/command-reader.js';
@@ -60,7 +60,7 @@ class Pending implements CommandCall {
   constructor(
     readonly words: CommandArgs,
     readonly session: RedisSession,
-    readonly door: ServerContext,
+    readonly endpoint: ServerContext,
     readonly command: Command | undefined,
   ) {}
 
@@ -93,10 +93,10 @@ export class Connection {
   /** Whether a flush is already scheduled for this connection. */
   isDue = false;
 
-  constructor(socket: Socket, session: RedisSession, door: ServerContext, outbox: FlushQueue) {
+  constructor(socket: Socket, session: RedisSession, endpoint: ServerContext, outbox: FlushQueue) {
     this.#socket = socket;
     this.#session = session;
-    this.#context = door;
+    this.#context = endpoint;
     this.#outbox = outbox;
     session.tell = (reply) => this.#push(reply);
     socket.on('data', (chunk: Buffer) => {

@@ -41,7 +41,7 @@ export async function startRedisServer(options: RedisServerOptions): Promise<Red
   const site = new ConnectionManager(options);
   const { server, close } = serverOf(options, (socket, isEncrypted) => site.take(socket, isEncrypted));
   const port = await listen(server, options.port, options.host);
-  site.door.port = port;
+  site.endpoint.port = port;
   return {
     port,
     close: async () => {
@@ -69,7 +69,7 @@ function serverOf(
 }
 
 class ConnectionManager implements FlushQueue {
-  readonly door: ServerContext;
+  readonly endpoint: ServerContext;
   readonly #options: RedisServerOptions;
   readonly #connections = new Map<Connection, Socket>();
   readonly #writer = new ReplyWriter();
@@ -80,7 +80,7 @@ class ConnectionManager implements FlushQueue {
 
   constructor(options: RedisServerOptions) {
     this.#options = options;
-    this.door = new ServerContext(options);
+    this.endpoint = new ServerContext(options);
   }
 
   take(socket: Socket, isEncrypted: boolean): void {
@@ -90,17 +90,17 @@ class ConnectionManager implements FlushQueue {
       socket.end(`-${refusal}\r\n`);
       return;
     }
-    const { door } = this;
+    const { endpoint } = this;
     const address = `${socket.remoteAddress}:${socket.remotePort}`;
-    const session = new RedisSession((this.#lastId += 1), address, door.clock.monotonicMs());
-    session.enter(door.anybody);
-    const connection = new Connection(socket, session, door, this);
-    door.sessions.set(session.id, session);
-    door.connections += 1;
+    const session = new RedisSession((this.#lastId += 1), address, endpoint.clock.monotonicMs());
+    session.enter(endpoint.anybody);
+    const connection = new Connection(socket, session, endpoint, this);
+    endpoint.sessions.set(session.id, session);
+    endpoint.connections += 1;
     this.#connections.set(connection, socket);
     socket.once('close', () => {
       session.enter(undefined);
-      door.sessions.delete(session.id);
+      endpoint.sessions.delete(session.id);
       this.#connections.delete(connection);
       if (this.#connections.size === 0) this.#emptied?.();
     });
@@ -113,7 +113,7 @@ class ConnectionManager implements FlushQueue {
   add(connection: Connection): void {
     if (connection.isDue) return;
     connection.isDue = true;
-    if (this.#due.push(connection) === 1) this.door.clock.defer(() => this.#flush());
+    if (this.#due.push(connection) === 1) this.endpoint.clock.defer(() => this.#flush());
   }
 
   /** Drains all connections, and destroys those still open after the grace period. */
@@ -121,7 +121,7 @@ class ConnectionManager implements FlushQueue {
     if (this.#connections.size === 0) return;
     const emptied = new Promise<void>((resolve) => (this.#emptied = resolve));
     for (const connection of this.#connections.keys()) connection.end();
-    const timer = this.door.clock.setTimer(GRACE_MS, () => {
+    const timer = this.endpoint.clock.setTimer(GRACE_MS, () => {
       for (const socket of this.#connections.values()) socket.destroy();
     });
     await emptied;

@@ -33,7 +33,7 @@ export class ServerContext {
   readonly #users: Pick<UserClients, 'use'>;
   readonly #anonymous: UserEntry | undefined;
   /** Key queues and change feed per SDK client, shared by all connections of the same user. */
-  readonly #shared = new WeakMap<KeyStore, Pick<UserEntry, 'turns' | 'news'>>();
+  readonly #shared = new WeakMap<KeyStore, Pick<UserEntry, 'turns' | 'changeFeed'>>();
 
   constructor({ client, users, clock, random, version }: ServerDeps) {
     this.clock = clock;
@@ -74,7 +74,7 @@ export class ServerContext {
     const { clock, random } = this;
     const shared = this.#shared.get(store) ?? {
       turns: new KeyQueues({ store, clock, random }),
-      news: new KeyChangeFeed(store),
+      changeFeed: new KeyChangeFeed(store),
     };
     this.#shared.set(store, shared);
     return { store, ...shared, user, leave };

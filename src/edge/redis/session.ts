@@ -13,7 +13,7 @@ import type { Transaction } from './transaction.js';
 export interface UserEntry {
   readonly store: KeyStore;
   readonly turns: KeyQueues;
-  readonly news: KeyChangeFeed;
+  readonly changeFeed: KeyChangeFeed;
   /** The user name, or undefined for an anonymous connection. */
   readonly user: string | undefined;
   leave(): void;
@@ -72,11 +72,11 @@ export class RedisSession {
 
   /** Resolves once the change feed is active. */
   get hearing(): Promise<void> {
-    return this.#entered.news.begun;
+    return this.#entered.changeFeed.begun;
   }
 
   subscribe(subscriptions: Subscriptions): void {
-    this.#unsubscribe = this.#entered.news.listen({
+    this.#unsubscribe = this.#entered.changeFeed.listen({
       changed: (changes) => subscriptions.changed(changes),
       missed: () => this.#disconnect('some changes were missed. Subscribe again and reread the keys'),
       failed: ({ message }) => this.#disconnect(message),
@@ -91,7 +91,7 @@ export class RedisSession {
 
   track(tracking: Tracking): void {
     this.untrack();
-    this.#untrack = this.#entered.news.listen({
+    this.#untrack = this.#entered.changeFeed.listen({
       changed: (changes) => tracking.changed(changes),
       missed: () => tracking.missed(),
       failed: ({ message }) => this.#disconnect(message),

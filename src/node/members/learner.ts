@@ -21,8 +21,8 @@ interface LearnerDeps {
   readonly tools: CoordinatorContext;
   readonly ring: Ring;
   readonly trees: MerkleIndex;
-  readonly mender: KeyRepair;
-  readonly givingWay: TransferThrottle;
+  readonly keyRepair: KeyRepair;
+  readonly throttle: TransferThrottle;
   /** Returns the membership epoch. The peer must be in the same epoch. */
   readonly epoch: () => number;
 }
@@ -183,7 +183,7 @@ export class Learner {
    */
   #compare(lesson: SyncTask, done: (whole: boolean) => void, settled?: Set<string>): void {
     const { tools, trees } = this.#deps;
-    const mendOf =
+    const repairOf =
       ({ key }: KeyBallot): RepairAction =>
       (mended) => {
         if (settled?.has(key) === true) return mended(true);
@@ -200,7 +200,7 @@ export class Learner {
       youngFrom: Infinity,
       portions: REQUEST_SIZES,
       atOnce: () => this.#concurrency,
-      mendsOf: ({ push, pull }) => [...(lesson.until === 'latest' ? [] : push), ...pull].map(mendOf),
+      repairsOf: ({ push, pull }) => [...(lesson.until === 'latest' ? [] : push), ...pull].map(repairOf),
       onEnd: done,
     });
     this.#comparison.begin();
@@ -217,10 +217,10 @@ export class Learner {
   }
 
   #handOff(peer: string, key: string, done: (isGiven: boolean) => void): void {
-    const { tools, mender } = this.#deps;
+    const { tools, keyRepair } = this.#deps;
     tools.replica.durable(key, ({ accepted, state }) => {
       if (state === null) return done(true);
-      mender.handOff(peer, key, { ballot: accepted, state }, (isThere) => {
+      keyRepair.handOff(peer, key, { ballot: accepted, state }, (isThere) => {
         if (!isThere) return done(false);
         const late = { ...repairAccept(tools.clock, key, accepted, state), base: NO_BALLOT };
         requestFromReplica(tools, peer, late, (reply) => done(reply !== undefined));
@@ -229,11 +229,11 @@ export class Learner {
   }
 
   #syncKey({ peer, until }: SyncTask, key: string, done: (isTaken: boolean) => void): void {
-    const { tools, mender, givingWay } = this.#deps;
+    const { tools, keyRepair, throttle } = this.#deps;
     // The peer throttles only record fetches. The `agreed` and `given` modes fetch nothing, so throttle them here to
     // protect this node's clients.
-    if (until === 'agreed') return givingWay.run(() => mender.settle(key, undefined, done));
-    if (until === 'given') return givingWay.run(() => this.#handOff(peer, key, done));
+    if (until === 'agreed') return throttle.run(() => keyRepair.settle(key, undefined, done));
+    if (until === 'given') return throttle.run(() => this.#handOff(peer, key, done));
     const settled = until === 'settled';
     requestFromPeer(tools, peer, { kind: 'record', key, settled }, 'record', (reply) => {
       if (reply === undefined) return done(false);

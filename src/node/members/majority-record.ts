@@ -12,7 +12,7 @@ import type { CoordinatorContext } from '../requests/coordinator-context.js';
 export interface MajorityRecordDeps {
   readonly tools: CoordinatorContext;
   readonly ring: Ring;
-  readonly mender: KeyRepair;
+  readonly keyRepair: KeyRepair;
   /** Returns the membership epoch. Replies from other epochs are ignored. */
   readonly epoch: () => number;
 }
@@ -30,7 +30,7 @@ export function majorityRecord(
   done: (record: TransferredRecord | undefined) => void,
   rounds = ROUNDS_MAX,
 ): void {
-  const { tools, ring, mender, epoch } = parts;
+  const { tools, ring, keyRepair, epoch } = parts;
   const homes = ring.homeReplicas(key);
   tools.replica.durable(key, ({ promised, accepted, state, maxOpTime }) => {
     const others = homes.filter((home) => home !== tools.self.node && tools.links.canSend(home));
@@ -47,7 +47,7 @@ export function majorityRecord(
         return done({ accepted, state, maxOpTime: Math.max(maxOpTime, ...agreeing.map((one) => one.maxOpTime)) });
       if (rounds === 0) return done(undefined);
       const began = epoch();
-      mender.settled(key, undefined, (record) => {
+      keyRepair.settled(key, undefined, (record) => {
         // Use the consensus round's result without comparing the replicas again, because newer writes may already have
         // made them differ.
         if (record !== undefined && epoch() === began) done(record);

@@ -15,7 +15,7 @@ interface MembershipHandlerDeps extends MajorityRecordDeps {
   readonly trees: MerkleIndex;
   readonly members: MemberLifecycle;
   readonly mover: Rebalancer;
-  readonly givingWay: TransferThrottle;
+  readonly throttle: TransferThrottle;
   /** Handles all background requests that are not about membership. */
   readonly others: (request: Exclude<RepairRequest, MemberRequest>, done: Done) => void;
 }
@@ -45,7 +45,7 @@ export class MembershipHandler {
   answer(from: string, request: RepairRequest, done: Done): void {
     if (this.#isPostponed(from, request))
       done({ kind: 'declined', reason: 'copying is postponed while a restarted node warms up' });
-    else if (this.#mayThrottle(from, request)) this.parts.givingWay.run(() => this.#answer(from, request, done));
+    else if (this.#mayThrottle(from, request)) this.parts.throttle.run(() => this.#answer(from, request, done));
     else this.#answer(from, request, done);
   }
 
@@ -54,10 +54,10 @@ export class MembershipHandler {
    * because both slow clients down. Waiting is safe: keys keep all their replicas, and the requester retries.
    */
   #isPostponed(from: string, request: RepairRequest): boolean {
-    const { ring, tools, givingWay, epoch } = this.parts;
+    const { ring, tools, throttle, epoch } = this.parts;
     if (!ring.isCopying || !tools.links.isVoter(from)) return false;
     const groups = request.kind === 'roots' ? request.groups : request.kind === 'leaves' ? [request.group] : [];
-    if (!groups.some((group) => this.#learns(from, group)) || !this.#isAnyCold || !givingWay.isBusy) return false;
+    if (!groups.some((group) => this.#learns(from, group)) || !this.#isAnyCold || !throttle.isBusy) return false;
     const nowMs = tools.clock.monotonicMs();
     if (this.#postponed?.epoch !== epoch()) this.#postponed = { epoch: epoch(), untilMs: nowMs + POSTPONE_MS_MAX };
     return nowMs < this.#postponed.untilMs;

@@ -17,7 +17,7 @@ import type { MerkleIndex } from './merkle-index.js';
 interface AntiEntropyDeps {
   readonly tools: CoordinatorContext;
   readonly trees: MerkleIndex;
-  readonly mender: KeyRepair;
+  readonly keyRepair: KeyRepair;
   readonly ring: Ring;
   readonly marks: RepairWatermarks;
 }
@@ -37,14 +37,14 @@ export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
    * consensus (docs/protocol.md rule 19). `done` receives whether all succeeded, and the number of differing keys.
    */
   settleAll(peer: string, done: (whole: boolean, keys: number) => void): RunningComparison {
-    const { tools, trees, mender } = this.parts;
+    const { tools, trees, keyRepair } = this.parts;
     const { isComplete } = trees.forest;
     let keys = 0;
     const settlesOf = ({ push, pull }: LeafDifference): RepairAction[] => {
       const differing = [...push, ...pull];
       keys += differing.length;
       return differing.map(({ key }) => (mended) => {
-        mender.settle(key, undefined, mended, true);
+        keyRepair.settle(key, undefined, mended, true);
       });
     };
     const comparison = new TreeComparison({
@@ -53,7 +53,7 @@ export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
       peer,
       isMeant: sharedBy(tools.self.node, peer),
       youngFrom: Infinity,
-      mendsOf: settlesOf,
+      repairsOf: settlesOf,
       // If the trees were still being built, the comparison may have missed keys.
       onEnd: (whole) => done(whole && isComplete, keys),
     });
@@ -76,8 +76,8 @@ export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
   }
 
   stats() {
-    const { trees, mender } = this.parts;
-    const { pushed, pulled, settled } = mender.counts;
+    const { trees, keyRepair } = this.parts;
+    const { pushed, pulled, settled } = keyRepair.counts;
     return {
       treesComplete: trees.forest.isComplete,
       keysScanned: trees.scanned,
@@ -118,25 +118,25 @@ export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
         this.#next();
       });
     };
-    const mendsOf = (difference: LeafDifference): RepairAction[] => this.#repairsOf(peer, difference);
+    const repairsOf = (difference: LeafDifference): RepairAction[] => this.#repairsOf(peer, difference);
     const isMeant = sharedBy(tools.self.node, peer);
-    const comparison = new TreeComparison({ tools, trees, peer, isMeant, youngFrom, mendsOf, onEnd });
+    const comparison = new TreeComparison({ tools, trees, peer, isMeant, youngFrom, repairsOf, onEnd });
     this.#current = { peer, comparison };
     marks.comparisonBegins(peer, youngFrom);
     comparison.begin();
   }
 
   #repairsOf(peer: string, { push, pull }: LeafDifference): RepairAction[] {
-    const { mender } = this.parts;
+    const { keyRepair } = this.parts;
     const pushes = push.map(
       ({ key }): RepairAction =>
         (mended) =>
-          mender.push(peer, key, mended),
+          keyRepair.push(peer, key, mended),
     );
     const pulls = pull.map(
       ({ key }): RepairAction =>
         (mended) =>
-          mender.pull(peer, key, mended),
+          keyRepair.pull(peer, key, mended),
     );
     return [...pushes, ...pulls];
   }

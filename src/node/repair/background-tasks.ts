@@ -55,13 +55,13 @@ interface BackgroundDeps {
 export class BackgroundTasks implements RecordWatcher, Hinting {
   readonly #deps: BackgroundDeps;
   readonly #watermarks: RepairWatermarks;
-  readonly givingWay: TransferThrottle;
+  readonly throttle: TransferThrottle;
   readonly trees: MerkleIndex;
   readonly #hints: HintedHandoff;
   readonly #ledger: LocalConflictLedger;
   readonly #collector: TombstoneCollector;
   readonly #sweeper: ExpirySweeper;
-  readonly mender: KeyRepair;
+  readonly keyRepair: KeyRepair;
   readonly #antiEntropy: AntiEntropy;
   readonly policy: PolicyManager;
   /** The tasks, in the order in which they are started and stopped. */
@@ -73,15 +73,15 @@ export class BackgroundTasks implements RecordWatcher, Hinting {
     this.#watermarks = new RepairWatermarks(memory.marks);
     // Building the Merkle trees is urgent, because a restarted peer needs them to catch up.
     const isUrgent = (): boolean => !ring.isCopying || !this.trees.forest.isComplete;
-    this.givingWay = new TransferThrottle(tools.clock, parts.calls, isUrgent);
-    this.trees = new MerkleIndex({ ...parts, givingWay: this.givingWay });
-    this.mender = new KeyRepair(tools, ring);
-    this.#hints = new HintedHandoff({ tools, store, codec, mender: this.mender });
+    this.throttle = new TransferThrottle(tools.clock, parts.calls, isUrgent);
+    this.trees = new MerkleIndex({ ...parts, throttle: this.throttle });
+    this.keyRepair = new KeyRepair(tools, ring);
+    this.#hints = new HintedHandoff({ tools, store, codec, keyRepair: this.keyRepair });
     this.#ledger = new LocalConflictLedger({ tools, store, codec });
     this.#collector = new TombstoneCollector({ tools, ring, store, graceMs: parts.graceMs });
     this.#sweeper = new ExpirySweeper({ tools, ring, store, execute: parts.execute });
-    const [trees, marks, mender, hints] = [this.trees, this.#watermarks, this.mender, this.#hints];
-    this.#antiEntropy = new AntiEntropy({ tools, trees, mender, ring, marks });
+    const [trees, marks, keyRepair, hints] = [this.trees, this.#watermarks, this.keyRepair, this.#hints];
+    this.#antiEntropy = new AntiEntropy({ tools, trees, keyRepair, ring, marks });
     const antiEntropy = this.#antiEntropy;
     this.policy = new PolicyManager({ tools, ring, stand: memory.stand, hints, antiEntropy, onStand });
     this.#tasks = [this.#sweeper, antiEntropy, hints, this.#ledger, this.#collector, this.policy];
@@ -94,7 +94,7 @@ export class BackgroundTasks implements RecordWatcher, Hinting {
   }
 
   stop(): void {
-    this.givingWay.stop();
+    this.throttle.stop();
     this.trees.stop();
     for (const work of this.#tasks) work.stop();
   }
@@ -142,7 +142,7 @@ export class BackgroundTasks implements RecordWatcher, Hinting {
   answer(request: Exclude<RepairRequest, MemberRequest>, done: (reply: RepairReply) => void): void {
     switch (request.kind) {
       case 'settle':
-        this.mender.settle(request.key, request, (settled) => {
+        this.keyRepair.settle(request.key, request, (settled) => {
           done({ kind: 'settled', settled });
         });
         return;

@@ -20,7 +20,7 @@ interface HintedHandoffDeps {
   readonly tools: CoordinatorContext;
   readonly store: Store;
   readonly codec: MetadataCodec;
-  readonly mender: KeyRepair;
+  readonly keyRepair: KeyRepair;
 }
 
 /** Number of hints loaded per disk read at startup. */
@@ -119,7 +119,7 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
         tools.log.warn({ error: error.message }, 'could not read a write stored for hinted handoff');
         ended(false);
       } else if (kept === undefined) ended(true);
-      else this.parts.mender.handOff(target, kept.key, kept, ended);
+      else this.parts.keyRepair.handOff(target, kept.key, kept, ended);
     });
   }
 

@@ -27,7 +27,7 @@ export class KeyRepair {
   ) {}
 
   /** Sends the local record to a peer. `done` receives true if the peer ends up with that record or a newer one. */
-  push(peer: string, key: string, done: (isMended: boolean) => void): void {
+  push(peer: string, key: string, done: (isRepaired: boolean) => void): void {
     this.tools.replica.durable(key, ({ accepted, state }) => {
       if (state === null) {
         done(true);
@@ -58,7 +58,7 @@ export class KeyRepair {
   }
 
   /** Fetches a peer's record. `done` receives true if this node ends up with that record or a newer one. */
-  pull(peer: string, key: string, done: (isMended: boolean) => void): void {
+  pull(peer: string, key: string, done: (isRepaired: boolean) => void): void {
     const message = { kind: 'read', key, known: NO_BALLOT } as const;
     requestFromReplica(this.tools, peer, message, (reply) => {
       if (reply?.kind === 'found' && reply.state !== null)
@@ -98,7 +98,7 @@ export class KeyRepair {
     }).start();
   }
 
-  #acceptLocally(peer: string, key: string, ballot: Ballot, state: State, done: (isMended: boolean) => void): void {
+  #acceptLocally(peer: string, key: string, ballot: Ballot, state: State, done: (isRepaired: boolean) => void): void {
     const { replica, clock } = this.tools;
     const onReply = (_: number, _from: string, reply: PeerAnswer): void => {
       if (reply.kind === 'accepted') this.counts.pulled += 1;
@@ -115,7 +115,7 @@ export class KeyRepair {
     key: string,
     ballot: Ballot,
     reply: PeerAnswer | undefined,
-    done: (isMended: boolean) => void,
+    done: (isRepaired: boolean) => void,
     seed?: Seed,
   ): void {
     if (reply?.kind !== 'nack' || compareBallots(reply.accepted, ballot) >= 0) {

@@ -21,7 +21,7 @@ interface MerkleIndexDeps extends LeafIndexDeps {
   readonly tools: CoordinatorContext;
   readonly ring: Ring;
   readonly store: Store;
-  readonly givingWay: TransferThrottle;
+  readonly throttle: TransferThrottle;
 }
 
 /** Records per page of a scan. Client requests are served between pages. */
@@ -165,7 +165,7 @@ export class MerkleIndex {
         forest.scanEnded();
         return this.#maybeDrop();
       }
-      tools.clock.defer(() => this.#deps.givingWay.run(() => this.#scan(forest, entries.at(-1)!.key)));
+      tools.clock.defer(() => this.#deps.throttle.run(() => this.#scan(forest, entries.at(-1)!.key)));
     });
   }
 

@@ -39,7 +39,7 @@ interface TreeComparisonOptions {
   readonly portions?: MerkleComparisonOptions;
   /** Returns the number of concurrent repairs. Default: `ANTI_ENTROPY_CONCURRENCY`. */
   readonly atOnce?: () => number;
-  readonly mendsOf: (difference: LeafDifference) => readonly RepairAction[];
+  readonly repairsOf: (difference: LeafDifference) => readonly RepairAction[];
   /** Called once, with true if the comparison finished and every repair succeeded. */
   readonly onEnd: (whole: boolean) => void;
 }
@@ -91,11 +91,11 @@ export class TreeComparison {
   }
 
   #list(group: string, leaves: readonly number[]): void {
-    const { tools, trees, peer, youngFrom, mendsOf, onEnd } = this.#options;
+    const { tools, trees, peer, youngFrom, repairsOf, onEnd } = this.#options;
     requestFromPeer(tools, peer, { kind: 'leaves', group, leaves }, 'keys', (reply) => {
       if (reply === undefined) return onEnd(false);
       trees.keysOf(group, leaves, (ours) => {
-        this.#repair(mendsOf(compareLeaf(ours, reply.keys, youngFrom)), () => {
+        this.#repair(repairsOf(compareLeaf(ours, reply.keys, youngFrom)), () => {
           this.#perform(this.#comparison.onListed(Math.max(ours.length, reply.keys.length)));
         });
       });

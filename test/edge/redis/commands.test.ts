@@ -1,20 +1,20 @@
 /** Transcripts of Redis commands and their expected replies. */
 import test, { type ExecutionContext } from 'ava';
 import { UNSUPPORTED_GROUPS } from '../../../src/edge/redis/commands/unsupported.js';
-import { REDIS_COMMANDS } from '../../../src/edge/redis/commands/table.js';
+import { REDIS_COMMANDS } from '../../../src/edge/redis/commands/command-table.js';
 import { replyText, type DecodedReply } from './raw-redis.js';
 import { startTestEndpoint, type TestEndpoint } from './redis-rig.js';
 
 type Line = readonly [said: string, reply: DecodedReply | RegExp];
 
-async function talk(t: ExecutionContext, lines: readonly Line[], door?: TestEndpoint): Promise<TestEndpoint> {
-  const { redis } = door ?? (await startTestEndpoint(t));
+async function talk(t: ExecutionContext, lines: readonly Line[], endpoint?: TestEndpoint): Promise<TestEndpoint> {
+  const { redis } = endpoint ?? (await startTestEndpoint(t));
   for (const [said, expected] of lines) {
     const reply = await redis.say(said);
     if (expected instanceof RegExp) t.regex(replyText(reply), expected, said);
     else t.deepEqual(reply, expected, said);
   }
-  return door ?? startTestEndpoint(t);
+  return endpoint ?? startTestEndpoint(t);
 }
 
 test('SET and its variants support conditions, GET and expiry options', (t) =>
@@ -145,8 +145,8 @@ test('multi-key commands handle missing and repeated keys', (t) =>
   ]).then(() => undefined));
 
 test('SCAN returns each matching key once and rejects unknown cursors', async (t) => {
-  const door = await startTestEndpoint(t);
-  const { store, redis } = door;
+  const endpoint = await startTestEndpoint(t);
+  const { store, redis } = endpoint;
   const names = Array.from({ length: 95 }, (_, index) => `${index % 2 === 0 ? 'user' : 'item'}:${index}`);
   for (const name of names) store.store(name, 'v');
   await redis.ask('SET', Buffer.from('user:ÿ', 'latin1'), 'v');
@@ -179,7 +179,7 @@ test('SCAN returns each matching key once and rejects unknown cursors', async (t
       ['SCAN 0 COUNT 0', '-ERR syntax error'],
       ['DBSIZE', 96],
     ],
-    door,
+    endpoint,
   );
 });
 
@@ -201,8 +201,8 @@ test.serial('FLUSHDB removes all keys, or none if there are more than 100,000', 
 });
 
 test('SDK values are readable as text or JSON and keep their type when modified', async (t) => {
-  const door = await startTestEndpoint(t);
-  const { store } = door;
+  const endpoint = await startTestEndpoint(t);
+  const { store } = endpoint;
   store.store('text', 'grüße');
   store.store('number', 41);
   store.store('object', { name: 'ada', at: new Date(0) });
@@ -216,12 +216,12 @@ test('SDK values are readable as text or JSON and keep their type when modified'
       ['EXPIRE object 100', 1],
       ['APPEND text !', 8],
     ],
-    door,
+    endpoint,
   );
   t.is(store.valueOf('number'), 42);
   t.is(store.valueOf('text'), 'grüße!');
   t.deepEqual(store.valueOf('object'), { name: 'ada', at: new Date(0) });
-  await door.redis.say('SET bytes b');
+  await endpoint.redis.say('SET bytes b');
   t.deepEqual(store.valueOf('bytes'), Buffer.from('b'));
 });
 
@@ -237,7 +237,7 @@ test('unsupported and unknown commands return descriptive errors', async (t) => 
 });
 
 test('connection commands manage the name, protocol, level and last receipt', async (t) => {
-  const door = await startTestEndpoint(t);
+  const endpoint = await startTestEndpoint(t);
   await talk(
     t,
     [
@@ -263,9 +263,9 @@ test('connection commands manage the name, protocol, level and last receipt', as
       ['HELLO 4', /^-NOPROTO/],
       ['GET', "-ERR wrong number of arguments for 'get' command"],
     ],
-    door,
+    endpoint,
   );
-  const { redis } = door;
+  const { redis } = endpoint;
   t.true((await redis.say('HELLO 3')) instanceof Map);
   await redis.say('GET k');
   const receipt = (await redis.say('FULCRUM RECEIPT')) as Map<string, DecodedReply>;
@@ -277,7 +277,7 @@ test('connection commands manage the name, protocol, level and last receipt', as
 });
 
 test('commands require authentication if the cluster has users', async (t) => {
-  const door = await startTestEndpoint(t, { hasUsers: true });
+  const endpoint = await startTestEndpoint(t, { hasUsers: true });
   await talk(
     t,
     [
@@ -292,12 +292,12 @@ test('commands require authentication if the cluster has users', async (t) => {
       ['AUTH ada:lovelace', 'OK'],
       ['GET k', 'v'],
     ],
-    door,
+    endpoint,
   );
-  const other = await door.another();
+  const other = await endpoint.another();
   t.true((await other.say('HELLO 3 AUTH default ada:lovelace SETNAME x')) instanceof Map);
   t.is(await other.say('GET k'), 'v');
-  const stranger = await door.another();
+  const stranger = await endpoint.another();
   t.regex(
     replyText(await stranger.ask('SET', 'k', new Uint8Array(20_000))),
     /^-ERR Protocol error: invalid bulk length/,

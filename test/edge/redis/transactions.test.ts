@@ -1,7 +1,7 @@
 /** Tests MULTI, EXEC and DISCARD. */
 import test from 'ava';
 import type { CommandCall } from '../../../src/edge/redis/commands/command.js';
-import { REDIS_COMMANDS } from '../../../src/edge/redis/commands/table.js';
+import { REDIS_COMMANDS } from '../../../src/edge/redis/commands/command-table.js';
 import { Status, type ErrorReply, type RespReply } from '../../../src/edge/redis/resp/reply.js';
 import { RedisSession } from '../../../src/edge/redis/session.js';
 import { Transaction, type TransactionAnswer } from '../../../src/edge/redis/transaction.js';

@@ -51,7 +51,7 @@ function declinedMs(cold: string, { votes = true, isSettling = false } = {}): nu
     ring,
     tools: { clock: timeline.clock(), links },
     members: { seats: { layout: { move } }, votes: true },
-    givingWay: { isBusy: true },
+    throttle: { isBusy: true },
     epoch: () => 1,
     others: () => (given += 1),
   } as unknown as ConstructorParameters<typeof MembershipHandler>[0]);

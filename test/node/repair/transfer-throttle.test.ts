@@ -16,12 +16,12 @@ function slowedBy(callsPerSecond: number, portions: number, isUrgent = true, por
   const timeline = new Timeline();
   const clock = timeline.clock();
   const calls = (): number => (clock.monotonicMs() * callsPerSecond) / 1_000;
-  const givingWay = new TransferThrottle(clock, calls, () => isUrgent);
+  const throttle = new TransferThrottle(clock, calls, () => isUrgent);
   const beganMs = clock.monotonicMs();
   let endedMs = Infinity;
   const ask = (left: number): void => {
     if (left === 0) endedMs = clock.monotonicMs();
-    else givingWay.run(() => clock.setTimer(portionMs, () => ask(left - 1)));
+    else throttle.run(() => clock.setTimer(portionMs, () => ask(left - 1)));
   };
   ask(portions);
   timeline.advance(100 * portions * portionMs);

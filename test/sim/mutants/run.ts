@@ -1,6 +1,6 @@
 /** `npm run sim:mutants`: checks that the simulation detects every planted bug. */
 import { parseArgs } from 'node:util';
-import type { Caught } from './catch.js';
+import type { Caught } from './detect-mutant.js';
 import { MUTANTS } from './mutants.js';
 import { runMutant } from './run-mutant.js';
 

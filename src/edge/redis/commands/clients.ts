@@ -50,8 +50,8 @@ function setInfo({ words, session }: CommandCall): RespReply {
   return OK;
 }
 
-function info({ session, door }: CommandCall): RespReply {
-  const ageSeconds = Math.floor((door.clock.monotonicMs() - session.sinceMs) / 1_000);
+function info({ session, endpoint }: CommandCall): RespReply {
+  const ageSeconds = Math.floor((endpoint.clock.monotonicMs() - session.sinceMs) / 1_000);
   const fields = {
     id: session.id,
     addr: session.address,

@@ -8,7 +8,7 @@ import type { RedisSession } from '../session.js';
 export interface CommandCall {
   readonly words: CommandArgs;
   readonly session: RedisSession;
-  readonly door: ServerContext;
+  readonly endpoint: ServerContext;
   /**
    * Replication details (such as the consistency guarantee) of the request that this command sent to the cluster, if
    * any.

@@ -103,8 +103,8 @@ async function auth(call: CommandCall): Promise<RespReply> {
   return OK;
 }
 
-async function enter({ session, door }: CommandCall, token: string): Promise<void> {
-  session.enter(await door.authenticate(token));
+async function enter({ session, endpoint }: CommandCall, token: string): Promise<void> {
+  session.enter(await endpoint.authenticate(token));
 }
 
 /** Builds the `name:secret` token. Without a user name, the password is the complete token. */
@@ -140,7 +140,7 @@ function quit({ session }: CommandCall): RespReply {
   return OK;
 }
 
-function reset({ session, door }: CommandCall): RespReply {
-  session.reset(door.anybody);
+function reset({ session, endpoint }: CommandCall): RespReply {
+  session.reset(endpoint.anybody);
   return new Status('RESET');
 }

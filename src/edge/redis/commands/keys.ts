@@ -64,8 +64,8 @@ function expiring(name: string, summary: string, unitName: string): Command {
 }
 
 function expire(call: CommandCall, unit: ExpiryUnit): Promise<RespReply> {
-  const { words, door } = call;
-  const atMs = timeOf(parseSafeInteger(words.text(2)), unit, door.nowMs(), words.name(0).toLowerCase());
+  const { words, endpoint } = call;
+  const atMs = timeOf(parseSafeInteger(words.text(2)), unit, endpoint.nowMs(), words.name(0).toLowerCase());
   const names = Array.from({ length: words.count - 3 }, (_, index) => words.name(index + 3));
   const conditions = parseConditions(names);
   return change(call, (held) =>
@@ -87,7 +87,7 @@ function ttlCommand(name: string, summary: string, tell: (leftMs: number, atMs: 
   const run = async (call: CommandCall): Promise<RespReply> => {
     const { found, expiresAtMs } = recordReceipt(call, await readValue(call));
     if (!found) return NO_KEY;
-    return expiresAtMs === undefined ? NO_EXPIRY : tell(Math.max(0, expiresAtMs - call.door.nowMs()), expiresAtMs);
+    return expiresAtMs === undefined ? NO_EXPIRY : tell(Math.max(0, expiresAtMs - call.endpoint.nowMs()), expiresAtMs);
   };
   return readCommand(name, 2, summary, run);
 }

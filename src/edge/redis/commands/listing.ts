@@ -33,17 +33,17 @@ interface ScanOptions {
   readonly isEmpty: boolean;
 }
 
-async function scan({ words, session, door }: CommandCall): Promise<RespReply> {
+async function scan({ words, session, endpoint }: CommandCall): Promise<RespReply> {
   const cursor = words.text(1);
   const { pattern, count, isEmpty } = scanOptionsIn(words);
-  const after = cursor === BEGINNING ? undefined : door.places.find(cursor);
+  const after = cursor === BEGINNING ? undefined : endpoint.places.find(cursor);
   if (cursor !== BEGINNING && after === undefined) throw unknownCursor(cursor);
   const found: Uint8Array[] = [];
   let looked = 0;
   for await (const some of listed(session.store, pattern, { after, pageSize: Math.min(count, PAGE_KEYS_MAX) })) {
     if (!isEmpty) for (const key of some) if (isMatch(key, pattern)) found.push(bytesOfKey(key));
     looked += some.length;
-    if (looked >= count) return [door.places.keep(some.at(-1)!), found];
+    if (looked >= count) return [endpoint.places.keep(some.at(-1)!), found];
   }
   return [BEGINNING, found];
 }

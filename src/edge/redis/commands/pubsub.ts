@@ -86,7 +86,7 @@ function subscribed(session: RedisSession): Subscriptions {
 }
 
 /** CLIENT TRACKING ON|OFF [REDIRECT id] [BCAST] [PREFIX prefix …] */
-export async function track({ words, session, door }: CommandCall): Promise<RespReply> {
+export async function track({ words, session, endpoint }: CommandCall): Promise<RespReply> {
   const how = words.count > 2 ? words.name(2) : '';
   if (how === 'OFF') {
     session.untrack();
@@ -94,7 +94,7 @@ export async function track({ words, session, door }: CommandCall): Promise<Resp
   }
   if (how !== 'ON') throw new ErrorReply('ERR syntax error');
   const { redirect, prefixes } = trackingIn(words);
-  const other = redirect === undefined ? undefined : door.sessions.get(redirect);
+  const other = redirect === undefined ? undefined : endpoint.sessions.get(redirect);
   if (redirect !== undefined && other === undefined)
     throw new ErrorReply('ERR The client ID you want redirect to does not exist');
   if (other === undefined && session.protocol === 2)

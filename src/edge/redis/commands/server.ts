@@ -23,20 +23,20 @@ export const SERVER: readonly Command[] = [
   { name: 'TIME', arity: 1, summary: 'Returns the server time.', run: time },
 ];
 
-function info({ words, session, door }: CommandCall): RespReply {
+function info({ words, session, endpoint }: CommandCall): RespReply {
   const { name, policy, replicas, nodes } = session.store.cluster;
   const sections: Readonly<Record<string, Readonly<Record<string, string | number>>>> = {
     Server: {
       redis_version: REDIS_VERSION,
       redis_mode: 'standalone',
-      fulcrum_version: door.version,
+      fulcrum_version: endpoint.version,
       process_id: process.pid,
-      tcp_port: door.port,
-      uptime_in_seconds: Math.floor((door.clock.monotonicMs() - door.startedMs) / 1_000),
+      tcp_port: endpoint.port,
+      uptime_in_seconds: Math.floor((endpoint.clock.monotonicMs() - endpoint.startedMs) / 1_000),
     },
-    Clients: { connected_clients: door.sessions.size },
+    Clients: { connected_clients: endpoint.sessions.size },
     Persistence: { loading: 0, aof_enabled: 1 },
-    Stats: { total_connections_received: door.connections, total_commands_processed: door.commands },
+    Stats: { total_connections_received: endpoint.connections, total_commands_processed: endpoint.commands },
     Replication: { role: 'master', connected_slaves: 0 },
     Fulcrum: {
       cluster: name,
@@ -73,7 +73,7 @@ function config({ words }: CommandCall): RespReply {
   );
 }
 
-function time({ door }: CommandCall): RespReply {
-  const micros = door.clock.physicalMicros();
+function time({ endpoint }: CommandCall): RespReply {
+  const micros = endpoint.clock.physicalMicros();
   return [String(Math.floor(micros / 1e6)), String(micros % 1e6)];
 }

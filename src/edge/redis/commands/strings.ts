@@ -66,19 +66,19 @@ function given(call: CommandCall, result: KeyRead): RespReply {
 }
 
 function set(call: CommandCall): Promise<RespReply> {
-  const { words, door } = call;
-  return store(call, words.bytes(2), parseSetOptions(words, door.nowMs()));
+  const { words, endpoint } = call;
+  return store(call, words.bytes(2), parseSetOptions(words, endpoint.nowMs()));
 }
 
 function store(call: CommandCall, value: Uint8Array, options: SetOptions): Promise<RespReply> {
-  const { words, session, door } = call;
+  const { words, session, endpoint } = call;
   const { condition, get: isAsked, expiry } = options;
   if (condition !== undefined || isAsked || expiry === 'keep') {
     checkSize(value);
     return change(call, replacing(value, options), condition === 'absent' ? ABSENT : undefined);
   }
   const key = keyIn(words, 1);
-  const ttlMs = expiry === 'never' ? undefined : Math.ceil(expiry.atMs - door.nowMs());
+  const ttlMs = expiry === 'never' ? undefined : Math.ceil(expiry.atMs - endpoint.nowMs());
   const done =
     ttlMs !== undefined && ttlMs <= 0
       ? session.turns.delete(key, session.level)
@@ -114,8 +114,8 @@ async function setnx(call: CommandCall): Promise<RespReply> {
 }
 
 function setFor(call: CommandCall, unit: 'EX' | 'PX'): Promise<RespReply> {
-  const { words, door } = call;
-  const expiry = parseExpiry(words.text(2), EXPIRY_UNITS.get(unit)!, door.nowMs(), words.name(0).toLowerCase());
+  const { words, endpoint } = call;
+  const expiry = parseExpiry(words.text(2), EXPIRY_UNITS.get(unit)!, endpoint.nowMs(), words.name(0).toLowerCase());
   return store(call, words.bytes(3), { condition: undefined, get: false, expiry });
 }
 
@@ -133,12 +133,12 @@ function delifeq(call: CommandCall): Promise<RespReply> {
 }
 
 function getex(call: CommandCall): RespReply | Promise<RespReply> {
-  const { words, door } = call;
+  const { words, endpoint } = call;
   if (words.count === 2) return get(call);
   const name = words.name(2);
   const unit = EXPIRY_UNITS.get(name);
   if (words.count !== (unit === undefined ? 3 : 4) || (unit === undefined && name !== 'PERSIST')) throw SYNTAX;
-  const expiry = unit === undefined ? 'never' : parseExpiry(words.text(3), unit, door.nowMs(), 'getex');
+  const expiry = unit === undefined ? 'never' : parseExpiry(words.text(3), unit, endpoint.nowMs(), 'getex');
   return change(call, (held) =>
     held === null
       ? { reply: null, next: null }
