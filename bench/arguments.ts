@@ -3,8 +3,11 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { NODES_MAX } from '../src/core/defaults.js';
 import { VALUE_BYTES_MAX } from '../src/core/defaults.js';
 import { isPolicy, POLICIES, type Policy } from '../src/core/policy.js';
+import { COMPARED_NAMES, isComparedName, type ComparedName } from './compare/compared-workloads.js';
+import { STORE_NAMES } from './compare/peers.js';
+import type { PeerSelection } from './measures/peers.js';
 import { DISTRIBUTIONS, type Distribution } from './load/key-sequence.js';
-import { modeError } from './modes.js';
+import { MODE_DEFAULTS, modeError } from './modes.js';
 import type { Selection } from './plan.js';
 import { isWorkloadName, usesDistribution, WORKLOAD_NAMES, type WorkloadName } from './load/workloads.js';
 
@@ -39,7 +42,12 @@ export interface BenchOptions {
   readonly startup?: boolean;
   readonly balancing?: boolean;
   readonly largeValues?: boolean;
+  readonly scans?: boolean;
+  /** Number of deleted keys that precede the first live item in the range read benchmark. */
+  readonly deleted: number;
   readonly peers?: boolean;
+  /** The stores and workloads that `peers` measures. */
+  readonly compared?: PeerSelection;
   /** Path of another checkout to compare with this one. */
   readonly baseline?: string;
   /** How many times a comparison benchmark repeats each measurement. */
@@ -51,7 +59,8 @@ export interface BenchOptions {
 
 interface Parsed extends Omit<BenchOptions, 'selection'> {
   readonly full: boolean;
-  readonly only?: readonly WorkloadName[];
+  readonly only?: readonly (WorkloadName | ComparedName)[];
+  readonly stores?: readonly string[];
   readonly distribution?: Distribution;
   readonly valueBytes?: readonly number[];
   readonly concurrency?: readonly number[];
@@ -64,9 +73,11 @@ const ROUNDS_MAX = 100;
 
 const EXAMPLES = `
 Workloads: ${WORKLOAD_NAMES.join(', ')}.
+Workloads of --peers: ${COMPARED_NAMES.join(', ')}.
 The YCSB mixes use the default level of the policy.
-Each flag from --paging to --baseline (except --chart) selects a benchmark mode, as does --profile.
+Each flag from --paging to --baseline (except --chart, --deleted and --stores) selects a benchmark mode, as does --profile.
 Choose at most one mode (only --paging and --watching can be combined). A flag that the mode does not use is an error.
+${Object.entries(MODE_DEFAULTS).map(defaultsLine).join('\n')}
 
 Examples:
   npm run bench
@@ -87,7 +98,8 @@ Examples:
   npm run bench -- --balancing --markdown balancing.md
   npm run bench -- --large-values
   npm run bench -- --peers --check-marks --markdown peers.md
-  npm run bench -- --peers --seconds 1 --rounds 1 --warmup 1
+  npm run bench -- --peers --stores fulcrum,etcd --only page,full-scan --warmup 5
+  npm run bench -- --scans --keys 100000 --deleted 5000
   npm run bench -- --baseline ../before --check-marks
   npm run bench -- --profile profiles
 
@@ -99,16 +111,37 @@ export function parseArguments(argv: readonly string[], write?: (text: string) =
   const command = bench();
   if (write !== undefined) command.configureOutput({ writeOut: write, writeErr: write });
   command.parse([...argv], { from: 'user' });
-  const { full, only, distribution, valueBytes, concurrency, ...rest } = command.opts<Parsed>();
-  const error = modeError(explicitFlags(command), rest.keys);
+  const flags = explicitFlags(command);
+  for (const [mode, defaults] of Object.entries(MODE_DEFAULTS)) {
+    for (const [name, value] of Object.entries(defaults))
+      if (flags.includes(mode) && !flags.includes(`--${name}`)) command.setOptionValue(name, value);
+  }
+  const { full, only: named, stores, distribution, valueBytes, concurrency, ...rest } = command.opts<Parsed>();
+  const error = modeError(flags, rest.keys) ?? workloadError(named, rest.peers === true);
   if (error !== undefined) command.error(`error: ${error}`);
+  const only = named?.filter(isWorkloadName);
   if (distribution !== undefined && only !== undefined && !only.some(usesDistribution)) {
     command.error(`error: --distribution has no effect on ${only.join(', ')}. Remove it or add another workload.`);
   }
   return {
     ...rest,
+    ...(rest.peers === true ? { compared: { stores, workloads: named?.filter(isComparedName), concurrency } } : {}),
     selection: { full, workloads: only, distribution, valueBytes, concurrency },
   };
+}
+
+function workloadError(names: readonly string[] | undefined, isPeers: boolean): string | undefined {
+  const known: readonly string[] = isPeers ? COMPARED_NAMES : WORKLOAD_NAMES;
+  const other = names?.find((name) => !known.includes(name));
+  if (other === undefined) return undefined;
+  return isPeers
+    ? `--peers has no workload ${other}. It has ${known.join(', ')}.`
+    : `The workload ${other} needs --peers.`;
+}
+
+function defaultsLine([mode, defaults]: [string, Readonly<Record<string, number>>]): string {
+  const flags = Object.entries(defaults).map(([name, value]) => `--${name} ${value}`);
+  return `${mode} has the defaults ${flags.join(' ')}.`;
 }
 
 function explicitFlags(command: Command): string[] {
@@ -164,7 +197,10 @@ function bench(): Command {
     .option('--startup', 'measure the restart time of a killed node that stores --keys keys')
     .option('--balancing', "compare the TCP load balancer (L4) with the SDK's routing by key (L7)")
     .option('--large-values', 'measure the throughput of 1 MiB puts with 1 to 64 concurrent callers')
+    .option('--scans', 'measure range reads with --keys keys and a tenth of them, and behind --deleted keys')
+    .option('--deleted <number>', 'with --scans: deleted keys before the first live one', integer(1, KEYS_MAX), 30_000)
     .option('--peers', 'compare Fulcrum with Redis, etcd and NATS JetStream, if installed')
+    .option('--stores <names>', `with --peers: comma-separated stores (${STORE_NAMES.join(', ')})`, listOf(storeName))
     .option('--baseline <folder>', 'compare this checkout with another built checkout of Fulcrum')
     .option('--rounds <number>', 'repetitions of each measurement in a comparison', integer(1, ROUNDS_MAX), 5)
     .option('--warmup <seconds>', 'warm-up time for each cluster', number(0, SECONDS_MAX), 30)
@@ -195,9 +231,16 @@ function listOf<T>(parse: (text: string) => T): (text: string) => readonly T[] {
   return (text) => [...new Set(text.split(',').map((part) => parse(part.trim())))];
 }
 
-function workloadName(text: string): WorkloadName {
-  if (isWorkloadName(text)) return text;
-  throw new InvalidArgumentError(`${JSON.stringify(text)} is not one of ${WORKLOAD_NAMES.join(', ')}.`);
+function workloadName(text: string): WorkloadName | ComparedName {
+  if (isWorkloadName(text) || isComparedName(text)) return text;
+  const names = new Set([...WORKLOAD_NAMES, ...COMPARED_NAMES]);
+  throw new InvalidArgumentError(`${JSON.stringify(text)} is not one of ${[...names].join(', ')}.`);
+}
+
+function storeName(text: string): string {
+  const name = STORE_NAMES.find((store) => store.toLowerCase() === text.toLowerCase());
+  if (name !== undefined) return name;
+  throw new InvalidArgumentError(`${JSON.stringify(text)} is not one of ${STORE_NAMES.join(', ')}.`);
 }
 
 function policy(text: string): Policy {

@@ -1,6 +1,6 @@
 /** Lists the flags that each benchmark mode uses, and detects flags that conflict or would be ignored. */
 
-/** Maximum key count in a comparison between stores or checkouts. */
+/** Maximum key count in a comparison between checkouts. */
 export const COMPARISON_KEYS_MAX = 10_000;
 /** Maximum key count in the gateway benchmark, in which every key must fit in the cache. */
 export const GATEWAY_KEYS_MAX = 1_000;
@@ -37,10 +37,17 @@ const MODES: Readonly<Record<string, Mode>> = {
   '--startup': { flags: DATA },
   '--balancing': { flags: [...LOAD, ...CLUSTER, '--markdown'] },
   '--large-values': { flags: ['--seconds', '--seed', ...CLUSTER] },
-  '--peers': { flags: COMPARISON, keysMax: COMPARISON_KEYS_MAX },
+  '--scans': { flags: [...LOAD, '--deleted', '--warmup', '--markdown'] },
+  '--peers': { flags: [...COMPARISON, '--stores', '--only', '--concurrency'] },
   '--baseline': { flags: COMPARISON, keysMax: COMPARISON_KEYS_MAX },
   '--profile': { flags: [...CASES, ...LOAD, ...CLUSTER] },
 };
+
+/** The options whose defaults differ in a mode. */
+export const MODE_DEFAULTS = {
+  '--peers': { seconds: 0.8, rounds: 3, warmup: 15 },
+  '--scans': { keys: 1_000_000, seconds: 5, warmup: 10 },
+} as const;
 
 /** Returns a usage error for the flags on the command line, or undefined if the selected mode uses all of them. */
 export function modeError(flags: readonly string[], keys: number): string | undefined {

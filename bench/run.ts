@@ -17,7 +17,10 @@ import { pagingSvg } from './report/paging-chart.js';
 import { profileCases } from './measures/profile-cases.js';
 import { largeValuesLines, measureLargeValues } from './large-values.js';
 import { measureRebalancing, rebalancingLines } from './measures/rebalancing.js';
-import { measurePeers, peersLines } from './measures/peers.js';
+import { measurePeers } from './measures/peers.js';
+import { measureScans } from './measures/scans.js';
+import { peersLines } from './report/peer-tables.js';
+import { scansLines } from './report/scan-tables.js';
 import { measureRedisEndpoints, redisEndpointLines } from './measures/redis-endpoints.js';
 import { measureSecurity, securityLines } from './measures/security.js';
 import { measureStartup, startupLines } from './measures/startup.js';
@@ -55,6 +58,7 @@ const SWITCHES: readonly [name: keyof BenchOptions, run: (options: BenchOptions)
   ['largeValues', (options) => awaitAndPrint(options, measureLargeValues(options), largeValuesLines)],
   ['growth', growth],
   ['balancing', balancing],
+  ['scans', scans],
   ['peers', peers],
 ];
 
@@ -79,6 +83,13 @@ async function measured(options: BenchOptions): Promise<number> {
 async function balancing(options: BenchOptions): Promise<number> {
   const measured = await measureBalancing(options);
   const lines = balancingLines(measured);
+  if (options.markdown !== undefined) await writeFile(options.markdown, `${lines.join('\n')}\n`);
+  return printResult(options, measured, lines);
+}
+
+async function scans(options: BenchOptions): Promise<number> {
+  const measured = await measureScans(options);
+  const lines = scansLines(measured);
   if (options.markdown !== undefined) await writeFile(options.markdown, `${lines.join('\n')}\n`);
   return printResult(options, measured, lines);
 }

@@ -6,25 +6,55 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type * as ClusterLibrary from '../../cluster/index.js';
-import type { Call, Store } from './store.js';
+import type { Guarantees } from './compared-workloads.js';
+import type { Read, Store } from './store.js';
 
 export const THIS_CHECKOUT = fileURLToPath(new URL('../../../', import.meta.url));
+
+export const FULCRUM = 'Fulcrum';
+export const FULCRUM_GUARANTEES: Guarantees = {
+  put: 'synced on two',
+  putOnce: 'opId, remembered for 24 hours',
+  get: 'from one replica',
+  getLinearizable: 'linearizable',
+  page: 'each item linearizable',
+};
 
 export async function openCheckout(folder: string, nodes = 3): Promise<Store> {
   const entry = createRequire(join(folder, 'package.json')).resolve('fulcrum-kv/cluster');
   const { startCluster } = (await import(pathToFileURL(entry).href)) as typeof ClusterLibrary;
   const cluster = await startCluster({ nodes, replicas: 3, policy: 'PC/EC' });
   const client = await cluster.connect();
-  const get = (level: 'ONE' | 'QUORUM'): Call => ({
+  const get = (level: 'ONE' | 'QUORUM'): Read => ({
     start: (key) => client.get(key, { level }),
-    foundBy: (result) => (result as { value?: Uint8Array }).value,
+    valueOf: (result) => (result as { value?: Uint8Array }).value,
   });
   return {
     servers: cluster.nodes.map(({ id, pid }) => ({ name: id, pid })),
-    calls: {
-      'put-quorum': { start: (key, value) => client.put(key, value, { level: 'QUORUM' }) },
-      'get-quorum': get('QUORUM'),
-      'get-one': get('ONE'),
+    put: (key, value) => client.put(key, value, { level: 'QUORUM' }),
+    putOnce: (key, value, opId) => client.put(key, value, { level: 'QUORUM', opId }),
+    get: get('ONE'),
+    getLinearizable: get('QUORUM'),
+    page: async (range, limit) => {
+      const values: Uint8Array[] = [];
+      let cursor: string | undefined;
+      // A page may end early, and then the rest is part of the same operation.
+      do {
+        const { items, pagination } = await client.page({
+          ...range,
+          level: 'QUORUM',
+          limit: limit - values.length,
+          cursor,
+        });
+        for (const { value } of items) values.push(value as Uint8Array);
+        cursor = pagination.nextCursor;
+      } while (values.length < limit && cursor !== undefined);
+      return values;
+    },
+    scan: async (range) => {
+      let count = 0;
+      for await (const _ of client.scan({ ...range, level: 'QUORUM' })) count += 1;
+      return count;
     },
     [Symbol.asyncDispose]: () => cluster.stop(),
   };

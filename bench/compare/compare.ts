@@ -59,12 +59,16 @@ export async function compare(
   planned: readonly PlannedSide[],
   marks: readonly ComparisonTarget[],
   { seconds, rounds, warmup, seed, ...rest }: CompareOptions,
+  keysMax = COMPARISON_KEYS_MAX,
 ): Promise<Comparison> {
   const machine = machineFacts(tmpdir(), currentLoad());
-  const keys = Math.min(COMPARISON_KEYS_MAX, rest.keys);
+  const keys = Math.min(keysMax, rest.keys);
   const run = new ComparisonRun();
   try {
-    for (const side of planned) await run.open(side.name, { keys, seed, ...side });
+    for (const side of planned) {
+      process.stderr.write(`starting ${side.name} and writing its keys\n`);
+      await run.open(side.name, { keys, seed, ...side });
+    }
     const cases = planned.map((side) => side.cases.map((one) => ({ ...one, side: side.name })));
     const turns = interleaved(cases, rounds);
     const progress = new Progress(cases.flat().length + turns.length);

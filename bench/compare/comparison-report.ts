@@ -5,26 +5,43 @@ import type { Comparison } from './compare.js';
 import { targetLine } from './comparison-targets.js';
 import type { ComparedRow } from './comparison.js';
 
-/** Introductory lines and an optional table column that a benchmark adds to the standard comparison report. */
-interface ReportExtras {
-  readonly about: readonly string[];
-  /** An extra table column. */
-  readonly column?: readonly [title: string, cell: (row: ComparedRow) => string];
-}
-
 const FIGURES = ['in flight', 'ops/s', 'p50 ms', 'p99 ms', 'client µs/op', 'servers µs/op'];
 
-export function comparisonLines(comparison: Comparison, { about, column }: ReportExtras): string[] {
-  const { machine, options, rows, failures, marks, warnings } = comparison;
+/** `about` holds the introductory lines that a benchmark adds to the standard report. */
+export function comparisonLines(comparison: Comparison, { about }: { readonly about: readonly string[] }): string[] {
+  const rows = [...comparison.rows].sort(
+    (a, b) => a.concurrency - b.concurrency || groupOf(a).localeCompare(groupOf(b)),
+  );
+  return [...conditionLines(comparison, about), '', ...rowTable(rows), '', ...targetLines(comparison)];
+}
+
+/** Lists the machine, the method, and any warnings and failures. */
+export function conditionLines(
+  { machine, options, failures, warnings }: Comparison,
+  about: readonly string[],
+): string[] {
+  const { seconds, rounds, warmup, keys } = options;
+  return bullets([
+    machineLine(machine),
+    ...about,
+    `Results are medians of ${rounds} interleaved rounds of ${seconds} s, after a ${warmup} s warm-up per store; ${thousands(keys)} keys, values of 100 bytes.`,
+    ...warnings,
+    ...failures.map(({ side, reason }) => `FAILED: ${side}: ${reason}`),
+  ]);
+}
+
+export function rowTable<Row extends ComparedRow>(
+  rows: readonly Row[],
+  extras: readonly (readonly [title: string, cell: (row: Row) => string])[] = [],
+): string[] {
   const columns: Column[] = [
     ['store', false],
     ['call', false],
     ...FIGURES.map((title) => [title, true] as const),
-    ...(column === undefined ? [] : [[column[0], false] as const]),
+    ...extras.map(([title]) => [title, false] as const),
     ['errors', false],
   ];
-  const sorted = [...rows].sort((a, b) => a.concurrency - b.concurrency || groupOf(a).localeCompare(groupOf(b)));
-  const cells = sorted.map((row) => [
+  const cells = rows.map((row) => [
     row.side,
     row.call,
     String(row.concurrency),
@@ -33,19 +50,18 @@ export function comparisonLines(comparison: Comparison, { about, column }: Repor
     milliseconds(row.p99Ms),
     micros(row.clientMicros),
     micros(row.serverMicros),
-    ...(column === undefined ? [] : [column[1](row)]),
+    ...extras.map(([, cell]) => cell(row)),
     errorCounts(row.errors).join(', '),
   ]);
-  const { seconds, rounds, warmup, keys } = options;
-  const list = [
-    machineLine(machine),
-    ...about,
-    `Results are medians of ${rounds} interleaved rounds of ${seconds} s, after a ${warmup} s warm-up per store; ${thousands(keys)} keys, values of 100 bytes.`,
-    ...warnings,
-    ...failures.map(({ side, reason }) => `FAILED: ${side}: ${reason}`),
-  ];
-  const bullets = (lines: readonly string[]): string[] => lines.map((text) => `- ${text}`);
-  return [...bullets(list), '', ...alignedTable(columns, cells), '', ...bullets(marks.map(targetLine))];
+  return alignedTable(columns, cells);
+}
+
+export function targetLines({ marks }: Comparison): string[] {
+  return bullets(marks.map(targetLine));
+}
+
+function bullets(lines: readonly string[]): string[] {
+  return lines.map((text) => `- ${text}`);
 }
 
 /** Sort key that lists puts before gets. */

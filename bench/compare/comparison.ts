@@ -1,11 +1,13 @@
 /** Decides the order in which compared stores are benchmarked, and takes the medians of repeated measurements. */
+import { groupBy } from '../../chaos/checkers/operation.js';
 import { totalCpuMicros, type Measurement } from '../measure.js';
 import { median } from '../median.js';
+import type { ComparedName } from './compared-workloads.js';
 
-/** One benchmark case: a store (`side`), a client call and a concurrency. */
+/** One benchmark case: a store (`side`), a workload (`call`) and a concurrency. */
 export interface ComparedCase {
   readonly side: string;
-  readonly call: string;
+  readonly call: ComparedName;
   readonly concurrency: number;
 }
 
@@ -21,14 +23,13 @@ export interface ComparedRow extends ComparedCase {
 
 /**
  * Interleaves the systems' cases and reverses their order every round (A B, then B A), so that drift in machine speed
- * affects all equally. Each list holds one system's cases, with comparable cases at the same index.
+ * affects all equally. Each list holds one system's cases.
  */
 export function interleaved(sides: readonly (readonly ComparedCase[])[], rounds: number): ComparedCase[] {
-  const longest = Math.max(0, ...sides.map((cases) => cases.length));
-  return Array.from({ length: rounds }, (_, round) => {
-    const order = round % 2 === 0 ? sides : [...sides].reverse();
-    return Array.from({ length: longest }, (_, at) => order.flatMap((cases) => cases.slice(at, at + 1))).flat();
-  }).flat();
+  const groups = [...groupBy(sides.flat(), ({ call, concurrency }) => `${call} ${concurrency}`).values()];
+  return Array.from({ length: rounds }, (_, round) =>
+    groups.flatMap((cases) => (round % 2 === 0 ? cases : [...cases].reverse())),
+  ).flat();
 }
 
 export function rowOf(one: ComparedCase, measures: readonly Measurement[]): ComparedRow {

@@ -4,22 +4,45 @@ import { PeerServers, type ServerConfig } from './peer-servers.js';
 import type { Store } from './store.js';
 
 /** The parts of `etcd3` that are used here. */
+interface Put {
+  exec(): Promise<unknown>;
+}
+interface Get {
+  serializable(isSerializable: boolean): Get;
+  buffer(): Promise<Buffer | null>;
+}
+interface GetAll {
+  inRange(range: { start: string; end: string }): GetAll;
+  limit(count: number): GetAll;
+  exec(): Promise<{ readonly kvs: readonly { readonly value: Buffer }[] }>;
+}
 interface Client {
-  put(key: string): { value(value: Uint8Array): { exec(): Promise<unknown> } };
+  put(key: string): { value(value: Uint8Array | string): Put };
   /** Reads are linearizable by default. */
-  get(key: string): { buffer(): Promise<Buffer | null> };
+  get(key: string): Get;
+  getAll(): GetAll;
+  if(key: string, column: 'Create', comparison: '==', value: number): Transaction;
   close(): void;
 }
+type Transaction = Record<'then', (...puts: Put[]) => { commit(): Promise<unknown> }>;
 
 export const etcd: Peer = {
   name: 'etcd',
+  client: 'etcd3',
   program: 'etcd',
   debianPackage: 'etcd-server',
   clientPackages: { etcd3: '1.1.2' },
-  promises: { put: 'synced to disk on two of three servers', get: 'linearizable' },
+  guarantees: {
+    put: 'synced on two',
+    putOnce: 'transaction with a marker key',
+    get: 'serializable, from any member',
+    getLinearizable: 'linearizable',
+    page: 'linearizable snapshot of each page',
+  },
   open,
 };
 
+const valueOf = (result: unknown): Buffer | null => result as Buffer | null;
 const urlOf = (port: number): string => `http://127.0.0.1:${port}`;
 
 async function open(load: LoadPackage): Promise<Store> {
@@ -35,9 +58,14 @@ async function open(load: LoadPackage): Promise<Store> {
   await servers.untilReady(() => client.put('ready').value(new Uint8Array(1)).exec());
   return {
     servers: servers.processes,
-    calls: {
-      put: { start: (key, value) => client.put(key).value(value).exec() },
-      get: { start: (key) => client.get(key).buffer(), foundBy: (result) => result as Buffer | null },
+    put: (key, value) => client.put(key).value(value).exec(),
+    putOnce: (key, value, id) =>
+      client.if(id, 'Create', '==', 0).then(client.put(id).value('1'), client.put(key).value(value)).commit(),
+    get: { start: (key) => client.get(key).serializable(true).buffer(), valueOf },
+    getLinearizable: { start: (key) => client.get(key).buffer(), valueOf },
+    page: async ({ from, to }, limit) => {
+      const { kvs } = await client.getAll().inRange({ start: from, end: to }).limit(limit).exec();
+      return kvs.map(({ value }) => value);
     },
     [Symbol.asyncDispose]: async () => {
       client.close();

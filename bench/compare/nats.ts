@@ -3,7 +3,7 @@ import type { LoadPackage, Peer } from './peer.js';
 import { PeerServers } from './peer-servers.js';
 import type { Store } from './store.js';
 
-/** The parts of `@nats-io/transport-node` and `@nats-io/kv` that are used here. */
+/** The parts of the `@nats-io` packages that are used here. */
 interface Connection {
   close(): Promise<void>;
 }
@@ -14,18 +14,25 @@ interface Bucket {
   put(key: string, value: Uint8Array): Promise<number>;
   get(key: string): Promise<{ readonly value: Uint8Array } | null>;
 }
+interface JetStream {
+  readonly jetstream: (connection: Connection) => {
+    publish(subject: string, value: Uint8Array, options: { msgID: string }): Promise<unknown>;
+  };
+}
 interface KeyValue {
   Kvm: new (connection: Connection) => { create(name: string, options: { replicas: number }): Promise<Bucket> };
 }
 
 export const nats: Peer = {
   name: 'NATS',
+  client: 'nats.js',
   program: 'nats-server',
   debianPackage: 'nats-server',
-  clientPackages: { '@nats-io/transport-node': '3.4.0', '@nats-io/kv': '3.4.0' },
-  promises: {
-    put: 'written on two of three servers, synced to disk every two minutes',
-    get: 'read from any replica, may be stale',
+  clientPackages: { '@nats-io/transport-node': '3.4.0', '@nats-io/kv': '3.4.0', '@nats-io/jetstream': '3.4.0' },
+  guarantees: {
+    put: 'written on two, synced every two minutes',
+    putOnce: 'message ID, remembered for two minutes',
+    get: 'from any replica',
   },
   open,
 };
@@ -41,12 +48,13 @@ async function open(load: LoadPackage): Promise<Store> {
   const addresses = servers.places.map(({ port }) => `127.0.0.1:${port}`);
   const connection = await servers.untilReady(() => connect({ servers: addresses }));
   const bucket = await servers.untilReady(() => new Kvm(connection).create('bench', { replicas: 3 }));
+  const stream = (load('@nats-io/jetstream') as JetStream).jetstream(connection);
   return {
     servers: servers.processes,
-    calls: {
-      put: { start: (key, value) => bucket.put(key, value) },
-      get: { start: (key) => bucket.get(key), foundBy: (result) => (result as { value: Uint8Array } | null)?.value },
-    },
+    put: (key, value) => bucket.put(key, value),
+    // The key-value API has no message ID, so publish to the bucket's subject as its `put` does.
+    putOnce: (key, value, msgID) => stream.publish(`$KV.bench.${key}`, value, { msgID }),
+    get: { start: (key) => bucket.get(key), valueOf: (result) => (result as { value: Uint8Array } | null)?.value },
     [Symbol.asyncDispose]: async () => {
       await connection.close();
       await servers[Symbol.asyncDispose]();

@@ -6,21 +6,28 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { THIS_CHECKOUT } from './checkout.js';
+import type { Guarantees } from './compared-workloads.js';
 import type { Store } from './store.js';
 
 export interface Peer {
   readonly name: string;
+  /** Name of the client library. */
+  readonly client: string;
   /** Name of the server executable. */
   readonly program: string;
   readonly debianPackage: string;
   /** Pinned client packages. They are installed on demand and are not dependencies of this package. */
   readonly clientPackages: Readonly<Record<string, string>>;
-  /** The durability or consistency guarantee of each call. */
-  readonly promises: Readonly<Record<string, string>>;
+  readonly guarantees: Guarantees;
   open(load: LoadPackage): Promise<Store>;
 }
 
 export type LoadPackage = (name: string) => unknown;
+
+/** Returns a name that is unique for each combination of store and client. */
+export function sideNameOf({ name, client }: Peer): string {
+  return `${name} (${client})`;
+}
 
 /** Returns the server version, or undefined if the server is not installed. */
 export function versionOf({ program }: Peer): string | undefined {
@@ -29,8 +36,8 @@ export function versionOf({ program }: Peer): string | undefined {
 }
 
 /** Installs the client packages under node_modules/.cache, unless those versions are cached. Throws if npm fails. */
-export function installClient({ name, clientPackages }: Peer): LoadPackage {
-  const folder = join(THIS_CHECKOUT, 'node_modules', '.cache', 'fulcrum-bench', name.toLowerCase());
+export function installClient({ client, clientPackages }: Peer): LoadPackage {
+  const folder = join(THIS_CHECKOUT, 'node_modules', '.cache', 'fulcrum-bench', client);
   const wanted = JSON.stringify({ private: true, dependencies: clientPackages });
   const installed = join(folder, 'installed.json');
   if (contentOf(installed) !== wanted) {

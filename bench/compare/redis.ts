@@ -1,117 +1,96 @@
 /**
  * Runs a Redis primary and two replicas with `appendfsync always`. The writes of one event loop iteration share one
- * pipeline and one WAIT.
+ * WAIT. Redis has no ordered key scan, so range reads use a sorted set of the keys, as YCSB's Redis binding does.
  */
-import type { LoadPackage, Peer } from './peer.js';
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import type { Peer } from './peer.js';
 import { PeerServers } from './peer-servers.js';
+import { connectIoredis, connectNodeRedis, type ConnectRedis, type RedisClient } from './redis-clients.js';
 import type { Store } from './store.js';
 
-/** The parts of `ioredis` that are used here. */
-interface Pipeline {
-  /** ioredis converts any value other than a Buffer to a string. */
-  set(key: string, value: Buffer): void;
-  getBuffer(key: string): void;
-  wait(replicas: number, timeoutMs: number): void;
-  exec(): Promise<readonly (readonly [error: Error | null, result: unknown])[]>;
-}
-interface Redis {
-  pipeline(): Pipeline;
-  disconnect(): void;
-  on(event: 'error', listener: (error: Error) => void): void;
-}
-
 const WAIT_TIMEOUT_MS = 1_000;
+const INDEX = 'index';
+const PUT_ONCE = "if redis.call('SET', KEYS[2], 1, 'NX', 'EX', 86400) then redis.call('SET', KEYS[1], ARGV[1]) end";
 
-export const redis: Peer = {
-  name: 'Redis',
-  program: 'redis-server',
-  debianPackage: 'redis-server',
-  clientPackages: { ioredis: '5.11.1' },
-  promises: {
-    put: 'synced by the primary, received by a replica',
-    get: 'read from the primary; a failover may lose the value',
-  },
-  open,
-};
+export const redis = redisWith('ioredis', { ioredis: '6.2.0' }, connectIoredis);
+export const nodeRedis = redisWith('node-redis', { redis: '6.4.0' }, connectNodeRedis);
 
-async function open(load: LoadPackage): Promise<Store> {
+function redisWith(client: string, clientPackages: Peer['clientPackages'], connectClient: ConnectRedis): Peer {
+  return {
+    name: 'Redis',
+    client,
+    program: 'redis-server',
+    debianPackage: 'redis-server',
+    clientPackages,
+    guarantees: {
+      put: 'synced on one, received by another',
+      putOnce: 'Lua script with a marker key',
+      get: 'from the primary; a failover may lose the value',
+      page: 'sorted set index and MGET on the primary',
+    },
+    open: (load) => open((port) => connectClient(load, port)),
+  };
+}
+
+async function open(connectTo: (port: number) => Promise<RedisClient>): Promise<Store> {
   const servers = await PeerServers.start(redis.program, ({ port, folder }, [primary]) => [
     ...['--bind', '127.0.0.1', '--port', String(port), '--dir', folder],
-    ...['--appendonly', 'yes', '--appendfsync', 'always', '--save', ''],
+    ...['--appendonly', 'yes', '--appendfsync', 'always', '--save', '', '--repl-diskless-sync-delay', '0'],
     ...(port === primary!.port ? [] : ['--replicaof', '127.0.0.1', String(primary!.port)]),
   ]);
-  const { Redis } = load('ioredis') as { Redis: new (port: number, host: string) => Redis };
-  const client = new Redis(servers.places[0]!.port, '127.0.0.1');
-  // Ignore connection error events. Each one also fails the pending calls, and those failures are counted.
-  client.on('error', () => undefined);
-  const puts = new Batches(client, servers.places.length - 1);
-  await servers.untilReady(() => puts.add((pipeline) => pipeline.set('ready', Buffer.alloc(1))));
-  puts.replicas = 1;
-  const gets = new Batches(client, 0);
+  const { port } = servers.places[0]!;
+  await servers.untilReady(() => probe(port));
+  // WAIT blocks its connection, so reads have their own.
+  const [reader, writer] = [await connectTo(port), await connectTo(port)];
+  await servers.untilReady(() => replicatedWrites(writer, servers.places.length - 1)(['SET', 'ready', '1']));
+  const write = replicatedWrites(writer, 1);
+  const script = String(await writer.send(['SCRIPT', 'LOAD', PUT_ONCE]));
   return {
     servers: servers.processes,
-    calls: {
-      put: { start: (key, value) => puts.add((pipeline) => pipeline.set(key, bufferOf(value))) },
-      get: {
-        start: (key) => gets.add((pipeline) => pipeline.getBuffer(key)),
-        foundBy: (result) => result as Uint8Array | null,
-      },
+    put: (key, value) => write(['SET', key, bufferOf(value)]),
+    putIndexed: (key, value) => Promise.all([write(['SET', key, bufferOf(value)]), write(['ZADD', INDEX, '0', key])]),
+    putOnce: (key, value, id) => write(['EVALSHA', script, '2', key, id, bufferOf(value)]),
+    get: { start: (key) => reader.send(['GET', key]), valueOf: (result) => result as Buffer | null },
+    page: async ({ from, to }, limit) => {
+      const keys = await reader.send(['ZRANGEBYLEX', INDEX, `[${from}`, `(${to}`, 'LIMIT', '0', String(limit)]);
+      return (await reader.send(['MGET', ...(keys as Buffer[])])) as Buffer[];
     },
     [Symbol.asyncDispose]: async () => {
-      client.disconnect();
+      reader.close();
+      writer.close();
       await servers[Symbol.asyncDispose]();
     },
   };
 }
 
-/** Wraps the bytes in a Buffer without copying. */
+/** Rejects unless the port accepts a connection. The clients themselves would retry forever. */
+async function probe(port: number): Promise<void> {
+  const socket = connect(port, '127.0.0.1');
+  await once(socket, 'connect');
+  socket.destroy();
+}
+
+/** Returns a function that sends a write and resolves once this many replicas have received it. */
+function replicatedWrites(client: RedisClient, replicas: number): RedisClient['send'] {
+  let received: Promise<void> | undefined;
+  const wait = async (): Promise<void> => {
+    // This callback is queued before the client's own, so WAIT is the last command of the same batch.
+    const count = await new Promise((resolve) => {
+      setImmediate(() => {
+        received = undefined;
+        resolve(client.send(['WAIT', String(replicas), String(WAIT_TIMEOUT_MS)]));
+      });
+    });
+    if (Number(count) < replicas) throw new Error('too few replicas acknowledged the write');
+  };
+  return (command) => {
+    received ??= wait();
+    return Promise.all([received, client.send(command)]);
+  };
+}
+
+/** Wraps the bytes in a Buffer without copying. Neither client accepts a plain Uint8Array. */
 function bufferOf({ buffer, byteOffset, byteLength }: Uint8Array): Buffer {
   return Buffer.from(buffer, byteOffset, byteLength);
-}
-
-interface Waiter {
-  readonly resolve: (result: unknown) => void;
-  readonly reject: (error: unknown) => void;
-}
-
-class Batches {
-  readonly #client: Redis;
-  #pipeline: Pipeline | undefined;
-  #waiters: Waiter[] = [];
-
-  constructor(
-    client: Redis,
-    /** How many replicas must have received a batch before it is answered. */
-    public replicas: number,
-  ) {
-    this.#client = client;
-  }
-
-  add(command: (pipeline: Pipeline) => void): Promise<unknown> {
-    if (this.#pipeline === undefined) {
-      this.#pipeline = this.#client.pipeline();
-      setImmediate(() => void this.#flush());
-    }
-    command(this.#pipeline);
-    return new Promise((resolve, reject) => this.#waiters.push({ resolve, reject }));
-  }
-
-  async #flush(): Promise<void> {
-    const [pipeline, waiters, { replicas }] = [this.#pipeline!, this.#waiters, this];
-    this.#pipeline = undefined;
-    this.#waiters = [];
-    try {
-      if (replicas > 0) pipeline.wait(replicas, WAIT_TIMEOUT_MS);
-      const results = await pipeline.exec();
-      const received = replicas > 0 ? Number(results.at(-1)![1]) : 0;
-      if (received < replicas) throw new Error('too few replicas acknowledged the write');
-      waiters.forEach(({ resolve, reject }, index) => {
-        const [error, result] = results[index]!;
-        if (error === null) resolve(result);
-        else reject(error);
-      });
-    } catch (error) {
-      for (const { reject } of waiters) reject(error);
-    }
-  }
 }

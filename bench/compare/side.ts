@@ -3,11 +3,12 @@ import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import type { Measurement, MeasuredProcess, MeasurePlan } from '../measure.js';
+import type { ComparedName } from './compared-workloads.js';
 
 const PROGRAM = fileURLToPath(new URL('./side-program.js', import.meta.url));
 
 export interface SideOptions {
-  /** Name of a third-party store. Omit it to run Fulcrum. */
+  /** Name of a third-party store and its client. Omit it to run Fulcrum. */
   readonly peer?: string;
   /** The checkout of the project whose nodes and client are used. */
   readonly checkout: string;
@@ -18,7 +19,7 @@ export interface SideOptions {
 }
 
 export interface MeasureRequest extends Pick<MeasurePlan, 'concurrency' | 'warmupMs' | 'measureMs'> {
-  readonly call: string;
+  readonly call: ComparedName;
 }
 
 export interface WorkerMessage {

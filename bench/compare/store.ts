@@ -3,12 +3,30 @@ import type { MeasuredProcess } from '../measure.js';
 
 export interface Store extends AsyncDisposable {
   readonly servers: readonly MeasuredProcess[];
-  /** Client calls by name. Names that start with `put` are writes; all others are reads. */
-  readonly calls: Readonly<Record<string, Call>>;
+  readonly put: Write;
+  /** Writes a new key that range reads must find. Needed only if `put` does not ensure that. */
+  readonly putIndexed?: Write;
+  /** Writes unless a write with the same `id` was applied before. */
+  readonly putOnce: (key: string, value: Uint8Array, id: string) => Promise<unknown>;
+  /** The cheapest read, which may be stale. */
+  readonly get: Read;
+  readonly getLinearizable?: Read;
+  /** Returns the values of the first `limit` keys of a range, in key order. */
+  readonly page?: (range: Range, limit: number) => Promise<readonly Uint8Array[]>;
+  /** Counts the values of a range with the client's own iterator. A store without one is scanned with `page`. */
+  readonly scan?: (range: Range) => Promise<number>;
 }
 
-export interface Call {
-  readonly start: (key: string, value: Uint8Array) => Promise<unknown>;
-  /** Extracts the value from a read's result. Omitted for writes. */
-  readonly foundBy?: (result: unknown) => Uint8Array | null | undefined;
+type Write = (key: string, value: Uint8Array) => Promise<unknown>;
+
+/** The value is extracted in a separate step, so that the benchmark adds no promise to a read. */
+export interface Read {
+  readonly start: (key: string) => Promise<unknown>;
+  readonly valueOf: (result: unknown) => Uint8Array | null | undefined;
+}
+
+export interface Range {
+  readonly from: string;
+  /** Exclusive. */
+  readonly to: string;
 }

@@ -25,10 +25,14 @@ export class KeySequence {
   }
 
   next(): string {
+    return this.space.name(this.nextIndex());
+  }
+
+  nextIndex(): number {
     const at = this.#next;
     this.#next = at + 1 === PICKS ? 0 : at + 1;
     const pick = this.#picks[at]!;
-    return this.space.name(this.#fromNewest ? this.space.count - 1 - pick : pick);
+    return this.#fromNewest ? this.space.count - 1 - pick : pick;
   }
 }
 

@@ -8,7 +8,7 @@ import type { Workload } from './workloads.js';
 
 const VALUES = 64;
 /** YCSB workload E draws scan lengths uniformly from 1 to this number. */
-const SCANNED_ITEMS_MAX = 100;
+export const SCANNED_ITEMS_MAX = 100;
 
 /** Cycles through incompressible values of one size. */
 export class Values {

@@ -10,11 +10,11 @@ import { alignedTable, type Column } from '../text/aligned-table.js';
 import { share } from '../text/number-format.js';
 
 const [SELF, BASELINE] = ['this', 'baseline'];
-const CALLS = ['put-quorum', 'get-quorum', 'get-one'];
-const SINGLE_CALLER = { call: 'put-quorum', concurrency: 1 };
+const CALLS = ['put-quorum', 'get-quorum', 'get-one'] as const;
+const SINGLE_CALLER = { call: 'put-quorum', concurrency: 1 } as const;
 const CASES = [SINGLE_CALLER, ...[64, 256].flatMap((concurrency) => CALLS.map((call) => ({ call, concurrency })))];
 
-const throughput = (call: string, concurrency: number, bound: number): ComparisonTarget => ({
+const throughput = (call: ComparedRow['call'], concurrency: number, bound: number): ComparisonTarget => ({
   ...{ side: SELF, call, concurrency, figure: 'opsPerSecond', bound },
   against: { side: BASELINE, call },
 });

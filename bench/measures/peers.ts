@@ -1,5 +1,5 @@
 /** Compares Fulcrum with Redis, etcd and NATS. Each store runs three servers and uses its standard Node.js client. */
-import { THIS_CHECKOUT } from '../compare/checkout.js';
+import { FULCRUM, FULCRUM_GUARANTEES, THIS_CHECKOUT } from '../compare/checkout.js';
 import {
   compare,
   type AbsentSide,
@@ -7,56 +7,119 @@ import {
   type Comparison,
   type PlannedSide,
 } from '../compare/compare.js';
-import type { ComparisonTarget } from '../compare/comparison-targets.js';
-import type { ComparedCase } from '../compare/comparison.js';
-import { comparisonLines } from '../compare/comparison-report.js';
-import { installClient, versionOf, type Peer } from '../compare/peer.js';
+import {
+  COMPARED_NAMES,
+  COMPARED_WORKLOADS,
+  type ComparedName,
+  type Guarantees,
+} from '../compare/compared-workloads.js';
+import { checkComparisonTargets, findRow, type ComparisonTarget } from '../compare/comparison-targets.js';
+import type { ComparedRow } from '../compare/comparison.js';
+import { installClient, sideNameOf, versionOf, type Peer } from '../compare/peer.js';
 import { PEERS } from '../compare/peers.js';
 
-interface PeerComparison extends Comparison {
+/** Restricts a comparison. Undefined fields select everything. */
+export interface PeerSelection {
+  readonly stores?: readonly string[] | undefined;
+  readonly workloads?: readonly ComparedName[] | undefined;
+  /** Replaces the concurrencies of every workload. */
+  readonly concurrency?: readonly number[] | undefined;
+}
+
+interface PeerOptions extends CompareOptions {
+  readonly compared?: PeerSelection;
+}
+
+export interface PeerRow extends ComparedRow {
+  readonly client: string;
+  readonly guarantee: string;
+}
+
+export interface PeerComparison extends Comparison {
+  /** One row per store and case, measured with the store's fastest client for that case. */
+  readonly rows: readonly PeerRow[];
+  /** The results of the clients that were slower. */
+  readonly slowerRows: readonly PeerRow[];
   /** Versions of the servers, by name. */
   readonly versions: Readonly<Record<string, string>>;
-  /** Stores whose server or client is not installed. */
+  /** Versions of the client packages, by name. */
+  readonly clients: Readonly<Record<string, string>>;
+  /** Stores that are not installed, or that have none of the selected workloads. */
   readonly skipped: readonly AbsentSide[];
 }
 
-const SELF = 'Fulcrum';
-const CONCURRENCY = [64, 256];
-/** The durability or consistency guarantee of each Fulcrum call. */
-const GUARANTEES = {
-  'put-quorum': 'synced to disk on two of three nodes, linearizable',
-  'get-quorum': 'linearizable',
-  'get-one': 'read from one replica, may be stale',
-};
+interface PlannedStore extends PlannedSide, Pick<Peer, 'client' | 'guarantees'> {
+  readonly store: string;
+}
 
-const mark = (call: keyof typeof GUARANTEES, side: string, other: string, bound: number): ComparisonTarget => ({
-  ...{ side: SELF, call, concurrency: 256, figure: 'opsPerSecond', bound },
-  against: { side, call: other },
+const target = (call: ComparedName, side: string, bound: number): ComparisonTarget => ({
+  ...{ side: FULCRUM, call, concurrency: COMPARED_WORKLOADS[call].concurrency, figure: 'opsPerSecond', bound },
+  against: { side, call },
 });
 const TARGETS = [
-  mark('put-quorum', 'etcd', 'put', 8),
-  mark('put-quorum', 'NATS', 'put', 2),
-  mark('put-quorum', 'Redis', 'put', 0.4),
-  mark('get-quorum', 'etcd', 'get', 20),
-  mark('get-one', 'Redis', 'get', 1),
+  target('put-quorum', 'etcd', 8),
+  target('put-quorum', 'NATS', 2),
+  target('put-quorum', 'Redis', 0.4),
+  target('put-new', 'etcd', 5),
+  target('put-op-id', 'etcd', 3),
+  target('get-quorum', 'etcd', 20),
+  target('get-one', 'Redis', 1),
+  target('page', 'etcd', 1.5),
+  target('full-scan', 'etcd', 1.5),
 ];
 
-export async function measurePeers(options: CompareOptions, peers = PEERS): Promise<PeerComparison> {
-  const versions: Record<string, string> = {};
-  const skipped: AbsentSide[] = [];
-  const sides: PlannedSide[] = [{ name: SELF, checkout: THIS_CHECKOUT, cases: casesOf(GUARANTEES) }];
-  for (const peer of peers) {
-    const { name, promises } = peer;
-    const found = findPeer(peer);
+export async function measurePeers(options: PeerOptions, peers = PEERS): Promise<PeerComparison> {
+  const { compared: selection = {}, keys } = options;
+  const { planned, ...found } = planStores(selection, peers);
+  if (planned.length === 0)
+    throw new Error(
+      `Nothing was measured. ${found.skipped.map(({ side, reason }) => `${side}: ${reason}.`).join(' ')}`,
+    );
+  const comparison = await compare(planned, [], options, keys);
+  const all = comparison.rows.map((row): PeerRow => {
+    const { store, client, guarantees } = planned.find(({ name }) => name === row.side)!;
+    const guarantee = guarantees[COMPARED_WORKLOADS[row.call].needs]!;
+    return { ...(row.call === 'full-scan' ? perKey(row, keys) : row), side: store, client, guarantee };
+  });
+  const rows = fastestRows(all);
+  const marks = checkComparisonTargets(
+    TARGETS.filter((one) => isSelected(one, selection)),
+    rows,
+  );
+  return { ...comparison, rows, slowerRows: all.filter((row) => !rows.includes(row)), marks, ...found };
+}
+
+/** Keeps the fastest row of each store and case. A row without errors beats any row with errors. */
+export function fastestRows<Row extends ComparedRow>(rows: readonly Row[]): Row[] {
+  const failed = ({ errors }: Row): number => Number(Object.keys(errors).length > 0);
+  const ranked = [...rows].sort((a, b) => failed(a) - failed(b) || b.opsPerSecond - a.opsPerSecond);
+  return rows.filter((row) => findRow(ranked, row) === row);
+}
+
+function planStores(
+  selection: PeerSelection,
+  peers: readonly Peer[],
+): Pick<PeerComparison, 'versions' | 'clients' | 'skipped'> & { readonly planned: PlannedStore[] } {
+  const [versions, clients]: [Record<string, string>, Record<string, string>] = [{}, {}];
+  const skipped = new Map<string, AbsentSide>();
+  const planned: PlannedStore[] = [];
+  const plan = (store: string, name: string, client: string, guarantees: Guarantees): PlannedStore => ({
+    ...{ store, name, client, guarantees },
+    ...{ checkout: THIS_CHECKOUT, cases: casesOf(guarantees, selection) },
+  });
+  if (includes(selection.stores, FULCRUM)) planned.push(plan(FULCRUM, FULCRUM, 'SDK', FULCRUM_GUARANTEES));
+  for (const peer of peers.filter(({ name }) => includes(selection.stores, name))) {
+    const side = plan(peer.name, sideNameOf(peer), peer.client, peer.guarantees);
+    const found = side.cases.length === 0 ? { reason: 'it supports none of the selected workloads' } : findPeer(peer);
     if ('reason' in found) {
-      skipped.push({ side: name, reason: found.reason });
+      skipped.set(found.reason + peer.name, { side: peer.name, reason: found.reason });
       continue;
     }
-    versions[name] = found.version;
-    sides.push({ name, peer: name, checkout: THIS_CHECKOUT, cases: casesOf(promises) });
+    versions[peer.name] = found.version;
+    Object.assign(clients, peer.clientPackages);
+    planned.push({ ...side, peer: side.name });
   }
-  const compared = await compare(sides, TARGETS, options);
-  return { ...compared, versions, skipped };
+  return { planned, versions, clients, skipped: [...skipped.values()] };
 }
 
 function findPeer(peer: Peer): { readonly version: string } | { readonly reason: string } {
@@ -70,24 +133,29 @@ function findPeer(peer: Peer): { readonly version: string } | { readonly reason:
   }
 }
 
-function casesOf(promises: Readonly<Record<string, string>>): Omit<ComparedCase, 'side'>[] {
-  return CONCURRENCY.flatMap((concurrency) => Object.keys(promises).map((call) => ({ call, concurrency })));
+function casesOf(guarantees: Guarantees, selection: PeerSelection): PlannedSide['cases'] {
+  return COMPARED_NAMES.flatMap((call) => {
+    const { needs, concurrency, singleCaller } = COMPARED_WORKLOADS[call];
+    if (guarantees[needs] === undefined || !includes(selection.workloads, call)) return [];
+    const counts = selection.concurrency ?? (singleCaller === true ? [concurrency, 1] : [concurrency]);
+    return counts.map((count) => ({ call, concurrency: count }));
+  });
 }
 
-export function peersLines(comparison: PeerComparison): string[] {
-  const { versions, skipped } = comparison;
-  const promises = new Map(PEERS.map((peer) => [peer.name, peer.promises]));
-  const clients = PEERS.filter(({ name }) => name in versions).flatMap(({ clientPackages }) =>
-    Object.entries(clientPackages).map(([name, version]) => `${name} ${version}`),
-  );
-  return comparisonLines(comparison, {
-    about: [
-      `Servers: ${Object.entries(versions)
-        .map((named) => named.join(' '))
-        .join(', ')}; clients: ${clients.join(', ')}.`,
-      'Each store runs three server processes on loopback, and one client process with the same load generator.',
-      ...skipped.map(({ side, reason }) => `SKIPPED: ${side}: ${reason}`),
-    ],
-    column: ['guarantee', ({ side, call }) => (promises.get(side) ?? GUARANTEES)[call as 'put-quorum']],
-  });
+/** Counts a scan's keys as operations. A round holds few scans, so the rate comes from their median duration. */
+function perKey(row: ComparedRow, keys: number): ComparedRow {
+  const opsPerSecond = (row.concurrency * keys * 1_000) / row.p50Ms;
+  const cost = (micros: number | null): number | null =>
+    micros === null ? null : (micros * row.opsPerSecond) / opsPerSecond;
+  if (row.opsPerSecond === 0) return row;
+  return { ...row, opsPerSecond, clientMicros: cost(row.clientMicros), serverMicros: cost(row.serverMicros) };
+}
+
+function isSelected({ side, against, call, concurrency }: ComparisonTarget, selection: PeerSelection): boolean {
+  const hasStores = includes(selection.stores, side) && includes(selection.stores, against.side);
+  return hasStores && includes(selection.workloads, call) && includes(selection.concurrency, concurrency);
+}
+
+function includes<T>(chosen: readonly T[] | undefined, one: T): boolean {
+  return chosen === undefined || chosen.includes(one);
 }

@@ -7,7 +7,7 @@ import { comparisonLines } from '../compare/comparison-report.js';
 import { thousands } from '../text/number-format.js';
 
 const USUAL = 'usual';
-const CASES = ['put-quorum', 'get-quorum', 'get-one'].map((call) => ({ call, concurrency: 256 }));
+const CASES = (['put-quorum', 'get-quorum', 'get-one'] as const).map((call) => ({ call, concurrency: 256 }));
 
 export function measureGrowth(options: CompareOptions & Pick<BenchOptions, 'nodes'>): Promise<Comparison> {
   const { keys, nodes } = options;

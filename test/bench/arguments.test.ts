@@ -13,6 +13,7 @@ test('an empty command line selects the default benchmark', (t) => {
     keys: 20_000,
     nodes: 3,
     seed: 1,
+    deleted: 30_000,
     rounds: 5,
     warmup: 30,
     json: false,

@@ -4,8 +4,8 @@ import { checkComparisonTargets, targetLine, type ComparisonTarget } from '../..
 import { median, quantile } from '../../bench/median.js';
 import type { Measurement } from '../../bench/measure.js';
 
-const put = { call: 'put', concurrency: 64 };
-const get = { call: 'get', concurrency: 64 };
+const put = { call: 'put-quorum', concurrency: 64 } as const;
+const get = { call: 'get-one', concurrency: 64 } as const;
 
 test('compared systems alternate case by case, in reverse order every other round', (t) => {
   const sides = [
@@ -15,7 +15,7 @@ test('compared systems alternate case by case, in reverse order every other roun
   ];
   t.is(
     interleaved(sides, 2)
-      .map(({ side, call }) => `${side} ${call}`)
+      .map(({ side, call }) => `${side} ${call.slice(0, 3)}`)
       .join(', '),
     'a put, b put, c put, a get, b get, c put, b put, a put, b get, a get',
   );
@@ -39,14 +39,14 @@ test('repeated measurements are summarized as medians, with server CPU times and
   const failed = measured(900, { errors: { TIMEOUT: 2 } });
   const row = rowOf({ side: 'a', ...put }, [measured(10), failed, measured(30), failed]);
   t.deepEqual(row, {
-    ...{ side: 'a', call: 'put', concurrency: 64 },
+    ...{ side: 'a', call: 'put-quorum', concurrency: 64 },
     ...{ opsPerSecond: 465, p50Ms: 1, p99Ms: 2, clientMicros: 10, serverMicros: 50, errors: { TIMEOUT: 4 } },
   });
 });
 
 const mark: ComparisonTarget = {
   ...{ side: 'a', ...put, figure: 'opsPerSecond', bound: 2 },
-  against: { side: 'b', call: 'put' },
+  against: { side: 'b', call: 'put-quorum' },
 };
 const row = (side: string, opsPerSecond: number, changes: Partial<ComparedRow> = {}): ComparedRow => ({
   ...rowOf({ side, ...put }, [measured(opsPerSecond)]),
@@ -68,5 +68,5 @@ test('a performance target is missed if either compared store had errors, and no
   t.is(checkComparisonTargets([mark], [row('a', 99, { errors }), row('b', 10)])[0]!.verdict, 'miss');
   t.is(checkComparisonTargets([mark], [row('a', 99), row('b', 10, { errors })])[0]!.verdict, 'miss');
   const [alone] = checkComparisonTargets([mark], [row('a', 99)]);
-  t.is(targetLine(alone!), 'NOT MEASURED: a put, 64 in flight, at least 2 times b put');
+  t.is(targetLine(alone!), 'NOT MEASURED: a put-quorum, 64 in flight, at least 2 times b put-quorum');
 });

@@ -2,7 +2,15 @@ import test from 'ava';
 import { CommanderError } from 'commander';
 import { parseArguments } from '../../bench/arguments.js';
 
-const WITH_MARKDOWN = ['--paging', '--watching', '--growth', '--balancing', '--peers', '--baseline ../other'];
+const WITH_MARKDOWN = [
+  '--paging',
+  '--watching',
+  '--growth',
+  '--balancing',
+  '--peers',
+  '--scans',
+  '--baseline ../other',
+];
 const WITHOUT_MARKDOWN = [
   ...['--live-cost', '--changes', '--security', '--edge', '--moving', '--lost-disk', '--endurance 1', '--redis'],
   ...['--bare', '--startup', '--large-values', '--profile out'],
@@ -49,14 +57,31 @@ test('unused flags are rejected with the list of accepted flags, even at their d
 });
 
 test("a key count above the mode's limit is rejected", (t) => {
-  t.is(exitMessage('--peers --keys 10000'), '');
-  t.regex(exitMessage('--peers --keys 10001'), /at most 10000 with --peers/);
+  t.is(exitMessage('--baseline ../other --keys 10000'), '');
+  t.regex(exitMessage('--baseline ../other --keys 10001'), /at most 10000 with --baseline/);
   t.regex(exitMessage('--edge --keys 1001'), /at most 1000 with --edge/);
 });
 
 test('--distribution is rejected if no selected workload uses it', (t) => {
   t.regex(exitMessage('--only put-new,cas-one-key --distribution zipfian'), /--distribution has no effect/);
   t.is(exitMessage('--only put-new,get-one --distribution zipfian'), '');
+});
+
+test('--peers accepts only its own workloads and known stores', (t) => {
+  t.deepEqual(parseArguments(['--peers', '--stores', 'fulcrum,ETCD', '--only', 'page,put-new']).compared, {
+    stores: ['Fulcrum', 'etcd'],
+    workloads: ['page', 'put-new'],
+    concurrency: undefined,
+  });
+  t.regex(exitMessage('--peers --only ycsb-f'), /--peers has no workload ycsb-f\. It has put-quorum, /);
+  t.regex(exitMessage('--only full-scan'), /full-scan needs --peers/);
+  t.regex(exitMessage('--peers --stores mongo'), /"mongo" is not one of Fulcrum, etcd, Redis, NATS/);
+  t.regex(exitMessage('--stores etcd'), /does not use --stores/);
+});
+
+test("a mode's own defaults apply unless the flag is given", (t) => {
+  t.like(parseArguments(['--scans', '--seconds', '2']), { keys: 1_000_000, deleted: 30_000, seconds: 2 });
+  t.like(parseArguments(['--peers', '--warmup', '1']), { keys: 20_000, rounds: 3, warmup: 1 });
 });
 
 test('every example in the help is accepted', (t) => {

@@ -1,26 +1,84 @@
 import test from 'ava';
+import { COMPARED_NAMES } from '../../bench/compare/compared-workloads.js';
+import type { ComparedRow } from '../../bench/compare/comparison.js';
 import { versionOf } from '../../bench/compare/peer.js';
 import { PEERS } from '../../bench/compare/peers.js';
-import { measurePeers, peersLines } from '../../bench/measures/peers.js';
+import { redis } from '../../bench/compare/redis.js';
+import { StoreLoad } from '../../bench/compare/store-load.js';
+import type { Store } from '../../bench/compare/store.js';
+import { fastestRows, measurePeers } from '../../bench/measures/peers.js';
+import { peersLines } from '../../bench/report/peer-tables.js';
 
-const OPTIONS = { seconds: 0.1, rounds: 1, warmup: 0, keys: 20, seed: 1 };
+const OPTIONS = { seconds: 0.05, rounds: 1, warmup: 0, keys: 120, seed: 1 };
 const missing = PEERS.filter((peer) => versionOf(peer) === undefined).map(({ program }) => program);
-const withPeers = missing.length === 0 ? test : test.skip;
+const withPeers = missing.length === 0 ? test.serial : test.skip;
 
-withPeers('Fulcrum, Redis, etcd and NATS are all measured without errors', async (t) => {
-  const compared = await measurePeers(OPTIONS);
+withPeers('every store runs every workload that it supports, without errors', async (t) => {
+  const compared = await measurePeers({ ...OPTIONS, compared: { concurrency: [4] } });
   t.deepEqual([...compared.skipped, ...compared.failures], []);
-  t.deepEqual(Object.keys(compared.versions), ['Redis', 'etcd', 'NATS']);
-  t.is(compared.rows.length, 2 * (3 + 2 + 2 + 2));
-  for (const row of compared.rows) {
+  t.deepEqual(Object.keys(compared.versions), ['etcd', 'Redis', 'NATS']);
+  const unmeasured = (store: string): string[] =>
+    COMPARED_NAMES.filter((name) => !compared.rows.some(({ side, call }) => side === store && call === name));
+  t.deepEqual(['Fulcrum', 'etcd', 'Redis', 'NATS'].map(unmeasured), [
+    [],
+    [],
+    ['get-quorum'],
+    ['get-quorum', 'page', 'full-scan', 'ycsb-e'],
+  ]);
+  t.is(compared.slowerRows.length, COMPARED_NAMES.length - 1);
+  for (const row of [...compared.rows, ...compared.slowerRows]) {
     t.true(row.opsPerSecond > 0 && row.p50Ms > 0);
     t.deepEqual(row.errors, {});
   }
-  t.true(compared.marks.every(({ ratio }) => ratio !== null));
+  const text = peersLines(compared).join('\n');
+  t.regex(text, /^\| Workload +\| Callers \| +Fulcrum \| +etcd \| +Redis \| +NATS \| Fulcrum \/ etcd \|$/m);
+  t.regex(text, /^\| Page of 50 items +\| +4 \|( +[\d,]+ \|){3} +- \| +[\d.]+ \|$/m);
+});
+
+withPeers('a subset has only the selected stores, workloads and targets', async (t) => {
+  const compared = await measurePeers({ ...OPTIONS, compared: { stores: ['Fulcrum', 'etcd'], workloads: ['page'] } });
+  t.deepEqual(
+    compared.rows.map(({ side, call, concurrency }) => `${side} ${call} ${concurrency}`),
+    ['Fulcrum page 16', 'Fulcrum page 1', 'etcd page 16', 'etcd page 1'],
+  );
+  t.deepEqual(
+    compared.marks.map(({ call, ratio }) => [call, ratio !== null]),
+    [['page', true]],
+  );
+  t.regex(peersLines(compared).join('\n'), /^\| Page of 50 items \|( +[\d.]+ \/ [\d.]+ \|){2}$/m);
 });
 
 test('a store that is not installed is reported as skipped, and its targets as not measured', async (t) => {
-  const compared = await measurePeers(OPTIONS, [{ ...PEERS[0]!, program: 'no-such-server' }]);
-  t.true(compared.marks.every(({ verdict }) => verdict === 'not measured'));
+  const options = { ...OPTIONS, compared: { workloads: ['get-one'] as const } };
+  const compared = await measurePeers(options, [{ ...redis, program: 'no-such-server' }]);
+  t.deepEqual(
+    compared.marks.map(({ verdict }) => verdict),
+    ['not measured'],
+  );
   t.regex(peersLines(compared).join('\n'), /^- SKIPPED: Redis: no-such-server is not installed/m);
+});
+
+test('a selection that no store supports is an error', async (t) => {
+  await t.throwsAsync(measurePeers({ ...OPTIONS, compared: { stores: ['NATS'], workloads: ['page'] } }), {
+    message: 'Nothing was measured. NATS: it supports none of the selected workloads.',
+  });
+});
+
+test('the faster client is chosen for each workload, unless it had errors', (t) => {
+  const row = (call: ComparedRow['call'], opsPerSecond: number, errors = {}): ComparedRow => ({
+    ...{ side: 'Redis', call, concurrency: 1, opsPerSecond, errors },
+    ...{ p50Ms: 1, p99Ms: 1, clientMicros: null, serverMicros: null },
+  });
+  const first = [row('get-one', 10), row('page', 4), row('put-new', 5)];
+  const second = [row('get-one', 20), row('page', 3), row('put-new', 6, { WRONG_ANSWER: 1 })];
+  t.deepEqual(fastestRows([...first, ...second]), [first[1], first[2], second[0]]);
+});
+
+test('a page or scan that misses items counts as a wrong answer', async (t) => {
+  const store = { page: async () => [new Uint8Array(100)] } as unknown as Store;
+  const load = new StoreLoad(store, 120, 1);
+  for (const name of ['page', 'full-scan'] as const) {
+    const operations = load.operations(name);
+    t.false(operations.isRight(await operations.start()), name);
+  }
 });

@@ -1,0 +1,43 @@
+/** The workloads that run on every compared store. */
+
+interface ComparedWorkload {
+  readonly title: string;
+  /** Calls in flight when throughput is measured. */
+  readonly concurrency: number;
+  /** Whether the workload is also run with one caller, to measure its latency. */
+  readonly singleCaller?: true;
+  /** The capability that a store needs, which also determines the guarantee that is reported. */
+  readonly needs: keyof Guarantees;
+}
+
+/** What each kind of call guarantees on one store. A store omits the calls that it does not have. */
+export interface Guarantees {
+  readonly put: string;
+  readonly putOnce: string;
+  readonly get: string;
+  readonly getLinearizable?: string;
+  readonly page?: string;
+}
+
+export const PAGE_ITEMS = 50;
+
+const WORKLOADS = {
+  'put-quorum': { title: 'Overwrite', concurrency: 256, singleCaller: true, needs: 'put' },
+  'put-new': { title: 'Insert', concurrency: 256, singleCaller: true, needs: 'put' },
+  'put-op-id': { title: 'Idempotent put', concurrency: 256, needs: 'putOnce' },
+  'get-quorum': { title: 'Linearizable get', concurrency: 256, singleCaller: true, needs: 'getLinearizable' },
+  'get-one': { title: 'Get, may be stale', concurrency: 256, singleCaller: true, needs: 'get' },
+  page: { title: `Page of ${PAGE_ITEMS} items`, concurrency: 16, singleCaller: true, needs: 'page' },
+  'full-scan': { title: 'Full scan, keys/s', concurrency: 1, needs: 'page' },
+  'ycsb-a': { title: 'YCSB A, 50% updates', concurrency: 256, needs: 'put' },
+  'ycsb-b': { title: 'YCSB B, 95% reads', concurrency: 256, needs: 'put' },
+  'ycsb-e': { title: 'YCSB E, 95% short scans', concurrency: 16, needs: 'page' },
+} as const satisfies Record<string, ComparedWorkload>;
+
+export type ComparedName = keyof typeof WORKLOADS;
+export const COMPARED_WORKLOADS: Readonly<Record<ComparedName, ComparedWorkload>> = WORKLOADS;
+export const COMPARED_NAMES = Object.keys(WORKLOADS) as readonly ComparedName[];
+
+export function isComparedName(text: string): text is ComparedName {
+  return Object.hasOwn(WORKLOADS, text);
+}

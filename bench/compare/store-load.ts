@@ -1,0 +1,112 @@
+/** Builds each compared workload from a store's calls, so that all stores get the same keys, values and checks. */
+import { SeededRandom } from '../../chaos/measure/seeded-random.js';
+import type { Operations } from '../load/closed-loop.js';
+import { KeySequence } from '../load/key-sequence.js';
+import { KeySpace } from '../load/key-space.js';
+import { SCANNED_ITEMS_MAX, Values } from '../load/operations.js';
+import { preload } from '../load/preload.js';
+import { workloadNamed } from '../load/workloads.js';
+import { DEFAULT_VALUE_BYTES } from '../plan.js';
+import { PAGE_ITEMS, type ComparedName } from './compared-workloads.js';
+import type { Range, Read, Store } from './store.js';
+
+const SCAN_PAGE_ITEMS = 1_000;
+
+const anyResult = (): boolean => true;
+const isTrue = (result: unknown): boolean => result === true;
+
+export class StoreLoad {
+  readonly #space: KeySpace;
+  readonly #values: Values;
+  readonly #random: SeededRandom;
+  readonly #uniform: KeySequence;
+  readonly #zipfian: KeySequence;
+  /** Makes new keys and operation IDs unique across rounds. */
+  #serial = 0;
+
+  /** @param keys - The number of preloaded keys. */
+  constructor(
+    private readonly store: Store,
+    private readonly keys: number,
+    seed: number,
+  ) {
+    this.#space = new KeySpace(keys, DEFAULT_VALUE_BYTES);
+    this.#values = new Values(DEFAULT_VALUE_BYTES, seed);
+    this.#random = new SeededRandom(seed);
+    this.#uniform = new KeySequence(this.#space, 'uniform', seed);
+    this.#zipfian = new KeySequence(this.#space, 'zipfian', seed);
+  }
+
+  preload(): Promise<void> {
+    return preload(this.#space, (key) => this.#insert(key));
+  }
+
+  operations(name: ComparedName): Operations {
+    const { put, putOnce, get, getLinearizable } = this.store;
+    const [keys, values] = [this.#uniform, this.#values];
+    const writes = (start: Operations['start']): Operations => ({ start, isRight: anyResult });
+    const checked = (start: () => Promise<boolean>): Operations => ({ start, isRight: isTrue });
+    const workloads: Record<ComparedName, () => Operations> = {
+      'put-quorum': () => writes(() => put(keys.next(), values.next())),
+      'put-new': () => writes(() => put(`new-${this.#serial++}`, values.next())),
+      'put-op-id': () => writes(() => putOnce(keys.next(), values.next(), `op-${this.#serial++}`)),
+      'get-quorum': () => this.#reads(getLinearizable!),
+      'get-one': () => this.#reads(get),
+      page: () => checked(() => this.#page(this.#random.below(Math.max(1, this.keys - PAGE_ITEMS)), PAGE_ITEMS)),
+      'full-scan': () => checked(async () => (await this.#scan()) === this.keys),
+      'ycsb-a': () => checked(() => this.#readOrUpdate(workloadNamed('ycsb-a').reads)),
+      'ycsb-b': () => checked(() => this.#readOrUpdate(workloadNamed('ycsb-b').reads)),
+      'ycsb-e': () => checked(() => this.#scanOrInsert(workloadNamed('ycsb-e').scans)),
+    };
+    return workloads[name]();
+  }
+
+  #reads({ start, valueOf }: Read): Operations {
+    return { start: () => start(this.#uniform.next()), isRight: (result) => this.#isValue(valueOf(result)) };
+  }
+
+  async #readOrUpdate(readShare: number): Promise<boolean> {
+    const { put, get, getLinearizable: read = get } = this.store;
+    const key = this.#zipfian.next();
+    if (this.#random.unit() < readShare) return this.#isValue(read.valueOf(await read.start(key)));
+    await put(key, this.#values.next());
+    return true;
+  }
+
+  async #scanOrInsert(scanShare: number): Promise<boolean> {
+    if (this.#random.unit() < scanShare)
+      return this.#page(this.#zipfian.nextIndex(), 1 + this.#random.below(SCANNED_ITEMS_MAX));
+    await this.#insert(this.#space.name(this.#space.take()));
+    return true;
+  }
+
+  #insert(key: string): Promise<unknown> {
+    const { put, putIndexed = put } = this.store;
+    return putIndexed(key, this.#values.next());
+  }
+
+  /** The range has a near end, because etcd counts all keys of a range whatever the limit is. */
+  async #page(first: number, limit: number): Promise<boolean> {
+    const found = await this.store.page!(this.#range(first, first + SCANNED_ITEMS_MAX), limit);
+    const isComplete = found.length >= Math.min(limit, this.keys - first) && found.length <= limit;
+    return isComplete && found.every((value) => this.#isValue(value));
+  }
+
+  /** Counts the preloaded keys. Keys that other workloads insert are outside the range. */
+  async #scan(): Promise<number> {
+    const { scan, page } = this.store;
+    if (scan !== undefined) return scan(this.#range(0, this.keys));
+    let count = 0;
+    for (let first = 0; first < this.keys; first += SCAN_PAGE_ITEMS)
+      count += (await page!(this.#range(first, Math.min(this.keys, first + SCAN_PAGE_ITEMS)), SCAN_PAGE_ITEMS)).length;
+    return count;
+  }
+
+  #range(first: number, end: number): Range {
+    return { from: this.#space.name(first), to: this.#space.name(end) };
+  }
+
+  #isValue(value: Uint8Array | null | undefined): boolean {
+    return value?.length === this.#values.bytes;
+  }
+}
