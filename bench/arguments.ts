@@ -3,9 +3,13 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { NODES_MAX } from '../src/core/defaults.js';
 import { VALUE_BYTES_MAX } from '../src/core/defaults.js';
 import { isPolicy, POLICIES, type Policy } from '../src/core/policy.js';
-import { COMPARED_NAMES, isComparedName, type ComparedName } from './compare/compared-workloads.js';
-import { STORE_NAMES } from './compare/peers.js';
-import type { PeerSelection } from './measures/peers.js';
+import {
+  COMPARED_NAMES,
+  isComparedName,
+  STORE_NAMES,
+  type ComparedName,
+  type PeerSelection,
+} from './load/compared-workloads.js';
 import { DISTRIBUTIONS, type Distribution } from './load/key-sequence.js';
 import { MODE_DEFAULTS, modeError } from './modes.js';
 import type { Selection } from './plan.js';

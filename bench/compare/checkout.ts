@@ -6,7 +6,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type * as ClusterLibrary from '../../cluster/index.js';
-import type { Guarantees } from './compared-workloads.js';
+import type { Guarantees } from '../load/compared-workloads.js';
 import type { Read, Store } from './store.js';
 
 export const THIS_CHECKOUT = fileURLToPath(new URL('../../../', import.meta.url));

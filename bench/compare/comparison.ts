@@ -2,7 +2,7 @@
 import { groupBy } from '../../chaos/checkers/operation.js';
 import { totalCpuMicros, type Measurement } from '../measure.js';
 import { median } from '../median.js';
-import type { ComparedName } from './compared-workloads.js';
+import type { ComparedName } from '../load/compared-workloads.js';
 
 /** One benchmark case: a store (`side`), a workload (`call`) and a concurrency. */
 export interface ComparedCase {

@@ -6,11 +6,11 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { THIS_CHECKOUT } from './checkout.js';
-import type { Guarantees } from './compared-workloads.js';
+import type { Guarantees, STORE_NAMES } from '../load/compared-workloads.js';
 import type { Store } from './store.js';
 
 export interface Peer {
-  readonly name: string;
+  readonly name: (typeof STORE_NAMES)[number];
   /** Name of the client library. */
   readonly client: string;
   /** Name of the server executable. */

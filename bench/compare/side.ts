@@ -3,7 +3,7 @@ import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import type { Measurement, MeasuredProcess, MeasurePlan } from '../measure.js';
-import type { ComparedName } from './compared-workloads.js';
+import type { ComparedName } from '../load/compared-workloads.js';
 
 const PROGRAM = fileURLToPath(new URL('./side-program.js', import.meta.url));
 

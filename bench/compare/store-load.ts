@@ -7,7 +7,7 @@ import { SCANNED_ITEMS_MAX, Values } from '../load/operations.js';
 import { preload } from '../load/preload.js';
 import { workloadNamed } from '../load/workloads.js';
 import { DEFAULT_VALUE_BYTES } from '../plan.js';
-import { PAGE_ITEMS, type ComparedName } from './compared-workloads.js';
+import { PAGE_ITEMS, type ComparedName } from '../load/compared-workloads.js';
 import type { Range, Read, Store } from './store.js';
 
 const SCAN_PAGE_ITEMS = 1_000;

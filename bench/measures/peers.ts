@@ -12,19 +12,12 @@ import {
   COMPARED_WORKLOADS,
   type ComparedName,
   type Guarantees,
-} from '../compare/compared-workloads.js';
+  type PeerSelection,
+} from '../load/compared-workloads.js';
 import { checkComparisonTargets, findRow, type ComparisonTarget } from '../compare/comparison-targets.js';
 import type { ComparedRow } from '../compare/comparison.js';
 import { installClient, sideNameOf, versionOf, type Peer } from '../compare/peer.js';
 import { PEERS } from '../compare/peers.js';
-
-/** Restricts a comparison. Undefined fields select everything. */
-export interface PeerSelection {
-  readonly stores?: readonly string[] | undefined;
-  readonly workloads?: readonly ComparedName[] | undefined;
-  /** Replaces the concurrencies of every workload. */
-  readonly concurrency?: readonly number[] | undefined;
-}
 
 interface PeerOptions extends CompareOptions {
   readonly compared?: PeerSelection;

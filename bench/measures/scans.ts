@@ -8,7 +8,7 @@ import { SeededRandom } from '../../chaos/measure/seeded-random.js';
 import type { Client } from '../../src/index.js';
 import type { BenchOptions } from '../arguments.js';
 import { BenchCluster } from '../bench-cluster.js';
-import { PAGE_ITEMS } from '../compare/compared-workloads.js';
+import { PAGE_ITEMS } from '../load/compared-workloads.js';
 import type { Operations } from '../load/closed-loop.js';
 import { Values } from '../load/operations.js';
 import { measure, totalCpuMicros } from '../measure.js';

@@ -1,6 +1,6 @@
 /** Formats the comparison with other stores as Markdown: summary tables by workload, then every measurement. */
 import { FULCRUM } from '../compare/checkout.js';
-import { COMPARED_NAMES, COMPARED_WORKLOADS } from '../compare/compared-workloads.js';
+import { COMPARED_NAMES, COMPARED_WORKLOADS } from '../load/compared-workloads.js';
 import { conditionLines, rowTable, targetLines } from '../compare/comparison-report.js';
 import { findRow } from '../compare/comparison-targets.js';
 import type { ComparedCase, ComparedRow } from '../compare/comparison.js';

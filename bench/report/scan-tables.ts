@@ -1,5 +1,5 @@
 /** Formats the results of the range read benchmark as Markdown. */
-import { PAGE_ITEMS } from '../compare/compared-workloads.js';
+import { PAGE_ITEMS } from '../load/compared-workloads.js';
 import type { MemoryUse, ScansResult } from '../measures/scans.js';
 import { alignedTable, type Column } from '../text/aligned-table.js';
 import { machineLine, micros, milliseconds, share, thousands } from '../text/number-format.js';

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { COMPARED_NAMES } from '../../bench/compare/compared-workloads.js';
+import { COMPARED_NAMES } from '../../bench/load/compared-workloads.js';
 import type { ComparedRow } from '../../bench/compare/comparison.js';
 import { versionOf } from '../../bench/compare/peer.js';
 import { PEERS } from '../../bench/compare/peers.js';

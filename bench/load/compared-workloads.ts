@@ -1,4 +1,6 @@
-/** The workloads that run on every compared store. */
+/** The stores and workloads of a comparison. */
+
+export const STORE_NAMES = ['Fulcrum', 'etcd', 'Redis', 'NATS'] as const;
 
 interface ComparedWorkload {
   readonly title: string;
@@ -37,6 +39,14 @@ const WORKLOADS = {
 export type ComparedName = keyof typeof WORKLOADS;
 export const COMPARED_WORKLOADS: Readonly<Record<ComparedName, ComparedWorkload>> = WORKLOADS;
 export const COMPARED_NAMES = Object.keys(WORKLOADS) as readonly ComparedName[];
+
+/** Restricts a comparison. Undefined fields select everything. */
+export interface PeerSelection {
+  readonly stores?: readonly string[] | undefined;
+  readonly workloads?: readonly ComparedName[] | undefined;
+  /** Replaces the concurrencies of every workload. */
+  readonly concurrency?: readonly number[] | undefined;
+}
 
 export function isComparedName(text: string): text is ComparedName {
   return Object.hasOwn(WORKLOADS, text);
