@@ -111,7 +111,6 @@ export class Node implements Kv, NodeClock, RequestOwner {
     this.#localReads = new LocalReadFastPath(this, this.#tools, this.#background.policy, this.#admission);
     this.#scans = new ScanService({
       tools: this.#tools,
-      store,
       epochs: () => (this.#membership.members.votes ? this.epochs : undefined),
       policy: () => this.stand.policy,
       execute: this.#executeInternal,

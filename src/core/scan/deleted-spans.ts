@@ -2,7 +2,7 @@
  * Remembers long runs of deleted keys, so that later scans can skip them (docs/protocol.md rule 22d). A span may be
  * skipped only if the same replicas confirm that no key in it has received a value since they listed it.
  */
-import { compareIn, compareKeys, keyAfter, restAfter, type KeyRange } from './key-range.js';
+import { compareEnds, compareIn, compareKeys, keyAfter, restAfter, upTo, type KeyRange } from './key-range.js';
 import type { MergedRow } from './range-merge.js';
 import type { CreatedBounds, CreationMark } from './range-rows.js';
 
@@ -45,7 +45,7 @@ export class DeletedSpans {
   /** Records the runs of tombstones in a read. Returns the span that reaches the read's last row, if there is one. */
   learn({ signature, marks, range, rows, skipped, previous }: SpanEvidence): DeletedSpan | undefined {
     let last: DeletedSpan | undefined;
-    for (let start = 0, end = 0; start <= rows.length; start = end + 1) {
+    for (let start = 0, end: number; start <= rows.length; start = end + 1) {
       for (end = start; end < rows.length && isUnanimousTombstone(rows[end]!);) end += 1;
       const before = start === 0 ? skipped : undefined;
       if (before === undefined && end - start < SPAN_TOMBSTONES_MIN) continue;
@@ -90,11 +90,6 @@ function isUnanimousTombstone({ status, holding, answered }: MergedRow): boolean
   return status === 'deleted' && holding === answered;
 }
 
-/** Returns the range from the start of `range` up to and including `key`, in scan order. */
-function upTo(range: KeyRange, key: string): KeyRange {
-  return range.reverse ? { ...range, from: key } : { ...range, to: keyAfter(key) };
-}
-
 /** Returns the bound at which a span ends in scan order. That bound is never open, because it derives from a key. */
 function endOf({ from, to, reverse }: DeletedSpan): string {
   return reverse ? from : to;
@@ -113,9 +108,4 @@ function coversStart(span: DeletedSpan, { from, to, reverse }: KeyRange): boolea
 function contains(outer: DeletedSpan, inner: DeletedSpan): boolean {
   const isAlike = outer.signature === inner.signature && outer.reverse === inner.reverse;
   return isAlike && compareKeys(outer.from, inner.from) <= 0 && compareEnds(inner.to, outer.to) <= 0;
-}
-
-/** Compares upper bounds, where '' means unbounded. */
-function compareEnds(a: string, b: string): number {
-  return a === '' || b === '' ? Number(a === '') - Number(b === '') : compareKeys(a, b);
 }

@@ -62,6 +62,11 @@ export function restAfter(range: KeyRange, through: string): KeyRange {
   return range.reverse ? { ...range, to: through } : { ...range, from: keyAfter(through) };
 }
 
+/** Returns the part of a range up to and including the key `through`, in scan order. */
+export function upTo(range: KeyRange, through: string): KeyRange {
+  return range.reverse ? { ...range, from: through } : { ...range, to: keyAfter(through) };
+}
+
 /** Removes the reserved key space from a range. Returns undefined if the result is empty. */
 export function publicRange(range: KeyRange): KeyRange | undefined {
   const open = narrowed(range, { from: FIRST_KEY, to: '' });
@@ -92,10 +97,14 @@ export function rangeProblem(range: KeyRange): string | undefined {
   return boundProblem('from', range.from) ?? boundProblem('to', range.to);
 }
 
+/** Compares two upper bounds; '' means unbounded. */
+export function compareEnds(a: string, b: string): number {
+  return a === '' || b === '' ? Number(a === '') - Number(b === '') : compareKeys(a, b);
+}
+
 /** Returns the lower of two upper bounds; '' means unbounded. */
 function lowerEnd(a: string, b: string): string {
-  if (a === '') return b;
-  return b === '' || compareKeys(a, b) < 0 ? a : b;
+  return compareEnds(a, b) < 0 ? a : b;
 }
 
 /** Compares keys in UTF-8 byte order, as stores do. JavaScript's string order differs for surrogate pairs. */

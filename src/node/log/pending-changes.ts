@@ -5,6 +5,7 @@
 import type { Micros } from '../../core/register/ballot.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
 import { compareIn, type KeyRange } from '../../core/scan/key-range.js';
+import { SortedKeys } from '../../core/scan/sorted-keys.js';
 import type { RecordCodec, RecordReadMode } from '../../ports/codecs.js';
 import {
   METADATA_SPACES,
@@ -15,7 +16,6 @@ import {
 } from '../../ports/store.js';
 import { RecordTable } from '../records/record-table.js';
 import type { Unflushed } from './range-overlay.js';
-import { SortedKeys } from './sorted-keys.js';
 
 /** Maximum changes flushed to the backing store in one write. Encoding this many takes about half a millisecond. */
 const SLICE_CHANGES = 128;

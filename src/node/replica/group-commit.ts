@@ -5,13 +5,15 @@
 import type { Clock } from '../../ports/clock.js';
 import { compareBallots, isNone, type Ballot } from '../../core/register/ballot.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
-import type { MetadataChange, Store, StoreChange, StoreFrame } from '../../ports/store.js';
+import type { MetadataChange, Store, StoreBatch, StoreChange, StoreFrame } from '../../ports/store.js';
 import type { RecordTable } from '../records/record-table.js';
 import type { CreatedKeys } from './created-keys.js';
 
 interface GroupCommitOptions {
   readonly store: Store;
   readonly created: CreatedKeys;
+  /** Called with each batch once it is durable, before any reply that waits for it. */
+  readonly onDurable?: (batch: StoreBatch) => void;
   /** The record cache, which is updated as soon as a change is added. */
   readonly cache: RecordTable;
   /**
@@ -153,6 +155,7 @@ export class GroupCommit {
     this.options.store.write(batch, (error) => {
       if (error !== null) return this.#fail(error);
       created.durable = createdCount;
+      this.options.onDurable?.(batch);
       this.#onWritten(number, count);
     });
   };

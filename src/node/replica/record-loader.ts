@@ -58,6 +58,12 @@ export class RecordLoader {
     use(accepted, 0);
   }
 
+  /** Loads a key into the cache in the background, unless a full batch of reads is already waiting. */
+  prefetch(key: string): void {
+    const isKnown = this.#loading.has(key) || this.#cache.get(key, 'lent') !== undefined;
+    if (!isKnown && this.#toLoad.length < LOAD_BATCH_MAX) this.fetch(key, () => undefined);
+  }
+
   /** Reads a key that is not in memory. */
   fetch(key: string, use: (entry: CachedRecord) => void): void {
     this.misses += 1;

@@ -40,15 +40,21 @@ import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { FollowCodec, RecordCodec } from '../../ports/codecs.js';
 import type { Random } from '../../ports/random.js';
-import type { MetadataChange, Store } from '../../ports/store.js';
+import type { MetadataChange, Store, StoreBatch } from '../../ports/store.js';
 import { floorEntry } from './persistent-metadata.js';
 import { CreatedKeys } from './created-keys.js';
 import { GroupCommit, newRecord } from './group-commit.js';
+import { KeyOrderCache } from './key-order-cache.js';
+import { RangeLoader } from './range-loader.js';
 import { OwnerPath } from './owner-path.js';
 import { RecordTable, type CachedRecord } from '../records/record-table.js';
 import type { RecordStep, RecordWatcher } from './record-watcher.js';
 import { RecordLoader } from './record-loader.js';
 import type { ReplySink } from '../peers/pending-replies.js';
+
+/** The memory for the key order of scanned ranges, relative to the record cache. It is part of the JavaScript heap. */
+const KEY_ORDER_SHARE = 1 / 8;
+const KEY_ORDER_BYTES_MAX = 256 * 1024 * 1024;
 
 interface ReplicaOptions {
   readonly self: ProcessId;
@@ -81,6 +87,7 @@ export class Replica {
    * Applies writes from a key's owner, the node (possibly this one) that may skip the Paxos prepare phase for that key.
    */
   readonly ownerPath: OwnerPath;
+  readonly ranges: RangeLoader;
   readonly created = new CreatedKeys();
   readonly #context: ReplicaContext;
 
@@ -89,7 +96,10 @@ export class Replica {
     this.#floor = options.floor;
     const cache = new RecordTable(options.cacheBytesMax, options.recordCodec, options.random.unit() * 2 ** 32);
     this.#registers = new RecordLoader({ ...options, cache }, () => emptyRecord(this.#floor));
-    this.#commit = new GroupCommit({ ...options, cache, created: this.created, floor: () => this.#floor });
+    const order = new KeyOrderCache(Math.min(options.cacheBytesMax * KEY_ORDER_SHARE, KEY_ORDER_BYTES_MAX));
+    this.ranges = new RangeLoader({ ...options, cache, order, loader: this.#registers });
+    const onDurable = (batch: StoreBatch): void => order.committed(batch);
+    this.#commit = new GroupCommit({ ...options, cache, created: this.created, onDurable, floor: () => this.#floor });
     const followed = (step: RecordStep): void => this.#watcher.followed(step);
     this.ownerPath = new OwnerPath({ ...options, registers: this.#registers, commit: this.#commit, followed });
     this.#context = new Context(options.clock, () => this.#floor);

@@ -10,16 +10,15 @@ import {
   type RangeReply,
   type RangeRow,
 } from '../../core/scan/range-rows.js';
-import { NO_ENTRIES, type RangePage, type Store } from '../../ports/store.js';
+import { NO_ENTRIES, type RangePage } from '../../ports/store.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
 export interface LocalRangeDeps {
   readonly tools: CoordinatorContext;
-  readonly store: Store;
 }
 
 export function readLocalRange(
-  { tools, store }: LocalRangeDeps,
+  { tools }: LocalRangeDeps,
   message: RangeMessage,
   done: (reply: RangeReply | Error) => void,
 ): void {
@@ -33,7 +32,7 @@ export function readLocalRange(
   };
   const range = publicRange(message.range);
   if (range === undefined) tools.clock.defer(() => answer(null, NO_ENTRIES));
-  else store.range(range, message.limit, answer);
+  else tools.replica.ranges.read(range, message.limit, message.valuesFrom.length > 0, answer);
 }
 
 function checkCreations(

@@ -1,8 +1,8 @@
 /**
- * A set of keys that can be listed in order. Adding a key only appends it to a queue, and the queue is sorted in when a
+ * A set of keys that can be listed in order. `add` only appends the key to a queue, and the queue is sorted in when a
  * range is needed, so writes pay almost nothing if nobody scans.
  */
-import { compareKeys, isInRange, type KeyRange } from '../../core/scan/key-range.js';
+import { compareKeys, isInRange, type KeyRange } from './key-range.js';
 
 /** A chunk is halved at this length, which bounds the cost of one insertion. */
 const CHUNK_KEYS_MAX = 256;
@@ -26,7 +26,7 @@ export class SortedKeys {
   sort(count: number): void {
     if (this.unsorted === 0) return;
     const end = Math.min(this.#queue.length, this.#next + count);
-    for (; this.#next < end; this.#next += 1) this.#insert(this.#queue[this.#next]!);
+    for (; this.#next < end; this.#next += 1) this.insert(this.#queue[this.#next]!);
     if (this.unsorted > 0) return;
     this.#queue = [];
     this.#next = 0;
@@ -58,13 +58,27 @@ export class SortedKeys {
     return found;
   }
 
-  #insert(key: string): void {
+  /** Sorts a key in at once. Returns false if it was already sorted in. */
+  insert(key: string): boolean {
     const index = this.#chunkOf(key);
     const chunk = (this.#chunks[index] ??= []);
     const at = lowerBound(chunk, key);
-    if (chunk[at] === key) return;
+    if (chunk[at] === key) return false;
     chunk.splice(at, 0, key);
     if (chunk.length >= CHUNK_KEYS_MAX) this.#chunks.splice(index + 1, 0, chunk.splice(CHUNK_KEYS_MAX / 2));
+    return true;
+  }
+
+  /** Returns false if the key was not in the set. */
+  delete(key: string): boolean {
+    this.sort(Infinity);
+    const index = this.#chunkOf(key);
+    const chunk = this.#chunks[index] ?? [];
+    const at = lowerBound(chunk, key);
+    if (chunk[at] !== key) return false;
+    chunk.splice(at, 1);
+    if (chunk.length === 0) this.#chunks.splice(index, 1);
+    return true;
   }
 
   /** Returns the index of the last chunk that starts at or before `key`, or 0 if there is none. */
