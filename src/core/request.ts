@@ -73,7 +73,7 @@ export interface ListRequest extends RequestBase, KeyRange {
  * - `records`: the candidates and the deleted keys.
  */
 export const SCAN_RESULTS = ['values', 'keys', 'candidates', 'records'] as const;
-export type ScanResult = (typeof SCAN_RESULTS)[number];
+type ScanResult = (typeof SCAN_RESULTS)[number];
 
 /** Reads one page of the whole cluster's keys. Any node can coordinate it (docs/protocol.md rule 22). */
 export interface ScanRequest extends RequestBase, KeyRange {

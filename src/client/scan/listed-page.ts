@@ -106,7 +106,7 @@ class PageReader {
 
   #ended(): ReadPage {
     const isAtEnd = this.#listing.isDone && this.#listing.through === this.#position;
-    return { items: this.#items, position: isAtEnd ? undefined : this.#position };
+    return { count: this.#items.length, decode: () => this.#items, position: isAtEnd ? undefined : this.#position };
   }
 
   /** Reads the keys' values in order. Throws if any read fails, so that a page never silently omits a key. */

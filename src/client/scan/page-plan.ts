@@ -26,7 +26,9 @@ export interface PagePlan extends PageBounds {
 }
 
 export interface ReadPage {
-  readonly items: readonly ScanItem[];
+  readonly count: number;
+  /** Returns the items. Decoding is a separate step, so that a scan can request the next page first. */
+  decode(): readonly ScanItem[];
   /** The last key that was processed, or undefined at the end of the range. */
   readonly position: string | undefined;
 }

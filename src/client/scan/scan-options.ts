@@ -78,7 +78,7 @@ export function rangeOf({ prefix = '', from = '', to = '', reverse = false }: Ra
 
 /** Returns the validated `limit` of a page. Throws INVALID_ARGUMENT. */
 export function pageItems({ limit = PAGE_ITEMS }: PageOptions): number {
-  return whole('limit', limit, 1, PAGE_ITEMS_MAX, 'ask for further pages, or use scan');
+  return whole('limit', limit, 1, PAGE_ITEMS_MAX, 'to get more items, follow nextCursor or use scan');
 }
 
 /** Returns the validated `limit` of a scan. Throws INVALID_ARGUMENT. */
@@ -92,13 +92,7 @@ export function scanItems({ limit = Infinity }: ScanOptions): number {
 export function offsetOf({ offset, cursor }: PageOptions): number | undefined {
   if (offset === undefined) return undefined;
   if (cursor !== undefined) refuse('a page begins at a cursor or at an offset: give one of them');
-  return whole(
-    'offset',
-    offset,
-    0,
-    PAGE_OFFSET_MAX,
-    'to go further, use a cursor, whose pages cost the same at any depth',
-  );
+  return whole('offset', offset, 0, PAGE_OFFSET_MAX, 'to reach later items, pass a cursor instead of an offset');
 }
 
 function whole(name: string, value: unknown, least: number, most: number, instead: string): number {

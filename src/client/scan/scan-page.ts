@@ -1,7 +1,7 @@
 /** Reads one page of a scan from a coordinating node, in as many requests as it takes to fill the page. */
 import { PAGE_BYTES_MAX, PAGE_ITEMS_MAX } from '../../core/defaults.js';
 import { utf8Length } from '../../core/limits.js';
-import type { PageReply } from '../../core/request.js';
+import type { PageReply, ValueReply } from '../../core/request.js';
 import { restAfter } from '../../core/scan/key-range.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
 import { toGetResult } from '../results.js';
@@ -16,47 +16,60 @@ export async function readPage(deps: PageDeps, plan: PagePlan): Promise<ReadPage
   const page = new PageBuilder(codec);
   let { range, skip } = plan;
   for (;;) {
-    const wanted = plan.items - page.items.length;
-    const size =
-      skip > 0
-        ? ({ returns: 'keys', limit: Math.min(skip, PAGE_ITEMS_MAX) } as const)
-        : ({ returns: 'values', limit: wanted } as const);
-    const reply = await requestPage(engine, { ...range, level, ...size }, plan);
-    if (reply === undefined) return page.items.length > 0 ? page : readListedPage(deps, { ...plan, range, skip });
-    if (skip > 0) skip -= reply.keys.length;
+    const isSkipping = skip > 0;
+    const limit = isSkipping ? Math.min(skip, PAGE_ITEMS_MAX) : plan.items - page.count;
+    const { from, to, reverse } = range;
+    const reply = await requestPage(
+      engine,
+      { from, to, reverse, level, limit, returns: isSkipping ? 'keys' : 'values' },
+      plan,
+    );
+    if (reply === undefined) return page.count > 0 ? page : readListedPage(deps, { ...plan, range, skip });
+    if (isSkipping) skip -= reply.keys.length;
     else if (!page.add(reply)) return page;
     page.position = reply.through ?? undefined;
     if (page.position === undefined) return page;
-    const isLate = size.returns === 'values' && engine.now() >= plan.hurryMs;
-    if (isLate || page.items.length >= plan.enough || page.isLarge) return page;
+    const isLate = !isSkipping && engine.now() >= plan.hurryMs;
+    if (isLate || page.count >= plan.enough || page.isLarge) return page;
     range = restAfter(range, page.position);
   }
 }
 
 class PageBuilder implements ReadPage {
-  readonly items: ScanItem[] = [];
   position: string | undefined;
+  readonly #keys: string[] = [];
+  readonly #replies: ValueReply[] = [];
   #bytes = 0;
 
   constructor(private readonly codec: ValueCodec) {}
 
-  /** Whether another item of average size would exceed the byte limit, so that a further request would be wasted. */
-  get isLarge(): boolean {
-    return this.#bytes + this.#bytes / this.items.length > PAGE_BYTES_MAX;
+  get count(): number {
+    return this.#keys.length;
   }
 
-  /** Decodes and appends a reply's items. Returns false if the byte limit ended the page before the last one. */
+  /** Whether another item of average size would exceed the byte limit, so that a further request would be wasted. */
+  get isLarge(): boolean {
+    return this.#bytes + this.#bytes / this.count > PAGE_BYTES_MAX;
+  }
+
+  /** Appends a reply's items. Returns false if the byte limit ended the page before the last one. */
   add({ keys, items }: PageReply): boolean {
     for (let at = 0; at < items.length; at += 1) {
       const key = keys[at]!;
-      const item = items[at]!;
-      this.#bytes += utf8Length(key) + item.value!.length;
-      if (this.items.length > 0 && this.#bytes > PAGE_BYTES_MAX) return false;
-      const result = toGetResult(key, item, this.codec);
-      if (result instanceof Error) throw result;
-      this.items.push(itemOf(result));
+      this.#bytes += utf8Length(key) + items[at]!.value!.length;
+      if (this.count > 0 && this.#bytes > PAGE_BYTES_MAX) return false;
+      this.#keys.push(key);
+      this.#replies.push(items[at]!);
       this.position = key;
     }
     return true;
+  }
+
+  decode(): ScanItem[] {
+    return this.#replies.map((reply, at) => {
+      const result = toGetResult(this.#keys[at]!, reply, this.codec);
+      if (result instanceof Error) throw result;
+      return itemOf(result);
+    });
   }
 }

@@ -56,12 +56,12 @@ export class Scanner {
     const page = await this.#read(plan, this.#bounds(options));
     const hasMore = page.position !== undefined;
     return {
-      items: page.items,
+      items: page.decode(),
       pagination: {
         nextCursor: page.position === undefined ? undefined : cursors.make(range, level, page.position),
         hasMore,
         level,
-        nextOffset: offset === undefined || !hasMore ? undefined : offset + page.items.length,
+        nextOffset: offset === undefined || !hasMore ? undefined : offset + page.count,
       },
     };
   }
@@ -90,10 +90,10 @@ export class Scanner {
       const prefetched = await next?.take();
       prefetches &&= next === undefined || prefetched !== undefined;
       // The caller may have aborted the scan after the prefetch completed.
-      const { items, position } =
-        prefetched === undefined || bounds.signal?.aborted === true ? await read() : prefetched;
+      const page = prefetched === undefined || bounds.signal?.aborted === true ? await read() : prefetched;
+      const { position } = page;
       const isFirst = rest === range;
-      left -= items.length;
+      left -= page.count;
       size = Math.min(size * SCAN_GROWTH, PAGE_ITEMS_MAX);
       const hasMore = position !== undefined && left > 0;
       if (hasMore) rest = restAfter(range, position);
@@ -101,15 +101,16 @@ export class Scanner {
       next = hasMore && prefetches && !isFirst ? new Prefetch(this.parts.engine, read()) : undefined;
       // Let the request leave before the caller's loop occupies the event loop.
       if (next !== undefined) await new Promise<void>((resolve) => this.parts.clock.defer(resolve));
-      for (const item of items) yield item;
+      for (const item of page.decode()) yield item;
       if (!hasMore) return;
     }
   }
 
   #read(plan: Omit<PagePlan, 'deadlineMs' | 'hurryMs' | 'signal'>, { timeoutMs, signal }: Bounds): Promise<ReadPage> {
     const nowMs = this.parts.engine.exactNow();
-    const times = { deadlineMs: nowMs + timeoutMs, hurryMs: nowMs + timeoutMs * SOFT_DEADLINE_SHARE };
-    return readPage(this.parts, { ...plan, ...times, signal });
+    const [deadlineMs, hurryMs] = [nowMs + timeoutMs, nowMs + timeoutMs * SOFT_DEADLINE_SHARE];
+    const { range, anchor, level, items, enough, skip } = plan;
+    return readPage(this.parts, { range, anchor, level, items, enough, skip, deadlineMs, hurryMs, signal });
   }
 
   #cursors(): Cursors {

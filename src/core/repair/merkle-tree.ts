@@ -41,12 +41,12 @@ export class MerkleTree {
     let first = 0;
     let other = 0;
     if (!isNone(after)) {
-      first += hashRecord(place, after);
-      other += hashRecord(second, after);
+      first += lane(place, after);
+      other += lane(second, after);
     }
     if (!isNone(before)) {
-      first -= hashRecord(place, before);
-      other -= hashRecord(second, before);
+      first -= lane(place, before);
+      other -= lane(second, before);
     }
     this.#add(leafAt(place), first, other);
   }
@@ -124,7 +124,7 @@ export function leafPrefix(leaf: number): string {
  * Returns a key's 32-bit contribution to a Merkle digest, from its hash and ballot. The ballot's random process id
  * makes its node id redundant.
  */
-export function hashRecord(keyHash: number, { time, sub, incarnation }: Ballot): number {
+function lane(keyHash: number, { time, sub, incarnation }: Ballot): number {
   return hashText(incarnation, fold(fold(fold(keyHash, time | 0), Math.floor(time / HIGH)), sub));
 }
 

@@ -18,7 +18,7 @@ export interface DeletedSpan extends KeyRange {
 }
 
 /** A completed read of a range. */
-export interface SpanEvidence extends Pick<DeletedSpan, 'signature' | 'marks'> {
+interface SpanEvidence extends Pick<DeletedSpan, 'signature' | 'marks'> {
   /** The range that was read, which starts where `skipped` ends. */
   readonly range: KeyRange;
   readonly rows: readonly MergedRow[];

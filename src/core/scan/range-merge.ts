@@ -8,7 +8,7 @@ import { compareIn, type KeyRange } from './key-range.js';
 import type { RangeRow, RowContent, RowStatus } from './range-rows.js';
 
 /** One replica's rows, which are complete up to and including `through`. */
-export interface Listing {
+interface Listing {
   readonly node: string;
   readonly rows: readonly RangeRow[];
   /** Null if the rows reach the end of the range. */
@@ -36,7 +36,7 @@ export interface MergedRange {
   readonly through: string | null;
 }
 
-export interface MergeRules {
+interface MergeRules {
   readonly range: KeyRange;
   readonly level: Level;
   readonly homesOf: (key: string) => readonly string[];

@@ -1,8 +1,6 @@
 /** The messages with which a coordinator reads a key range from a replica (docs/protocol.md rule 22). */
 import type { Ballot, Micros } from '../register/ballot.js';
 import type { StateFields } from '../register/state.js';
-import { hashRecord } from '../repair/merkle-tree.js';
-import { hashText } from '../hash.js';
 import { utf8Length } from '../limits.js';
 import type { KeyRange } from './key-range.js';
 
@@ -80,19 +78,4 @@ export function statusOf({ expiresAt }: RowContent, hasValue: boolean, now: Micr
 /** Returns an upper bound on the encoded size of the rows. */
 export function rowsBytes(rows: readonly RangeRow[]): number {
   return rows.reduce((sum, { key, content }) => sum + ROW_BYTES + utf8Length(key) + (content?.value?.length ?? 0), 0);
-}
-
-/** Returns a 64-bit hash of the rows' keys, ballots and statuses. Equal ballots imply equal states (rule 5). */
-export function digestOf(rows: readonly RangeRow[]): Uint32Array {
-  let [low, high] = [0x2f6b_1c35, 0x71a9_40d3];
-  for (const { key, accepted, status } of rows) {
-    const salt = status === 'expired' ? 1 : 0;
-    low = hashRecord(hashText(key, low ^ salt), accepted);
-    high = hashRecord(hashText(key, high ^ salt), accepted);
-  }
-  return Uint32Array.of(low, high);
-}
-
-export function sameDigest(a: Uint32Array, b: Uint32Array): boolean {
-  return a.length === b.length && a.every((word, index) => word === b[index]);
 }

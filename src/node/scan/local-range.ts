@@ -2,8 +2,8 @@
 import { LISTED_BYTES_MAX } from '../../core/defaults.js';
 import { utf8Length } from '../../core/limits.js';
 import { publicRange } from '../../core/scan/key-range.js';
+import { digestOf } from '../../core/scan/range-digest.js';
 import {
-  digestOf,
   statusOf,
   type CreationCheck,
   type RangeMessage,

@@ -23,7 +23,7 @@ export interface RangeReaderDeps extends LocalRangeDeps {
   readonly epochs: () => Epochs | undefined;
 }
 
-export interface RangeReaderOptions extends Pick<RoundPlan, 'withValues' | 'graceMs' | 'deadlineMs'> {
+interface RangeReaderOptions extends Pick<RoundPlan, 'withValues' | 'graceMs' | 'deadlineMs'> {
   readonly level: Level;
   /** Ask every reachable node, to find keys that only a minority holds. */
   readonly asksAll: boolean;

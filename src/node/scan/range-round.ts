@@ -2,7 +2,8 @@
 import { READ_SPREAD_AFTER_MS } from '../../core/defaults.js';
 import type { DeletedSpan } from '../../core/scan/deleted-spans.js';
 import type { KeyRange } from '../../core/scan/key-range.js';
-import { digestOf, sameDigest, type RangeMessage, type RangeReply } from '../../core/scan/range-rows.js';
+import { digestOf, sameDigest } from '../../core/scan/range-digest.js';
+import type { RangeMessage, RangeReply } from '../../core/scan/range-rows.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
 import type { Ticking } from '../requests/coordinator-context.js';
 import { readLocalRange, type LocalRangeDeps } from './local-range.js';
