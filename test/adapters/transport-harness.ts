@@ -17,7 +17,7 @@ import type { OperationKind, ReceiptShape } from '../../src/core/receipt.js';
 import type { MutateRequest, Reply, Request } from '../../src/core/request.js';
 import { NO_VERSION, sameVersion, versionOf, type Version } from '../../src/core/register/version.js';
 import { ChangeLog } from '../../src/node/watch/change-log.js';
-import type { ClusterVersions } from '../../src/core/wire-version.js';
+import { WIRE_VERSION_MAX, type ClusterVersions } from '../../src/core/wire-version.js';
 import type { Kv } from '../../src/ports/kv.js';
 import type { Log } from '../../src/ports/log.js';
 import type { Hello, Pipe, PipeReply } from '../../src/ports/pipe.js';
@@ -40,7 +40,7 @@ export const HELLO: Hello = {
 
 export const EDITIONS: ClusterVersions = {
   release: '1.2.3',
-  wireVersion: 9,
+  wireVersion: WIRE_VERSION_MAX,
   commonWireVersion: 8,
   peerReleases: { n2: '1.2.2' },
 };

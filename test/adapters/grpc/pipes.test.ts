@@ -13,6 +13,7 @@ import { FulcrumError } from '../../../src/core/errors.js';
 import { makeOperation } from '../../../src/core/register/operation.js';
 import type { Reply, Request } from '../../../src/core/request.js';
 import { UnreadStream } from './unread-stream.js';
+import { WIRE_VERSION_MAX } from '../../../src/core/wire-version.js';
 import { ending, get, HELLO, PROCESS, RawClient, startWire, TestPipe, until, type Wire } from '../transport-harness.js';
 
 const PIPE = '/fulcrum.v1.Kv/Pipe';
@@ -55,7 +56,7 @@ function valueOf(reply: Reply | undefined): Uint8Array | null | undefined {
 
 test("a new connection receives the node's cluster information", async (t) => {
   await withPipe(async (_, pipe) => {
-    t.deepEqual(pipe.hello, HELLO);
+    t.deepEqual(pipe.hello, { ...HELLO, wireVersion: WIRE_VERSION_MAX });
     t.is(pipe.reason, undefined);
   });
 });

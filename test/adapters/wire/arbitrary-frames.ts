@@ -9,7 +9,7 @@ import { ACCEPTED, SAME, type PeerReply } from '../../../src/core/register/peer-
 import { KEEP_EXPIRY } from '../../../src/core/register/operation.js';
 import { POLICIES } from '../../../src/core/policy.js';
 import { GUARANTEES, OPERATION_KINDS, type ReceiptShape } from '../../../src/core/receipt.js';
-import type { Reply, Request } from '../../../src/core/request.js';
+import { SCAN_RESULTS, type PageReply, type Reply, type Request } from '../../../src/core/request.js';
 import { NO_VERSION, versionOf, type Version } from '../../../src/core/register/version.js';
 import type { Heartbeat, ReplyFrame, RequestFrame } from '../../../src/ports/peers.js';
 import type { PipeReply, PipeRequest } from '../../../src/ports/pipe.js';
@@ -48,7 +48,7 @@ const operations = fc.record({
   fingerprint: uint32,
 });
 
-export const requests: fc.Arbitrary<Request> = fc.oneof(
+const plainRequests: fc.Arbitrary<Request> = fc.oneof(
   fc.record({
     kind: fc.constant('get' as const),
     key: keys,
@@ -76,6 +76,20 @@ export const requests: fc.Arbitrary<Request> = fc.oneof(
     timeoutMs,
   }),
 );
+
+const scanRequests: fc.Arbitrary<Request> = fc.record({
+  kind: fc.constant('scan' as const),
+  from: fc.oneof(fc.constant(''), keys),
+  to: fc.oneof(fc.constant(''), keys),
+  reverse: fc.boolean(),
+  level: levels,
+  limit: uint32,
+  returns: fc.constantFrom(...SCAN_RESULTS),
+  graceMs: fc.option(fc.integer({ min: 1, max: 0xffff_ffff }), { nil: undefined }),
+  timeoutMs,
+});
+
+export const requests = fc.oneof({ arbitrary: plainRequests, weight: 3 }, { arbitrary: scanRequests, weight: 1 });
 
 const receipts: fc.Arbitrary<ReceiptShape> = fc.record({
   operation: fc.constantFrom(...OPERATION_KINDS),
@@ -117,7 +131,35 @@ const standings: fc.Arbitrary<{ version: Version; accepted: Ballot }> = fc.oneof
   fc.record({ accepted: ballotsOrNone, version: fc.constant(NO_VERSION) }),
 );
 
+const pageItems = fc
+  .record({
+    kind: fc.constant('value' as const),
+    value: fc.uint8Array({ maxLength: 20 }),
+    encoding: encodings,
+    standing: standings,
+    expiresAt: fc.option(fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }), { nil: undefined }),
+    receipt: receipts,
+    serverMicros: uint32,
+  })
+  .map(({ standing, ...item }) => ({ ...item, ...standing }));
+
+const pages: fc.Arbitrary<PageReply> = fc
+  .tuple(
+    fc.array(fc.tuple(keys, pageItems), { maxLength: 3 }),
+    fc.boolean(),
+    fc.option(keys),
+    fc.array(names, { maxLength: 3 }),
+  )
+  .map(([entries, hasValues, through, missing]) => ({
+    kind: 'page',
+    keys: entries.map(([key]) => key),
+    items: hasValues ? entries.map(([, item]) => item) : [],
+    through,
+    missing,
+  }));
+
 export const replies: fc.Arbitrary<Reply> = fc.oneof(
+  pages,
   fc
     .record({
       kind: fc.constant('value' as const),

@@ -12,6 +12,7 @@ import {
 } from '../../../src/adapters/wire/pipe-frames.js';
 import { makeOperation } from '../../../src/core/register/operation.js';
 import { ReceiptShapes } from '../../../src/core/receipt.js';
+import type { PageReply, ValueReply } from '../../../src/core/request.js';
 import { versionOf } from '../../../src/core/register/version.js';
 import type { PackedFollows } from '../../../src/ports/codecs.js';
 import type { PipeReply } from '../../../src/ports/pipe.js';
@@ -48,6 +49,7 @@ const SAMPLES: readonly (readonly [string, Decode, Buffer])[] = [
       5,
     ),
   ],
+  ['a page', decodeNodeFrame, pageFrame()],
   ['read and write replies', decodeNodeFrame, encodeReplies(sampleReplies(), 5)],
   [
     'accept',
@@ -246,6 +248,23 @@ function sampleReplies(): PipeReply[] {
   ];
 }
 
+function pageFrame(fields: Partial<PageReply> = {}): Buffer {
+  const item = sampleReplies()[1]!.reply as ValueReply;
+  const page = { keys: ['a', 'ö'], items: [item, { ...item, expiresAt: 17 }], through: 'ö', missing: ['n3'] };
+  return encodeReplies([{ id: 1, reply: { kind: 'page', ...page, ...fields } }], 5);
+}
+
+test('a page is rejected if it has too many keys, or an item that is not a value', (t) => {
+  const keys = Array.from({ length: 1_001 }, (_, index) => `k${index}`);
+  t.regex(refusalBy(t, decodeNodeFrame, pageFrame({ keys, items: [] })) ?? '', /0 to 1000/);
+  const [unchanged, read, mutated] = sampleReplies().map(({ reply }) => reply);
+  const nested = { kind: 'page', keys: [], items: [], through: null, missing: [] };
+  for (const item of [unchanged, mutated, { ...read, value: null }, nested]) {
+    const frame = pageFrame({ keys: ['a'], items: [item as ValueReply] });
+    t.regex(refusalBy(t, decodeNodeFrame, frame) ?? '', /an item of the page has no value/);
+  }
+});
+
 test('a reply that sets an encoding for an omitted value is rejected', (t) => {
   const [unchanged] = sampleReplies();
   const payload = Uint8Array.from(payloadOf(encodeReplies([unchanged!], 5)));
@@ -306,6 +325,20 @@ function sampleRequests(): Parameters<typeof encodeRequests>[0] {
       },
     },
     { id: 10, request: { kind: 'list', from: 'a', to: 'ö', reverse: true, limit: 10, timeoutMs: 9 } },
+    {
+      id: 11,
+      request: {
+        kind: 'scan',
+        from: 'a',
+        to: 'ö',
+        reverse: true,
+        level: 'ALL',
+        limit: 10,
+        returns: 'records',
+        graceMs: 7,
+        timeoutMs: 9,
+      },
+    },
   ];
 }
 

@@ -26,3 +26,20 @@ test('a truncated or malformed repair request throws a CodecError', (t) => {
   for (const bytes of made)
     t.throws(() => repairRequests.unpack(Uint8Array.from(bytes)), { instanceOf: CodecError }, bytes.join(' '));
 });
+
+test('a range reply is rejected if it is truncated, and a corrupt byte causes no error other than a CodecError', (t) => {
+  for (const bytes of replies.filter(({ kind }) => kind === 'rows').map(repairReplies.pack)) {
+    for (let at = 0; at < bytes.length; at += 1) {
+      t.throws(() => repairReplies.unpack(bytes.subarray(0, at)), { instanceOf: CodecError }, `${at} bytes`);
+      for (const bits of [0x01, 0x80, 0xff]) {
+        const damaged = Uint8Array.from(bytes);
+        damaged[at]! ^= bits;
+        try {
+          repairReplies.unpack(damaged);
+        } catch (error) {
+          t.true(error instanceof CodecError, `byte ${at}: ${String(error)}`);
+        }
+      }
+    }
+  }
+});

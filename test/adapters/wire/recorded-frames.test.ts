@@ -13,20 +13,21 @@ interface Recorded {
 
 const KINDS = 22;
 
-const recorded = readFileSync(fixture('version-8/frames.jsonl'), 'utf8')
-  .trimEnd()
-  .split('\n')
-  .map((line) => JSON.parse(line) as Recorded);
-
-test('recorded wire version 8 frames decode correctly and re-encode to identical bytes', (t) => {
-  const kinds = new Set<string>();
-  for (const [index, { from, frame, says }] of recorded.entries()) {
-    const bytes = Buffer.from(frame, 'base64');
-    const [said, written] = readAndWritten(from, bytes, 8);
-    t.like(comparable(said), says, `line ${index + 1}`);
-    t.is(written.toString('base64'), frame, `line ${index + 1}`);
-    const { kind, frame: asked } = says as { readonly kind: string; readonly frame?: { readonly kind: string } };
-    kinds.add(`${from}: ${asked?.kind ?? kind}`);
-  }
-  t.is(kinds.size, KINDS, 'the fixture covers every frame kind');
-});
+for (const version of [8, 9, 10]) {
+  test(`recorded wire version ${version} frames decode correctly and re-encode to identical bytes`, (t) => {
+    const recorded = readFileSync(fixture(`version-${version}/frames.jsonl`), 'utf8')
+      .trimEnd()
+      .split('\n')
+      .map((line) => JSON.parse(line) as Recorded);
+    const kinds = new Set<string>();
+    for (const [index, { from, frame, says }] of recorded.entries()) {
+      const bytes = Buffer.from(frame, 'base64');
+      const [said, written] = readAndWritten(from, bytes, version);
+      t.like(comparable(said), says, `line ${index + 1}`);
+      t.is(written.toString('base64'), frame, `line ${index + 1}`);
+      const { kind, frame: asked } = says as { readonly kind: string; readonly frame?: { readonly kind: string } };
+      kinds.add(`${from}: ${asked?.kind ?? kind}`);
+    }
+    t.is(kinds.size, KINDS, 'the fixture covers every frame kind');
+  });
+}

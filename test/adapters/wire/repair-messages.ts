@@ -1,13 +1,16 @@
 /** Sample repair requests and replies. */
 import { NO_BALLOT } from '../../../src/core/register/ballot.js';
 import { versionOf } from '../../../src/core/register/version.js';
-import type { RepairReply, RepairRequest } from '../../../src/core/repair/repair-message.js';
+import type { BackgroundMessage, RepairReply } from '../../../src/core/repair/repair-message.js';
 import { ballotAt, stateOf } from '../../conformance/records.js';
 
 const state = stateOf();
 const stand = { epoch: 3, policy: 'PA/EC', settled: false } as const;
+const mark = { incarnation: '0123456789abcdef', position: 65_536 };
+const range = { from: 'a', to: 'ö\0', reverse: true };
+const content = { version: versionOf(ballotAt(3), 1), value: Uint8Array.of(118), expiresAt: 0 };
 
-export const requests: readonly RepairRequest[] = [
+export const requests: readonly BackgroundMessage[] = [
   { kind: 'inspect', key: 'k' },
   { kind: 'collect', key: 'k', accepted: NO_BALLOT, before: 17 },
   { kind: 'collect', key: 'k', accepted: ballotAt(1, 2), before: 17 },
@@ -19,6 +22,8 @@ export const requests: readonly RepairRequest[] = [
   { kind: 'children', group: 'n1 n2 n3', level: 3, nodes: [0, 4095] },
   { kind: 'leaves', group: 'n1 n2 n3', leaves: [0, 65_535] },
   { kind: 'acknowledged', key: 'k' },
+  { kind: 'range', range, limit: 1_000, valuesFrom: ['n1', 'n2'], digestOnly: false, check: null },
+  { kind: 'range', range, limit: 1, valuesFrom: [], digestOnly: true, check: { from: '', to: 'b', since: mark } },
 ];
 
 export const replies: readonly RepairReply[] = [
@@ -42,5 +47,34 @@ export const replies: readonly RepairReply[] = [
         { node: 'n2', there: Infinity, back: 0 },
       ],
     },
+  },
+  {
+    kind: 'rows',
+    rows: [],
+    digest: Uint32Array.of(1, 0xffff_ffff),
+    through: null,
+    mark,
+    isChecked: false,
+    created: null,
+  },
+  {
+    kind: 'rows',
+    rows: [
+      { key: 'a', accepted: ballotAt(3), status: 'live', content: { ...content, encoding: 'bytes', weak: false } },
+      { key: 'b', accepted: ballotAt(4, 2), status: 'deleted', content: null },
+      { key: 'c', accepted: ballotAt(5), status: 'expired', content: null },
+      { key: 'd', accepted: ballotAt(6), status: 'live', content: null },
+      {
+        key: 'é',
+        accepted: ballotAt(7),
+        status: 'live',
+        content: { ...content, encoding: 'msgpack', expiresAt: 17, weak: true },
+      },
+    ],
+    digest: null,
+    through: 'é',
+    mark,
+    isChecked: true,
+    created: { first: 'a', last: 'b' },
   },
 ];
