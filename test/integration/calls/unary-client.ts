@@ -16,6 +16,11 @@ export class UnaryClient {
     if (name !== undefined) this.#metadata.set('fulcrum-client', name);
   }
 
+  /** Sends this token with every further call. */
+  authenticate(token: string): void {
+    this.#metadata.set('authorization', `Bearer ${token}`);
+  }
+
   get(key: string): Promise<{ readonly value: Buffer; readonly receipt: UnaryReceipt }> {
     return this.call('Get', { key });
   }
@@ -30,7 +35,7 @@ export class UnaryClient {
 
   call<T>(method: string, message: object): Promise<T> {
     const { path, requestSerialize, responseDeserialize } = KV_SERVICE[method]!;
-    const options = { deadline: Date.now() + 5_000 };
+    const options = { deadline: Date.now() + 30_000 };
     return new Promise((resolve, reject) => {
       const done = (error: ServiceError | null, reply?: unknown): void => {
         if (error === null) resolve(reply as T);

@@ -7,7 +7,7 @@ import { CodecError } from '../../wire/codec-error.js';
 import { MsgpackValueCodec } from '../../wire/value-codec.js';
 
 /** Keeps a reply below the 4 MiB that gRPC clients accept by default. */
-const JSON_BYTES_MAX = 4_000_000;
+export const JSON_BYTES_MAX = 4_000_000;
 /**
  * Conversion of a value to JSON is aborted once its estimated size exceeds this many bytes. The exact size is checked
  * afterwards.

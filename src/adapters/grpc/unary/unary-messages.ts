@@ -1,7 +1,7 @@
 /** Validates and converts the messages of proto/kv.proto to internal requests, and replies back to messages. */
 import type { Ballot } from '../../../core/register/ballot.js';
 import { FRAME_OPERATIONS_MAX, TOTAL_TIMEOUT_MS } from '../../../core/defaults.js';
-import { boundProblem, narrowed, restAfter } from '../../../core/scan/key-range.js';
+import { boundProblem, narrowed, restAfter, type KeyRange } from '../../../core/scan/key-range.js';
 import { isLevel, type Level } from '../../../core/level.js';
 import {
   KEEP_EXPIRY,
@@ -103,20 +103,24 @@ export function deleteRequest(message: UnaryMutation, minter: Minter): Request {
 }
 
 export function listRequest(message: UnaryList): Request {
-  const { after, from, to, reverse } = message;
   if (message.limit > FRAME_OPERATIONS_MAX) throw new CodecError(`limit is at most ${FRAME_OPERATIONS_MAX}`);
-  const problem = boundProblem('after', after);
-  if (problem !== undefined) throw new CodecError(problem);
-  const range = { from, to, reverse };
   return {
     kind: 'list',
-    ...(after === '' ? range : narrowed(range, restAfter({ from: '', to: '', reverse }, after))),
+    ...remainingRange(message),
     limit: message.limit || LIST_LIMIT_DEFAULT,
     timeoutMs: timeoutOf(message),
   };
 }
 
-export function getReplyMessage(reply: ValueReply): object {
+/** Returns the part of the requested range that follows the key `after`. */
+export function remainingRange({ after, from, to, reverse }: UnaryList): KeyRange {
+  const problem = boundProblem('after', after);
+  if (problem !== undefined) throw new CodecError(problem);
+  const range = { from, to, reverse };
+  return after === '' ? range : narrowed(range, restAfter({ from: '', to: '', reverse }, after));
+}
+
+export function getReplyMessage(reply: ValueReply): Record<string, unknown> {
   const { value, encoding, unchanged, expiresAt = 0 } = reply;
   return {
     found: isFound(reply),
@@ -176,7 +180,7 @@ export function knownOperation(text: string): OperationIdentity {
 }
 
 /** Parses a consistency level from its protobuf enum name. Unknown enum values arrive as numbers and are rejected. */
-function levelOf(level: string | number): Level | null {
+export function levelOf(level: string | number): Level | null {
   if (level === 'LEVEL_DEFAULT') return null;
   if (!isLevel(level)) throw new CodecError(`${level} is not a level: ONE, QUORUM or ALL`);
   return level;

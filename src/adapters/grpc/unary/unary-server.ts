@@ -9,7 +9,7 @@ import type {
 import type { Ballot } from '../../../core/register/ballot.js';
 import { invalidArgument, messageOf } from '../../../core/errors.js';
 import { defaultLevel, formOf, type Policy } from '../../../core/policy.js';
-import { requestProblem, type Reply, type Request, type ValueReply } from '../../../core/request.js';
+import { requestProblem, type PageReply, type Reply, type Request, type ValueReply } from '../../../core/request.js';
 import type { Caller, Kv } from '../../../ports/kv.js';
 import { CLIENT_HEADER, callerOf } from '../client-identity.js';
 import { CodecError } from '../../wire/codec-error.js';
@@ -33,10 +33,10 @@ import {
   putRequest,
   type Minter,
   type UnaryGet,
-  type UnaryList,
   type UnaryPut,
 } from './unary-messages.js';
 import { afterLookup, lookupOf, type ResolveLookup, type UnaryResolve } from './unary-resolve.js';
+import { scanReplyMessage, scanRequest, type UnaryScan } from './unary-scan.js';
 
 /** Replaces an unparsable request so that the handler can return the reason. */
 interface Malformed {
@@ -44,7 +44,7 @@ interface Malformed {
 }
 
 /** The combined fields of all unary request messages. Each handler reads only the fields of its own request. */
-type AnyMessage = UnaryGet & UnaryPut & UnaryList & UnaryResolve;
+type AnyMessage = UnaryGet & UnaryPut & UnaryScan & UnaryResolve;
 
 type UnaryCall = ServerUnaryCall<AnyMessage | Malformed, object>;
 
@@ -82,9 +82,10 @@ export class UnaryServer {
 
   get handlers(): Record<string, UntypedHandleCall> {
     return {
-      Get: this.#get(),
+      Get: this.#read(getRequest),
       Put: this.#handler((message) => putRequest(message, this.#minter)),
       Delete: this.#handler((message) => deleteRequest(message, this.#minter)),
+      Scan: this.#read(scanRequest),
       List: this.#handler(listRequest),
       Resolve: this.#resolve(),
     };
@@ -95,9 +96,9 @@ export class UnaryServer {
     return this.#handle((message, deadline) => withDeadline(toRequest(message), deadline), execute);
   }
 
-  #get(): UntypedHandleCall {
+  #read(toRequest: (message: AnyMessage) => Request): UntypedHandleCall {
     return this.#handle(
-      (message, deadline) => ({ request: withDeadline(getRequest(message), deadline), asJson: acceptsJson(message) }),
+      (message, deadline) => ({ request: withDeadline(toRequest(message), deadline), asJson: acceptsJson(message) }),
       ({ request, asJson }, caller, answer) => this.#execute(request, caller, answer, asJson),
     );
   }
@@ -149,6 +150,7 @@ export class UnaryServer {
     const operationId = operationIdOf(request);
     const done = (reply: Reply): void => {
       if (reply.kind === 'error') answer(statusOf(reply, operationId));
+      else if (reply.kind === 'page') answerWithPage(reply, asJson, answer);
       else if (asJson && reply.kind === 'value' && reply.encoding === 'msgpack' && reply.value !== null)
         answerAsJson(reply, reply.value, answer);
       else answer(null, replyMessage(reply, operationId), reply.kind === 'mutated' ? 0 : replyBytes(reply));
@@ -196,9 +198,23 @@ function answerAsJson(reply: ValueReply, stored: Uint8Array, answer: Answer): vo
   try {
     message = jsonReplyMessage(reply, stored);
   } catch (error) {
-    return answer(statusOf({ kind: 'error', error: invalidArgument(messageOf(error)).toJSON() }, ''));
+    return answer(conversionRefusal(error));
   }
   answer(null, message, message.value.length);
+}
+
+function answerWithPage(reply: PageReply, asJson: boolean, answer: Answer): void {
+  let page: ReturnType<typeof scanReplyMessage>;
+  try {
+    page = scanReplyMessage(reply, asJson);
+  } catch (error) {
+    return answer(conversionRefusal(error));
+  }
+  answer(null, page.message, page.bytes);
+}
+
+function conversionRefusal(error: unknown): CallStatus {
+  return statusOf({ kind: 'error', error: invalidArgument(messageOf(error)).toJSON() }, '');
 }
 
 function unaryRefusal(error: unknown): CallStatus {
@@ -210,7 +226,7 @@ function isMalformed(message: object): message is Malformed {
   return 'malformed' in message;
 }
 
-function replyMessage(reply: Exclude<Reply, { kind: 'error' }>, operationId: string): object {
+function replyMessage(reply: Exclude<Reply, { kind: 'error' | 'page' }>, operationId: string): object {
   switch (reply.kind) {
     case 'value':
       return getReplyMessage(reply);
@@ -218,8 +234,6 @@ function replyMessage(reply: Exclude<Reply, { kind: 'error' }>, operationId: str
       return mutateReplyMessage(reply, operationId);
     case 'keys':
       return listReplyMessage(reply);
-    case 'page':
-      throw new Error('no unary call requests a page');
   }
 }
 
