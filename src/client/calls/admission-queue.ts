@@ -4,8 +4,10 @@
  */
 import { LARGE_IN_FLIGHT_BYTES, LARGE_VALUE_BYTES } from '../../core/defaults.js';
 import type { FulcrumError } from '../../core/errors.js';
+import { pageCost, reservePage } from '../../core/limits/page-cost.js';
 import { ThroughputEstimator } from '../../core/limits/throughput-estimator.js';
 import { BacklogEstimator } from './backlog-estimator.js';
+import { ScanCall } from './calls.js';
 import type { Call } from '../call.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Events } from '../events.js';
@@ -109,6 +111,8 @@ export class AdmissionQueue {
     this.inFlight -= 1;
     this.#inFlightBytes -= call.bytes;
     if (isLarge(call)) this.#large.pace.ended(call.bytes, this.clock.monotonicMs());
+    if (this.#throttle !== undefined && call instanceof ScanCall && call.reservedTokens > 0)
+      this.#throttle.refund(call.reservedTokens - pageCost(call.keys, this.options.throttle!.perByte));
     this.admit();
   }
 
@@ -119,7 +123,7 @@ export class AdmissionQueue {
   }
 
   #throttled(throttle: Throttle, call: Call): void {
-    const cost = 1 + call.payloadBytes * this.options.throttle!.perByte;
+    const cost = this.#costOf(call, throttle);
     const { burst } = throttle;
     if (cost > burst) return this.keeper.rejectUnsent(call, failures.aboveBurst(call, cost, burst));
     if (throttle.tryTake(cost)) return this.#pass(call);
@@ -142,6 +146,16 @@ export class AdmissionQueue {
         this.keeper.rejectUnsent(call, error);
       },
     );
+  }
+
+  /** Returns the tokens to take before the call is sent. A page of values is first shrunk to fit the throttle. */
+  #costOf(call: Call, { burst }: Throttle): number {
+    const { perByte, ratePerSecond } = this.options.throttle!;
+    if (!(call instanceof ScanCall) || call.query.returns !== 'values') return 1 + call.payloadBytes * perByte;
+    const { items, tokens } = reservePage(call.query.limit, { burst, ratePerSecond }, perByte);
+    call.query = { ...call.query, limit: items };
+    call.reservedTokens = tokens;
+    return tokens;
   }
 
   #pass(call: Call): void {

@@ -163,12 +163,16 @@ export class ScanCall extends Call {
   readonly mutates = false;
   readonly operation = 'list';
   readonly level = null;
+  /** The tokens that the client's throttle has reserved for the page's values, or 0 if it has not. */
+  reservedTokens = 0;
+  /** The keys of the reply, once it has arrived. */
+  keys: readonly string[] = [];
 
   /** @param anchor - Selects the node, so that scans of one range reach the node that knows its deleted spans. */
   constructor(
     anchor: string,
     deadlineMs: number,
-    private readonly query: ScanQuery,
+    public query: ScanQuery,
     private readonly waiter: Waiter<PageReply>,
   ) {
     super(anchor, deadlineMs, 0, null, 'list');
@@ -188,6 +192,7 @@ export class ScanCall extends Call {
 
   answer(reply: Reply): boolean {
     if (reply.kind !== 'page') return false;
+    this.keys = reply.keys;
     this.waiter.resolve(reply, reply);
     return true;
   }

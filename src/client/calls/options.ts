@@ -43,7 +43,8 @@ export interface ClientOptions {
   readonly cursorSecret?: string | undefined;
   /**
    * A client-side rate limit. Default: none. A call costs one token plus `perByte` tokens per byte of key and value. It
-   * waits for its tokens, or fails with THROTTLED if they would not be available before its deadline.
+   * waits for its tokens, or fails with THROTTLED if they would not be available before its deadline. Each item of a
+   * scan costs as much as a `get`.
    */
   readonly throttle?: ThrottleOption | undefined;
   /**

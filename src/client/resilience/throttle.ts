@@ -109,6 +109,12 @@ export class Throttle {
     await this.#wait(cost, timeoutMs, signal);
   }
 
+  /** Internal: returns tokens that were taken but not needed. A negative number takes further tokens. */
+  refund(tokens: number): void {
+    this.#bucket.charge(-tokens);
+    if (this.#waiting > 0) this.#serve();
+  }
+
   /** Rejects all waiters with `reason` and cancels all timers. */
   stop(reason: Error): void {
     for (let waiter = this.#first; waiter !== undefined; waiter = this.#first) {

@@ -27,7 +27,7 @@ export interface TokenBucketOptions {
   readonly burst?: number | undefined;
 }
 
-/** The rate limit of one client at one node. Each request costs one token. */
+/** The rate limit of one client at one node. Each request, and each value of a scan, costs one token. */
 export interface ClientLimit extends TokenBucketOptions {
   /** Extra tokens charged per byte of key and value. Default 0. */
   readonly perByte?: number | undefined;
@@ -75,9 +75,9 @@ export class TokenBucket {
     return GRANTED;
   }
 
-  /** Takes tokens unconditionally. The balance may go negative, which delays later calls. */
+  /** Takes tokens unconditionally. The balance may go negative, which delays later calls. A negative cost is a refund. */
   charge(cost: number): void {
-    this.#tokens -= cost;
+    this.#tokens = Math.min(this.burst, this.#tokens - cost);
   }
 
   /** Returns the milliseconds until `cost` tokens are available, or 0 if they already are. */

@@ -1,5 +1,6 @@
 /** Per-client rate limiting, and load shedding of large writes that would miss their deadline. */
 import { CLIENTS_LIMITED_MAX, LARGE_IN_FLIGHT_BYTES, LARGE_VALUE_BYTES } from '../../core/defaults.js';
+import { pageCost, reservePage } from '../../core/limits/page-cost.js';
 import type { ClientLimit } from '../../core/limits/token-bucket.js';
 import { ThroughputEstimator } from '../../core/limits/throughput-estimator.js';
 import {
@@ -9,6 +10,7 @@ import {
   type GetRequest,
   type Reply,
   type Request,
+  type ScanRequest,
   type ValueReply,
 } from '../../core/request.js';
 import { TokenBucket } from '../../core/limits/token-bucket.js';
@@ -50,6 +52,21 @@ export class ClientAdmission {
     if (cost > burst) return refusals.aboveClientLimit(cost, burst);
     const taken = this.#bucketOf(client, nowMs).tryTake(cost, nowMs);
     return taken.granted ? undefined : refusals.throttled(this.#limit.ratePerSecond, taken.retryAfterMs);
+  }
+
+  /**
+   * Reserves the tokens for the values of a page whose request was admitted. The bucket may go into debt, so that
+   * cheaper requests cannot starve a scan. `settle` corrects the charge once the reply is known.
+   */
+  reserve(client: string, request: ScanRequest, nowMs: number): { limit: number; settle: (reply: Reply) => void } {
+    const { perByte = 0 } = this.#limit;
+    const bucket = this.#bucketOf(client, nowMs);
+    const { items, tokens } = reservePage(request.limit, bucket, perByte);
+    // Admission has taken the first token.
+    bucket.charge(tokens - 1);
+    const settle = (reply: Reply): void =>
+      bucket.charge(pageCost(reply.kind === 'page' ? reply.keys : [], perByte) - tokens);
+    return { limit: items, settle };
   }
 
   #costOf(request: Request): number {
@@ -102,10 +119,22 @@ export class LimitedKv implements Kv {
   }
 
   execute(request: Request, done: (reply: Reply) => void, caller?: Caller): void {
-    const refused = this.#admission?.refusal(caller?.client ?? '', request, this.#clock.monotonicMs());
-    if (refused === undefined) return this.#executeInTime(request, done, caller);
-    this.throttled += 1;
-    done(refused);
+    const admission = this.#admission;
+    if (admission === undefined) return this.#executeInTime(request, done, caller);
+    const client = caller?.client ?? '';
+    const nowMs = this.#clock.monotonicMs();
+    const refused = admission.refusal(client, request, nowMs);
+    if (refused !== undefined) {
+      this.throttled += 1;
+      return done(refused);
+    }
+    if (request.kind !== 'scan' || request.returns !== 'values') return this.#executeInTime(request, done, caller);
+    const { limit, settle } = admission.reserve(client, request, nowMs);
+    const answered = (reply: Reply): void => {
+      settle(reply);
+      done(reply);
+    };
+    this.#kv.execute({ ...request, limit }, answered, caller);
   }
 
   tryLocalRead(request: GetRequest, caller?: Caller): ValueReply | undefined {

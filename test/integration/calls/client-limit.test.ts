@@ -1,6 +1,7 @@
 import test from 'ava';
 import { startCluster } from '../../../cluster/index.js';
 import { connect, FulcrumError } from '../../../src/index.js';
+import { putAll } from './client-helpers.js';
 import { codeOf, UnaryClient } from './unary-client.js';
 
 const LIMIT = { ratePerSecond: 50, burst: 20 };
@@ -65,4 +66,46 @@ test.serial('startCluster rejects an invalid rate limit', async (t) => {
   const error = await t.throwsAsync(startCluster({ clientLimit: { ratePerSecond: 0 } }), { instanceOf: FulcrumError });
   t.is(error.code, 'INVALID_ARGUMENT');
   t.regex(error.message, /ratePerSecond/);
+});
+
+test.serial(
+  "a scan pays for each item under the node's limit and the SDK's throttle, also with a small burst",
+  async (t) => {
+    const limit = { ratePerSecond: 200, burst: 5 };
+    const cluster = await startCluster({ nodes: 1, clientLimit: limit });
+    t.teardown(() => cluster.stop());
+    const keys = Array.from({ length: 150 }, (_, index) => `k${String(index).padStart(3, '0')}`);
+    const writer = await cluster.connect({ name: 'writer', throttle: { ratePerSecond: 150, burst: 1 } });
+    await putAll(
+      writer,
+      keys.map((key) => ({ key, value: 1 })),
+    );
+    for (const throttle of [undefined, limit]) {
+      const reader = await cluster.connect({ name: 'reader', throttle, timeoutMs: 30_000 });
+      const startedMs = performance.now();
+      const found: string[] = [];
+      for await (const { key } of reader.scan()) found.push(key);
+      const seconds = (performance.now() - startedMs) / 1_000;
+      t.deepEqual(found, keys);
+      // The last page may leave the bucket in debt.
+      t.true(keys.length <= 2 * limit.burst + seconds * limit.ratePerSecond, `${seconds} s`);
+    }
+  },
+);
+
+test.serial('concurrent pages cannot overdraw the limit', async (t) => {
+  const cluster = await startCluster({ nodes: 1, clientLimit: { ratePerSecond: 40, burst: 20 } });
+  t.teardown(() => cluster.stop());
+  await putAll(
+    await cluster.connect({ name: 'writer' }),
+    Array.from({ length: 15 }, (_, at) => ({ key: `k${at}`, value: 1 })),
+  );
+  const grpc = new UnaryClient(cluster.addresses[0]!, 'reader');
+  t.teardown(() => grpc.close());
+  const startedMs = performance.now();
+  const pages = await Promise.allSettled(Array.from({ length: 20 }, () => grpc.call<{ items: unknown[] }>('Scan', {})));
+  const seconds = (performance.now() - startedMs) / 1_000;
+  const items = pages.flatMap((page) => (page.status === 'fulfilled' ? page.value.items : [])).length;
+  t.true(items >= 20 && items <= 30 + seconds * 40, `${items} items in ${seconds} s`);
+  for (const page of pages) if (page.status === 'rejected') t.is(codeOf(page.reason), 'THROTTLED');
 });
