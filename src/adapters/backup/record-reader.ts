@@ -15,17 +15,27 @@ interface Source {
   atOnce: number;
 }
 
+/** A connection and the status of the node that it reached. */
+interface Reached {
+  readonly calls: AdminCalls;
+  readonly report: NodeReport;
+}
+
 const BATCH_KEYS_MAX = 256;
 const STATUS_TIMEOUT_MS = 2_000;
 const RECORDS_TIMEOUT_MS = 30_000;
 /** How long a backup retries reading a key, for example while too few of the key's replicas are running. */
 const RETRY_TIMEOUT_MS = 30_000;
 const PAUSE_MS = 250;
+/** How often to connect through a load balancer in search of the nodes, per node of the cluster. */
+const DIALS_PER_NODE = 6;
 
 export class RecordReader {
   /** The highest clock value that any node has reported. */
   clock: Micros = 0;
   readonly #calls = new Map<string, AdminCalls>();
+  /** Connections through the entry addresses, to nodes whose own address is unreachable. */
+  readonly #indirect = new Set<AdminCalls>();
 
   #ring = new Ring({ nodes: [], replicas: 0 });
   /** The nodes that are ready to serve backup reads, by node name. */
@@ -37,17 +47,19 @@ export class RecordReader {
   /**
    * @param addresses - seed nodes; the other nodes are discovered when needed
    * @param onMissing - called with each replica that did not respond to a read
+   * @param entries - addresses that may lead to any node, such as a load balancer's
    */
   constructor(
     private addresses: readonly string[],
     private readonly open: (address: string) => AdminCalls,
     private readonly onMissing?: (node: string) => void,
+    private readonly entries: readonly string[] = [],
   ) {}
 
   /** Closes the connections. Reads in flight fail without a retry. */
   close(): void {
     this.#isClosed = true;
-    for (const calls of this.#calls.values()) calls.close();
+    for (const calls of [...this.#calls.values(), ...this.#indirect]) calls.close();
   }
 
   /**
@@ -105,20 +117,46 @@ export class RecordReader {
 
   /** Refreshes the hash ring and the set of ready nodes. */
   async #refreshNodes(): Promise<void> {
-    const asked = this.addresses.map((address) => this.#callsTo(address).status(STATUS_TIMEOUT_MS));
-    const reports = (await Promise.allSettled(asked)).flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
-    const known = reports[0];
+    const direct = await reach(this.addresses.map((address) => this.#callsTo(address)));
+    const reached = await this.#reachOthers(direct);
+    const known = reached[0]?.report;
     if (known === undefined) return;
     this.addresses = known.nodes.map(({ address }) => address);
     this.#ring = new Ring({ nodes: known.nodes.map(({ id }) => id), replicas: known.replicas });
     this.#sources = new Map(
-      reports.filter(({ ready }) => ready).map((report) => [report.node, this.#sourceOf(report)]),
+      reached
+        .filter(({ report }) => report.ready)
+        .map(({ calls, report: { node } }) => [
+          node,
+          { calls, atOnce: this.#sources.get(node)?.atOnce ?? BATCH_KEYS_MAX },
+        ]),
     );
   }
 
-  #sourceOf({ node, nodes }: NodeReport): Source {
-    const { address } = nodes.find(({ id }) => id === node)!;
-    return this.#sources.get(node) ?? { calls: this.#callsTo(address), atOnce: BATCH_KEYS_MAX };
+  /**
+   * Adds the nodes that can be reached only through an entry address. A load balancer chooses a node for each
+   * connection, so this connects repeatedly and keeps one connection per node.
+   */
+  async #reachOthers(direct: readonly Reached[]): Promise<Reached[]> {
+    const reached = new Map<string, Reached>();
+    const add = (some: readonly Reached[]): void => {
+      for (const one of some) if (!reached.has(one.report.node)) reached.set(one.report.node, one);
+    };
+    add([...direct, ...(await reach([...this.#indirect]))]);
+    const members = (): number => [...reached.values()][0]?.report.nodes.length ?? Infinity;
+    for (const entry of this.entries.filter((address) => !this.addresses.includes(address))) {
+      for (let dials = 0; reached.size < members() && dials < DIALS_PER_NODE * members(); dials += 1) {
+        if (this.#isClosed) break;
+        const calls = this.open(entry);
+        this.#indirect.add(calls);
+        const answered = await reach([calls]);
+        if (answered.length === 0) break;
+        add(answered);
+      }
+    }
+    const used = new Set([...reached.values()].map(({ calls }) => calls));
+    for (const calls of this.#indirect) if (!used.has(calls) && this.#indirect.delete(calls)) calls.close();
+    return [...reached.values()];
   }
 
   #callsTo(address: string): AdminCalls {
@@ -128,9 +166,15 @@ export class RecordReader {
   }
 }
 
+/** Asks each connection for its node's status, and omits those that do not answer. */
+async function reach(connections: readonly AdminCalls[]): Promise<Reached[]> {
+  const asked = connections.map(async (calls) => ({ calls, report: await calls.status(STATUS_TIMEOUT_MS) }));
+  return (await Promise.allSettled(asked)).flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
+}
+
 function noReplicaReady(key: string): FulcrumError {
   const message =
-    `No replica of ${JSON.stringify(key)} is ready. Nothing was changed; run the backup again when the replicas ` +
-    'are ready. Part files that were already saved are reused';
+    `No replica of ${JSON.stringify(key)} is ready and reachable. Nothing was changed; run the backup again when ` +
+    'the replicas are. Part files that were already saved are reused';
   return retryableRefusal('UNAVAILABLE', message);
 }

@@ -53,3 +53,23 @@ test('reads fail over to another replica when a node dies', async (t) => {
   const nodes = new Map(IDS.map((id) => [`${id}:1`, node(id, { most: 10, lastsFor: id === 'n3' ? 2 : Infinity })]));
   t.deepEqual(await read(nodes), EXPECTED);
 });
+
+test('behind a load balancer, the reader keeps one connection to each node and closes the others', async (t) => {
+  const order = ['n1', 'n1', 'n2', 'n1', 'n3', 'n2', 'n4'];
+  const opened = new Set<AdminCalls>();
+  const unreachable = node('none', { lastsFor: -1 }).calls;
+  const open = (address: string): AdminCalls => {
+    if (address !== 'balancer:1') return unreachable;
+    const calls: AdminCalls = { ...node(order.shift()!).calls, close: () => void opened.delete(calls) };
+    opened.add(calls);
+    return calls;
+  };
+  const reader = new RecordReader(['n2:1'], open, undefined, ['balancer:1']);
+  t.deepEqual(
+    (await reader.read(KEYS)).map(({ key, record }) => [key, Buffer.from(record).toString()]),
+    EXPECTED,
+  );
+  t.is(opened.size, IDS.length);
+  reader.close();
+  t.is(opened.size, 0);
+});

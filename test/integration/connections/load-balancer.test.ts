@@ -5,14 +5,11 @@ import { testConnectionMode } from './suite.js';
 
 const LISTENING = /"event":"listening".*?"address":"([^"]+)"/;
 
-testConnectionMode(
-  async (onEnd) => {
-    const cluster = await startCluster();
-    onEnd(() => cluster.stop());
-    const balancer = new RunningCli('.', ['balance', '--port', '0', '--cluster', cluster.file, '--json']);
-    onEnd(() => balancer.child.kill('SIGKILL'));
-    await balancer.waitForOutput(LISTENING);
-    return { nodes: [LISTENING.exec(balancer.out)![1]!], discover: false };
-  },
-  { scans: false },
-);
+testConnectionMode(async (onEnd) => {
+  const cluster = await startCluster();
+  onEnd(() => cluster.stop());
+  const balancer = new RunningCli('.', ['balance', '--port', '0', '--cluster', cluster.file, '--json']);
+  onEnd(() => balancer.child.kill('SIGKILL'));
+  await balancer.waitForOutput(LISTENING);
+  return { nodes: [LISTENING.exec(balancer.out)![1]!], discover: false };
+});

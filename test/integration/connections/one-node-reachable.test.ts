@@ -9,5 +9,5 @@ testConnectionMode(
     await cluster.partition('clients | n2 n3');
     return { nodes: cluster.addresses.slice(0, 1) };
   },
-  { scans: false, watches: false },
+  { watches: false },
 );

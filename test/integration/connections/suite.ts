@@ -21,8 +21,8 @@ interface CloseReport {
   readonly leaseEnded: boolean;
 }
 
-/** `scans: false` leaves out the cases that need a connection to a majority of the nodes. */
-export function testConnectionMode(setUp: SetUp, { scans = true, watches = true } = {}): void {
+/** `watches: false` expects watches to fail, because they need a connection to a majority of the nodes. */
+export function testConnectionMode(setUp: SetUp, { watches = true } = {}): void {
   const cleanUps: (() => unknown)[] = [];
   let target: ConnectOptions;
   test.before(async () => {
@@ -45,7 +45,7 @@ export function testConnectionMode(setUp: SetUp, { scans = true, watches = true 
     ...nativeCases,
     ...(watches ? watchCases : refusedWatchCases),
   }))
-    if (scans || !/scan|page|stored value/.test(title)) test.serial(title, (t) => run(t, open));
+    test.serial(title, (t) => run(t, open));
 
   test.serial(
     'close() settles every feature in use, reports writes truthfully and lets the process exit',

@@ -100,7 +100,7 @@ async function save(client: Client, to: string, options: BackupOptions, progress
     const message = `${to} holds a backup of cluster ${before.cluster}, not of ${cluster}. Nothing was changed. Choose another folder.`;
     throw invalidArgument(message);
   }
-  const { nodes: _, ...credentials } = await locateNodes(options);
+  const { nodes: given, ...credentials } = await locateNodes(options);
   const addresses = client.cluster.nodes.map(({ address }) => address);
   const missing = new Set<string>();
   const onMissing = (node: string): void => void missing.add(node);
@@ -108,6 +108,7 @@ async function save(client: Client, to: string, options: BackupOptions, progress
     addresses,
     (one) => new AdminClient(one, new MsgpackValueCodec(), credentials),
     onMissing,
+    given,
   );
   try {
     const listing = client.listKeys({ graceMs: STRAGGLER_GRACE_MS, onMissing });

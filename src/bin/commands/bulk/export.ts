@@ -2,7 +2,7 @@ import { open, rename, rm } from 'node:fs/promises';
 import { pipeline } from 'node:stream/promises';
 import type { Command } from 'commander';
 import { invalidArgument } from '../../../core/errors.js';
-import type { Client, Entry, GetResult } from '../../../index.js';
+import type { Client } from '../../../index.js';
 import { addClient, type ClientFlags } from '../../arguments.js';
 import { BULK_TIMEOUTS, withClient } from '../../cluster/with-connection.js';
 import { formatLine } from '../../ndjson.js';
@@ -10,8 +10,8 @@ import { example, perform } from '../../program.js';
 import type { Output } from '../../terminal/output.js';
 import { describeRate, rateOf, startProgress } from '../../terminal/progress.js';
 
-/** Keys per read batch: enough to keep the connections busy, but few enough that large values fit in memory. */
-const BATCH_KEYS = 256;
+/** Lines are written in chunks of about this many characters. */
+const CHUNK_LENGTH = 64 * 1024;
 
 export function setup(command: Command): void {
   addClient(command.argument('<file>', 'NDJSON file to write, sorted by key, or "-" for standard output'))
@@ -52,33 +52,21 @@ async function write(file: string, lines: AsyncIterable<string>): Promise<void> 
   }
 }
 
-/** Yields NDJSON lines in batches, reading the next batch while the current one is written. */
+/** Yields NDJSON lines in chunks. */
 async function* linesOf(
   client: Client,
   { level = 'QUORUM' }: ClientFlags,
   written: (count: number) => void,
 ): AsyncGenerator<string> {
-  let reading: Promise<Entry<GetResult>[]> = Promise.resolve([]);
-  const lines = async (): Promise<string> => {
-    const found = (await reading).map(resultOf).filter((result) => result.found);
-    written(found.length);
-    return found.map(formatLine).join('');
-  };
-  for await (const keys of groups(client.listKeys())) {
-    const next = client.getMany(keys, { level });
-    yield await lines();
-    reading = next;
+  let [chunk, lines] = ['', 0];
+  for await (const item of client.scan({ level })) {
+    chunk += formatLine(item);
+    lines += 1;
+    if (chunk.length < CHUNK_LENGTH) continue;
+    written(lines);
+    yield chunk;
+    [chunk, lines] = ['', 0];
   }
-  yield await lines();
-}
-
-function resultOf(entry: Entry<GetResult>): GetResult {
-  if (entry.ok) return entry.result;
-  throw entry.error;
-}
-
-async function* groups(pages: AsyncIterable<readonly string[]>): AsyncGenerator<readonly string[]> {
-  for await (const page of pages) {
-    for (let from = 0; from < page.length; from += BATCH_KEYS) yield page.slice(from, from + BATCH_KEYS);
-  }
+  written(lines);
+  yield chunk;
 }
