@@ -121,7 +121,8 @@ export class Client extends KeyCalls {
    * At QUORUM and ALL, a key that has a value on a majority of its replicas throughout the scan appears exactly once,
    * despite concurrent writes and node failures. A scan at ONE can miss values that have not reached a responding node,
    * and any scan can miss such a value if it was written at ONE or degraded. A scan is not a snapshot: each item is a
-   * separate read, and keys that are created or deleted meanwhile may or may not appear.
+   * separate read, and keys that are created or deleted meanwhile may or may not appear. Items are read a page at a
+   * time, and up to one page ahead of the loop.
    *
    * @throws INVALID_ARGUMENT synchronously for invalid options.
    * @throws UNAVAILABLE during iteration if a key could be missed because too few replicas respond. Errors of `get`
@@ -136,8 +137,8 @@ export class Client extends KeyCalls {
 
   /**
    * Returns one page of a scan. A page ends after `limit` items (default 50, maximum 1000), 1 MiB of keys and values,
-   * 10,000 examined records per node, or half of its timeout. A short or empty page is therefore not the end: continue
-   * until `pagination.nextCursor` is undefined.
+   * or half of its timeout. A short or empty page is therefore not the end: continue until `pagination.nextCursor` is
+   * undefined.
    *
    * A cursor does not expire, survives restarts and membership changes, and keeps the level of its first page. `offset`
    * lists all earlier keys again for each page, and concurrent writes make it skip or repeat items. Use it to jump to a

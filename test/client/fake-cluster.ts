@@ -107,6 +107,8 @@ export class FakeCluster implements PipeTransport {
   readonly clockAhead = new Map<string, number>();
   /** The new process ID of each node that has restarted. */
   readonly incarnations = new Map<string, string>();
+  /** The wire version in each node's hello. A node without one cannot coordinate scans. */
+  readonly wireVersions = new Map<string, number>();
   /** Nodes whose connections are refused. */
   readonly down = new Set<string>();
   /** Nodes that accept a connection but never send a hello message. */
@@ -185,6 +187,7 @@ export class FakeCluster implements PipeTransport {
       move: null,
       membersEpoch: this.membersEpoch,
       clock: this.clockOf(address),
+      ...(this.wireVersions.has(node) && { wireVersion: this.wireVersions.get(node)! }),
     };
   }
 }

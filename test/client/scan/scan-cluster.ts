@@ -1,12 +1,21 @@
-/** A fake cluster that stores keys and serves the list and get requests of scans. */
+/** A fake cluster that stores keys and serves the scan, list and get requests of scans. */
 import type { Client } from '../../../src/client/client.js';
 import type { Ballot } from '../../../src/core/register/ballot.js';
 import { compareIn } from '../../../src/core/scan/key-range.js';
 import { isInRange } from '../../core/scan/in-range.js';
-import type { GetRequest, ListReply, ListRequest, Reply, Request } from '../../../src/core/request.js';
+import type {
+  GetRequest,
+  ListReply,
+  ListRequest,
+  PageReply,
+  Reply,
+  Request,
+  ScanRequest,
+  ValueReply,
+} from '../../../src/core/request.js';
 import { Ring } from '../../../src/core/ring.js';
 import type { ClientOptions } from '../../../src/client/calls/options.js';
-import { connected, type Connected } from '../client-fixture.js';
+import { connected, opening, world, type Connected } from '../client-fixture.js';
 import { valueReply, type FakeClusterOptions } from '../fake-cluster.js';
 
 /** A value, or the ballot of a tombstone. */
@@ -22,6 +31,9 @@ export class Contents {
   /** The requests received, by kind. */
   readonly lists: { readonly node: string; readonly request: ListRequest }[] = [];
   readonly gets: string[] = [];
+  readonly scans: ScanRequest[] = [];
+  /** The most keys that a node returns for one scan request. */
+  pageMax = Infinity;
 
   constructor(nodes: readonly string[]) {
     this.#ring = new Ring({ nodes, replicas: 3 });
@@ -38,6 +50,7 @@ export class Contents {
 
   readonly answer = (node: string, request: Request): Reply | undefined => {
     if (request.kind === 'list') return this.#list(node, request);
+    if (request.kind === 'scan') return this.#scan(request);
     return request.kind === 'get' ? this.#get(request) : undefined;
   };
 
@@ -54,9 +67,22 @@ export class Contents {
     };
   }
 
-  /** Simulates a quorum read, which returns the state held by most replicas. */
+  #scan(request: ScanRequest): PageReply {
+    this.scans.push(request);
+    const stored = new Set([...this.#held.values()].flatMap((held) => [...held.keys()]));
+    const all = [...stored].filter((key) => isInRange(key, request) && this.#read(key).value !== null);
+    const keys = all.sort((a, b) => compareIn(request, a, b)).slice(0, Math.min(request.limit, this.pageMax));
+    const items = request.returns === 'values' ? keys.map((key) => this.#read(key)) : [];
+    return { kind: 'page', keys, items, through: all.length > keys.length ? keys.at(-1)! : null, missing: [] };
+  }
+
   #get({ key }: GetRequest): Reply {
     this.gets.push(key);
+    return this.#read(key);
+  }
+
+  /** Simulates a quorum read, which returns the state held by most replicas. */
+  #read(key: string): ValueReply {
     const copies = this.#ring.homeReplicas(key).map((node) => this.#held.get(node)!.get(key));
     const values = copies.filter((held) => held instanceof Uint8Array);
     return valueReply(values.length >= 2 ? values[0]! : null);
@@ -73,7 +99,23 @@ export async function scannable(
   keys: readonly string[] = [],
   options: ClientOptions & FakeClusterOptions = {},
 ): Promise<Scannable> {
-  const here = await connected(options);
+  return filled(await connected(options), keys);
+}
+
+/** Like {@link scannable}, but the nodes coordinate scans, unless they are listed in `old`. */
+export async function coordinated(
+  keys: readonly string[],
+  options: ClientOptions = {},
+  old: readonly string[] = [],
+): Promise<Scannable> {
+  const here = world();
+  for (const node of here.cluster.nodes) here.cluster.wireVersions.set(node, old.includes(node) ? 9 : 10);
+  const client = opening(here, undefined, options);
+  await here.clock.turn();
+  return filled({ ...here, client: await client }, keys);
+}
+
+function filled(here: Connected, keys: readonly string[]): Scannable {
   const contents = new Contents(here.cluster.nodes);
   for (const key of keys) contents.put(key);
   here.cluster.script = contents.answer;
@@ -91,4 +133,8 @@ export async function keysOf(scan: ReturnType<Client['scan']>): Promise<string[]
   const keys: string[] = [];
   for await (const { key } of scan) keys.push(key);
   return keys;
+}
+
+export function numberedKeys(count: number): string[] {
+  return Array.from({ length: count }, (_, index) => `key-${String(index).padStart(4, '0')}`);
 }

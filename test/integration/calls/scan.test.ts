@@ -3,7 +3,8 @@ import test, { type ExecutionContext } from 'ava';
 import type { LocalCluster } from '../../../cluster/index.js';
 import { connect, FulcrumError, type Client, type Level, type Page, type PageOptions } from '../../../src/index.js';
 import { clientOf, sharedCluster } from '../shared-cluster.js';
-import { putAll, untilAnswered } from './client-helpers.js';
+import { connectToNode, putAll, until, untilAnswered } from './client-helpers.js';
+import { codeOf, UnaryClient } from './unary-client.js';
 
 const inBytes = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b));
 const ODD = ['\u{1f600}', '\ufffd', 'é', 'a', 'ab', '\u{10000}', 'a\u{1f600}', 'a\uffff', '\ud7ff', '\ue000', '\u0001'];
@@ -150,6 +151,74 @@ test.serial('scans and page offsets skip deleted keys', async (t) => {
   t.deepEqual(await at({ offset: 150, limit: 10 }), left.slice(150, 160));
   t.deepEqual(await at({ offset: 3, limit: 2, reverse: true }), [left.at(-4), left.at(-5)]);
   t.deepEqual(await at({ offset: 1_000 }), []);
+});
+
+test.serial('a queue behind many deleted keys returns its head, and a key that is written among them', async (t) => {
+  const { client } = await start(t);
+  const keys = Array.from({ length: 2_500 }, (_, index) => `queue/${String(index).padStart(4, '0')}`);
+  await fill(client, keys);
+  await Promise.all(keys.slice(0, -3).map((key) => untilAnswered(() => client.delete(key, { timeoutMs: 30_000 }))));
+  const head = async (): Promise<string | undefined> => (await scanned(client, { prefix: 'queue/', limit: 1 }))[0];
+  for (const key of keys.slice(-3)) {
+    t.is(await head(), key);
+    await client.delete(key);
+  }
+  t.is(await head(), undefined);
+  for (const key of [keys[2_000]!, `${keys[1_000]!}-new`, keys[0]!]) {
+    await fill(client, [key]);
+    t.is(await head(), key);
+  }
+});
+
+test.serial('scans omit expired keys and report the expiry time of the others, also in a collection', async (t) => {
+  const { client } = await start(t);
+  await client.put('ttl/kept', 'ttl/kept');
+  await client.put('ttl/later', 'ttl/later', { ttlMs: 3_600_000 });
+  for (const key of ['ttl/a', 'ttl/last', 'ttl/z']) await client.put(key, key, { ttlMs: 50 });
+  await client.put('ttl-marker', 0, { ttlMs: 50 });
+  await until(async () => !(await client.get('ttl-marker')).found);
+  t.deepEqual(await scanned(client, { prefix: 'ttl/' }), ['ttl/kept', 'ttl/later']);
+  const { expiresAtMs } = await client.get('ttl/later');
+  t.is(typeof expiresAtMs, 'number');
+  const collection = client.collection('ttl/');
+  const inScan: (number | undefined)[] = [];
+  for await (const item of collection.scan()) inScan.push(item.expiresAtMs);
+  t.deepEqual(inScan, [undefined, expiresAtMs]);
+  t.like((await collection.page({ offset: 1 })).items, [{ key: 'later', expiresAtMs }]);
+});
+
+test.serial('values of 1 MiB are scanned whole, one per page', async (t) => {
+  const { client } = await start(t);
+  const entries = [0, 1, 2].map((at) => ({ key: `large/${at}`, value: Buffer.alloc(1024 * 1024, at) }));
+  await putAll(client, entries);
+  const found: boolean[] = [];
+  for await (const { value } of client.scan<Buffer>({ prefix: 'large/', timeoutMs: 30_000 }))
+    found.push(entries[found.length]!.value.equals(value));
+  t.deepEqual(found, [true, true, true]);
+  const { items, pagination } = await client.page({ prefix: 'large/', timeoutMs: 30_000 });
+  t.deepEqual([items.length, pagination.hasMore], [1, true]);
+});
+
+test.serial('a scan continues while a node changes to wire version 9 and back', async (t) => {
+  const { cluster, client } = await start(t);
+  const keys = KEPT.slice(0, 500).map((key) => `mixed/${key}`);
+  await fill(client, keys);
+  const viaNewNode = await connectToNode(t, cluster.addresses[0]!);
+  const grpc = new UnaryClient(cluster.addresses[0]!);
+  t.teardown(() => grpc.close());
+  const outcome = (): Promise<string | undefined> => grpc.call('Scan', {}).then(() => 'ok', codeOf);
+  const found: string[] = [];
+  for await (const { key } of client.scan({ prefix: 'mixed/', timeoutMs: 30_000 })) {
+    if (found.push(key) !== 10) continue;
+    process.env['FULCRUM_WIRE_VERSION'] = '9';
+    await cluster.restart('n2').finally(() => delete process.env['FULCRUM_WIRE_VERSION']);
+    await until(async () => (await outcome()) === 'CONDITION_FAILED');
+  }
+  t.deepEqual(found, keys);
+  t.deepEqual(await scanned(client, { prefix: 'mixed/', reverse: true }), keys.toReversed());
+  await cluster.restart('n2');
+  await until(async () => (await outcome()) === 'ok');
+  t.deepEqual(await scanned(viaNewNode, { prefix: 'mixed/' }), keys);
 });
 
 test.serial('PA/EL: a scan at ONE works with only one of three nodes running', async (t) => {
