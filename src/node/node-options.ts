@@ -28,6 +28,8 @@ export interface NodeOptions {
   readonly transport: PeerTransport;
   readonly log: Log;
   readonly cacheBytesMax: number;
+  /** How many created keys the replica remembers for scans. Only tests set it. */
+  readonly createdKeysMax?: number | undefined;
   readonly noteCodec: MetadataCodec;
   readonly followCodec: FollowCodec;
   readonly recordCodec: RecordCodec;

@@ -10,7 +10,7 @@ import { formatVersion, parseVersion } from '../../src/core/register/version.js'
 import { prefersConsistency, type Policy } from '../../src/core/policy.js';
 import { Faults } from './plan/faults.js';
 import type { AttemptsOptions } from './plan/attempts.js';
-import { beginScan } from './plan/begin-scan.js';
+import { beginScans } from './plan/begin-scan.js';
 import { checkClocksBounded } from './checkers/clocks-bounded.js';
 import { describeDivergence } from './checkers/replica-divergence.js';
 import { checkTombstonePurge } from './checkers/tombstone-purge.js';
@@ -18,6 +18,7 @@ import { checkRunHistory } from './checkers/history-checker.js';
 import { checkFastClockRecovery } from './fast-clock-recovery.js';
 import type { Plan } from './plan/plan.js';
 import { conflictsOn } from './checkers/lineage.js';
+import type { RangeCounts } from './checkers/range-checker.js';
 import { Recorder } from './checkers/recorder.js';
 import { settlePolicy } from './checkers/settle-policy.js';
 import { SimClient } from './cluster/sim-client.js';
@@ -35,6 +36,7 @@ export interface RunResult {
   readonly steps: number;
   /** The number of completed scans. */
   readonly scans: number;
+  readonly ranges: RangeCounts;
   /** The number of membership epochs committed while clients were running. */
   readonly memberSteps: number;
   readonly transcript: readonly string[];
@@ -64,8 +66,8 @@ export function runPlan(plan: Plan, options: { readonly trace?: boolean } = {}):
   } catch (error) {
     violation = error instanceof Violation ? error : new Violation('no exceptions', describeError(error));
   }
-  const { operations, steps, scans, memberSteps, transcript, history } = run;
-  return { violation, operations, steps, scans, memberSteps, transcript, history };
+  const { operations, steps, scans, ranges, memberSteps, transcript, history } = run;
+  return { violation, operations, steps, scans, ranges, memberSteps, transcript, history };
 }
 
 class PlanRun {
@@ -76,7 +78,7 @@ class PlanRun {
   readonly #recorder: Recorder;
   readonly #faults: Faults;
   readonly #acknowledged: MutateRequest[] = [];
-  #scan: ReturnType<typeof beginScan>;
+  #scanners: ReturnType<typeof beginScans> = [];
   readonly #unanswered: AttemptsOptions['unanswered'] = new Map();
   readonly transcript: string[] = [];
   memberSteps = 0;
@@ -115,7 +117,11 @@ class PlanRun {
   }
 
   get scans(): number {
-    return this.#scan?.completed ?? 0;
+    return this.#scanners.reduce((sum, { completed }) => sum + completed, 0);
+  }
+
+  get ranges(): RangeCounts {
+    return this.#watch.ranges.counts;
   }
 
   get steps(): number {
@@ -126,7 +132,7 @@ class PlanRun {
     const cluster = this.#cluster;
     for (const node of cluster.nodes) node.start();
     cluster.run(LINKS_UP_MS, () => cluster.allReachEachOther());
-    this.#scan = beginScan({
+    this.#scanners = beginScans({
       plan: this.#plan,
       cluster,
       ring: this.#ring,
@@ -135,7 +141,7 @@ class PlanRun {
       say: this.#say,
     });
     this.#runClients();
-    this.#scan?.stop();
+    for (const scanner of this.#scanners) scanner.stop();
     this.#say('heal');
     this.#faults.heal();
     this.#settle();

@@ -1,6 +1,7 @@
 /** `npm run sim`: runs deterministic cluster simulations from consecutive seeds. */
 import { parseArgs } from 'node:util';
 import { drawMemberPlan, drawPlan, type SchedulerKind } from './plan/draw-plan.js';
+import { drawScanPlan } from './plan/draw-scan-plan.js';
 import { reportFailure, replay } from './checkers/report.js';
 import { runPlan } from './run-plan.js';
 
@@ -14,6 +15,7 @@ Options:
   --scheduler NAME  timing or micro-step (default: chosen by the seed)
   --members         add or remove nodes in every run; count a run's operations only if
                     the membership changed while its clients were running
+  --scans           concentrate on scans: more keys, many deletes and synchronized clocks
   --replay          run one seed and print its transcript, shrinking the run first if it fails
   --whole           with --replay, do not shrink the run
 
@@ -33,6 +35,7 @@ const { values } = parseArgs({
     seed: { type: 'string', default: '1' },
     scheduler: { type: 'string' },
     members: { type: 'boolean', default: false },
+    scans: { type: 'boolean', default: false },
     replay: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
     whole: { type: 'boolean', default: false },
@@ -40,10 +43,12 @@ const { values } = parseArgs({
 });
 const first = number('seed', values.seed);
 const scheduler = schedulerOf(values.scheduler);
-const draw = values.members ? drawMemberPlan : drawPlan;
+const drawUsual = values.members ? drawMemberPlan : drawPlan;
+const draw: typeof drawPlan = values.scans ? (seed, kind) => drawScanPlan(seed, kind, values.members) : drawUsual;
 const flags = [
   ...(scheduler === undefined ? [] : ['--scheduler', scheduler]),
   ...(values.members ? ['--members'] : []),
+  ...(values.scans ? ['--scans'] : []),
 ];
 const print = (line: string): void => {
   process.stdout.write(`${line}\n`);

@@ -1,19 +1,32 @@
 import test from 'ava';
+import type { RangeCounts } from './checkers/range-checker.js';
 import { drawScanPlan } from './plan/draw-scan-plan.js';
 import { runPlan } from './run-plan.js';
 
-const SEEDS = 15;
+const SEEDS = 16;
 
-for (const scheduler of ['timing', 'micro-step'] as const) {
-  test(`scans return every permanent key once despite writes, deletes, tombstone collection and node failures (${SEEDS} runs, ${scheduler})`, (t) => {
+for (const { scheduler, hasMembers } of [
+  { scheduler: 'timing', hasMembers: false },
+  { scheduler: 'micro-step', hasMembers: false },
+  { scheduler: undefined, hasMembers: true },
+] as const) {
+  test(`scans are linearizable per key and return every permanent key once, despite faults (${SEEDS} runs, ${scheduler ?? 'membership changes'})`, (t) => {
     t.timeout(600_000);
-    let completed = 0;
+    const totals: Partial<Record<keyof RangeCounts | 'scan' | 'list' | 'items' | 'omissions', number>> = {};
+    const add = (name: keyof typeof totals, count: number): void => void (totals[name] = (totals[name] ?? 0) + count);
     for (let seed = 1; seed <= SEEDS; seed += 1) {
-      const { violation, scans } = runPlan(drawScanPlan(seed, scheduler));
+      const plan = drawScanPlan(seed, scheduler, hasMembers);
+      const request = seed % 4 === 0 ? 'list' : 'scan';
+      const { violation, scans, ranges, history } = runPlan({ ...plan, scan: { ...plan.scan!, request } });
       t.is(violation, undefined, `seed ${seed}: ${violation?.message}`);
-      completed += scans;
+      add(request, scans);
+      for (const [name, count] of Object.entries(ranges)) add(name as keyof RangeCounts, count as number);
+      for (const { type, process, value } of history)
+        if (type === 'ok' && process.startsWith('scan')) add(value === null ? 'omissions' : 'items', 1);
     }
-    t.log(`${completed} complete scans`);
-    t.true(completed > SEEDS * 5, `${completed}`);
+    t.log(JSON.stringify(totals));
+    t.true(totals.scan! > SEEDS * 3);
+    for (const name of ['list', 'items', 'omissions', 'rows', 'digests', 'spanConfirmed'] as const)
+      t.true(totals[name]! > 0, name);
   });
 }

@@ -3,7 +3,8 @@
  */
 import test from 'ava';
 import { drawMemberPlan, drawPlan } from './plan/draw-plan.js';
-import { runPlan } from './run-plan.js';
+import type { Plan } from './plan/plan.js';
+import { runPlan, type RunResult } from './run-plan.js';
 import { runSeeds } from './plan/seeds.js';
 
 const SEEDS = 120;
@@ -26,122 +27,127 @@ for (const { scheduler, first } of [
   });
 }
 
+/** Runs a seed whose bug needs the schedule that it has without scanning clients. */
+function runWithoutScans(plan: Plan): RunResult {
+  return runPlan({ ...plan, scan: undefined });
+}
+
 test('a replica that stored a write during a partition is not also counted as a hinted-handoff copy', (t) => {
-  t.is(runPlan(drawPlan(700_589)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(700_589)).violation, undefined);
 });
 
 test('restoring a disk copy taken from a learner does not make the node a voter', (t) => {
-  t.is(runPlan(drawPlan(700_797)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(700_797)).violation, undefined);
 });
 
 test("a node restored from a learner's disk copy writes nothing before checking its WAL position", (t) => {
-  t.is(runPlan(drawPlan(631_000_187)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(631_000_187)).violation, undefined);
 });
 
 test('a recovering node, whose policy may be stale, does not change the policy', (t) => {
-  t.is(runPlan(drawPlan(61_000_178)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(61_000_178)).violation, undefined);
 });
 
 test('becoming a voter does not overwrite a newer membership configuration that is being persisted', (t) => {
-  t.is(runPlan(drawPlan(811_000_447)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(811_000_447)).violation, undefined);
 });
 
 test("a dead process's delayed request to catch up does not block other recovering nodes", (t) => {
-  t.is(runPlan(drawPlan(921_005_880)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(921_005_880)).violation, undefined);
 });
 
 test('a session does not mistake a missing record for its own delete after reading a put from the same round', (t) => {
-  t.is(runPlan(drawPlan(821_006_445)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(821_006_445)).violation, undefined);
 });
 
 test('a leaving node that loses its disk does not block rebalancing', (t) => {
-  t.is(runPlan(drawPlan(831_006_049)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(831_006_049)).violation, undefined);
 });
 
 test('the checker does not report a write as lost if one consensus round overwrites it and evicts its operation id', (t) => {
-  t.is(runPlan(drawPlan(931_004_287)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(931_004_287)).violation, undefined);
 });
 
 test('writes from before and after a rebalance use separate rounds, so receipts list the correct replicas', (t) => {
-  t.is(runPlan(drawPlan(651_000_080)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(651_000_080)).violation, undefined);
 });
 
 test("delayed frames from before a disk loss do not mark the node's new WAL as incomplete", (t) => {
-  t.is(runPlan(drawPlan(641_009_320)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(641_009_320)).violation, undefined);
 });
 
 test('the convergence check waits for a node that joins after the faults end', (t) => {
-  t.is(runPlan(drawPlan(661_000_483)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(661_000_483)).violation, undefined);
 });
 
 test('the receipt of a superseded LWW write does not count replicas that rejected it', (t) => {
-  t.is(runPlan(drawPlan(661_002_063)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(661_002_063)).violation, undefined);
 });
 
 test('a non-voter does not purge tombstones, even on request', (t) => {
-  t.is(runPlan(drawPlan(661_002_365)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(661_002_365)).violation, undefined);
 });
 
 test('a node that loses its disk while queued to join catches up once and blocks no other node', (t) => {
-  t.is(runPlan(drawPlan(691_004_012)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(691_004_012)).violation, undefined);
 });
 
 test('a node that exited on removal and is immediately added again restarts and joins', (t) => {
-  t.is(runPlan(drawPlan(681_007_392)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(681_007_392)).violation, undefined);
 });
 
 test('the receipt checker counts a hint that was stored and later lost with its disk', (t) => {
-  t.is(runPlan(drawPlan(681_011_045)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(681_011_045)).violation, undefined);
 });
 
 test('a write that a replica accepted before a rebalance is not reported as failed', (t) => {
-  t.is(runPlan(drawPlan(711_004_413)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(711_004_413)).violation, undefined);
 });
 
 test('the checker exempts a write at ONE whose only copy is lost while the reply is forwarded', (t) => {
-  t.is(runPlan(drawPlan(761_004_454)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(761_004_454)).violation, undefined);
 });
 
 test('a node removed while paused resumes and answers its pending membership request', (t) => {
-  t.is(runPlan(drawPlan(1_011_000_287)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(1_011_000_287)).violation, undefined);
 });
 
 test('a node that is added again during its decommission remains a member', (t) => {
-  t.is(runPlan(drawMemberPlan(1_041_008_046)).violation, undefined);
+  t.is(runWithoutScans(drawMemberPlan(1_041_008_046)).violation, undefined);
 });
 
 test('a delayed reply at ALL may list a replica that has since handed over the key', (t) => {
-  t.is(runPlan(drawMemberPlan(1_051_011_032)).violation, undefined);
+  t.is(runWithoutScans(drawMemberPlan(1_051_011_032)).violation, undefined);
 });
 
 test('removing a learner does not block other learners', (t) => {
-  t.is(runPlan(drawMemberPlan(1_071_006_008)).violation, undefined);
+  t.is(runWithoutScans(drawMemberPlan(1_071_006_008)).violation, undefined);
 });
 
 test('a learner queued to join detects when the other nodes become voters again', (t) => {
-  t.is(runPlan(drawMemberPlan(1_061_016_647)).violation, undefined);
+  t.is(runWithoutScans(drawMemberPlan(1_061_016_647)).violation, undefined);
 });
 
 test('a node that becomes unreachable while its removal is being committed does not leave before a pending join', (t) => {
-  t.is(runPlan(drawMemberPlan(1_091_002_076)).violation, undefined);
+  t.is(runWithoutScans(drawMemberPlan(1_091_002_076)).violation, undefined);
 });
 
 test('the checker sees that a last-writer-wins write builds on a fast-path write, even if they are sent out of order', (t) => {
-  t.is(runPlan(drawPlan(551_000_271)).violation, undefined);
+  t.is(runWithoutScans(drawPlan(551_000_271)).violation, undefined);
 });
 
 test('membership reads are consistent under low-latency policies, so no node adopts an uncommitted change', (t) => {
-  t.is(runPlan(drawMemberPlan(1_231_006_255)).violation, undefined);
+  t.is(runWithoutScans(drawMemberPlan(1_231_006_255)).violation, undefined);
 });
 
 test('nodes discover a committed membership change whose coordinator crashed before announcing it', (t) => {
-  t.is(runPlan(drawMemberPlan(1_411_001_618)).violation, undefined);
+  t.is(runWithoutScans(drawMemberPlan(1_411_001_618)).violation, undefined);
 });
 
 test('a leaving node may acknowledge a write whose record it deletes in the same disk commit', (t) => {
-  t.is(runPlan(drawMemberPlan(1_431_000_345)).violation, undefined);
+  t.is(runWithoutScans(drawMemberPlan(1_431_000_345)).violation, undefined);
 });
 
 test('the checker exempts a write at ONE whose only copy is on a node removed while unreachable', (t) => {
-  t.is(runPlan(drawMemberPlan(1_441_008_504)).violation, undefined);
+  t.is(runWithoutScans(drawMemberPlan(1_441_008_504)).violation, undefined);
 });

@@ -63,6 +63,8 @@ interface ReplicaOptions {
   readonly log: Log;
   readonly random: Random;
   readonly cacheBytesMax: number;
+  /** How many created keys the replica remembers for scans. Only tests set it. */
+  readonly createdKeysMax?: number | undefined;
   readonly followCodec: FollowCodec;
   readonly recordCodec: RecordCodec;
   /**
@@ -88,12 +90,13 @@ export class Replica {
    */
   readonly ownerPath: OwnerPath;
   readonly ranges: RangeLoader;
-  readonly created = new CreatedKeys();
+  readonly created: CreatedKeys;
   readonly #context: ReplicaContext;
 
   constructor(options: ReplicaOptions) {
     this.#options = options;
     this.#floor = options.floor;
+    this.created = new CreatedKeys(options.createdKeysMax);
     const cache = new RecordTable(options.cacheBytesMax, options.recordCodec, options.random.unit() * 2 ** 32);
     this.#registers = new RecordLoader({ ...options, cache }, () => emptyRecord(this.#floor));
     const order = new KeyOrderCache(Math.min(options.cacheBytesMax * KEY_ORDER_SHARE, KEY_ORDER_BYTES_MAX));

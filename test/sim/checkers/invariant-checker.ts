@@ -23,7 +23,7 @@ import { emptyRecord, type ReplicaRecord } from '../../../src/core/register/regi
 import type { MembershipConfig } from '../../../src/core/members/membership-config.js';
 import { MEMBERSHIP_KEY } from '../../../src/core/ring.js';
 import type { PolicyState } from '../../../src/core/policy.js';
-import type { Reply, Request } from '../../../src/core/request.js';
+import { isRangeRequest, type PageReply, type Reply, type Request } from '../../../src/core/request.js';
 import { sameState, type State } from '../../../src/core/register/state.js';
 import type { Version } from '../../../src/core/register/version.js';
 import { decodeMetadata, METADATA_ENTRIES_MAX } from '../../../src/node/replica/persistent-metadata.js';
@@ -33,6 +33,7 @@ import { EpochChecker } from './epoch-checker.js';
 import { NO_PLACEMENT, type ReplicaPlacement } from '../cluster/replica-placement.js';
 import type { Floors, Observer } from './observer.js';
 import { Lineage } from './lineage.js';
+import { RangeChecker } from './range-checker.js';
 import { checkReceipt, type Disks } from './receipt-checker.js';
 import { Violation } from './violation.js';
 import { formatBallot } from './transcript.js';
@@ -48,6 +49,7 @@ export class InvariantChecker implements Observer {
   #homes = NO_PLACEMENT;
   #disks: Disks = { nodes: [], of: this.#diskOf, forgetful: new Set(), holds: () => false };
   readonly #epochs = new EpochChecker();
+  readonly ranges = new RangeChecker((node, key) => this.#highestDurable(node, key));
   readonly lineage = new Lineage();
   /** Nodes that lost their disk and have not yet rejoined as voting replicas. */
   readonly #nodesWithLostDisk = new Set<string>();
@@ -161,6 +163,7 @@ export class InvariantChecker implements Observer {
 
   replied(from: string, _to: string, request: RequestFrame | Heartbeat, frame: ReplyFrame, epoch: number): void {
     if (frame.kind === 'repaired') this.#epochs.replied(from, frame.replies, this.#diskOf(from));
+    if (request.kind === 'repair') this.ranges.replied(from, request, frame, epoch);
     if (request.kind === 'heartbeat' || request.kind === 'forward' || request.kind === 'repair') return;
     this.#epochs.answered(from, request, frame, epoch);
     if (!isRefusal(frame)) this.#nodesWithLostDisk.delete(from);
@@ -177,7 +180,8 @@ export class InvariantChecker implements Observer {
   }
 
   answered(node: string, request: Request, reply: Reply): void {
-    if (reply.kind === 'keys' || reply.kind === 'page' || request.kind === 'list' || request.kind === 'scan') return;
+    if (reply.kind === 'page') return this.#answeredPage(node, reply);
+    if (reply.kind === 'keys' || isRangeRequest(request)) return;
     const coordinator = reply.receipt?.coordinator ?? node;
     const held = this.#diskOf(coordinator).synced(request.key)?.accepted ?? NO_BALLOT;
     // The disk with a write's only copy can be lost while the write's reply is still being forwarded to the client.
@@ -192,15 +196,27 @@ export class InvariantChecker implements Observer {
     checkReceipt(node, request.key, reply, this.#disks, this.#homes);
   }
 
+  /** Checks each item of a page like the reply to a get. */
+  #answeredPage(node: string, { keys, items }: PageReply): void {
+    items.forEach((item, at) => {
+      this.answered(node, { kind: 'get', key: keys[at]!, level: null, timeoutMs: 0, allowStale: false }, item);
+    });
+  }
+
   /** Whether the node's disk holds this version or a later one. */
   #holds(node: string, key: string, version: Version): boolean {
     // A lost disk cannot be checked, so trust the node's earlier acknowledgement.
     if (this.#nodesWithLostDisk.has(node)) return true;
-    const { floor } = this.#diskOf(node);
-    const had = maxBallot(floor, this.#droppedBallots.get(`${node} ${key}`) ?? NO_BALLOT);
-    const accepted = maxBallot(had, this.#diskOf(node).synced(key)?.accepted ?? NO_BALLOT);
+    const accepted = this.#highestDurable(node, key);
     const birth = this.#originBallots.get(birthName(key, version));
     return birth === undefined ? accepted.time >= version.time : compareBallots(accepted, birth) >= 0;
+  }
+
+  /** The highest ballot that the node's disk has accepted for the key, even if the record was removed since. */
+  #highestDurable(node: string, key: string): Ballot {
+    const disk = this.#diskOf(node);
+    const had = maxBallot(disk.floor, this.#droppedBallots.get(`${node} ${key}`) ?? NO_BALLOT);
+    return maxBallot(had, disk.synced(key)?.accepted ?? NO_BALLOT);
   }
 
   #oneState(key: string, ballot: Ballot, state: State): void {

@@ -8,6 +8,12 @@ type Call = Pick<HistoryEvent, 'process' | 'session' | 'key' | 'kind'>;
 
 type Refusal = Extract<Reply, { kind: 'error' }>;
 
+/** A point in the history: its time and the event before it. */
+export interface Moment {
+  readonly time: number;
+  readonly after: HistoryEvent | undefined;
+}
+
 export class Recorder {
   readonly events: HistoryEvent[] = [];
 
@@ -31,6 +37,21 @@ export class Recorder {
       ...(reply.kind === 'value' ? this.#read(reply) : written(reply, session !== undefined)),
       receipt: reply.receipt,
     });
+  }
+
+  moment(): Moment {
+    return { time: this.scheduler.nowMs, after: this.events.at(-1) };
+  }
+
+  /** Records a read that began earlier, when its key was not known yet. An `absent` result is linearizable. */
+  read(call: Call, { time, after }: Moment, result: Extract<Reply, { kind: 'value' }> | 'absent'): void {
+    let at = after === undefined ? 0 : this.events.lastIndexOf(after) + 1;
+    // Other reads may have been inserted at the same place.
+    while (at < this.events.length && this.events[at]!.time < time) at += 1;
+    this.events.splice(at, 0, { type: 'invoke', time, ...call });
+    if (result !== 'absent') return this.ok(call, result);
+    const receipt = { guarantee: 'linearizable' } as const;
+    this.events.push({ type: 'ok', time: this.scheduler.nowMs, ...call, value: null, receipt });
   }
 
   #read({ value, version, receipt }: Extract<Reply, { kind: 'value' }>): Partial<HistoryEvent> {

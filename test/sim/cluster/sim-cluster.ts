@@ -57,6 +57,7 @@ export class SimCluster {
           seed,
           cluster,
           cacheBytesMax: plan.cacheBytesMax,
+          createdKeysMax: plan.createdKeysMax ?? plan.scan?.createdKeysMax,
           graceMs: plan.graceMs,
           scheduler,
           network,

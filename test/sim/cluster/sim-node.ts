@@ -29,6 +29,7 @@ export interface SimNodeOptions {
   readonly seed: number;
   readonly cluster: { readonly nodes: readonly string[]; readonly replicas: number; readonly policy: Policy };
   readonly cacheBytesMax: number;
+  readonly createdKeysMax: number | undefined;
   /** The minimum age of a tombstone before it can be purged. */
   readonly graceMs: number;
   readonly scheduler: Scheduler;
@@ -136,6 +137,7 @@ export class SimNode {
       transport: this.#withStartupChecks(transport, store, memory),
       log: SILENT,
       cacheBytesMax,
+      createdKeysMax: this.#options.createdKeysMax,
       tombstoneGraceMs: graceMs,
       noteCodec,
       followCodec: replicationCodec,

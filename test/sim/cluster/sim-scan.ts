@@ -1,138 +1,161 @@
 /**
- * A client that scans the cluster repeatedly, merging pages from every node as the SDK does. It checks that no key
- * appears twice and that every key that exists throughout the scan appears.
+ * A client that scans repeatedly with `scan` requests, through random coordinators. Each page enters the history as
+ * one read per key, so that the checkers judge it like a get.
  */
-import { restAfter, type KeyRange } from '../../../src/core/scan/key-range.js';
-import type { Ring } from '../../../src/core/ring.js';
-import { ScanMerge, uncovered } from '../../../src/core/scan/scan-merge.js';
-import type { Reply } from '../../../src/core/request.js';
+import type { Level } from '../../../src/core/level.js';
+import type { PageReply, Reply, ScanRequest } from '../../../src/core/request.js';
+import { compareIn, isInRange, restAfter, type KeyRange } from '../../../src/core/scan/key-range.js';
+import type { Moment, Recorder } from '../checkers/recorder.js';
+import { checkScan } from '../checkers/scan-checker.js';
+import { Violation } from '../checkers/violation.js';
+import type { Plan, ScanPlan } from '../plan/plan.js';
 import type { Prng } from '../plan/prng.js';
 import type { SimCluster } from './sim-cluster.js';
-import type { SimNode } from './sim-node.js';
-import { Violation } from '../checkers/violation.js';
 
 export interface SimScanOptions {
+  readonly plan: Plan;
+  readonly scan: ScanPlan;
   readonly cluster: SimCluster;
-  readonly ring: Ring;
+  readonly recorder: Recorder;
   readonly random: Prng;
-  /** Keys that exist for the entire run. */
+  readonly name: string;
+  /** Keys that every replica holds for the entire run. */
   readonly lasting: readonly string[];
-  /** The number of records that a node examines per page. */
-  readonly pageRecords: number;
   readonly say: (line: string) => void;
 }
 
-const RANGE: KeyRange = { from: '', to: '', reverse: false };
+/** The settings of one scan, and the keys that it has returned so far. */
+interface Progress {
+  readonly range: KeyRange;
+  readonly level: Level;
+  readonly returns: ScanRequest['returns'];
+  readonly shown: string[];
+}
+
 const ANSWER_MS = 400;
-const PAUSE_MS = 25;
+/** Bounds the length of the history when the other clients are slow. */
+const PAGES_MAX = 150;
 
 export class SimScan {
   readonly #options: SimScanOptions;
-  #merge: ScanMerge;
-  #lost = new Set<string>();
-  #shown: string[] = [];
+  /** The coordinator changes only sometimes, because a node must see a deleted span twice to skip it. */
+  #coordinator: string;
+  #pages = 0;
   #stopped = false;
   /** The number of completed scans. */
   completed = 0;
 
   constructor(options: SimScanOptions) {
     this.#options = options;
-    this.#merge = this.#newMerge();
+    this.#coordinator = options.random.pick(options.cluster.nodes).name;
   }
 
   start(): void {
-    this.#step();
+    const { random, plan, scan } = this.#options;
+    const bound = (): string => (random.chance(0.15) ? random.pick([...plan.keys, ...scan.deleted]) : '');
+    const range = { from: bound(), to: bound(), reverse: random.chance(0.3) };
+    const level = random.pick(['ONE', 'QUORUM', 'QUORUM', 'QUORUM', 'QUORUM', 'ALL'] as const);
+    const returns = random.chance(0.7) ? 'values' : random.pick(['keys', 'candidates', 'records'] as const);
+    this.#next({ range, level, returns, shown: [] }, range);
   }
 
   stop(): void {
     this.#stopped = true;
   }
 
-  #newMerge(): ScanMerge {
-    const { ring } = this.#options;
-    this.#lost = new Set();
-    this.#shown = [];
-    return new ScanMerge(ring.nodes, RANGE, (key) => ring.homeReplicas(key));
+  #next(progress: Progress, rest: KeyRange): void {
+    const { cluster, random, plan } = this.#options;
+    cluster.scheduler.atTime(random.around(Math.max(5, plan.workload.thinkMs / 2)), undefined, () => {
+      if (!this.#stopped && this.#pages < PAGES_MAX) this.#readPage(progress, rest);
+    });
   }
 
-  #step(): void {
-    if (this.#stopped) return;
-    for (let next = this.#merge.next(); next !== undefined; next = this.#merge.next()) this.#shown.push(next.key);
-    if (this.#merge.isDone) this.#checkResult();
-    else this.#feed();
+  #readPage(progress: Progress, rest: KeyRange): void {
+    const { cluster, random, recorder, scan, lasting, name, say } = this.#options;
+    if (random.chance(0.05)) this.#coordinator = random.pick(cluster.machines).name;
+    const { level, returns, range, shown } = progress;
+    const limit = random.pick([scan.pageRecords, 50, 50]);
+    const graceMs = random.pick([0, 100]);
+    const timeoutMs = random.pick([40, ANSWER_MS, ANSWER_MS]);
+    const request: ScanRequest = { kind: 'scan', ...rest, level, returns, limit, graceMs, timeoutMs };
+    const label = `${name}.${(this.#pages += 1)}`;
+    const began = recorder.moment();
+    say(`${label} via ${this.#coordinator}: ${JSON.stringify(request)}`);
+    this.#ask(request, (reply) => {
+      if (this.#stopped) return;
+      if (reply?.kind !== 'page') {
+        say(`${label} fails`);
+        this.#coordinator = random.pick(cluster.nodes).name;
+        return random.chance(0.5) ? this.start() : this.#next(progress, rest);
+      }
+      say(`${label} ends: [${reply.keys.join()}] through ${reply.through}`);
+      this.#checkPage(request, reply);
+      this.#record(label, began, request, reply);
+      shown.push(...reply.keys);
+      if (reply.through !== null) return this.#next(progress, restAfter(rest, reply.through));
+      checkScan(range, shown, lasting);
+      this.completed += 1;
+      this.start();
+    });
   }
 
-  #feed(): void {
-    const { awaitingPage: hungry } = this.#merge;
-    let left = hungry.length;
-    for (const name of hungry) {
-      this.#ask(name, (reply) => {
-        if (reply?.kind === 'keys') this.#merge.add(name, reply);
-        else {
-          this.#lost.add(name);
-          this.#merge.lose(name);
-        }
-        left -= 1;
-        if (left > 0) return;
-        // If too many nodes failed, keys could be missing. Abort the scan, as the SDK does, and start over.
-        if (uncovered(this.#options.ring.homeSets, this.#lost, 'QUORUM') !== undefined) this.#restart('refused');
-        else this.#step();
-      });
-    }
-  }
-
-  /** Requests a node's next page. Calls `done` exactly once, with undefined on timeout. */
-  #ask(name: string, done: (reply: Reply | undefined) => void): void {
-    const { cluster, random, pageRecords } = this.#options;
+  /** Calls `done` exactly once, with undefined on timeout. */
+  #ask(request: ScanRequest, done: (reply: Reply | undefined) => void): void {
+    const { cluster, random } = this.#options;
     const { scheduler } = cluster;
-    const node: SimNode = cluster.node(name);
-    const before = this.#merge.throughOf(name);
-    const range = before === undefined ? RANGE : restAfter(RANGE, before);
+    const node = cluster.node(this.#coordinator);
     let isOver = false;
-    const end = (reply: Reply | undefined): void => {
+    const end = (reply?: Reply): void => {
       if (isOver) return;
       isOver = true;
       done(reply);
     };
-    scheduler.atTime(ANSWER_MS, undefined, () => {
-      end(undefined);
-    });
+    scheduler.atTime(2 * ANSWER_MS, undefined, end);
     scheduler.after(random.around(1), node.host, () => {
-      node.execute({ kind: 'list', ...range, limit: pageRecords, timeoutMs: ANSWER_MS }, (reply) => {
-        scheduler.after(random.around(1), undefined, () => {
-          end(reply);
-        });
-      });
+      node.execute(request, (reply) => scheduler.after(random.around(1), undefined, () => end(reply)));
     });
   }
 
-  #checkResult(): void {
-    const { lasting } = this.#options;
-    const shown = this.#shown;
-    const twice = shown.find((key, at) => shown.indexOf(key) !== at);
-    const missing = lasting.find((key) => !shown.includes(key));
-    if (twice !== undefined)
-      throw new Violation(
-        'a scan returns no key twice',
-        `key ${twice} appears twice in the scan result ${shown.join()}`,
-      );
-    if (missing !== undefined)
-      throw new Violation(
-        'a scan returns every key that exists throughout',
-        `key ${missing} is missing from the scan result ${shown.join()}`,
-      );
-    if (shown.some((key, at) => at > 0 && key < shown[at - 1]!))
-      throw new Violation('a scan returns keys in order', shown.join());
-    this.completed += 1;
-    this.#restart('complete');
+  #checkPage(request: ScanRequest, page: PageReply): void {
+    const { scan, lasting } = this.#options;
+    const { keys, items, through } = page;
+    const isWellFormed =
+      keys.length <= request.limit &&
+      items.length === (request.returns === 'values' ? keys.length : 0) &&
+      (through === null || isInRange(through, request)) &&
+      keys.every((key) => covers(request, page, key));
+    if (!isWellFormed) throw new Violation('a page matches its request', JSON.stringify({ request, keys, through }));
+    checkScan(
+      request,
+      keys,
+      lasting.filter((key) => covers(request, page, key)),
+    );
+    const isConfirmed = request.returns === 'values' || request.returns === 'keys';
+    const ghost = keys.find((key) => isConfirmed && scan.deleted.includes(key));
+    if (ghost !== undefined) throw new Violation('a scan returns no deleted key', ghost);
   }
 
-  #restart(what: string): void {
-    const { cluster, random, say } = this.#options;
-    say(`scan ${what}: ${this.#shown.join()}`);
-    this.#merge = this.#newMerge();
-    cluster.scheduler.atTime(random.around(PAUSE_MS), undefined, () => {
-      this.#step();
-    });
+  #record(label: string, began: Moment, request: ScanRequest, page: PageReply): void {
+    const { plan, recorder } = this.#options;
+    for (const key of plan.keys.filter((one) => covers(request, page, one))) {
+      const at = page.keys.indexOf(key);
+      const call = { process: `${label}/${key}`, key, kind: 'get' } as const;
+      const item = page.items[at];
+      if (item !== undefined) recorder.read(call, began, item);
+      else if (at < 0 && request.level !== 'ONE' && omitsLinearizably(plan)) recorder.read(call, began, 'absent');
+    }
   }
+}
+
+function covers(request: KeyRange, { through }: PageReply, key: string): boolean {
+  return isInRange(key, request) && (through === null || compareIn(request, key, through) <= 0);
+}
+
+/**
+ * Whether a get that finds no value would always be linearizable in this run. An omission has no receipt that could
+ * report a weaker guarantee, such as after a write at ONE or an expiry (docs/protocol.md rules 12 and 22c).
+ */
+function omitsLinearizably({ policy, workload, faults }: Plan): boolean {
+  const isFixed = !faults.some(({ kind }) => kind === 'policy');
+  return isFixed && policy === 'PC/EC' && workload.levels.ONE + workload.expiring === 0;
 }

@@ -5,6 +5,7 @@ import { MUTANTS } from './mutants.js';
 import { patchesOf, plant } from './mutant.js';
 import { PLANTED_BUGS, RARE_BUGS } from './planted-bugs.js';
 import { runMutant } from './run-mutant.js';
+import { SCAN_MUTANTS } from './scan-mutants.js';
 
 /**
  * Maps planted bugs to the scenario that must catch each one. `npm run sim:mutants` also covers the bugs not listed
@@ -51,6 +52,17 @@ const BY_DIRECTED_SCENARIO: { readonly [mutant: string]: string } = {
   'a write answered before its entry is durable': 'log ahead of its store',
   'a log replayed in the wrong order': 'log ahead of its store',
   'a segment used again before its records are in the store': 'log ahead of its store',
+  'a digest accepted without comparing it': 'stale page',
+  'a range read that asks no peer': 'stale page',
+  'a range read that misses unflushed keys': 'unflushed write',
+  'a cached key order that misses new keys': 'repeated scan',
+  'a range read that lists a cached record before it is durable': 'repeated scan',
+  'a range read that returns a minority value': 'minority value',
+  'a span skipped although a key was created in it': 'created in span',
+  'a span confirmed by a restarted replica': 'span after restart',
+  'a span confirmed after created keys were forgotten': 'span after overflow',
+  'a creation mark that includes keys that are not durable': 'span during creation',
+  'a range read that ignores epochs': 'range from an old epoch',
 };
 
 test('every bug that the simulation must detect has a code patch that plants it', (t) => {
@@ -72,7 +84,10 @@ test('every mutant patch matches the compiled code', (t) => {
 });
 
 test('every planted bug that random runs rarely expose has a scripted scenario', (t) => {
-  const rare = [...RARE_BUGS.flatMap((bug) => PLANTED_BUGS[bug] ?? []), ...LOG_MUTANTS.map(({ name }) => name)];
+  const rare = [
+    ...RARE_BUGS.flatMap((bug) => PLANTED_BUGS[bug] ?? []),
+    ...[...LOG_MUTANTS, ...SCAN_MUTANTS].map(({ name }) => name),
+  ];
   t.deepEqual(
     rare.filter((name) => BY_DIRECTED_SCENARIO[name] === undefined),
     [],

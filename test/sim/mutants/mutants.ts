@@ -3,6 +3,7 @@ import { LOG_MUTANTS } from './log-mutants.js';
 import { MEMBER_MUTANTS } from './member-mutants.js';
 import type { Mutant } from './mutant.js';
 import { PATH_MUTANTS } from './path-mutants.js';
+import { SCAN_MUTANTS } from './scan-mutants.js';
 import { MAINTENANCE_MUTANTS } from './maintenance-mutants.js';
 
 const REPLICA_MUTANTS: readonly Mutant[] = [
@@ -136,4 +137,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...MAINTENANCE_MUTANTS,
   ...MEMBER_MUTANTS,
   ...LOG_MUTANTS,
+  ...SCAN_MUTANTS,
 ];

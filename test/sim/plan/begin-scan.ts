@@ -1,11 +1,13 @@
-/** Writes the keys that every scan must return, then starts the scanning client. */
-import { makeOperation } from '../../../src/core/register/operation.js';
-import type { Reply, Request } from '../../../src/core/request.js';
+/** Writes the keys that every scan must return and the tombstones between them, then starts the scanning clients. */
+import { formOf } from '../../../src/core/policy.js';
+import { makeOperation, type Mutation } from '../../../src/core/register/operation.js';
+import type { MutateRequest, Reply, Request } from '../../../src/core/request.js';
 import type { Ring } from '../../../src/core/ring.js';
 import type { Plan } from './plan.js';
 import { Prng } from './prng.js';
 import type { Recorder } from '../checkers/recorder.js';
 import type { SimCluster } from '../cluster/sim-cluster.js';
+import { SimListing } from '../cluster/sim-listing.js';
 import type { SimNode } from '../cluster/sim-node.js';
 import { SimScan } from '../cluster/sim-scan.js';
 
@@ -18,35 +20,70 @@ export interface ScanDeps {
   readonly say: (line: string) => void;
 }
 
-/** Starts the scanning client. Returns undefined if the simulation plan has no scan. */
-export function beginScan(parts: ScanDeps): SimScan | undefined {
-  const { cluster, ring, plan, say } = parts;
-  if (plan.scan === undefined) return undefined;
-  for (const key of plan.scan.lasting) writeLasting(key, parts);
-  const random = new Prng(plan.seed, 'scanner');
-  const scan = new SimScan({ ...plan.scan, cluster, ring, random, say });
-  scan.start();
-  return scan;
-}
-
+const WRITE_MS = 1_000;
 /** The delay before retrying a write on a node that is not ready. */
 const PAUSE_MS = 50;
+/** Clock skew can block a write for the whole run, so the attempts are limited. */
+const ATTEMPTS_MAX = 4;
 
-function writeLasting(key: string, { cluster, ring, recorder, ask }: ScanDeps): void {
+/** Starts and returns the scanning clients, if the simulation plan has any. */
+export function beginScans(parts: ScanDeps): readonly (SimScan | SimListing)[] {
+  const { plan } = parts;
+  const { scan } = plan;
+  if (scan === undefined) return [];
+  const lasting = scan.lasting.filter((key) => writeLasting(key, parts));
+  writeTombstones(scan.deleted, parts);
+  return Array.from({ length: scan.clients }, (_, index) => {
+    const name = `scan${index + 1}`;
+    const options = { ...parts, scan, lasting, name, random: new Prng(plan.seed, name) };
+    const client =
+      scan.request === 'scan' ? new SimScan(options) : new SimListing({ ...options, pageRecords: scan.pageRecords });
+    client.start();
+    return client;
+  });
+}
+
+/** Returns true once every replica holds the key. */
+function writeLasting(key: string, parts: ScanDeps): boolean {
+  const { plan, cluster, ring, recorder, ask } = parts;
   const node = cluster.node(ring.primary(key));
   const label = `lasting ${key}`;
-  const id = node.mint(key)!;
   const value = new TextEncoder().encode(label);
-  const mutation = { kind: 'put', value, encoding: 'bytes', ttlMs: 0, expect: null } as const;
-  const operation = makeOperation(id, 'consensus', mutation);
+  const request = writeOf(key, { kind: 'put', value, encoding: 'bytes', ttlMs: 0, expect: null }, parts);
+  if (request === undefined) return false;
+  const { id } = request.operation;
   const call = { process: `first ${key}`, key, kind: 'put' } as const;
-  for (let reply: Reply | undefined; reply?.kind !== 'mutated';) {
-    recorder.invoke({ ...call, value: label, op: `${id.time}@${id.node}` });
-    reply = ask(node, { kind: 'mutate', key, level: 'QUORUM', timeoutMs: 1_000, operation, name: null });
-    if (reply?.kind === 'mutated') recorder.ok(call, reply);
-    else {
-      recorder.ended('unknown', call, 'TIMEOUT');
-      cluster.run(cluster.scheduler.nowMs + PAUSE_MS);
+  const history = plan.keys.includes(key) ? recorder : undefined;
+  history?.invoke({ ...call, value: label, op: `${id.time}@${id.node}` });
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+    const reply = ask(node, request);
+    if (reply?.kind === 'mutated') {
+      history?.ok(call, reply);
+      return reply.receipt.durableCopies === plan.replicas;
     }
+    cluster.run(cluster.scheduler.nowMs + PAUSE_MS);
   }
+  history?.ended('unknown', call, 'TIMEOUT');
+  return false;
+}
+
+/** Deletes the keys concurrently. A delete that fails may leave a tombstone on only some replicas. */
+function writeTombstones(keys: readonly string[], parts: ScanDeps): void {
+  const { cluster, ring } = parts;
+  let open = 0;
+  for (const key of keys) {
+    const node = cluster.node(ring.primary(key));
+    const request = writeOf(key, { kind: 'delete', expect: null }, parts);
+    if (request === undefined) continue;
+    open += 1;
+    cluster.scheduler.after(0, node.host, () => node.execute(request, () => (open -= 1)));
+  }
+  cluster.run(cluster.scheduler.nowMs + 2 * WRITE_MS, () => open === 0);
+}
+
+function writeOf(key: string, mutation: Mutation, { plan, cluster, ring }: ScanDeps): MutateRequest | undefined {
+  const id = cluster.node(ring.primary(key)).mint(key);
+  if (id === undefined) return undefined;
+  const operation = makeOperation(id, formOf(plan.policy, 'ALL'), mutation);
+  return { kind: 'mutate', key, level: 'ALL', timeoutMs: WRITE_MS, operation, name: null };
 }

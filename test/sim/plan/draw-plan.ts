@@ -1,6 +1,7 @@
 /** Generates a simulation plan from a seed, using independent random streams for its parts. */
 import { POLICIES, type Policy } from '../../../src/core/policy.js';
 import { drawFaults, drawLostDisks, drawMembers, drawPossibleMembers, drawMaintenance } from './draw-faults.js';
+import { drawScans } from './draw-scans.js';
 import type { Plan, Workload } from './plan.js';
 import { Prng } from './prng.js';
 import { withFastClocks } from './fast-clocks.js';
@@ -10,14 +11,19 @@ export type SchedulerKind = Plan['scheduler']['kind'];
 /** @param scheduler - overrides the random choice of scheduler */
 export function drawPlan(seed: number, scheduler?: SchedulerKind): Plan {
   const [plan, random] = [drawUsualPlan(seed, scheduler), new Prng(seed, 'members')];
-  return withTimeSource(random.chance(0.25) ? withMembers(plan, random, drawMembers) : plan);
+  return withScans(withTimeSource(random.chance(0.25) ? withMembers(plan, random, drawMembers) : plan));
 }
 
 /** Generates a plan that always has membership changes, with clients slow enough to overlap the rebalancing. */
 export function drawMemberPlan(seed: number, scheduler?: SchedulerKind): Plan {
   const [plan, random] = [drawUsualPlan(seed, scheduler), new Prng(seed, 'members')];
   const workload = { ...plan.workload, thinkMs: random.pick([10, 40, 150]) };
-  return withTimeSource(withMembers({ ...plan, workload }, random, drawPossibleMembers));
+  return withScans(withTimeSource(withMembers({ ...plan, workload }, random, drawPossibleMembers)));
+}
+
+function withScans(plan: Plan): Plan {
+  const random = new Prng(plan.seed, 'scans');
+  return random.chance(0.25) ? { ...plan, scan: drawScans(['a', 'zz'], ['x'], random) } : plan;
 }
 
 function withTimeSource(plan: Plan): Plan {

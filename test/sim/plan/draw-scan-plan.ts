@@ -1,30 +1,35 @@
-/**
- * Generates a simulation in which one client scans a range of permanent keys while others create and delete keys in it.
- */
-import { drawPlan, type SchedulerKind } from './draw-plan.js';
-import type { Plan } from './plan.js';
+/** Generates simulations that concentrate on scans. */
+import { drawMemberPlan, drawPlan, type SchedulerKind } from './draw-plan.js';
+import { drawScans } from './draw-scans.js';
+import type { Fault, Plan } from './plan.js';
 import { Prng } from './prng.js';
 
 const LASTING = ['b', 'd', 'f', 'h'];
 const COMING_AND_GOING = ['a', 'c', 'e', 'g'];
 
-export function drawScanPlan(seed: number, scheduler: SchedulerKind): Plan {
-  const plan = drawPlan(seed, scheduler);
+/** Generates a run in which clients scan a range of permanent keys while others create and delete keys in it. */
+export function drawScanPlan(seed: number, scheduler?: SchedulerKind, hasMembers = false): Plan {
+  const plan = (hasMembers ? drawMemberPlan : drawPlan)(seed, scheduler);
   const random = new Prng(seed, 'scan');
+  const operations = plan.clients.reduce((sum, client) => sum + client.operations, 0);
+  // A replica that restarts while scans continue is asked about spans that its previous process listed.
+  const after = Math.floor(operations / 3);
+  const restart: Fault = { kind: 'crash', nodes: [random.pick(['n1', 'n2', 'n3'])], after, forMs: 5 };
+  const faults = plan.faults.filter(({ kind }) => !['policy', 'jump', 'drift'].includes(kind));
   return {
     ...plan,
     policy: 'PC/EC',
     keys: [...LASTING, ...COMING_AND_GOING].sort(),
-    scan: { lasting: LASTING, pageRecords: 1 + random.below(4) },
+    scan: drawScans(LASTING, ['a', 'e'], random),
     workload: {
       ...plan.workload,
       kinds: { get: 1, put: 3, cas: 1, create: 3, delete: 4 },
       levels: { ONE: 0, QUORUM: 6, ALL: 1 },
       expiring: 0,
-      thinkMs: Math.max(10, plan.workload.thinkMs),
+      thinkMs: Math.max(40, plan.workload.thinkMs),
     },
     // Large clock skew would make nodes reject each other's ballots and block all writes.
     clockOffsetMs: {},
-    faults: plan.faults.filter(({ kind }) => !['policy', 'jump', 'drift'].includes(kind)),
+    faults: random.chance(0.5) ? [...faults, restart] : faults,
   };
 }

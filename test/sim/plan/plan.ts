@@ -65,6 +65,20 @@ export interface Workload {
   readonly clientDrop: number;
 }
 
+export interface ScanPlan {
+  /** Keys that are written first and never deleted. */
+  readonly lasting: readonly string[];
+  /** Keys that are deleted first and never written, so that scans meet runs of tombstones. */
+  readonly deleted: readonly string[];
+  /** `list` is the request of SDKs that merge the nodes' key lists themselves. */
+  readonly request: 'scan' | 'list';
+  readonly clients: number;
+  /** The size of a small page. */
+  readonly pageRecords: number;
+  /** How many created keys each replica remembers (docs/protocol.md rule 22d). */
+  readonly createdKeysMax: number;
+}
+
 export interface Plan {
   readonly seed: number;
   /** All machines, including any that join later. */
@@ -76,8 +90,8 @@ export interface Plan {
   /** The minimum age of a tombstone before it can be purged. */
   readonly graceMs: number;
   readonly keys: readonly string[];
-  /** Runs scans alongside the workload. The `lasting` keys are written first and never deleted. */
-  readonly scan?: { readonly lasting: readonly string[]; readonly pageRecords: number };
+  /** Runs scans alongside the workload. */
+  readonly scan?: ScanPlan | undefined;
   readonly clients: readonly { readonly name: string; readonly operations: number }[];
   readonly workload: Workload;
   readonly scheduler: { readonly kind: 'timing' } | { readonly kind: 'micro-step'; readonly hurry: number };
@@ -97,6 +111,8 @@ export interface Plan {
   /** Mean disk latencies and the size of a write-ahead log segment. */
   readonly disk: { readonly writeMs: number; readonly readMs: number; readonly segmentBytes: number };
   readonly cacheBytesMax: number;
+  /** Overrides `scan.createdKeysMax`, for runs without scanning clients. */
+  readonly createdKeysMax?: number;
   /** The initial offset of each node's clock from true time. */
   readonly clockOffsetMs: Readonly<Record<string, number>>;
   readonly faults: readonly Fault[];

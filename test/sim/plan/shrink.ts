@@ -61,6 +61,7 @@ function* smallerPlans(plan: Plan): Generator<Plan> {
   yield* fewerClients(plan);
   yield* fewerFaults(plan);
   yield* fewerOperations(plan);
+  if (plan.scan !== undefined) yield { ...plan, scan: undefined };
   yield* quieter(plan);
 }
 

@@ -16,8 +16,9 @@ export function describeOutcome(reply: Reply): string {
     case 'error':
       return `${reply.error.code}${reply.error.definite ? '' : ' (unknown)'}`;
     case 'keys':
-    case 'page':
       return reply.keys.join(' ');
+    case 'page':
+      return reply.items.map(describeOutcome).join(', ') || 'nothing';
   }
 }
 

@@ -41,6 +41,7 @@ export function planOfScenario(policy: Policy, nodes: readonly string[], replica
     // Every WAL entry starts a new segment.
     disk: { writeMs: 0.1, readMs: 0.1, segmentBytes: 1 },
     cacheBytesMax: 1 << 20,
+    createdKeysMax: 4,
     clockOffsetMs: {},
     faults: [],
   };

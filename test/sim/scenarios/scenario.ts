@@ -10,6 +10,8 @@
  *     ... meanwhile                          run the next line in the same event loop iteration
  *     a again via n3                         resend operation `a`
  *     a => waiting                           check the outcome of the latest attempt of `a`
+ *     s: scan via n1 => 1 linearizable       scan a range that includes x; the outcome is `nothing` if it is empty
+ *     tombstones 20, other-keys 8            delete 20 keys on each side of x, or create 8 keys outside that range
  *     fill 40                                send 40 puts through n1
  *     cut n1>n2, cut accept:n1>n2            drop all frames, or frames of one kind, in one direction
  *     hold n1>n2                             buffer frames until the link is healed
@@ -17,6 +19,7 @@
  *     crash n1, start n1, clock n3 +60s      crash a node, start it, or shift its clock
  *     run 2s, run until epoch 3              run for a duration, or until a node has this membership epoch
  *     stuck-disk n1, working-disk n1         stall or restore the disk; a crash loses stalled writes
+ *     slow-disk n1                           make each disk write take about 100 ms
  *     stuck-store n1, working-store n1       stall or restore only the record store, not the WAL
  *     copy-disk n3                           take a disk snapshot
  *     old-disk n3, empty-disk n3             restore the snapshot, or wipe the disk, while the node is down
@@ -32,6 +35,7 @@ import { makeOperation, type Expectation, type Mutation } from '../../../src/cor
 import { isPolicy, formOf, type Policy } from '../../../src/core/policy.js';
 import type { Reply, Request } from '../../../src/core/request.js';
 import type { DiskCopy } from '../cluster/sim-disk.js';
+import { SCENARIO_SCAN, writeOtherKeys, writeTombstones } from './scenario-keys.js';
 import { keyOfScenario, planOfScenario } from './scenario-plan.js';
 import { SimCluster } from '../cluster/sim-cluster.js';
 import { SimSession } from '../cluster/sim-session.js';
@@ -52,6 +56,7 @@ import { Violation } from '../checkers/violation.js';
 import { InvariantChecker } from '../checkers/invariant-checker.js';
 
 const MOMENT_MS = 60;
+const SLOW_MS = 100;
 const STUCK_MS = 1e9;
 
 interface Asked {
@@ -215,6 +220,14 @@ class Scenario {
         else
           this.#cluster.run(Infinity, () => this.#cluster.nodes.some((one) => one.seating?.epoch === Number(words[2])));
         return true;
+      case 'tombstones':
+        writeTombstones(this.#cluster.node('n2'), this.#key, Number(words[0]));
+        this.#run(MOMENT_MS);
+        return true;
+      case 'other-keys':
+        writeOtherKeys(this.#cluster.node('n2'), Number(words[0]));
+        this.#run(MOMENT_MS);
+        return true;
       case 'fill':
         this.#fill(Number(words[0]));
         return true;
@@ -228,6 +241,9 @@ class Scenario {
       case 'stuck-disk':
       case 'working-disk':
         for (const name of words) this.#setDisk(name, command === 'stuck-disk');
+        return true;
+      case 'slow-disk':
+        for (const name of words) this.#cluster.node(name).disk.speed.writeMs = SLOW_MS;
         return true;
       case 'stuck-store':
       case 'working-store':
@@ -287,10 +303,11 @@ class Scenario {
 
   #request(label: string, words: readonly string[]): Request {
     const [verb = '', name = '', value = ''] = words;
-    checkKey(name);
     const key = this.#key;
     const level = levelOf(words);
     const timeoutMs = milliseconds(after('within', words) ?? '5s');
+    if (verb === 'scan') return { ...SCENARIO_SCAN, level, timeoutMs };
+    checkKey(name);
     if (verb === 'get') return { kind: 'get', key, level, timeoutMs, allowStale: false };
     const expect = this.#expectation(after('if', words));
     const ttlMs = milliseconds(after('ttl', words) ?? '0ms');

@@ -2,6 +2,7 @@
 import { CLOCK_SCENARIOS } from '../clock-scenarios.js';
 import type { DirectedScenario } from './directed-scenario.js';
 import { HANDOVER_SCENARIOS } from './handover-scenarios.js';
+import { SCAN_SCENARIOS } from './scan-scenarios.js';
 import { LOG_SCENARIOS } from './log-scenarios.js';
 import { MEMBER_SCENARIOS } from './member-scenarios.js';
 import { PATH_SCENARIOS } from './path-scenarios.js';
@@ -272,5 +273,6 @@ export const SCENARIOS: readonly DirectedScenario[] = [
   ...LOSS_SCENARIOS,
   ...PATH_SCENARIOS,
   ...LOG_SCENARIOS,
+  ...SCAN_SCENARIOS,
   ...MAINTENANCE_SCENARIOS,
 ];

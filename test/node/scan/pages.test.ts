@@ -1,0 +1,220 @@
+/** Tests the pages that a node coordinates, on virtual time. */
+import test from 'ava';
+import { PAGE_BYTES_MAX } from '../../../src/core/defaults.js';
+import type { PageReply, ScanRequest } from '../../../src/core/request.js';
+import { restAfter, type KeyRange } from '../../../src/core/scan/key-range.js';
+import type { RangeMessage } from '../../../src/core/scan/range-rows.js';
+import { isAccept, type Sent } from '../fake-network.js';
+import { TestCluster, type Answer, type ClusterOptions } from '../test-cluster.js';
+
+const EVERYTHING: KeyRange = { from: '', to: '', reverse: false };
+const FIVE = ['n1', 'n2', 'n3', 'n4', 'n5'];
+
+const keysOf = (count: number, prefix = 'k'): string[] =>
+  Array.from({ length: count }, (_, index) => prefix + String(index).padStart(4, '0'));
+const isRangeRead = ({ frame }: Sent): boolean =>
+  frame.kind === 'repair' && frame.messages.some(({ kind }) => kind === 'range');
+
+/** A cluster whose scans go through n1, which asks n2 first. */
+class Scanned extends TestCluster {
+  constructor(keys: readonly string[], options?: ClusterOptions) {
+    super(options);
+    for (const key of keys) this.written('n1', key, key, 'ALL');
+    this.network.log.length = 0;
+  }
+
+  scan(request: Partial<ScanRequest> = {}): Answer {
+    const usual = { kind: 'scan', level: 'QUORUM', limit: 50, returns: 'values', timeoutMs: 1_000 } as const;
+    return this.ask('n1', { ...usual, ...EVERYTHING, ...request });
+  }
+
+  page(request: Partial<ScanRequest> = {}): PageReply {
+    const reply = this.reply(this.scan(request));
+    if (reply.kind !== 'page') throw new Error(`expected a page, not ${JSON.stringify(reply)}`);
+    return reply;
+  }
+
+  pages(request: Partial<ScanRequest> = {}): PageReply[] {
+    const pages = [this.page(request)];
+    for (let { through } = pages[0]!; through !== null; { through } = pages.at(-1)!)
+      pages.push(this.page({ ...request, ...restAfter({ ...EVERYTHING, ...request }, through) }));
+    return pages;
+  }
+
+  keys(request: Partial<ScanRequest> = {}): string[] {
+    return this.pages(request).flatMap(({ keys }) => keys);
+  }
+
+  /** The range reads that n2 was sent since the network's log was last emptied. */
+  get reads(): RangeMessage[] {
+    return this.network.log
+      .flatMap(({ to, frame }) => (to === 'n2' && frame.kind === 'repair' ? frame.messages : []))
+      .filter((message) => message.kind === 'range');
+  }
+
+  /** Returns how many records n2 was asked to examine during `run`. */
+  examined(run: () => void): number {
+    this.network.log.length = 0;
+    run();
+    return this.reads.reduce((sum, { limit }) => sum + limit, 0);
+  }
+}
+
+for (const nodes of [FIVE.slice(0, 3), FIVE]) {
+  test(`${nodes.length} nodes that agree return what a get returns, without reading single keys`, (t) => {
+    const keys = [...keysOf(30), '\uffff', '😀'];
+    const cluster = new Scanned(keys, { nodes });
+    for (const level of ['ONE', 'QUORUM', 'ALL'] as const) {
+      t.deepEqual(cluster.keys({ level, limit: 7 }), keys);
+      t.deepEqual(cluster.keys({ level, limit: 7, reverse: true }), [...keys].reverse());
+    }
+    const { items } = cluster.page();
+    t.deepEqual(cluster.requestKinds(), []);
+    keys.forEach((key, at) => {
+      const { value, version, receipt } = cluster.value(cluster.get('n1', key));
+      t.like(items[at], { version, receipt: { guarantee: receipt.guarantee, level: 'QUORUM' } });
+      t.is(Buffer.compare(items[at]!.value!, value!), 0);
+    });
+  });
+
+  test(`${nodes.length} nodes return every value although one is hung, disconnected or cannot read its disk`, (t) => {
+    const keys = keysOf(20);
+    for (const fail of [
+      (cluster: Scanned): unknown => (cluster.network.passes = ({ from, to }) => from !== 'n2' && to !== 'n2'),
+      (cluster: Scanned): unknown => cluster.network.isolate('n2'),
+      (cluster: Scanned): unknown =>
+        (cluster.of('n2').store.range = (_, __, done) => done(new Error('EIO'), { entries: [], through: null })),
+    ]) {
+      const cluster = new Scanned(keys, { nodes });
+      fail(cluster);
+      const values = cluster.pages({ timeoutMs: 5_000 }).flatMap(({ items }) => items);
+      t.deepEqual(
+        values.map(({ value }) => Buffer.from(value!).toString()),
+        keys,
+      );
+      t.like(cluster.page({ returns: 'candidates', graceMs: 20 }), { keys, missing: ['n2'] });
+      t.is(cluster.reply(cluster.scan({ level: 'ALL' })).kind, 'error');
+    }
+  });
+}
+
+test('a peer that disconnects during a read is replaced', (t) => {
+  const cluster = new Scanned(['a']);
+  cluster.network.passes = (sent) => sent.to !== 'n2' || !isRangeRead(sent);
+  const answer = cluster.scan();
+  cluster.timeline.settle();
+  t.deepEqual(answer.replies, []);
+  cluster.network.isolate('n2');
+  t.like(cluster.reply(answer), { keys: ['a'], through: null, missing: ['n2'] });
+});
+
+test('a scan fails rather than omit keys if no peer answers, or if the local disk fails or hangs', (t) => {
+  const cluster = new Scanned(['a']);
+  const { store } = cluster.of('n1');
+  const range = store.range.bind(store);
+  store.range = (_, __, done) => done(new Error('EIO'), { entries: [], through: null });
+  t.regex(cluster.error(cluster.scan()).message, /EIO/);
+  store.range = () => undefined;
+  t.is(cluster.error(cluster.scan()).code, 'TIMEOUT');
+  store.range = range;
+  cluster.network.passes = (sent) => !isRangeRead(sent);
+  t.is(cluster.error(cluster.scan()).code, 'UNAVAILABLE');
+});
+
+test('a node whose peers use wire version 9 sends them no range read, and tells the SDK to list keys', (t) => {
+  const cluster = new Scanned(['a']);
+  cluster.of('n1').transport.version = 9;
+  t.is(cluster.error(cluster.scan()).code, 'CONDITION_FAILED');
+  t.false(cluster.network.log.some(isRangeRead));
+});
+
+test('each result kind treats deleted keys and minority values as documented', (t) => {
+  const cluster = new Scanned(['deleted', 'live']);
+  cluster.mutated(cluster.delete('n1', 'deleted', { level: 'ALL' }));
+  const minority = cluster.key('n3');
+  cluster.network.passes = ({ frame }) => !isAccept(frame);
+  cluster.error(cluster.put('n3', minority, 'v', { timeoutMs: 50 }));
+  t.deepEqual(cluster.keys({ returns: 'values' }), ['live']);
+  t.like(cluster.page({ returns: 'keys' }), { keys: ['live'], items: [] });
+  t.deepEqual(cluster.keys({ returns: 'candidates', graceMs: 100 }), [minority, 'live']);
+  t.deepEqual(cluster.keys({ returns: 'records', graceMs: 100 }), ['deleted', minority, 'live']);
+});
+
+test('a value is returned with its expiry time, and omitted once it has expired', (t) => {
+  const cluster = new Scanned(['b']);
+  cluster.mutated(cluster.put('n1', 'a', 'v', { ttlMs: 300, level: 'ALL' }));
+  const { expiresAt } = cluster.value(cluster.get('n1', 'a'));
+  t.truthy(expiresAt);
+  t.deepEqual(
+    cluster.page().items.map((item) => item.expiresAt),
+    [expiresAt, undefined],
+  );
+  cluster.timeline.advance(301);
+  t.deepEqual(cluster.keys(), ['b']);
+  t.deepEqual(cluster.keys({ returns: 'keys' }), ['b']);
+});
+
+for (const nodes of [FIVE.slice(0, 3), FIVE]) {
+  test(`pages of large values stay within the byte limit, unless they hold one item (${nodes.length} nodes)`, (t) => {
+    const cluster = new Scanned([], { nodes });
+    const sizes = [400_000, 400_000, 400_000, PAGE_BYTES_MAX, 1, PAGE_BYTES_MAX, 0, 400_000];
+    const keys = keysOf(sizes.length);
+    keys.forEach((key, at) => cluster.written('n1', key, 'v'.repeat(sizes[at]!), 'ALL'));
+    const pages = cluster.pages().map(({ items }) => items.map(({ value }) => value!.length));
+    t.deepEqual(pages.flat(), sizes);
+    for (const page of pages) t.true(page.length <= 1 || page.reduce((sum, size) => sum + size) <= PAGE_BYTES_MAX);
+  });
+}
+
+test('pages beyond the running limit wait, and all are answered', (t) => {
+  const cluster = new Scanned(['a']);
+  cluster.network.passes = (sent) => sent.to !== 'n2' || !isRangeRead(sent);
+  for (let round = 0; round < 2; round += 1) {
+    cluster.network.log.length = 0;
+    const answers = Array.from({ length: 80 }, () => cluster.scan());
+    cluster.timeline.settle();
+    t.is(cluster.reads.length, 32);
+    for (const answer of answers) t.like(cluster.reply(answer), { keys: ['a'] });
+  }
+});
+
+test('stopping a node waits for its running and queued pages', async (t) => {
+  const cluster = new Scanned(['a']);
+  cluster.network.passes = (sent) => sent.to !== 'n2' || !isRangeRead(sent);
+  const answers = Array.from({ length: 40 }, () => cluster.scan());
+  let isStopped = false;
+  void cluster
+    .of('n1')
+    .node.stop()
+    .then(() => (isStopped = true));
+  t.is(cluster.reply(cluster.scan()).kind, 'error');
+  for (const answer of answers) t.like(cluster.reply(answer), { keys: ['a'] });
+  for (let turn = 0; turn < 20; turn += 1) {
+    await new Promise(setImmediate);
+    cluster.timeline.advance(5);
+  }
+  t.true(isStopped);
+});
+
+for (const [nodes, reverse] of [
+  [FIVE.slice(0, 3), false],
+  [FIVE.slice(0, 3), true],
+  [FIVE, false],
+] as const) {
+  test(`a second scan skips tombstones, but not a key created among them (${nodes.length} nodes, reverse: ${reverse})`, (t) => {
+    const last = reverse ? 'a' : 'z';
+    const cluster = new Scanned([last], { nodes });
+    const deleted = keysOf(400);
+    for (const answer of deleted.map((key) => cluster.delete('n1', key, { level: 'ALL' }))) cluster.mutated(answer);
+    const first = (expected: string): number =>
+      cluster.examined(() => t.deepEqual(cluster.page({ limit: 1, reverse }).keys, [expected]));
+    t.true(first(last) > 400);
+    t.true(first(last) < 100);
+    cluster.written('n2', 'k0200', 'again', 'ALL');
+    t.true(first('k0200') < 100);
+    cluster.mutated(cluster.delete('n2', 'k0200', { level: 'ALL' }));
+    first(last);
+    t.true(first(last) < 100);
+    t.is(cluster.keys({ returns: 'records', graceMs: 100 }).length, deleted.length + 1);
+  });
+}

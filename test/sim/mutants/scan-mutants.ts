@@ -1,0 +1,71 @@
+/** Planted bugs in range reads (docs/protocol.md rule 22). */
+import type { Mutant } from './mutant.js';
+
+export const SCAN_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'a digest accepted without comparing it',
+    file: 'core/scan/range-digest',
+    find: 'a.every((word, index) => word === b[index])',
+    by: 'true',
+  },
+  {
+    name: 'a range read that asks no peer',
+    file: 'node/scan/replica-choice',
+    find: 'if (shortOf(others) === undefined)',
+    by: '',
+  },
+  {
+    name: 'a range read that misses unflushed keys',
+    file: 'node/log/pending-changes',
+    find: 'added.add(key);',
+    by: ';',
+  },
+  {
+    name: 'a cached key order that misses new keys',
+    file: 'node/replica/key-order-cache',
+    find: 'if (this.#covered.has(key))',
+    by: 'if (false)',
+  },
+  {
+    name: 'a range read that lists a cached record before it is durable',
+    file: 'node/replica/range-loader',
+    find: 'cached?.commit === 0',
+    by: 'cached !== undefined',
+  },
+  {
+    name: 'a range read that returns a minority value',
+    file: 'core/scan/range-merge',
+    find: 'countBits(holding) >=',
+    by: 'countBits(answered) >=',
+  },
+  {
+    name: 'a span skipped although a key was created in it',
+    file: 'node/scan/range-reader',
+    find: 'reply.created === null',
+    by: 'true',
+  },
+  {
+    name: 'a span confirmed by a restarted replica',
+    file: 'node/scan/local-range',
+    find: 'check?.since.incarnation === self.incarnation',
+    by: 'check !== null',
+  },
+  {
+    name: 'a span confirmed after created keys were forgotten',
+    file: 'node/replica/created-keys',
+    find: '&& this.count - position <= this.capacity',
+    by: '',
+  },
+  {
+    name: 'a creation mark that includes keys that are not durable',
+    file: 'node/scan/local-range',
+    find: 'created.durable',
+    by: 'created.count',
+  },
+  {
+    name: 'a range read that ignores epochs',
+    file: 'node/scan/scan-service',
+    find: 'own?.policy === theirs.policy && own.config === theirs.config',
+    by: 'true',
+  },
+];
