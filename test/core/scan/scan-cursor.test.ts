@@ -27,7 +27,7 @@ test('a cursor round-trips', (t) => {
 });
 
 test('a cursor in a newer format is rejected with advice to update', (t) => {
-  t.regex(openCursor(Uint8Array.from([2])) as string, /later version.*update/);
+  t.regex(openCursor(Uint8Array.from([2])) as string, /later version.*upgrade/);
   t.regex(openCursor(new Uint8Array(100).fill(255)) as string, /later version/);
 });
 
