@@ -56,6 +56,18 @@ export const CALL_CLASSES = [
 ] as const;
 export type CallClass = (typeof CALL_CLASSES)[number];
 
+/** What the client's rate limit needs to know about a page of a scan. */
+export interface PageUsage {
+  /** Whether the page has values, which cost one token each. */
+  readonly hasValues: boolean;
+  /** The maximum number of items to request. The throttle may lower it. */
+  limit: number;
+  /** The tokens that the throttle took before the request was sent. */
+  reservedTokens: number;
+  /** The keys of the reply, once it has arrived. */
+  keys: readonly string[];
+}
+
 /** The estimated memory overhead of a call, excluding its key and value. */
 const CALL_BYTES = 512;
 
@@ -115,6 +127,11 @@ export abstract class Call extends ListEntry {
   /** Whether the call has an idempotency key (`opId`). */
   get isNamed(): boolean {
     return false;
+  }
+
+  /** Null unless the call requests a page of a scan. */
+  get page(): PageUsage | null {
+    return null;
   }
 
   /** Whether the node understands this call's request. */

@@ -7,7 +7,6 @@ import type { FulcrumError } from '../../core/errors.js';
 import { pageCost, reservePage } from '../../core/limits/page-cost.js';
 import { ThroughputEstimator } from '../../core/limits/throughput-estimator.js';
 import { BacklogEstimator } from './backlog-estimator.js';
-import { ScanCall } from './calls.js';
 import type { Call } from '../call.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Events } from '../events.js';
@@ -111,8 +110,8 @@ export class AdmissionQueue {
     this.inFlight -= 1;
     this.#inFlightBytes -= call.bytes;
     if (isLarge(call)) this.#large.pace.ended(call.bytes, this.clock.monotonicMs());
-    if (this.#throttle !== undefined && call instanceof ScanCall && call.reservedTokens > 0)
-      this.#throttle.refund(call.reservedTokens - pageCost(call.keys, this.options.throttle!.perByte));
+    if (this.#throttle !== undefined && call.page?.hasValues === true)
+      this.#throttle.refund(call.page.reservedTokens - pageCost(call.page.keys, this.options.throttle!.perByte));
     this.admit();
   }
 
@@ -151,10 +150,11 @@ export class AdmissionQueue {
   /** Returns the tokens to take before the call is sent. A page of values is first shrunk to fit the throttle. */
   #costOf(call: Call, { burst }: Throttle): number {
     const { perByte, ratePerSecond } = this.options.throttle!;
-    if (!(call instanceof ScanCall) || call.query.returns !== 'values') return 1 + call.payloadBytes * perByte;
-    const { items, tokens } = reservePage(call.query.limit, { burst, ratePerSecond }, perByte);
-    call.query = { ...call.query, limit: items };
-    call.reservedTokens = tokens;
+    const { page } = call;
+    if (page?.hasValues !== true) return 1 + call.payloadBytes * perByte;
+    const { items, tokens } = reservePage(page.limit, { burst, ratePerSecond }, perByte);
+    page.limit = items;
+    page.reservedTokens = tokens;
     return tokens;
   }
 

@@ -10,7 +10,7 @@ import { servesWithoutMajority, type Policy } from '../../core/policy.js';
 import type { MutateReply, PageReply, Reply, Request, ScanRequest, ValueReply } from '../../core/request.js';
 import type { Version } from '../../core/register/version.js';
 import type { ValueCodec } from '../../ports/value-codec.js';
-import { Call, type AttemptChannel, type CallClass } from '../call.js';
+import { Call, type AttemptChannel, type CallClass, type PageUsage } from '../call.js';
 import type { ClusterClock } from '../cluster-clock.js';
 import { toGetResult, toMutateResult, type GetResult, type MutateResult } from '../results.js';
 import { titleOf, type Write } from './writes.js';
@@ -163,19 +163,21 @@ export class ScanCall extends Call {
   readonly mutates = false;
   readonly operation = 'list';
   readonly level = null;
-  /** The tokens that the client's throttle has reserved for the page's values, or 0 if it has not. */
-  reservedTokens = 0;
-  /** The keys of the reply, once it has arrived. */
-  keys: readonly string[] = [];
+  readonly #page: PageUsage;
 
   /** @param anchor - Selects the node, so that scans of one range reach the node that knows its deleted spans. */
   constructor(
     anchor: string,
     deadlineMs: number,
-    public query: ScanQuery,
+    private readonly query: ScanQuery,
     private readonly waiter: Waiter<PageReply>,
   ) {
     super(anchor, deadlineMs, 0, null, 'list');
+    this.#page = { hasValues: query.returns === 'values', limit: query.limit, reservedTokens: 0, keys: [] };
+  }
+
+  override get page(): PageUsage {
+    return this.#page;
   }
 
   override get title(): string {
@@ -187,12 +189,12 @@ export class ScanCall extends Call {
   }
 
   request(timeoutMs: number): Request {
-    return { kind: 'scan', ...this.query, timeoutMs };
+    return { kind: 'scan', ...this.query, limit: this.#page.limit, timeoutMs };
   }
 
   answer(reply: Reply): boolean {
     if (reply.kind !== 'page') return false;
-    this.keys = reply.keys;
+    this.#page.keys = reply.keys;
     this.waiter.resolve(reply, reply);
     return true;
   }

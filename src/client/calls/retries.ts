@@ -5,7 +5,6 @@ import type { Random } from '../../ports/random.js';
 import type { Call } from '../call.js';
 import { pauseBefore } from '../failures.js';
 import { RetryBudget, type RetryBudgetOptions, type RetryCause } from '../resilience/retry-budget.js';
-import { ScanCall } from './calls.js';
 
 /**
  * Why an attempt failed. `refused`, `paced` and `nobody` are retried after a delay, the others immediately.
@@ -100,7 +99,7 @@ export class Retries {
  */
 export function noteRefusal(call: Call, { code, reason }: ErrorDetails, isCutOff: boolean): FailureReason {
   if (isCutOff) return 'cutOff';
-  if (code === 'THROTTLED' && call instanceof ScanCall) {
+  if (code === 'THROTTLED' && call.page !== null) {
     call.tries -= 1;
     return 'paced';
   }

@@ -8,7 +8,7 @@ import type { TokenBucket } from './token-bucket.js';
 /** A page uses at most the tokens of this period, so that the next call does not wait long. */
 const PAGE_SECONDS = 0.25;
 
-export interface PageReservation {
+interface PageReservation {
   /** The number of items that the page may have. */
   readonly items: number;
   readonly tokens: number;
