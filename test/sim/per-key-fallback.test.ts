@@ -29,7 +29,7 @@ test(`the batch path and the per-key path produce the same replies and final val
   t.true(rows > SEEDS * 10, `${rows}`);
 });
 
-/** Removes faults, message loss and shared keys, so that each reply depends only on its client's earlier operations. */
+/** Removes faults, scans, message loss and shared keys, so that each reply depends only on its client's operations. */
 function withoutRaces(plan: Plan): Plan {
   const calm = { hedges: 0, retries: 0, lateCopies: 0, clientDrop: 0, expiring: 0, pinned: 0 };
   const levels = { ONE: 0, QUORUM: 3, ALL: 1 };
@@ -43,6 +43,7 @@ function withoutRaces(plan: Plan): Plan {
     workload: { ...plan.workload, ...calm, levels, timeoutMs, sessions: 1, ownKeys: true },
     clockOffsetMs: {},
     faults: [],
+    scan: undefined,
   };
 }
 
