@@ -19,6 +19,8 @@ import type { Unflushed } from './range-overlay.js';
 
 /** Maximum changes flushed to the backing store in one write. Encoding this many takes about half a millisecond. */
 const SLICE_CHANGES = 128;
+/** Metadata entries need no encoding and most are tiny, so more of them share one disk sync. */
+const SLICE_NOTES = 512;
 const SLICE_BYTES = 256 * 1024;
 
 /** Maximum keys sorted in one event loop iteration, which takes about two milliseconds. */
@@ -132,7 +134,13 @@ export class PendingChanges {
   *notesOf(space: MetadataSpace): Slices {
     const pending = this.#notes.get(space)!;
     const changeOf = (name: string): MetadataChange => ({ space, name, bytes: pending.get(name)! });
-    for (const notes of inSlices(pending.keys(), pending.size, changeOf, ({ bytes }) => bytes?.length ?? 0))
+    for (const notes of inSlices(
+      pending.keys(),
+      pending.size,
+      changeOf,
+      ({ bytes }) => bytes?.length ?? 0,
+      SLICE_NOTES,
+    ))
       yield { records: [], notes };
   }
 
@@ -200,6 +208,7 @@ function* inSlices<T>(
   count: number,
   changeOf: (name: string) => T | undefined,
   bytesOf: (change: T) => number,
+  changesMax = SLICE_CHANGES,
 ): Generator<T[]> {
   let slice: T[] = [];
   let bytes = 0;
@@ -211,7 +220,7 @@ function* inSlices<T>(
     if (change === undefined) continue;
     slice.push(change);
     bytes += bytesOf(change);
-    if (slice.length < SLICE_CHANGES && bytes < SLICE_BYTES) continue;
+    if (slice.length < changesMax && bytes < SLICE_BYTES) continue;
     yield slice;
     slice = [];
     bytes = 0;

@@ -20,13 +20,16 @@ export interface Draft {
 export class Outbox {
   #open = new Map<string, Draft>();
   #closed: Draft[] = [];
+  /** The open draft that took the last message. The next message usually fits it too, which saves building a name. */
+  #last: Draft | undefined;
 
   /** Queues a message. Returns true if the outbox was empty, in which case the caller must schedule a flush. */
   add(kind: FrameKind, targets: readonly string[], message: LinkMessage, sink: ReplySink, token: number): boolean {
     const wasEmpty = this.#open.size === 0 && this.#closed.length === 0;
     const bytes = bytesOf(message);
     const bulk = bytes > LARGE_VALUE_BYTES;
-    const draft = this.#draft(kind, bulk, targets);
+    const draft = isFor(this.#last, kind, bulk, targets) ? this.#last! : this.#draft(kind, bulk, targets);
+    this.#last = draft;
     draft.messages.push(message);
     draft.calls.add(sink, token);
     draft.bytes += bytes;
@@ -39,6 +42,7 @@ export class Outbox {
     const drafts = [...this.#closed, ...this.#open.values()];
     this.#closed = [];
     this.#open = new Map();
+    this.#last = undefined;
     return drafts;
   }
 
@@ -55,7 +59,13 @@ export class Outbox {
   #close(draft: Draft, targets: readonly string[]): void {
     this.#open.delete(nameOf(draft.kind, draft.bulk, targets));
     this.#closed.push(draft);
+    this.#last = undefined;
   }
+}
+
+function isFor(draft: Draft | undefined, kind: FrameKind, bulk: boolean, targets: readonly string[]): boolean {
+  if (draft?.kind !== kind || draft.bulk !== bulk || draft.calls.targets.length !== targets.length) return false;
+  return targets.every((target) => draft.calls.targets.includes(target));
 }
 
 function nameOf(kind: FrameKind, bulk: boolean, targets: readonly string[]): string {

@@ -198,6 +198,11 @@ export class PeerLinks implements LinkReceiver {
     return this.#service.members.log;
   }
 
+  /** This node's current policy and membership epochs. */
+  get epochs(): Epochs {
+    return this.#service.epochs();
+  }
+
   position(): number {
     return this.#service.position();
   }
