@@ -15,6 +15,8 @@ const FEATURE_VERSIONS = {
   acceptedLoss: 9,
   /** A node coordinates a scan of the whole cluster, and reads key ranges from its peers. */
   rangeReads: 10,
+  /** Batches of prepares and accepts are encoded as columns, and identical promises are sent once. */
+  consensusColumns: 10,
 } as const;
 
 export type WireFeature = keyof typeof FEATURE_VERSIONS;

@@ -69,7 +69,9 @@ export class GrpcLinks implements PeerTransport {
   send(to: readonly string[], frame: RequestFrame | Heartbeat): void {
     const links = to.map((peer) => this.#outbound.get(peer)).filter((link) => link?.isUp === true);
     if (links.length === 0) return;
-    const bytes = encodeRequestFrame(frame, this.#receiver!.position());
+    // The peers share one encoding, so it must suit the oldest of them.
+    const wireVersion = Math.min(...links.map((link) => link!.edition.wireVersion));
+    const bytes = encodeRequestFrame(frame, this.#receiver!.position(), wireVersion);
     if (bytes.length > FRAME_BYTES_LIMIT) {
       // Discard an oversized frame. The peer would respond by closing the connection, losing all other frames in
       // flight.

@@ -86,7 +86,7 @@ export class InboundLinks {
       );
       return undefined;
     }
-    const link = this.#join(hello, this.#receiver);
+    const link = this.#join(hello, this.#receiver, wireVersion);
     link.attach(call, hello.bulk);
     const { cluster, process, epochs, members } = this.options;
     const identity = { cluster, process, epochs: epochs(), members: members(), log: this.#receiver.log };
@@ -122,11 +122,11 @@ export class InboundLinks {
     return isPeer(from) ? undefined : `node ${from} is not one of the other nodes of cluster ${cluster}`;
   }
 
-  #join(hello: LinkHello, receiver: LinkReceiver): InboundLink {
+  #join(hello: LinkHello, receiver: LinkReceiver, wireVersion: number): InboundLink {
     const name = `${hello.process.node}/${hello.process.incarnation}/${hello.link}`;
     let link = this.#links.get(name);
     if (link === undefined) {
-      link = new InboundLink(hello.process, receiver, () => this.#links.delete(name));
+      link = new InboundLink(hello.process, receiver, wireVersion, () => this.#links.delete(name));
       this.#links.set(name, link);
     }
     return link;
@@ -150,14 +150,16 @@ function membersDiffer(node: string, members: Membership, from: string, theirs: 
 class InboundLink {
   readonly #peer: ProcessId;
   readonly #receiver: LinkReceiver;
+  readonly #wireVersion: number;
   readonly #forget: () => void;
   #small: ServerStream | undefined;
   #bulk: ServerStream | undefined;
   #isClosed = false;
 
-  constructor(peer: ProcessId, receiver: LinkReceiver, forget: () => void) {
+  constructor(peer: ProcessId, receiver: LinkReceiver, wireVersion: number, forget: () => void) {
     this.#peer = peer;
     this.#receiver = receiver;
+    this.#wireVersion = wireVersion;
     this.#forget = forget;
   }
 
@@ -199,6 +201,7 @@ class InboundLink {
     if (this.#isClosed) return;
     const isBulk = frame.kind !== 'heartbeat' && frame.bulk;
     const call = isBulk ? (this.#bulk ?? this.#small) : (this.#small ?? this.#bulk);
-    for (const part of replyParts(frame)) call?.send(encodeReplyFrame(part, this.#receiver.position()));
+    for (const part of replyParts(frame))
+      call?.send(encodeReplyFrame(part, this.#receiver.position(), this.#wireVersion));
   };
 }

@@ -16,6 +16,8 @@ export const ENVELOPE_TAG = 0x0a;
 export class FrameWriter {
   #bytes = Buffer.allocUnsafeSlow(SLAB_BYTES);
   #view = viewOf(this.#bytes);
+  /** The same bytes as a plain array, because a Buffer would deoptimize encoders that V8 compiled for Uint8Arrays. */
+  #plain = new Uint8Array(this.#bytes.buffer);
   #start = 0;
   #at = 0;
 
@@ -79,6 +81,12 @@ export class FrameWriter {
   column(length: number): number {
     this.#header(length, 0xc4);
     return this.#take(length) - this.#start;
+  }
+
+  /** Appends a column of `length` bytes, which `write` must fill completely. */
+  fill<T>(length: number, value: T, write: (value: T, bytes: Uint8Array, at: number) => void): void {
+    const at = this.column(length);
+    write(value, this.#plain, this.#start + at);
   }
 
   putWord(at: number, value: number): void {
@@ -149,6 +157,7 @@ export class FrameWriter {
     slab.set(written);
     this.#bytes = slab;
     this.#view = viewOf(slab);
+    this.#plain = new Uint8Array(slab.buffer);
     this.#start = 0;
     this.#at = written.length;
   }

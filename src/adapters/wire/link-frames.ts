@@ -1,12 +1,11 @@
 /** Encodes request frames between nodes: the sender's WAL position, the frame kind, then the columns. */
 import type { ProcessId } from '../../core/register/ballot.js';
 import { FRAME_OPERATIONS_MAX } from '../../core/defaults.js';
-import { keyProblem } from '../../core/limits.js';
 import type { WalPosition } from '../../core/members/wal-position.js';
 import type { Membership } from '../../core/ring.js';
 import type { PeerMessage, ReadMessage, WriteMessage } from '../../core/register/peer-message.js';
 import { requestProblem, type Request } from '../../core/request.js';
-import { supportsFeature, type SoftwareVersion } from '../../core/wire-version.js';
+import { supportsFeature, WIRE_VERSION_MIN, type SoftwareVersion } from '../../core/wire-version.js';
 import type { PackedFollows } from '../../ports/codecs.js';
 import type { Epochs, Heartbeat, RequestFrame } from '../../ports/peers.js';
 import {
@@ -17,7 +16,15 @@ import {
   writeBallots,
   writeProcess,
 } from './columns/ballot-column.js';
-import { readTexts, writeTexts } from './columns/variable-length-columns.js';
+import {
+  fitsColumns,
+  readAccepts,
+  readKeys,
+  readPrepares,
+  writeAccepts,
+  writePrepares,
+} from './columns/consensus-columns.js';
+import { writeTexts } from './columns/variable-length-columns.js';
 import { CodecError } from './codec-error.js';
 import { replicationCodec, readMutations, requestOf } from './replication-codec.js';
 import { readFrame, type FrameReader } from './frame-reader.js';
@@ -36,6 +43,8 @@ const REPAIR = 7;
 const FOLLOW = 8;
 const COMPARE = 9;
 const WRITE = 10;
+const PREPARE_COLUMNS = 11;
+const ACCEPT_COLUMNS = 12;
 const KIND_NUMBERS = {
   prepare: PREPARE,
   accept: ACCEPT,
@@ -85,20 +94,25 @@ export interface PositionedFrame<F> {
 
 const writer = new FrameWriter();
 
-/** Encodes a request frame. The same buffer can be sent to several peers. */
-export function encodeRequestFrame(frame: RequestFrame | Heartbeat, position: number): Buffer {
+/** Encodes a request frame. The same buffer can be sent to all peers that support `wireVersion`. */
+export function encodeRequestFrame(
+  frame: RequestFrame | Heartbeat,
+  position: number,
+  wireVersion = WIRE_VERSION_MIN,
+): Buffer {
   writer.begin().number(position);
   if (frame.kind === 'heartbeat') {
     writer.number(HEARTBEAT);
     writer.number(frame.sentMs);
     return writer.finish();
   }
-  writer.number(KIND_NUMBERS[frame.kind]);
+  const kind = kindNumberOf(frame, wireVersion);
+  writer.number(kind);
   writer.number(frame.id);
   writer.bool(frame.bulk);
   writeEpochs(writer, frame.epochs);
   writer.number(frame.messages.length);
-  writeColumns(frame);
+  writeColumns(frame, kind);
   return writer.finish();
 }
 
@@ -157,10 +171,22 @@ function readMembership(reader: FrameReader): Membership {
   return { replicas, nodes: Array.from({ length: count }, () => readNodeName(reader)) };
 }
 
-function writeColumns(frame: RequestFrame): void {
+function kindNumberOf(frame: RequestFrame, wireVersion: number): number {
+  if (supportsFeature('consensusColumns', wireVersion)) {
+    if (frame.kind === 'prepare' && frame.messages.every(fitsColumns)) return PREPARE_COLUMNS;
+    if (frame.kind === 'accept' && frame.messages.every(fitsColumns)) return ACCEPT_COLUMNS;
+  }
+  return KIND_NUMBERS[frame.kind];
+}
+
+function writeColumns(frame: RequestFrame, kind: number): void {
   switch (frame.kind) {
     case 'prepare':
+      if (kind === PREPARE_COLUMNS) return writePrepares(writer, frame.messages);
+      return writeMessages(writer, peerMessages, frame.messages);
     case 'accept':
+      if (kind === ACCEPT_COLUMNS) return writeAccepts(writer, frame.messages);
+      return writeMessages(writer, peerMessages, frame.messages);
     case 'read':
       return writeMessages(writer, peerMessages, frame.messages);
     case 'follow':
@@ -190,7 +216,7 @@ function writeColumns(frame: RequestFrame): void {
 
 function readLinkRequest(reader: FrameReader): LinkRequest {
   const position = reader.uint(Number.MAX_SAFE_INTEGER);
-  const kind = reader.uint(WRITE);
+  const kind = reader.uint(ACCEPT_COLUMNS);
   if (kind === HELLO) return { kind: 'hello', hello: readLinkHello(reader) };
   return { kind: 'said', position, frame: readRequestFrame(reader, kind) };
 }
@@ -206,6 +232,10 @@ function readRequestFrame(reader: FrameReader, kind: number): RequestFrame | Hea
       return { kind: 'prepare', id, bulk, epochs, messages: readPeerMessages(reader, count, 'prepare') };
     case ACCEPT:
       return { kind: 'accept', id, bulk, epochs, messages: readPeerMessages(reader, count, 'accept') };
+    case PREPARE_COLUMNS:
+      return { kind: 'prepare', id, bulk, epochs, messages: readPrepares(reader, count) };
+    case ACCEPT_COLUMNS:
+      return { kind: 'accept', id, bulk, epochs, messages: readAccepts(reader, count) };
     case READ:
       return { kind: 'read', id, bulk, epochs, messages: readPeerMessages(reader, count, 'read') };
     case COMPARE:
@@ -236,16 +266,6 @@ function readCompared(reader: FrameReader, count: number): ReadMessage[] {
   const keys = readKeys(reader, count);
   const known = readBallots(reader, count, true);
   return keys.map((key, i) => ({ kind: 'read', key, known: known[i]! }));
-}
-
-/** Reads keys sent by another node. That node has already validated them, so an invalid key rejects the whole frame. */
-function readKeys(reader: FrameReader, count: number): string[] {
-  const keys = readTexts(reader, count);
-  for (const key of keys) {
-    const problem = keyProblem(key);
-    if (problem !== undefined) throw new CodecError(problem);
-  }
-  return keys;
 }
 
 function readWrites(reader: FrameReader, count: number): WriteMessage[] {

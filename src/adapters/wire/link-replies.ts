@@ -2,12 +2,14 @@
 import { FRAME_OPERATIONS_MAX } from '../../core/defaults.js';
 import { NO_BALLOT } from '../../core/register/ballot.js';
 import type { PeerReply } from '../../core/register/peer-message.js';
+import { supportsFeature, WIRE_VERSION_MIN } from '../../core/wire-version.js';
 import type { ReplyFrame } from '../../ports/peers.js';
 import { CodecError } from './codec-error.js';
 import { inParts, peerReplyBytes, repairReplyBytes, replyBytes } from './frame-splitting.js';
 import { readFrame, type FrameReader } from './frame-reader.js';
 import { FrameWriter } from './frame-writer.js';
 import { FRAME_ID_MAX, readLinkHello, type LinkHello, type PositionedFrame } from './link-frames.js';
+import { areSamePromise } from './columns/consensus-columns.js';
 import { readNumbers, writeNumbers } from './columns/number-column.js';
 import { readReplies, writeReplies } from './columns/reply-columns.js';
 import { peerReplies, readMessages, repairReplies, writeMessages } from './message-codec.js';
@@ -19,6 +21,8 @@ const REPLIES = 4;
 const FORWARDED = 5;
 const REPAIRED = 6;
 const AGREED = 7;
+/** One reply that answers all the listed requests. */
+const REPEATED = 8;
 
 const KIND_NUMBERS = {
   uniform: UNIFORM,
@@ -36,7 +40,7 @@ type LinkReply = PositionedFrame<ReplyFrame> | { readonly kind: 'hello'; readonl
 const writer = new FrameWriter();
 
 /** Encodes a reply to another node. `position` is how far this node's write-ahead log is synced to disk. */
-export function encodeReplyFrame(frame: ReplyFrame, position: number): Buffer {
+export function encodeReplyFrame(frame: ReplyFrame, position: number, wireVersion = WIRE_VERSION_MIN): Buffer {
   writer.begin().number(position);
   if (frame.kind === 'heartbeat') {
     writer.number(HEARTBEAT);
@@ -45,7 +49,9 @@ export function encodeReplyFrame(frame: ReplyFrame, position: number): Buffer {
     writer.number(frame.users);
     return writer.finish();
   }
-  writer.number(KIND_NUMBERS[frame.kind]);
+  const isRepeated =
+    frame.kind === 'replies' && supportsFeature('consensusColumns', wireVersion) && areSamePromise(frame.replies);
+  writer.number(isRepeated ? REPEATED : KIND_NUMBERS[frame.kind]);
   writer.number(frame.to);
   writer.bool(frame.bulk);
   const indexes = frame.kind === 'agreed' ? frame.exceptions : frame.indexes;
@@ -54,7 +60,8 @@ export function encodeReplyFrame(frame: ReplyFrame, position: number): Buffer {
   else writeNumbers(writer, indexes);
   if (frame.kind === 'agreed') return writer.finish();
   if (frame.kind === 'uniform') writer.bool(frame.reply === 'accepted');
-  else if (frame.kind === 'replies') writeMessages(writer, peerReplies, frame.replies);
+  else if (frame.kind === 'replies')
+    writeMessages(writer, peerReplies, isRepeated ? frame.replies.slice(0, 1) : frame.replies);
   else if (frame.kind === 'repaired') writeMessages(writer, repairReplies, frame.replies);
   else writeReplies(writer, frame.replies);
   return writer.finish();
@@ -84,7 +91,7 @@ export function decodeLinkReply(message: Buffer): LinkReply {
 
 function readLinkReply(reader: FrameReader): LinkReply {
   const position = reader.uint(Number.MAX_SAFE_INTEGER);
-  const kind = reader.uint(AGREED);
+  const kind = reader.uint(REPEATED);
   if (kind === HELLO) return { kind: 'hello', hello: readLinkHello(reader) };
   return { kind: 'said', position, frame: readReplyFrame(reader, kind) };
 }
@@ -101,6 +108,10 @@ function readReplyFrame(reader: FrameReader, kind: number): ReplyFrame {
   if (kind === AGREED) return { kind: 'agreed', to, bulk, exceptions: indexes ?? [] };
   if (indexes === null) throw new CodecError('the reply frame does not list the requests that it answers');
   if (kind === REPLIES) return { kind: 'replies', to, bulk, indexes, replies: readPeerReplies(reader, indexes.length) };
+  if (kind === REPEATED) {
+    const [reply] = readPeerReplies(reader, 1);
+    return { kind: 'replies', to, bulk, indexes, replies: indexes.map(() => reply!) };
+  }
   if (kind === FORWARDED) return { kind: 'forwarded', to, bulk, indexes, replies: readReplies(reader, indexes.length) };
   if (kind === REPAIRED)
     return { kind: 'repaired', to, bulk, indexes, replies: readMessages(reader, repairReplies, indexes.length) };

@@ -62,7 +62,7 @@ export function writeName(bytes: Uint8Array, at: number, name: string): number {
 }
 
 /** Internalizes a string by using it as a property key. V8 compares internalized strings by pointer. */
-function interned(text: string): string {
+export function interned(text: string): string {
   return Object.keys({ [text]: true })[0]!;
 }
 

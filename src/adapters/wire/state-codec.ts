@@ -91,7 +91,7 @@ function copyOf(bytes: Uint8Array): Uint8Array {
 }
 
 /** Decodes a key's state received from another node, and enforces the same value size limit as for clients. */
-function readState(bytes: Uint8Array): State {
+export function readState(bytes: Uint8Array): State {
   const state = decodeState(bytes);
   // Pass only the length, because accessing `value` would allocate a view that the state retains.
   const problem = valueProblem({ length: state.valueLength }, state.encoding);

@@ -10,6 +10,7 @@ import {
 import { clusterSecret } from '../../adapters/cluster-file/cluster-secret.js';
 import { nodeTls } from '../../adapters/cluster-file/tls-files.js';
 import { createLogger } from '../../adapters/system/logger.js';
+import { interned } from '../../adapters/wire/packed-fields.js';
 import { systemRandom } from '../../adapters/system/system-random.js';
 import { hostOf } from '../../core/cluster-file/address.js';
 import { nodeNamed, type NodeTopology } from '../../core/cluster-file/topology.js';
@@ -63,7 +64,7 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
   const removed = new Promise<string>((resolve) => (leave = resolve));
   const assemble = (incarnation: string): NodeAssembly =>
     new NodeAssembly({
-      self: { node: node.id, incarnation },
+      self: { node: interned(node.id), incarnation },
       topology: { ...cluster.topology, insecure: isInsecure },
       present: () => reloadTopology(cluster),
       folder,

@@ -31,12 +31,17 @@ export function readAndWritten(from: Sender, frame: Buffer, wireVersion: number)
       const said = decodeLinkRequest(frame);
       return [
         said,
-        said.kind === 'hello' ? encodeLinkHello(said.hello) : encodeRequestFrame(said.frame, said.position),
+        said.kind === 'hello'
+          ? encodeLinkHello(said.hello)
+          : encodeRequestFrame(said.frame, said.position, wireVersion),
       ];
     }
     case 'answering node': {
       const said = decodeLinkReply(frame);
-      return [said, said.kind === 'hello' ? encodeLinkHello(said.hello) : encodeReplyFrame(said.frame, said.position)];
+      return [
+        said,
+        said.kind === 'hello' ? encodeLinkHello(said.hello) : encodeReplyFrame(said.frame, said.position, wireVersion),
+      ];
     }
   }
 }
