@@ -6,6 +6,7 @@ import { IDEMPOTENCY_LIFETIME_MS } from './defaults.js';
 import { isIncarnation, isNone, isWellFormed, type Ballot } from './register/ballot.js';
 import { GUARANTEES, type Guarantee } from './receipt.js';
 import type { Expectation, Mutation } from './register/operation.js';
+import { SHARED_STATE_BYTES_MAX, slabAllocator } from './register/slab-allocator.js';
 import type { Version } from './register/version.js';
 
 /** Keys with this prefix are reserved for the cluster's metadata; clients may not use them. */
@@ -40,6 +41,10 @@ export function idempotencyRecordKey(name: string): string {
   return CLAIM_PREFIX + name;
 }
 
+export function isIdempotencyRecordKey(key: string): boolean {
+  return key.startsWith(CLAIM_PREFIX);
+}
+
 export function isReserved(key: string): boolean {
   return key.startsWith(RESERVED_PREFIX);
 }
@@ -56,8 +61,17 @@ export function idempotencyKeyProblem(name: string): string | undefined {
 
 /** Builds the conditional put that stores an idempotency record. */
 export function idempotencyRecordPut(claim: IdempotencyRecord, expect: Expectation): Mutation {
-  const value = new TextEncoder().encode(formatIdempotencyRecord(claim));
+  const value = utf8Of(formatIdempotencyRecord(claim));
   return { kind: 'put', value, encoding: 'bytes', ttlMs: IDEMPOTENCY_LIFETIME_MS, expect };
+}
+
+const encoder = new TextEncoder();
+const allocateBytes = slabAllocator(SHARED_STATE_BYTES_MAX);
+
+/** Encodes text as UTF-8. ASCII text goes into a slab, which is cheaper than a buffer of its own. */
+function utf8Of(text: string): Uint8Array {
+  const bytes = allocateBytes(text.length);
+  return encoder.encodeInto(text, bytes).read === text.length ? bytes : encoder.encode(text);
 }
 
 /** Serializes an idempotency record. JSON is used because records are few and should be readable in exports. */

@@ -12,6 +12,7 @@ import { Replica } from './replica/replica.js';
 import type { Admission } from './requests/load-shedding.js';
 import { KeyQueue } from './requests/key-queue.js';
 import { OwnerWriteBatch } from './requests/owner-write-batch.js';
+import { PrepareQuorums } from './requests/prepare-quorums.js';
 import { RequestBatcher } from './requests/request-batch.js';
 import { CallsInProgress, type CoordinatorContext } from './requests/coordinator-context.js';
 
@@ -24,6 +25,7 @@ export function createNodeContext(
   const { self, clock, random, memory } = options;
   const { stand, floor, seats } = memory;
   const { addresses } = seats.layout ?? options.cluster;
+  const links = new PeerLinks({ ...options, self: self.node, heard, addresses });
   const tools: CoordinatorContext = {
     self,
     clock,
@@ -31,7 +33,8 @@ export function createNodeContext(
     log: options.log,
     replica: new Replica({ ...options, floor, besides: () => peerPositionsEntry(heard) }),
     ring,
-    links: new PeerLinks({ ...options, self: self.node, heard, addresses }),
+    links,
+    prepareQuorums: new PrepareQuorums(self.node, links, clock),
     queue: new KeyQueue(),
     calls: new CallsInProgress(clock),
     mint: new BallotGenerator(self, CLOCK_BOUND_MS * 1_000, () => random.hex64()),

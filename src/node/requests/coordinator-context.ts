@@ -16,6 +16,7 @@ import type { PeerLinks } from '../peers/peer-links.js';
 import type { Replica } from '../replica/replica.js';
 import type { KeyQueue } from './key-queue.js';
 import type { PendingRequest } from './pending-request.js';
+import type { PrepareQuorums } from './prepare-quorums.js';
 import type { SampledWrite, WriteToTime } from './sampled-write.js';
 
 export interface CoordinatorContext {
@@ -25,6 +26,7 @@ export interface CoordinatorContext {
   readonly replica: Replica;
   readonly ring: Ring;
   readonly links: PeerLinks;
+  readonly prepareQuorums: PrepareQuorums;
   readonly queue: KeyQueue;
   readonly mint: BallotGenerator;
   readonly shapes: ReceiptShapes;
@@ -95,18 +97,19 @@ export function reachesMajority(tools: CoordinatorContext, homes: readonly strin
 
 /**
  * Sends a message to a key's replicas, the local one first. Replicas whose link is down or full are reported as
- * `unreachable` immediately.
+ * `unreachable` immediately. `replicas` selects some of the key's replicas, `homes`.
  */
 export function sendToReplicas(
   tools: CoordinatorContext,
-  replicas: readonly string[],
+  homes: readonly string[],
   message: PeerMessage,
   sink: ReplySink,
   token: number,
+  replicas = homes,
 ): void {
   const { self, replica, links, ring } = tools;
   // A rebalance has moved the key. Fail this attempt, so that the request is retried on the new replicas.
-  if (!ring.isAt(message.key, replicas)) return replicas.forEach((id) => sink.onReply(token, id, UNREACHABLE));
+  if (!ring.isAt(message.key, homes)) return replicas.forEach((id) => sink.onReply(token, id, UNREACHABLE));
   if (replicas.includes(self.node)) replica.handle(message, sink, token);
   const others = replicas.filter((id) => id !== self.node && links.canSend(id));
   links.request(others, message, sink, token);

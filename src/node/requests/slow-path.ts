@@ -11,16 +11,18 @@ import {
   SLOW_PATH_BACKOFF_MAX_MS,
   SLOW_PATH_BACKOFF_MIN_MS,
 } from '../../core/defaults.js';
+import { isIdempotencyRecordKey } from '../../core/idempotency-record.js';
 import { isNone, type Ballot } from '../../core/register/ballot.js';
 import { majority } from '../../core/level.js';
 import type { Operation } from '../../core/register/operation.js';
-import type { PeerMessage } from '../../core/register/peer-message.js';
+import type { PeerMessage, PrepareMessage } from '../../core/register/peer-message.js';
 import { precedentOf, type Precedent } from '../../core/register/register.js';
 import { Proposer } from '../../core/register/proposer.js';
 import type { ProposerOptions, Step } from '../../core/register/proposer-step.js';
 import type { Timer } from '../../ports/clock.js';
 import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
 import type { QueuedCall } from './key-queue.js';
+import { MajorityPrepare } from './majority-prepare.js';
 import type { SampledWrite } from './sampled-write.js';
 import { sendToReplicas, type Ticking, type CoordinatorContext } from './coordinator-context.js';
 
@@ -50,6 +52,10 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
   #failures = 0;
   #wasSkewed = false;
   #pause: Timer | undefined;
+  /** The replicas that the next prepare goes to first. */
+  #quorum: readonly string[];
+  /** Set while a prepare that went to a majority only awaits its replies. */
+  #majorityPrepare: MajorityPrepare | undefined;
   /** Measures replica latencies for the statistics. Null if this write was not selected for sampling. */
   #timed: SampledWrite | null | undefined;
 
@@ -58,6 +64,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
     this.#tools = tools;
     this.#plan = plan;
     this.#onEnd = onEnd;
+    this.#quorum = plan.homes;
   }
 
   start(): void {
@@ -88,6 +95,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
     replica.newest(key, (record) => {
       if (proposer.isFinished) return;
       proposer.observe(record, links.now());
+      if (record.state === null && this.#needsMajorityOnly) this.#quorum = this.#tools.prepareQuorums.of(replicas);
       this.#prepare();
     });
   }
@@ -103,6 +111,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
 
   tick(nowMs: number): void {
     if (nowMs >= this.#plan.deadlineMs) return this.stop();
+    this.#majorityPrepare?.tick(nowMs);
     if (nowMs < this.#attemptEndsMs) return;
     this.#attemptEndsMs = Infinity;
     this.#perform(this.proposer.onAttemptTimeout());
@@ -112,6 +121,16 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
   stop(): void {
     if (this.#hasTurn) this.#perform(this.proposer.onDeadline());
     else this.#end(undefined);
+  }
+
+  /**
+   * Whether this is a write for which this node should become the key's owner: as the primary, or because it writes an
+   * idempotency record again right after creating it.
+   */
+  get #needsMajorityOnly(): boolean {
+    const { key, homes, waitForAll } = this.#plan;
+    if (this.#operations.length === 0 || waitForAll) return false;
+    return homes[0] === this.#tools.self.node || isIdempotencyRecordKey(key);
   }
 
   #end(proposer: Proposer | undefined): void {
@@ -124,10 +143,11 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
   }
 
   #perform(step: Step | undefined): void {
+    if (step === undefined) return;
     const { key } = this.#plan;
-    switch (step?.do) {
-      case undefined:
-        return;
+    this.#majorityPrepare?.end();
+    this.#majorityPrepare = undefined;
+    switch (step.do) {
       case 'accept': {
         const { ballot, state, above } = step;
         const base = isNone(step.base) ? undefined : step.base;
@@ -136,7 +156,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
       }
       case 'prepare':
         this.#tools.counters.slowRounds += 1;
-        this.#ask({ kind: 'prepare', key, ballot: step.ballot, precedent: this.#precedent(step.above) });
+        this.#askPromises({ kind: 'prepare', key, ballot: step.ballot, precedent: this.#precedent(step.above) });
         return;
       case 'retry':
         this.#attemptEndsMs = Infinity;
@@ -164,6 +184,17 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
   #ask(message: PeerMessage, sink: ReplySink = this): void {
     this.#attemptEndsMs = this.#tools.clock.monotonicMs() + this.#tools.patienceMs();
     sendToReplicas(this.#tools, this.#plan.homes, message, sink, this.proposer.attempt);
+  }
+
+  #askPromises(message: PrepareMessage): void {
+    const tools = this.#tools;
+    const { homes } = this.#plan;
+    const quorum = this.#quorum;
+    if (quorum === homes) return this.#ask(message);
+    this.#quorum = homes;
+    this.#attemptEndsMs = tools.clock.monotonicMs() + tools.patienceMs();
+    this.#majorityPrepare = new MajorityPrepare(tools, homes, quorum, message, this, this.proposer.attempt);
+    this.#majorityPrepare.start();
   }
 
   #prepare(): void {

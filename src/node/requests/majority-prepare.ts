@@ -1,0 +1,68 @@
+/**
+ * Sends a prepare to a majority only, and to the remaining replicas as soon as one of that majority refuses or is late.
+ */
+import { PREPARE_SPREAD_AFTER_MS } from '../../core/defaults.js';
+import type { PrepareMessage } from '../../core/register/peer-message.js';
+import type { Epochs } from '../../ports/peers.js';
+import type { PeerAnswer, ReplySink } from '../peers/pending-replies.js';
+import { sendToReplicas, type CoordinatorContext } from './coordinator-context.js';
+
+const STALE_EPOCH = Object.freeze({ kind: 'refused', code: 'STALE_EPOCH' } as const);
+
+export class MajorityPrepare implements ReplySink {
+  readonly #epochs: Epochs;
+  readonly #spreadAtMs: number;
+  /** Bitmask, in the order of `quorum`, of the replicas that have replied. */
+  #heard = 0;
+  #hasSpread = false;
+  #isOver = false;
+
+  constructor(
+    private readonly tools: CoordinatorContext,
+    private readonly homes: readonly string[],
+    private readonly quorum: readonly string[],
+    private readonly message: PrepareMessage,
+    private readonly sink: ReplySink,
+    private readonly token: number,
+  ) {
+    this.#epochs = tools.links.epochs;
+    this.#spreadAtMs = tools.clock.monotonicMs() + PREPARE_SPREAD_AFTER_MS;
+  }
+
+  start(): void {
+    sendToReplicas(this.tools, this.homes, this.message, this, this.token, this.quorum);
+  }
+
+  /** Ends the round: nothing more is sent. */
+  end(): void {
+    this.#isOver = true;
+  }
+
+  onReply(token: number, from: string, reply: PeerAnswer): void {
+    const place = this.quorum.indexOf(from);
+    if (place >= 0) this.#heard |= 1 << place;
+    // The remaining replicas are asked later, and replies from two epochs never count together (rule 18a).
+    const isStale = place < 0 && !this.#isSameEpoch;
+    this.sink.onReply(token, from, isStale ? STALE_EPOCH : reply);
+    if (reply.kind !== 'promised') this.#spread();
+  }
+
+  tick(nowMs: number): void {
+    if (nowMs < this.#spreadAtMs || this.#hasSpread || this.#isOver) return;
+    for (const [place, id] of this.quorum.entries())
+      if ((this.#heard & (1 << place)) === 0) this.tools.prepareQuorums.wasLate(id);
+    this.#spread();
+  }
+
+  get #isSameEpoch(): boolean {
+    const { policy, config } = this.tools.links.epochs;
+    return policy === this.#epochs.policy && config === this.#epochs.config;
+  }
+
+  #spread(): void {
+    if (this.#hasSpread || this.#isOver) return;
+    this.#hasSpread = true;
+    const rest = this.homes.filter((id) => !this.quorum.includes(id));
+    sendToReplicas(this.tools, this.homes, this.message, this, this.token, rest);
+  }
+}

@@ -1,0 +1,67 @@
+/**
+ * Chooses the replicas that receive the first prepare for a new key. A majority is enough (docs/protocol.md rule 7a),
+ * and every replica left out saves a message and a log write.
+ */
+import { PREPARE_SPREAD_AFTER_MS } from '../../core/defaults.js';
+import { majority } from '../../core/level.js';
+import type { Clock } from '../../ports/clock.js';
+import type { PeerLinks } from '../peers/peer-links.js';
+
+/** How long a choice is reused. */
+const CHOICE_MS = 100;
+/** How long a replica that answered late is not relied on. */
+const AVOID_MS = 1_000;
+/** A peer counts as near if its round trip takes at most twice that of the nearest peer, plus this margin. */
+const NEAR_MARGIN_MS = 10;
+
+type Links = Pick<PeerLinks, 'reachable' | 'isCold'> & { readonly clocks: Pick<PeerLinks['clocks'], 'measured'> };
+
+export class PrepareQuorums {
+  readonly #chosen = new Map<readonly string[], readonly string[]>();
+  #chosenUntilMs = 0;
+  readonly #avoidedUntilMs = new Map<string, number>();
+
+  constructor(
+    private readonly self: string,
+    private readonly links: Links,
+    private readonly clock: Pick<Clock, 'monotonicMs'>,
+  ) {}
+
+  /**
+   * Returns this node and its nearest peers among `homes`, or `homes` itself if no majority is known to answer
+   * promptly. A primary other than this node is left out if possible, so that this node becomes the key's owner (rule
+   * 7c).
+   */
+  of(homes: readonly string[]): readonly string[] {
+    const nowMs = this.clock.monotonicMs();
+    if (nowMs >= this.#chosenUntilMs) {
+      this.#chosen.clear();
+      this.#chosenUntilMs = nowMs + CHOICE_MS;
+    }
+    let quorum = this.#chosen.get(homes);
+    if (quorum === undefined) this.#chosen.set(homes, (quorum = this.#choose(homes, nowMs)));
+    return quorum;
+  }
+
+  /** Notes that a replica, which may be this node, did not answer a prepare in time. */
+  wasLate(replica: string): void {
+    this.#avoidedUntilMs.set(replica, this.clock.monotonicMs() + AVOID_MS);
+    this.#chosenUntilMs = 0;
+  }
+
+  #choose(homes: readonly string[], nowMs: number): readonly string[] {
+    const { self, links } = this;
+    const size = majority(homes.length);
+    const prompt = homes.filter((id) => nowMs >= (this.#avoidedUntilMs.get(id) ?? 0));
+    if (size === homes.length || !prompt.includes(self)) return homes;
+    const roundTripMs = (id: string): number => links.clocks.measured(id)?.roundTripMs ?? Infinity;
+    const peers = prompt
+      .filter((id) => id !== self && links.reachable(id) && !links.isCold(id))
+      .filter((id) => roundTripMs(id) < PREPARE_SPREAD_AFTER_MS)
+      .sort((a, b) => roundTripMs(a) - roundTripMs(b));
+    if (peers.length < size - 1) return homes;
+    const nearMs = 2 * roundTripMs(peers[0]!) + NEAR_MARGIN_MS;
+    const preferred = peers.filter((id) => id !== homes[0] && roundTripMs(id) <= nearMs);
+    return [self, ...(preferred.length >= size - 1 ? preferred : peers).slice(0, size - 1)];
+  }
+}
