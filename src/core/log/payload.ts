@@ -8,6 +8,8 @@ const NO_BLOB = 0xffff_ffff;
 /** The buffer shrinks back to this size after a large entry. */
 const KEPT_BYTES = 1024 * 1024;
 const BYTES_PER_UNIT_MAX = 3;
+/** Up to this length, a loop copies ASCII text faster than a native call. */
+const SHORT_TEXT = 64;
 
 /** Builds payloads in a reused buffer. Each result is valid only until the next `begin`. */
 export class PayloadWriter {
@@ -36,7 +38,7 @@ export class PayloadWriter {
 
   text(value: string): void {
     this.#need(COUNT_BYTES + value.length * BYTES_PER_UNIT_MAX);
-    const { written } = this.#encoder.encodeInto(value, this.#bytes.subarray(this.#at + COUNT_BYTES));
+    const written = this.#encode(value, this.#at + COUNT_BYTES);
     writeUint32(this.#bytes, this.#at, written);
     this.#at += COUNT_BYTES + written;
   }
@@ -44,6 +46,17 @@ export class PayloadWriter {
   /** Returns the payload, preceded by space for the entry header. */
   end(): Uint8Array {
     return this.#bytes.subarray(0, this.#at);
+  }
+
+  /** Writes the text as UTF-8 and returns its size in bytes. */
+  #encode(value: string, at: number): number {
+    const bytes = this.#bytes;
+    if (value.length <= SHORT_TEXT) {
+      let bits = 0;
+      for (let i = 0; i < value.length; i += 1) bits |= bytes[at + i] = value.charCodeAt(i);
+      if (bits < 0x80) return value.length;
+    }
+    return this.#encoder.encodeInto(value, bytes.subarray(at)).written;
   }
 
   #need(bytes: number): void {

@@ -108,7 +108,8 @@ export function leafAt(place: number): number {
 
 /** Returns the key's name in the on-disk leaf index, which lists a leaf's keys without a full scan. */
 export function leafIndexName(key: string): string {
-  return hex(leafHashOf(key), 8) + key;
+  const hash = leafHashOf(key);
+  return hex(hash >>> 16) + hex(hash & 0xffff) + key;
 }
 
 export function keyOfLeafIndexName(name: string): string {
@@ -117,7 +118,7 @@ export function keyOfLeafIndexName(name: string): string {
 
 /** Returns the prefix of a leaf's entries in the leaf index. */
 export function leafPrefix(leaf: number): string {
-  return hex(leaf, 4);
+  return hex(leaf);
 }
 
 /**
@@ -136,6 +137,9 @@ function fold(hash: number, word: number): number {
   return (h ^ (h >>> 16)) + 0x9e3779b9;
 }
 
-function hex(value: number, digits: number): string {
-  return value.toString(16).padStart(digits, '0');
+const HEX_BYTES = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
+
+/** Formats 16 bits as four hexadecimal digits. A table is several times faster than `toString(16)`. */
+function hex(value: number): string {
+  return HEX_BYTES[value >>> 8]! + HEX_BYTES[value & 0xff]!;
 }

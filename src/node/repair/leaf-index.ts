@@ -65,7 +65,7 @@ export class LeafIndex {
     const name = leafIndexName(key);
     this.size += isThere ? 1 : -1;
     this.parts.tools.replica.note({ space: 'place', name, bytes: isThere ? NOTHING : null });
-    const row = this.#rows.get(rowOf(name));
+    const row = this.#rows.size === 0 ? undefined : this.#rows.get(rowOf(name));
     if (row !== undefined && isThere) this.#enter(row, name);
   }
 

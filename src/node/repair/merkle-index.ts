@@ -9,6 +9,7 @@ import type { KeyBallot } from '../../core/repair/merkle-comparison.js';
 import type { Ring } from '../../core/ring.js';
 import { emptyRecord, type ReplicaRecord } from '../../core/register/register.js';
 import { compareKeys } from '../../core/scan/key-range.js';
+import { TransientMap } from '../../core/transient-map.js';
 import type { Timer } from '../../ports/clock.js';
 import type { Store } from '../../ports/store.js';
 import { forEachLimited } from './for-each-limited.js';
@@ -38,7 +39,7 @@ export class MerkleIndex {
    * Keys whose Paxos promise or latest operation time is newer than their accepted state. Merkle trees hash only the
    * accepted ballot, so a peer that is catching up needs this separate list (docs/protocol.md rule 18h).
    */
-  readonly #ahead = new Set<string>();
+  readonly #ahead = new TransientMap<string, true>();
   #stopped = false;
   #scanned = 0;
   /** The joined names of all replica groups, used to detect layout changes. */
@@ -105,13 +106,16 @@ export class MerkleIndex {
    * state.
    */
   ahead(after: string): { readonly keys: readonly string[]; readonly more: boolean } {
-    const left = [...this.#ahead].filter((key) => compareKeys(key, after) > 0).sort(compareKeys);
+    const left = this.#ahead
+      .keys()
+      .filter((key) => compareKeys(key, after) > 0)
+      .sort(compareKeys);
     return { keys: left.slice(0, AHEAD_PAGE), more: left.length > AHEAD_PAGE };
   }
 
   /** Tracks whether the key's Paxos promise or latest operation time is newer than its accepted state. */
   trackAhead(key: string, record: ReplicaRecord): void {
-    if (isAhead(record)) this.#ahead.add(key);
+    if (isAhead(record)) this.#ahead.set(key, true);
     else this.#ahead.delete(key);
   }
 
@@ -119,7 +123,7 @@ export class MerkleIndex {
   changed({ key, before, after }: RecordStep): void {
     // An accepted write can remove its key from `#ahead`, the keys with a promise newer than their value. Additions are
     // made by the caller, through `trackAhead`.
-    if (this.#ahead.size > 0 && this.#ahead.has(key)) this.trackAhead(key, after);
+    if (this.#ahead.has(key)) this.trackAhead(key, after);
     if (before.accepted === after.accepted) return;
     this.forest.wrote(key, this.#deps.ring.arcOf(key), before.accepted, after.accepted);
     const [wasThere, isThere] = [!isNone(before.accepted), !isNone(after.accepted)];

@@ -2,6 +2,7 @@
 import { LOAD_BATCH_MAX } from '../../core/defaults.js';
 import type { Ballot } from '../../core/register/ballot.js';
 import type { ReplicaRecord } from '../../core/register/register.js';
+import { TransientMap } from '../../core/transient-map.js';
 import type { Clock } from '../../ports/clock.js';
 import type { RecordReadMode } from '../../ports/codecs.js';
 import type { Store } from '../../ports/store.js';
@@ -18,7 +19,7 @@ export class RecordLoader {
   readonly #options: RecordLoaderOptions;
   readonly #empty: () => ReplicaRecord;
   readonly #cache: RecordTable;
-  readonly #loading = new Map<string, ((entry: CachedRecord) => void)[]>();
+  readonly #loading = new TransientMap<string, ((entry: CachedRecord) => void)[]>();
   #toLoad: string[] = [];
   /** Number of keys with a disk read in flight. */
   #beingRead = 0;

@@ -2,6 +2,7 @@
  * Allows one two-phase Paxos round per key at a time, because concurrent rounds would preempt each other. Writes that
  * queue up in the meantime are combined into one round (docs/protocol.md rule 13).
  */
+import { TransientMap } from '../../core/transient-map.js';
 
 export interface QueuedCall {
   /** Whether the call has finished or timed out. The queue skips such calls. */
@@ -17,7 +18,7 @@ interface Waiting {
 }
 
 export class KeyQueue {
-  readonly #queues = new Map<string, Waiting>();
+  readonly #queues = new TransientMap<string, Waiting>();
 
   isBusy(key: string): boolean {
     return this.#queues.has(key);
