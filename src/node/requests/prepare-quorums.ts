@@ -2,7 +2,7 @@
  * Chooses the replicas that receive the first prepare for a new key. A majority is enough (docs/protocol.md rule 7a),
  * and every replica left out saves a message and a log write.
  */
-import { PREPARE_SPREAD_AFTER_MS } from '../../core/defaults.js';
+import { CLOCK_BOUND_MS, PREPARE_SPREAD_AFTER_MS } from '../../core/defaults.js';
 import { majority } from '../../core/level.js';
 import type { Clock } from '../../ports/clock.js';
 import type { PeerLinks } from '../peers/peer-links.js';
@@ -57,6 +57,8 @@ export class PrepareQuorums {
     const roundTripMs = (id: string): number => links.clocks.measured(id)?.roundTripMs ?? Infinity;
     const peers = prompt
       .filter((id) => id !== self && links.reachable(id) && !links.isCold(id))
+      // A peer whose clock is too far behind would reject the ballot.
+      .filter((id) => (links.clocks.measured(id)?.clockOffsetMs ?? 0) > -CLOCK_BOUND_MS)
       .filter((id) => roundTripMs(id) < PREPARE_SPREAD_AFTER_MS)
       .sort((a, b) => roundTripMs(a) - roundTripMs(b));
     if (peers.length < size - 1) return homes;

@@ -107,3 +107,9 @@ test('all replicas are asked if the peers are far or unreachable, or for a while
   nowMs = 1_000;
   t.deepEqual(quorums.of(homes), ['a', 'b']);
 });
+
+test('a peer whose clock is too far behind is not chosen', (t) => {
+  const clocks = { measured: (id: string) => ({ roundTripMs: 1, clockOffsetMs: id === 'b' ? -600 : 0 }) };
+  const links = { reachable: () => true, isCold: () => false, clocks };
+  t.deepEqual(new PrepareQuorums('a', links, { monotonicMs: () => 0 }).of(['a', 'b', 'c']), ['a', 'c']);
+});
