@@ -32,6 +32,10 @@ function runWithoutScans(plan: Plan): RunResult {
   return runPlan({ ...plan, scan: undefined });
 }
 
+test('a page that spans a policy change has no receipt from the earlier policy', (t) => {
+  t.is(runPlan(drawPlan(2_092)).violation, undefined);
+});
+
 test('a replica that stored a write during a partition is not also counted as a hinted-handoff copy', (t) => {
   t.is(runWithoutScans(drawPlan(700_589)).violation, undefined);
 });

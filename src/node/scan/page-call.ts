@@ -27,7 +27,7 @@ export interface PageCallDeps extends RangeReaderDeps {
   readonly execute: Kv['execute'];
 }
 
-interface PagePlan {
+export interface PagePlan {
   readonly request: ScanRequest;
   /** The requested range without the reserved keys. */
   readonly range: KeyRange;

@@ -7,7 +7,7 @@ import { publicRange } from '../../core/scan/key-range.js';
 import type { RangeMessage } from '../../core/scan/range-rows.js';
 import type { Epochs } from '../../ports/peers.js';
 import { readLocalRange } from './local-range.js';
-import { PageCall, type PageCallDeps } from './page-call.js';
+import { PageCall, type PageCallDeps, type PagePlan } from './page-call.js';
 import { ReplicaChooser } from './replica-choice.js';
 
 /** Further pages wait in order. Each running page may hold a few MiB, on this node and on its peers. */
@@ -29,15 +29,24 @@ export class ScanService {
     if (range === undefined) return done(NO_PAGE);
     const level = request.level ?? defaultLevel(policy());
     const plan = { request, range, level, startedMs: tools.clock.monotonicMs() };
-    const call = new PageCall(this.#deps, plan, (reply) => {
+    const finish = (reply: Reply): void => {
       const next = this.#waiting.shift();
       if (next === undefined) this.#running -= 1;
       else tools.clock.defer(next);
       done(reply);
-    });
-    if (this.#running === RUNNING_PAGES_MAX) return void this.#waiting.push(() => call.start());
+    };
+    if (this.#running === RUNNING_PAGES_MAX) return void this.#waiting.push(() => this.#run(plan, finish));
     this.#running += 1;
-    call.start();
+    this.#run(plan, finish);
+  }
+
+  /** Reads the page again if the policy changed meanwhile, because its first receipts are then outdated (rule 19). */
+  #run(plan: PagePlan, done: (reply: Reply) => void): void {
+    const epoch = this.#deps.epochs()?.policy;
+    new PageCall(this.#deps, plan, (reply) => {
+      if (reply.kind === 'page' && this.#deps.epochs()?.policy !== epoch) this.#run(plan, done);
+      else done(reply);
+    }).start();
   }
 
   /**

@@ -166,6 +166,24 @@ for (const nodes of [FIVE.slice(0, 3), FIVE]) {
   });
 }
 
+test('a page is read again if the policy changes while it waits for a single key', (t) => {
+  const cluster = new Scanned(['a']);
+  const missed = cluster.key('n2');
+  cluster.network.passes = ({ to, frame }) => to !== 'n1' || !['prepare', 'accept', 'repair'].includes(frame.kind);
+  cluster.written('n2', missed, 'v');
+  const { node, store } = cluster.of('n1');
+  store.holdReads = true;
+  const answer = cluster.scan({ timeoutMs: 5_000 });
+  cluster.timeline.settle();
+  cluster.network.passes = () => true;
+  cluster.of('n2').node.changePolicy('PA/EL', () => undefined);
+  for (let step = 0; step < 200 && node.stand.policy !== 'PA/EL'; step += 1) cluster.timeline.advance(5);
+  t.deepEqual([node.stand.policy, answer.replies], ['PA/EL', []]);
+  store.holdReads = false;
+  store.release();
+  t.like((cluster.reply(answer) as PageReply).items[0], { receipt: { policy: 'PA/EL', guarantee: 'quorum' } });
+});
+
 test('pages beyond the running limit wait, and all are answered', (t) => {
   const cluster = new Scanned(['a']);
   cluster.network.passes = (sent) => sent.to !== 'n2' || !isRangeRead(sent);
