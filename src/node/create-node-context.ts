@@ -26,7 +26,7 @@ export function createNodeContext(
   const { stand, floor, seats } = memory;
   const { addresses } = seats.layout ?? options.cluster;
   const links = new PeerLinks({ ...options, self: self.node, heard, addresses });
-  const tools: CoordinatorContext = {
+  const context: CoordinatorContext = {
     self,
     clock,
     random,
@@ -39,10 +39,10 @@ export function createNodeContext(
     calls: new CallsInProgress(clock),
     mint: new BallotGenerator(self, CLOCK_BOUND_MS * 1_000, () => random.hex64()),
     shapes: new ReceiptShapes(stand.policy, self.node, stand.settled),
-    patienceMs: () => scaledTimeoutMs(ATTEMPT_TIMEOUT_MS, admission.requests, admission.bytes),
+    attemptTimeoutMs: () => scaledTimeoutMs(ATTEMPT_TIMEOUT_MS, admission.requests, admission.bytes),
     counters: { ownerRounds: 0, slowRounds: 0 },
-    ownerWrites: new RequestBatcher((_, bulk) => new OwnerWriteBatch(tools, bulk)),
+    ownerWrites: new RequestBatcher((_, bulk) => new OwnerWriteBatch(context, bulk)),
     timed: () => undefined,
   };
-  return tools;
+  return context;
 }

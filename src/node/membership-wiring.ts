@@ -29,10 +29,10 @@ export interface MembershipComponents {
 }
 
 export function wireMembership(parts: MembershipWiringDeps): MembershipComponents {
-  const { tools, ring, background, execute } = parts;
+  const { context, ring, background, execute } = parts;
   const { trees, keyRepair, throttle } = background;
-  const learner = new Learner({ tools, ring, trees, keyRepair, throttle, epoch: () => members.seats.epoch });
-  const register = new MembershipRegister(tools, execute, (seats) => members.adopt(seats));
+  const learner = new Learner({ context, ring, trees, keyRepair, throttle, epoch: () => members.seats.epoch });
+  const register = new MembershipRegister(context, execute, (seats) => members.adopt(seats));
   const members: MemberLifecycle = new MemberLifecycle({
     ...parts,
     learner,
@@ -48,9 +48,9 @@ export function wireMembership(parts: MembershipWiringDeps): MembershipComponent
     },
     onLayout: () => trees.onLayoutChanged(),
   });
-  const mover = new Rebalancer({ tools, ring, learner, register, members });
+  const mover = new Rebalancer({ context, ring, learner, register, members });
   const answers = new MembershipHandler({
-    tools,
+    context,
     ring,
     trees,
     keyRepair,
@@ -63,7 +63,7 @@ export function wireMembership(parts: MembershipWiringDeps): MembershipComponent
   return {
     members,
     mover,
-    changes: new MemberChanges({ tools, cluster: parts.cluster, members, register }),
+    changes: new MemberChanges({ context, cluster: parts.cluster, members, register }),
     service: {
       members,
       background: {

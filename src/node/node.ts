@@ -59,7 +59,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
   readonly #coordinator: Coordinator;
   readonly #localReads: LocalReadFastPath;
   readonly #scans: ScanService;
-  readonly #tools: CoordinatorContext;
+  readonly #context: CoordinatorContext;
   readonly #admission = new Admission();
   readonly #executeInternal: Kv['execute'] = (request, done) => this.#execute(request, done, SELF);
   #users = NO_USER_REGISTRY;
@@ -73,29 +73,29 @@ export class Node implements Kv, NodeClock, RequestOwner {
     const { self, cluster, store, memory } = options;
     this.#ring = new Ring({ ...(memory.seats.layout ?? cluster), lost: lostIn(memory.seats) });
     const heard = new PeerWalPositions(self.node, memory.heard);
-    this.#tools = createNodeContext(options, heard, this.#ring, this.#admission);
+    this.#context = createNodeContext(options, heard, this.#ring, this.#admission);
     this.live = new LiveStatsCollector({
       cluster: cluster.name ?? '',
-      tools: this.#tools,
+      context: this.#context,
       share: options.counterfactualShare ?? 0,
       state: () => this.#state(),
     });
     this.#background = new BackgroundTasks({
-      tools: this.#tools,
+      context: this.#context,
       ring: this.#ring,
       store,
       codec: options.noteCodec,
       memory,
       onStand: options.onStand ?? (() => undefined),
       acknowledgedOf: (key) => this.live.acknowledgedOf(key),
-      calls: () => this.live.calls + this.#tools.replica.served,
+      calls: () => this.live.calls + this.#context.replica.served,
       graceMs: options.tombstoneGraceMs ?? TOMBSTONE_GRACE_MS,
       execute: this.#executeInternal,
       onFatal: options.onFatal,
     });
     this.#membership = wireMembership({
       ...options,
-      tools: this.#tools,
+      context: this.#context,
       ring: this.#ring,
       background: this.#background,
       heard,
@@ -107,16 +107,16 @@ export class Node implements Kv, NodeClock, RequestOwner {
       },
       onSeats: () => options.onLayout?.(),
     });
-    this.#coordinator = new Coordinator(this.#tools, this.#background.policy, this.#background);
-    this.#localReads = new LocalReadFastPath(this, this.#tools, this.#background.policy, this.#admission);
+    this.#coordinator = new Coordinator(this.#context, this.#background.policy, this.#background);
+    this.#localReads = new LocalReadFastPath(this, this.#context, this.#background.policy, this.#admission);
     this.#scans = new ScanService({
-      tools: this.#tools,
+      context: this.#context,
       epochs: () => (this.#membership.members.votes ? this.epochs : undefined),
       policy: () => this.stand.policy,
       execute: this.#executeInternal,
     });
-    this.#tools.timed = (write) => this.live.timed(write);
-    this.#tools.replica.watchedBy(this.#background);
+    this.#context.timed = (write) => this.live.timed(write);
+    this.#context.replica.watchedBy(this.#background);
   }
 
   /**
@@ -127,12 +127,12 @@ export class Node implements Kv, NodeClock, RequestOwner {
     this.#users = users;
     this.#background.trees.start();
     this.#membership.members.start(() =>
-      this.#tools.links.start({
+      this.#context.links.start({
         ...this.#membership.service,
         users,
         epochs: () => this.epochs,
         position: () => this.#options.store.position,
-        replica: this.#tools.replica,
+        replica: this.#context.replica,
         scans: this.#scans,
         execute: (request, done, from) => this.#execute(request, done, { origin: 'peer', connection: from }),
       }),
@@ -188,11 +188,11 @@ export class Node implements Kv, NodeClock, RequestOwner {
   }
 
   /** Returns this node's time, or the majority's time if the local clock is far ahead of it. */
-  readonly now = (): Micros => this.#tools.links.now();
+  readonly now = (): Micros => this.#context.links.now();
 
   /** Generates an operation ID for a request that has none, using this node's ballot generator. */
   mint(key: string): Ballot {
-    return this.#tools.mint.mint(key, this.now());
+    return this.#context.mint.mint(key, this.now());
   }
 
   /** Whether this node can serve requests: it votes, has loaded the user list and can reach a majority. */
@@ -205,7 +205,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
 
   /** Whether the peer is a voter that the failure detector considers alive. */
   reaches(peer: string): boolean {
-    return this.#tools.links.reachable(peer);
+    return this.#context.links.reachable(peer);
   }
 
   stats(): NodeStats {
@@ -214,9 +214,9 @@ export class Node implements Kv, NodeClock, RequestOwner {
       ...this.live.stats(),
       inFlightBytes: this.#admission.bytes,
       forwarded: this.#forwarded,
-      ...this.#tools.counters,
+      ...this.#context.counters,
       expiredSwept: this.#background.expiredSwept,
-      ...this.#tools.replica.stats(),
+      ...this.#context.replica.stats(),
       disk: this.#options.diskStats?.(),
     };
   }
@@ -232,7 +232,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
         moved: this.#membership.mover.moved,
       },
       inFlightRequests: this.#admission.requests,
-      peers: this.#tools.links.stats().map((link) => ({ ...link, ...this.#background.peerStats(link.id) })),
+      peers: this.#context.links.stats().map((link) => ({ ...link, ...this.#background.peerStats(link.id) })),
       ...this.#background.state(this.#membership.members.learnt),
     };
   }
@@ -272,9 +272,9 @@ export class Node implements Kv, NodeClock, RequestOwner {
       });
     }
     await new Promise<void>((resolve) => {
-      this.#tools.replica.whenIdle(resolve);
+      this.#context.replica.whenIdle(resolve);
     });
-    await this.#tools.links.stop();
+    await this.#context.links.stop();
   }
 
   get #stopping(): boolean {
@@ -320,7 +320,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
       this.#coordinator.mutate(pending as PendingRequest<MutateRequest>);
     else
       new IdempotentWrite(
-        this.#tools,
+        this.#context,
         this.#executeInternal,
         pending as PendingRequest<MutateRequest>,
         request.name,
@@ -339,15 +339,15 @@ export class Node implements Kv, NodeClock, RequestOwner {
   }
 
   ended(pending: PendingRequest, reply: Reply, done: Done): void {
-    if (reply.kind !== 'error' || !awaitsVoteTransfer(this.#tools, pending, reply.error))
+    if (reply.kind !== 'error' || !awaitsVoteTransfer(this.#context, pending, reply.error))
       this.#end(pending, reply, done);
-    else whenMoved(this.#tools, pending, () => this.#end(pending, reply, done));
+    else whenMoved(this.#context, pending, () => this.#end(pending, reply, done));
   }
 
   #end(pending: PendingRequest, reply: Reply, done: Done): void {
     this.#admission.release(pending.heldBytes, pending.source.connection);
     if (reply.kind === 'error' && !this.#stopping) {
-      const request = retryAfterMove(this.#tools, pending, reply.error);
+      const request = retryAfterMove(this.#context, pending, reply.error);
       const later = reply.error.definite ? done : (next: Reply): void => done(refusals.afterMove(next));
       if (request !== undefined) return this.#executeOnKey(request, later, pending.source);
     }
@@ -366,6 +366,6 @@ export class Node implements Kv, NodeClock, RequestOwner {
       return;
     }
     this.#forwarded += 1;
-    new ForwardCall(this.#tools, pending).start();
+    new ForwardCall(this.#context, pending).start();
   }
 }

@@ -15,13 +15,13 @@ interface DeliveredState {
 
 /**
  * The result of reading a key that a node reported as changed.
- * - `news`: the read found a new state, which must be delivered to the watcher.
+ * - `changed`: the read found a new state, which must be delivered to the watcher.
  * - `known`: the state was already delivered.
  * - `early`: the change has not reached a majority of replicas yet.
  * - `failed`: too few replicas answered.
  */
 export type ReadOutcome =
-  | { readonly kind: 'news'; readonly result: GetResult }
+  | { readonly kind: 'changed'; readonly result: GetResult }
   | { readonly kind: 'known' | 'early' | 'failed' };
 
 const KNOWN: ReadOutcome = { kind: 'known' };
@@ -53,8 +53,8 @@ export class ChangeDeduplicator {
       const isBehind = compareBallots(accepted, change) < 0;
       if (result.receipt.degraded && (isBehind || isNone(change))) return FAILED;
       if (isBehind && !isLast) return EARLY;
-      if (isBehind && !result.found) return { kind: 'news', result };
-      return this.#isNewState(key, accepted, result.version) ? { kind: 'news', result } : KNOWN;
+      if (isBehind && !result.found) return { kind: 'changed', result };
+      return this.#isNewState(key, accepted, result.version) ? { kind: 'changed', result } : KNOWN;
     } catch (error) {
       if (!(error instanceof FulcrumError)) throw error;
       // The user lost read permission after the node reported the change.

@@ -256,10 +256,10 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
         part.map(([key, one]) => this.#deduplicator.look(key, one.accepted, one.looks >= REREADS_MAX)),
       );
       part.forEach(([key, one], index) => this.#scheduleReread(key, one, looks[index]!));
-      const news = looks.flatMap((look) => (look.kind === 'news' ? [look.result] : []));
+      const changed = looks.flatMap((look) => (look.kind === 'changed' ? [look.result] : []));
       const isLast = at + READ_CONCURRENCY >= waiting.length;
-      for (const [index, result] of news.entries()) {
-        if (isLast && index === news.length - 1) this.#advanceCursor(places);
+      for (const [index, result] of changed.entries()) {
+        if (isLast && index === changed.length - 1) this.#advanceCursor(places);
         yield this.#changeOf(result, false);
       }
     }
@@ -305,7 +305,7 @@ export class Watcher<T = unknown> implements AsyncIterableIterator<WatchedChange
       // Deliver every successful read even if another failed, because the deduplicator would drop it on a retry.
       for (const [index, look] of looks.entries()) {
         if (unanswered < 0 || index < unanswered) snapshot.through = part[index]!;
-        if (look.kind === 'news' && (look.result.found || snapshot.tellsDeleted))
+        if (look.kind === 'changed' && (look.result.found || snapshot.tellsDeleted))
           yield this.#changeOf(look.result, true);
       }
       if (unanswered >= 0) await this.#listAgain(snapshot);

@@ -17,7 +17,7 @@ import { SampledWrite, type WriteToTime } from '../requests/sampled-write.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
 interface SamplerDeps {
-  readonly tools: CoordinatorContext;
+  readonly context: CoordinatorContext;
   /** Fraction of requests to sample, 0 to 1. 0 disables sampling. */
   readonly share: number;
   /** Called for each sampled read with its level and whether it returned stale data. */
@@ -46,11 +46,11 @@ export class CounterfactualSampler {
   #timed: TimedWrite | null = null;
 
   constructor(parts: SamplerDeps) {
-    const unit = (): number => parts.tools.random.unit();
+    const unit = (): number => parts.context.random.unit();
     this.#deps = parts;
     this.#acknowledged = parts.share > 0 ? new AcknowledgedWrites() : undefined;
     this.log = new CounterfactualLog(unit);
-    const perSecondMax = (): number => samplesPerSecond(parts.tools.ring.nodes.length);
+    const perSecondMax = (): number => samplesPerSecond(parts.context.ring.nodes.length);
     this.#reads = new Sampler(parts.share, perSecondMax, unit);
     this.#writes = new Sampler(parts.share, perSecondMax, unit);
   }
@@ -61,18 +61,18 @@ export class CounterfactualSampler {
     if (pending.request.kind === 'get') {
       if (this.#reads.takes()) this.#sample(pending, reply);
     } else if (reply.kind === 'mutated')
-      this.#acknowledged?.add(pending.key, reply.version, this.#deps.tools.clock.physicalMicros());
+      this.#acknowledged?.add(pending.key, reply.version, this.#deps.context.clock.physicalMicros());
   }
 
-  glanced(key: string, homes: readonly string[], reply: ValueReply): void {
+  readLocally(key: string, homes: readonly string[], reply: ValueReply): void {
     if (this.#deps.share === 0 || !this.#reads.takes()) return;
-    this.#sample({ key, homes, level: 'ONE', startedMs: this.#deps.tools.clock.monotonicMs() }, reply);
+    this.#sample({ key, homes, level: 'ONE', startedMs: this.#deps.context.clock.monotonicMs() }, reply);
   }
 
   /** Starts timing a write that is about to be sent to the replicas. Returns undefined if it is not sampled. */
   timed(write: WriteToTime): SampledWrite | undefined {
     if (this.#deps.share === 0 || !this.#writes.takes()) return undefined;
-    const sampled = new SampledWrite(write, this.#deps.tools.clock, this.#onWritten);
+    const sampled = new SampledWrite(write, this.#deps.context.clock, this.#onWritten);
     this.#writesInFlight.add(sampled);
     return sampled;
   }
@@ -90,19 +90,19 @@ export class CounterfactualSampler {
   }
 
   #sample(answered: AnsweredRead, reply: Reply): void {
-    const { tools } = this.#deps;
+    const { context } = this.#deps;
     const { key, homes } = answered;
     const acknowledged = this.#acknowledged?.of(key) ?? [];
     const onTimed = this.log.addTimed.bind(this.log);
     const sample = { key, homes, actual: this.#actual(answered, reply), acknowledged, onTimed };
-    const read = new SampledRead(tools, sample, this.#onRead);
+    const read = new SampledRead(context, sample, this.#onRead);
     this.#readsInFlight.add(read);
     read.start();
   }
 
   #actual({ level, startedMs }: AnsweredRead, reply: Reply): ActualAnswer | undefined {
     if (reply.kind !== 'value') return undefined;
-    const { clock } = this.#deps.tools;
+    const { clock } = this.#deps.context;
     const { version, value, accepted } = reply;
     const begunAt = clock.physicalMicros() - Math.round((clock.monotonicMs() - startedMs) * 1_000);
     return { level, begunAt, held: { accepted, version, weak: false, isAbsent: value === null } };
@@ -115,7 +115,7 @@ export class CounterfactualSampler {
     if (actual !== undefined) this.#deps.onChecked(actual.level, actual.isStale);
     const arrivals = new Map(sampled.read.arrivals.map(({ node, latencyMs }) => [node, latencyMs]));
     const nodes = observation.replicas.map(({ node }) => node);
-    this.log.addRead(observation, this.#delays(nodes, arrivals), this.#deps.tools.clock.monotonicMs());
+    this.log.addRead(observation, this.#delays(nodes, arrivals), this.#deps.context.clock.monotonicMs());
   };
 
   readonly #onWritten = (sampled: SampledWrite): void => {
@@ -123,7 +123,7 @@ export class CounterfactualSampler {
     const { homes, required } = sampled.write;
     const times = [...sampled.arrivals.values()].sort((a, b) => a - b);
     const reached = LEVELS.map((level) => [level, times[requiredReplicas(level, homes.length) - 1]]);
-    const { self, clock } = this.#deps.tools;
+    const { self, clock } = this.#deps.context;
     this.log.addWrite(Object.fromEntries(reached) as WriteObservation, clock.monotonicMs());
     const delays = this.#delays(homes, sampled.arrivals);
     if (delays === undefined) return;
@@ -133,7 +133,7 @@ export class CounterfactualSampler {
 
   /** Returns each replica's delay, this node first, or undefined if the local replica did not reply. */
   #delays(homes: readonly string[], arrivals: ReadonlyMap<string, number>): NodeDelay[] | undefined {
-    const { self, links } = this.#deps.tools;
+    const { self, links } = this.#deps.context;
     if (!arrivals.has(self.node)) return undefined;
     const others = homes.filter((id) => id !== self.node);
     return [self.node, ...others].map((node) => {

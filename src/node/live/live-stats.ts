@@ -18,7 +18,7 @@ import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
 interface LiveStatsDeps {
   readonly cluster: string;
-  readonly tools: CoordinatorContext;
+  readonly context: CoordinatorContext;
   /** Fraction of requests to sample, 0 to 1. */
   readonly share: number;
   readonly state: () => NodeState;
@@ -35,10 +35,10 @@ export class LiveStatsCollector implements LiveSource {
   #conflictsBefore = 0;
 
   constructor(parts: LiveStatsDeps) {
-    const { tools, share } = parts;
+    const { context, share } = parts;
     this.#deps = parts;
     this.#counterfactuals = new CounterfactualSampler({
-      tools,
+      context,
       share,
       onChecked: (level, isStale) => {
         this.#requests.checked(level, isStale);
@@ -47,7 +47,7 @@ export class LiveStatsCollector implements LiveSource {
   }
 
   start(): void {
-    this.#startedMs = this.#deps.tools.clock.monotonicMs();
+    this.#startedMs = this.#deps.context.clock.monotonicMs();
     this.#awaitSecond();
   }
 
@@ -66,16 +66,16 @@ export class LiveStatsCollector implements LiveSource {
     const { operation, level, startedMs, homes } = pending;
     const { origin } = pending.source;
     if (isInternalUserRequest(pending.request, origin)) return;
-    const { clock, self } = this.#deps.tools;
+    const { clock, self } = this.#deps.context;
     this.#requests.add(operation, level, reply, (clock.monotonicMs() - startedMs) / 1_000, origin === 'client');
     // A forwarded request is sampled by the node that coordinated it.
     if (origin !== 'self' && homes.includes(self.node)) this.#counterfactuals.answered(pending, reply);
   }
 
   /** Counts a read at consistency level ONE that was served synchronously from this node's cache. */
-  glanced(key: string, homes: readonly string[], reply: ValueReply): void {
+  readLocally(key: string, homes: readonly string[], reply: ValueReply): void {
     this.#requests.add('get', 'ONE', reply, 0, true);
-    this.#counterfactuals.glanced(key, homes, reply);
+    this.#counterfactuals.readLocally(key, homes, reply);
   }
 
   /** Records a request that was rejected before it was executed. */
@@ -102,13 +102,13 @@ export class LiveStatsCollector implements LiveSource {
 
   stats(): { readonly requests: readonly RequestStats[]; readonly live: LiveStats } {
     const { log } = this.#counterfactuals;
-    const { share, tools } = this.#deps;
+    const { share, context } = this.#deps;
     return {
       requests: this.#requests.stats(),
       live: {
         share,
         counterfactual: log.totals,
-        staleness: log.sample(share, tools.clock.monotonicMs()).staleness,
+        staleness: log.sample(share, context.clock.monotonicMs()).staleness,
         watchers: this.#watchers.count,
         watchersDropped: this.#watchers.dropped,
       },
@@ -116,7 +116,7 @@ export class LiveStatsCollector implements LiveSource {
   }
 
   #awaitSecond(): void {
-    const { clock } = this.#deps.tools;
+    const { clock } = this.#deps.context;
     const sinceMs = clock.monotonicMs();
     this.#timer = clock.setTimer(LIVE_PERIOD_MS, () => {
       const seconds = (clock.monotonicMs() - sinceMs) / 1_000;
@@ -135,8 +135,8 @@ export class LiveStatsCollector implements LiveSource {
   }
 
   #sample(seconds: number, { ready, inFlightRequests, stand, peers, repair }: NodeState): LiveSample {
-    const { cluster, share, tools } = this.#deps;
-    const { clock, self } = tools;
+    const { cluster, share, context } = this.#deps;
+    const { clock, self } = context;
     const { comparing, progress, comparisons, mended, hintsDelivered, conflicts, conflictsKept } = repair;
     const nowMs = clock.monotonicMs();
     return {

@@ -28,7 +28,7 @@ const ACKNOWLEDGED = 2;
 
 export class SampledRead implements ReplySink {
   readonly read: CounterfactualRead;
-  readonly #tools: CoordinatorContext;
+  readonly #context: CoordinatorContext;
   readonly #key: string;
   readonly #others: readonly string[];
   readonly #onTimed: ReadToSample['onTimed'];
@@ -37,9 +37,9 @@ export class SampledRead implements ReplySink {
   #own: HeldVersion | undefined;
   #outstanding: number;
 
-  constructor(tools: CoordinatorContext, sample: ReadToSample, onDone: (done: SampledRead) => void) {
-    const { self, clock } = tools;
-    this.#tools = tools;
+  constructor(context: CoordinatorContext, sample: ReadToSample, onDone: (done: SampledRead) => void) {
+    const { self, clock } = context;
+    this.#context = context;
     this.#key = sample.key;
     this.#others = sample.homes.filter((id) => id !== self.node);
     this.#onTimed = sample.onTimed;
@@ -57,7 +57,7 @@ export class SampledRead implements ReplySink {
   }
 
   start(): void {
-    const { replica, links, self } = this.#tools;
+    const { replica, links, self } = this.#context;
     const key = this.#key;
     replica.durable(key, ({ accepted, state }) => {
       this.#own = this.#held(accepted, state);
@@ -85,7 +85,7 @@ export class SampledRead implements ReplySink {
   #onAcknowledged(from: string, reply: PeerAnswer): void {
     if (reply.kind !== 'repaired' || reply.reply.kind !== 'acknowledged') return;
     if (reply.reply.timed !== null) this.#onTimed(from, reply.reply.timed);
-    const offset: Micros = this.#tools.links.clocks.offsetMs(from) * 1_000;
+    const offset: Micros = this.#context.links.clocks.offsetMs(from) * 1_000;
     this.read.onAcknowledged(
       from,
       reply.reply.writes.map(({ version, at }) => ({ version, at: at - offset })),
@@ -93,12 +93,12 @@ export class SampledRead implements ReplySink {
   }
 
   #held(accepted: BallotOrderFields, state: State | null): HeldVersion {
-    const isAbsent = state === null || !state.hasValue || state.isExpired(this.#tools.clock.physicalMicros());
+    const isAbsent = state === null || !state.hasValue || state.isExpired(this.#context.clock.physicalMicros());
     return { accepted, version: state?.version ?? NO_VERSION, weak: state?.weak === true, isAbsent };
   }
 
   #elapsedMs(): number {
-    return this.#tools.clock.monotonicMs() - this.#startedMs;
+    return this.#context.clock.monotonicMs() - this.#startedMs;
   }
 
   #received(answers: number): void {

@@ -18,7 +18,7 @@ import type { MerkleIndex } from '../repair/merkle-index.js';
 import { repairAccept, type CoordinatorContext } from '../requests/coordinator-context.js';
 
 interface LearnerDeps {
-  readonly tools: CoordinatorContext;
+  readonly context: CoordinatorContext;
   readonly ring: Ring;
   readonly trees: MerkleIndex;
   readonly keyRepair: KeyRepair;
@@ -157,14 +157,14 @@ export class Learner {
   }
 
   #learnAhead(lesson: SyncTask, after: string, done: (whole: boolean) => void): void {
-    const { tools } = this.#deps;
+    const { context } = this.#deps;
     // Capture this membership epoch's set of majority-confirmed keys. Keys are added to it only after the peer replies
     // that it is in the same epoch.
     this.forgetEarlier();
     const settled = lesson.until === 'settled' ? this.#settled.keys : undefined;
-    requestFromPeer(tools, lesson.peer, { kind: 'ahead', after, epoch: this.#deps.epoch() }, 'ahead', (reply) => {
+    requestFromPeer(context, lesson.peer, { kind: 'ahead', after, epoch: this.#deps.epoch() }, 'ahead', (reply) => {
       if (reply === undefined) return done(false);
-      tools.replica.raiseFloor(reply.floor);
+      context.replica.raiseFloor(reply.floor);
       this.#syncKeys(lesson, this.#selectedKeys(lesson, reply.keys), (isWhole) => {
         if (!isWhole) done(false);
         else if (reply.more) this.#learnAhead(lesson, reply.keys.at(-1)!, done);
@@ -182,7 +182,7 @@ export class Learner {
    * skipped, and newly fetched keys are added.
    */
   #compare(lesson: SyncTask, done: (whole: boolean) => void, settled?: Set<string>): void {
-    const { tools, trees } = this.#deps;
+    const { context, trees } = this.#deps;
     const repairOf =
       ({ key }: KeyBallot): RepairAction =>
       (mended) => {
@@ -193,7 +193,7 @@ export class Learner {
         });
       };
     this.#comparison = new TreeComparison({
-      tools,
+      context,
       trees,
       peer: lesson.peer,
       isMeant: lesson.isMeant,
@@ -217,30 +217,30 @@ export class Learner {
   }
 
   #handOff(peer: string, key: string, done: (isGiven: boolean) => void): void {
-    const { tools, keyRepair } = this.#deps;
-    tools.replica.durable(key, ({ accepted, state }) => {
+    const { context, keyRepair } = this.#deps;
+    context.replica.durable(key, ({ accepted, state }) => {
       if (state === null) return done(true);
       keyRepair.handOff(peer, key, { ballot: accepted, state }, (isThere) => {
         if (!isThere) return done(false);
-        const late = { ...repairAccept(tools.clock, key, accepted, state), base: NO_BALLOT };
-        requestFromReplica(tools, peer, late, (reply) => done(reply !== undefined));
+        const late = { ...repairAccept(context.clock, key, accepted, state), base: NO_BALLOT };
+        requestFromReplica(context, peer, late, (reply) => done(reply !== undefined));
       });
     });
   }
 
   #syncKey({ peer, until }: SyncTask, key: string, done: (isTaken: boolean) => void): void {
-    const { tools, keyRepair, throttle } = this.#deps;
+    const { context, keyRepair, throttle } = this.#deps;
     // The peer throttles only record fetches. The `agreed` and `given` modes fetch nothing, so throttle them here to
     // protect this node's clients.
     if (until === 'agreed') return throttle.run(() => keyRepair.settle(key, undefined, done));
     if (until === 'given') return throttle.run(() => this.#handOff(peer, key, done));
     const settled = until === 'settled';
-    requestFromPeer(tools, peer, { kind: 'record', key, settled }, 'record', (reply) => {
+    requestFromPeer(context, peer, { kind: 'record', key, settled }, 'record', (reply) => {
       if (reply === undefined) return done(false);
       this.learnt += 1;
       this.#bytes += reply.state?.size ?? 0;
       const rule = settled ? mergeForLearner : mergeForCatchUp;
-      tools.replica.learn(
+      context.replica.learn(
         key,
         (before, floor) => rule(before, reply, floor),
         () => done(true),

@@ -14,7 +14,7 @@ import { membershipConfigEntry } from '../replica/persistent-metadata.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
 export interface LocalMembershipDeps {
-  readonly tools: CoordinatorContext;
+  readonly context: CoordinatorContext;
   readonly ring: Ring;
   readonly heard: PeerWalPositions;
   /** Called when the current or planned placement of keys changes. */
@@ -40,18 +40,18 @@ export class LocalMembership {
   /** Whether this node has been removed from the cluster. */
   get isRemoved(): boolean {
     const { layout } = this.#seats;
-    return layout !== null && layout.addresses[this.#deps.tools.self.node] === undefined;
+    return layout !== null && layout.addresses[this.#deps.context.self.node] === undefined;
   }
 
   /** Whether an operator has declared this node's data lost. */
   get isLost(): boolean {
-    return lostIn(this.#seats).includes(this.#deps.tools.self.node);
+    return lostIn(this.#seats).includes(this.#deps.context.self.node);
   }
 
   /** Whether this node is a replica of any range. A joining node is not, so no quorum has depended on it yet. */
   get hasKeys(): boolean {
-    const { ring, tools } = this.#deps;
-    return ring.homeSets.some((homes) => homes.includes(tools.self.node));
+    const { ring, context } = this.#deps;
+    return ring.homeSets.some((homes) => homes.includes(context.self.node));
   }
 
   /**
@@ -60,7 +60,7 @@ export class LocalMembership {
    * restarted.
    */
   mustCatchUpOn(arc: Arc): boolean {
-    const { node } = this.#deps.tools.self;
+    const { node } = this.#deps.context.self;
     const isCopied = this.#seats.learner === null && this.#deps.ring.isCopying;
     return isCopied ? isVoterOrLeaving(arc, node) : keeps(arc, node);
   }
@@ -71,7 +71,7 @@ export class LocalMembership {
   }
 
   mayVote(peer: string): boolean {
-    return this.#seats.learner?.node !== peer && this.#deps.tools.links.doubt(peer) === undefined;
+    return this.#seats.learner?.node !== peer && this.#deps.context.links.doubt(peer) === undefined;
   }
 
   /**
@@ -80,7 +80,7 @@ export class LocalMembership {
    * @param done - Called once this or a newer configuration is in effect, with whether this one was new.
    */
   adopt(seats: MembershipConfig, isWritten: boolean, done: (isNew: boolean) => void): void {
-    const { tools, heard } = this.#deps;
+    const { context, heard } = this.#deps;
     const use = (): void => {
       const isNew = seats.epoch > this.#seats.epoch;
       if (isNew) this.#use(seats);
@@ -92,7 +92,7 @@ export class LocalMembership {
     }
     if (!isWritten || seats.epoch <= this.#seats.epoch) return use();
     this.write();
-    tools.replica.whenWritten(use);
+    context.replica.whenWritten(use);
   }
 
   /**
@@ -100,11 +100,11 @@ export class LocalMembership {
    * overwrites a newer one on disk.
    */
   write(): void {
-    this.#deps.tools.replica.note(membershipConfigEntry(this.#newest));
+    this.#deps.context.replica.note(membershipConfigEntry(this.#newest));
   }
 
   #use(seats: MembershipConfig): void {
-    const { tools, ring, heard, onLayout } = this.#deps;
+    const { context, ring, heard, onLayout } = this.#deps;
     const { layout } = seats;
     const lost = lostIn(seats);
     const lostBefore = lostIn(this.#seats);
@@ -113,12 +113,12 @@ export class LocalMembership {
     const isOther = isMoved || lost.join() !== lostBefore.join();
     const firstNew = this.#seats.epoch + 1;
     this.#seats = seats;
-    if (given.length > 0) tools.log.warn({ lost: given }, 'An operator has declared the data of these nodes lost');
+    if (given.length > 0) context.log.warn({ lost: given }, 'An operator has declared the data of these nodes lost');
     if (isOther) ring.setMembership({ nodes: ring.nodes, replicas: ring.replicas, ...layout, lost });
-    if (isMoved) tools.links.know(layout.addresses);
-    tools.links.newEpoch();
+    if (isMoved) context.links.know(layout.addresses);
+    context.links.newEpoch();
     for (const [peer, log] of this.#logsIn(seats)) heard.replaced(peer, log, firstNew);
-    for (const peer of this.#peersIn(seats)) if (!this.mayVote(peer)) tools.links.votes(peer, false);
+    for (const peer of this.#peersIn(seats)) if (!this.mayVote(peer)) context.links.votes(peer, false);
     if (isOther) onLayout();
   }
 
@@ -127,8 +127,10 @@ export class LocalMembership {
    * be checked for data loss.
    */
   #peersIn({ layout }: MembershipConfig): string[] {
-    const { tools, ring } = this.#deps;
-    return (layout === null ? ring.members : Object.keys(layout.addresses)).filter((node) => node !== tools.self.node);
+    const { context, ring } = this.#deps;
+    return (layout === null ? ring.members : Object.keys(layout.addresses)).filter(
+      (node) => node !== context.self.node,
+    );
   }
 
   /** Returns the WAL ID of each peer whose original WAL has been or is being replaced. */

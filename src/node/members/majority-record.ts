@@ -10,7 +10,7 @@ import type { KeyRepair } from '../repair/key-repair.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
 export interface MajorityRecordDeps {
-  readonly tools: CoordinatorContext;
+  readonly context: CoordinatorContext;
   readonly ring: Ring;
   readonly keyRepair: KeyRepair;
   /** Returns the membership epoch. Replies from other epochs are ignored. */
@@ -30,10 +30,10 @@ export function majorityRecord(
   done: (record: TransferredRecord | undefined) => void,
   rounds = ROUNDS_MAX,
 ): void {
-  const { tools, ring, keyRepair, epoch } = parts;
+  const { context, ring, keyRepair, epoch } = parts;
   const homes = ring.homeReplicas(key);
-  tools.replica.durable(key, ({ promised, accepted, state, maxOpTime }) => {
-    const others = homes.filter((home) => home !== tools.self.node && tools.links.canSend(home));
+  context.replica.durable(key, ({ promised, accepted, state, maxOpTime }) => {
+    const others = homes.filter((home) => home !== context.self.node && context.links.canSend(home));
     const agreeing: Inspection[] = [];
     // A key with no record never counts as agreed. For such a key, the consensus round below writes a tombstone that
     // the replicas can agree on.
@@ -55,7 +55,7 @@ export function majorityRecord(
       });
     };
     const inspect = (peer: string, next: () => void): void =>
-      requestFromPeer(tools, peer, { kind: 'inspect', key }, 'inspected', (found) => {
+      requestFromPeer(context, peer, { kind: 'inspect', key }, 'inspected', (found) => {
         const isSame = found?.epoch === epoch() && sameBallot(found.accepted, accepted);
         if (isSame && sameBallot(found.promised, accepted)) agreeing.push(found);
         // Check after every reply, so that a replica with a hung disk cannot delay the majority.

@@ -16,7 +16,7 @@ interface MemberChangesDeps {
   readonly cluster: Omit<Layout, 'goal' | 'move'>;
   readonly members: Pick<MemberLifecycle, 'votes' | 'standing' | 'seats' | 'seat' | 'adopt'>;
   readonly register: MembershipRegister;
-  readonly tools: CoordinatorContext;
+  readonly context: CoordinatorContext;
 }
 
 /** Upper bound of the random amount by which accepting data loss raises the membership epoch. */
@@ -40,11 +40,11 @@ export class MemberChanges {
    * committed.
    */
   ask(change: MemberChange, done: (refused: RefusedChange | undefined) => void): void {
-    const { members, register, tools } = this.#deps;
+    const { members, register, context } = this.#deps;
     if (change.kind === 'accept-loss') return this.#acceptLoss(change.lost, done);
     if (!members.votes) return done({ code: 'UNAVAILABLE', reason: members.standing.reason });
     let refused: RefusedChange | undefined;
-    const isHere = (node: string): boolean => node === tools.self.node || tools.links.reachable(node);
+    const isHere = (node: string): boolean => node === context.self.node || context.links.reachable(node);
     // Unreachable nodes are removed before their keys are copied, which leaves fewer copies for a while. So that a
     // brief outage does not cause this, a node counts as reachable if it is reachable now or when the change is
     // applied.
@@ -67,17 +67,17 @@ export class MemberChanges {
    * alone and its peers adopt the result. A lost node that returns rejoins as a learner.
    */
   #acceptLoss(lost: readonly string[], done: (refused: RefusedChange | undefined) => void): void {
-    const { members, tools } = this.#deps;
+    const { members, context } = this.#deps;
     const reason = this.#acceptLossProblem(lost);
     if (reason !== undefined) return done({ code: 'INVALID_ARGUMENT', reason });
-    const jump = 1 + (Number.parseInt(tools.random.hex64().slice(0, 8), 16) % JUMP_MAX);
+    const jump = 1 + (Number.parseInt(context.random.hex64().slice(0, 8), 16) % JUMP_MAX);
     members.adopt(withoutLost(members.seats, lost, members.seat, jump), () => done(undefined));
   }
 
   /** Returns the reason to reject an accept-loss request, or undefined if it is valid. */
   #acceptLossProblem(lost: readonly string[]): string | undefined {
-    const { members, tools } = this.#deps;
-    const { self, links } = tools;
+    const { members, context } = this.#deps;
+    const { self, links } = context;
     const { nodes, replicas } = this.layout;
     const unknown = lost.filter((node) => !nodes.includes(node));
     if (unknown.length > 0) return `not a cluster member: ${unknown.join(', ')}`;

@@ -70,20 +70,20 @@ export class MemberLifecycle {
 
   constructor(parts: MemberLifecycleDeps) {
     this.#deps = parts;
-    const { memory, isWhole, tools } = parts;
+    const { memory, isWhole, context } = parts;
     this.#isTrusted = isWhole && memory.members !== undefined;
     this.#membership = new LocalMembership(parts, memory.seats);
     this.#reports = new PeerWalReports(parts);
-    this.#log = memory.log ?? tools.random.hex64();
+    this.#log = memory.log ?? context.random.hex64();
   }
 
   /** Starts the state machine. Calls `begin` once the node may open its peer links. */
   start(begin: () => void): void {
-    const { tools, memory } = this.#deps;
+    const { context, memory } = this.#deps;
     this.#reports.begin();
     // Persist a new WAL ID before any peer sees it, so that it survives a crash.
-    if (memory.log === undefined) tools.replica.note(walIdEntry(this.#log));
-    tools.replica.whenWritten(() => {
+    if (memory.log === undefined) context.replica.note(walIdEntry(this.#log));
+    context.replica.whenWritten(() => {
       if (this.#stopped) return;
       begin();
       this.#poll();
@@ -140,7 +140,7 @@ export class MemberLifecycle {
   /** Handles a peer's voting status and membership configuration. Replies after adopting the configuration. */
   onPeerStatus(from: string, { seats, votes }: Asked<'seats'>, done: Answer): void {
     this.adopt(seats, () => {
-      const { links } = this.#deps.tools;
+      const { links } = this.#deps.context;
       // A voter stays a voter until it restarts, so ignore `votes: false`: from a known voter it can only be a delayed
       // message.
       if (votes) links.votes(from, this.#membership.mayVote(from));
@@ -164,7 +164,7 @@ export class MemberLifecycle {
   }
 
   get seat(): VoterId {
-    return { node: this.#deps.tools.self.node, log: this.#log };
+    return { node: this.#deps.context.self.node, log: this.#log };
   }
 
   get #isSeated(): boolean {
@@ -188,18 +188,18 @@ export class MemberLifecycle {
     for (const peer of untold) this.#exchangeStatus(peer);
     if (!isSettled && !this.#isBusy) this.#advance();
     this.#timer?.cancel();
-    if (!isSettled || untold.length > 0) this.#timer = this.#deps.tools.clock.setTimer(POLL_MS, () => this.#poll());
+    if (!isSettled || untold.length > 0) this.#timer = this.#deps.context.clock.setTimer(POLL_MS, () => this.#poll());
   }
 
   #exchangeStatus(peer: string): void {
-    const [{ tools }, { seats, votes }] = [this.#deps, this];
-    requestFromPeer(tools, peer, { kind: 'seats', seats, votes }, 'seats', (reply) => {
+    const [{ context }, { seats, votes }] = [this.#deps, this];
+    requestFromPeer(context, peer, { kind: 'seats', seats, votes }, 'seats', (reply) => {
       if (reply === undefined || this.#stopped) return;
       this.adopt(reply.seats, () => {
         // Ignore a reply from an older epoch. The next poll queries the peer again.
         if (reply.seats.epoch !== this.seats.epoch) return;
         this.#reports.recordReport(peer, reply, seats === this.seats && votes === this.votes);
-        if (reply.votes) tools.links.votes(peer, this.#membership.mayVote(peer));
+        if (reply.votes) context.links.votes(peer, this.#membership.mayVote(peer));
         if (this.#membership.isRemoved) return this.#leave();
         if (!this.votes && !this.#isBusy) this.#advance();
         else if (this.votes && reply.doubt !== '') this.#deps.onDoubt(reply.doubt);
@@ -232,13 +232,13 @@ export class MemberLifecycle {
 
   /** Decides from the peers' reports whether this node's WAL can be trusted (docs/protocol.md rules 2c to 2e). */
   #verifyWal(): void {
-    const { tools, memory, ring } = this.#deps;
+    const { context, memory, ring } = this.#deps;
     const { silent, voters, isWaiting, spoken } = this.#reports;
     const doubt = (this.#isSeated ? undefined : memory.doubt) ?? this.#reports.doubt;
     if (isLearning(this.seats, this.seat))
       return this.#enter('learning', memory.doubt ?? 'the node restarted before recovery had finished');
     if (doubt !== undefined) return this.#replaceWalId(doubt);
-    if ((this.seats.logs[tools.self.node] ?? this.#log) !== this.#log)
+    if ((this.seats.logs[context.self.node] ?? this.#log) !== this.#log)
       return this.#replaceWalId('the cluster has a different write-ahead log registered for the node');
     if (!this.#membership.hasKeys && spoken.length > 0) return this.#enter('catching up');
     if (isWaiting) return;
@@ -246,7 +246,7 @@ export class MemberLifecycle {
       if (ring.hasMajorities(this.seat.node, voters))
         return this.#replaceWalId(`${silent.join(', ')} did not respond to verify the node's write-ahead log`);
       if (!this.#isTrusted) return;
-      tools.log.warn({ silent }, 'Some peers did not respond to verify the write-ahead log; trusting the local disk');
+      context.log.warn({ silent }, 'Some peers did not respond to verify the write-ahead log; trusting the local disk');
     }
     this.#enter('catching up');
   }
@@ -256,11 +256,11 @@ export class MemberLifecycle {
    * fetches only from voters.
    */
   #learn(isExchange: boolean): void {
-    const { tools, learner, ring } = this.#deps;
+    const { context, learner, ring } = this.#deps;
     const { silent, voters, isWaiting, spoken } = this.#reports;
     const isMissed = silent.some((peer) => !this.#learnt.has(peer));
     if (!isExchange && isMissed && this.#membership.hasKeys && (isWaiting || !this.#isTrusted)) return;
-    const speaking = (isExchange ? voters : spoken).filter((peer) => tools.links.isUp(peer));
+    const speaking = (isExchange ? voters : spoken).filter((peer) => context.links.isUp(peer));
     if (isExchange && ring.hasMajorities(this.seat.node, [...this.#learnt])) return this.#askForExchange(true);
     const next = this.#roundRobin.next(speaking.filter((peer) => !this.#learnt.has(peer)));
     if (next === undefined) return isExchange ? undefined : this.#vote();
@@ -276,12 +276,12 @@ export class MemberLifecycle {
   }
 
   #vote(): void {
-    const { tools, ring, onVote, onSeats } = this.#deps;
+    const { context, ring, onVote, onSeats } = this.#deps;
     this.#isBusy = true;
-    tools.replica.note(membersEntry({ nodes: ring.nodes, replicas: ring.replicas }));
-    tools.replica.note(dataLossEntry(undefined));
+    context.replica.note(membersEntry({ nodes: ring.nodes, replicas: ring.replicas }));
+    context.replica.note(dataLossEntry(undefined));
     this.#membership.write();
-    tools.replica.whenWritten(() => {
+    context.replica.whenWritten(() => {
       this.#isBusy = false;
       if (this.#stopped) return;
       this.#enter('voting');
@@ -293,13 +293,13 @@ export class MemberLifecycle {
 
   /** Switches to a new WAL ID, which invalidates promises made under the old one (docs/protocol.md rule 2c). */
   #replaceWalId(doubt: string): void {
-    const { tools } = this.#deps;
-    this.#log = tools.random.hex64();
+    const { context } = this.#deps;
+    this.#log = context.random.hex64();
     this.#isBusy = true;
-    tools.log.warn({ doubt }, 'This node may have lost data; it will recover from its peers before it votes');
-    tools.replica.note(walIdEntry(this.#log));
-    tools.replica.note(dataLossEntry(doubt));
-    tools.replica.whenWritten(() => {
+    context.log.warn({ doubt }, 'This node may have lost data; it will recover from its peers before it votes');
+    context.replica.note(walIdEntry(this.#log));
+    context.replica.note(dataLossEntry(doubt));
+    context.replica.whenWritten(() => {
       this.#isBusy = false;
       this.#enter('in doubt', doubt);
       this.#poll();
@@ -307,12 +307,12 @@ export class MemberLifecycle {
   }
 
   #askForExchange(hasLearnt: boolean): void {
-    const { tools } = this.#deps;
-    const voter = this.#roundRobin.next(this.#reports.voters.filter((peer) => tools.links.isUp(peer)));
+    const { context } = this.#deps;
+    const voter = this.#roundRobin.next(this.#reports.voters.filter((peer) => context.links.isUp(peer)));
     if (voter === undefined) return;
     this.#isBusy = true;
     this.#hasLearnt = hasLearnt;
-    requestFromPeer(tools, voter, { kind: 'exchange', seat: this.seat, hasLearnt }, 'seats', (reply) => {
+    requestFromPeer(context, voter, { kind: 'exchange', seat: this.seat, hasLearnt }, 'seats', (reply) => {
       this.#isBusy = false;
       if (reply === undefined || this.#stopped) return;
       this.adopt(reply.seats, () => {
@@ -327,7 +327,7 @@ export class MemberLifecycle {
     this.#doubt = doubt;
     this.#learnt.clear();
     this.#reports.statusChanged();
-    this.#deps.tools.log.info({ phase, epoch: this.seats.epoch }, `This node is ${phase}`);
+    this.#deps.context.log.info({ phase, epoch: this.seats.epoch }, `This node is ${phase}`);
   }
 
   /** Whether the WAL must still be checked against the peers' reports. Nothing may be appended until then. */

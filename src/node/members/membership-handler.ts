@@ -39,7 +39,7 @@ export class MembershipHandler {
    * Begins this node's warm-up period, during which it may postpone bulk copies. Called when the node becomes a voter.
    */
   onVoting(): void {
-    this.#coldUntilMs = this.parts.tools.clock.monotonicMs() + SLOW_START_MS;
+    this.#coldUntilMs = this.parts.context.clock.monotonicMs() + SLOW_START_MS;
   }
 
   answer(from: string, request: RepairRequest, done: Done): void {
@@ -54,11 +54,11 @@ export class MembershipHandler {
    * because both slow clients down. Waiting is safe: keys keep all their replicas, and the requester retries.
    */
   #isPostponed(from: string, request: RepairRequest): boolean {
-    const { ring, tools, throttle, epoch } = this.parts;
-    if (!ring.isCopying || !tools.links.isVoter(from)) return false;
+    const { ring, context, throttle, epoch } = this.parts;
+    if (!ring.isCopying || !context.links.isVoter(from)) return false;
     const groups = request.kind === 'roots' ? request.groups : request.kind === 'leaves' ? [request.group] : [];
     if (!groups.some((group) => this.#learns(from, group)) || !this.#isAnyCold || !throttle.isBusy) return false;
-    const nowMs = tools.clock.monotonicMs();
+    const nowMs = context.clock.monotonicMs();
     if (this.#postponed?.epoch !== epoch()) this.#postponed = { epoch: epoch(), untilMs: nowMs + POSTPONE_MS_MAX };
     return nowMs < this.#postponed.untilMs;
   }
@@ -68,8 +68,8 @@ export class MembershipHandler {
    * ignored, so that a crash-looping node cannot delay its own decommission.
    */
   get #isAnyCold(): boolean {
-    const { members, tools } = this.parts;
-    const { links, clock } = tools;
+    const { members, context } = this.parts;
+    const { links, clock } = context;
     if (clock.monotonicMs() < this.#coldUntilMs) return true;
     return members.seats.layout?.move?.to.nodes.some((node) => links.isUp(node) && links.isCold(node)) === true;
   }
@@ -90,7 +90,7 @@ export class MembershipHandler {
   }
 
   #answer(from: string, request: RepairRequest, done: Done): void {
-    const { members, mover, trees, tools, others } = this.parts;
+    const { members, mover, trees, context, others } = this.parts;
     switch (request.kind) {
       case 'seats':
         return members.onPeerStatus(from, request, done);
@@ -104,14 +104,14 @@ export class MembershipHandler {
             kind: 'declined',
             reason: `the request is for membership epoch ${request.epoch}, but this node is at epoch ${members.seats.epoch}`,
           });
-        return done({ kind: 'ahead', ...trees.ahead(request.after), floor: tools.replica.floor });
+        return done({ kind: 'ahead', ...trees.ahead(request.after), floor: context.replica.floor });
       case 'record':
-        if (!request.settled) return tools.replica.durable(request.key, replyWithRecord(done));
+        if (!request.settled) return context.replica.durable(request.key, replyWithRecord(done));
         if (members.votes) return majorityRecord(this.parts, request.key, replyWithRecord(done));
         return done({ kind: 'declined', reason: members.standing.reason });
       case 'inspect':
         if (!members.votes) return done({ kind: 'declined', reason: members.standing.reason });
-        return tools.replica.durable(request.key, (record) =>
+        return context.replica.durable(request.key, (record) =>
           done({ kind: 'inspected', ...inspect(record), epoch: members.seats.epoch }),
         );
       default:

@@ -26,13 +26,13 @@ const READ: GetRequest = {
 };
 
 export class MembershipRegister {
-  readonly #tools: CoordinatorContext;
+  readonly #context: CoordinatorContext;
   readonly #execute: Kv['execute'];
   readonly #adopt: (seats: MembershipConfig) => void;
 
   /** `execute` runs an internal request. `adopt` switches this node to a newer configuration. */
-  constructor(tools: CoordinatorContext, execute: Kv['execute'], adopt: (seats: MembershipConfig) => void) {
-    this.#tools = tools;
+  constructor(context: CoordinatorContext, execute: Kv['execute'], adopt: (seats: MembershipConfig) => void) {
+    this.#context = context;
     this.#execute = execute;
     this.#adopt = adopt;
   }
@@ -67,7 +67,7 @@ export class MembershipRegister {
    * ahead), retries once with a timestamp later than `above`.
    */
   #write(seats: MembershipConfig, expect: Expectation, done: Changed, above?: Micros): void {
-    const { mint, clock } = this.#tools;
+    const { mint, clock } = this.#context;
     const value = new TextEncoder().encode(JSON.stringify(seats));
     const mutation = { kind: 'put', value, encoding: 'bytes', ttlMs: 0, expect } as const;
     const operation = makeOperation(mint.mint(MEMBERSHIP_KEY, clock.physicalMicros(), above), 'consensus', mutation);

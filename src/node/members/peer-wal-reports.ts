@@ -6,7 +6,7 @@ import type { Ring } from '../../core/ring.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
 interface PeerWalReportsDeps {
-  readonly tools: CoordinatorContext;
+  readonly context: CoordinatorContext;
   readonly ring: Ring;
 }
 
@@ -48,11 +48,11 @@ export class PeerWalReports {
     { doubt, votes }: { readonly doubt: string; readonly votes: boolean },
     isTold: boolean,
   ): void {
-    const { ring, tools } = this.#deps;
+    const { ring, context } = this.#deps;
     this.#reports.set(peer, doubt);
     // A peer that starts voting announces that only to nodes on the hash ring. If this node has not joined the ring
     // yet, it must keep polling peers that do not vote.
-    if (isTold && (votes || ring.isMember(tools.self.node))) this.#informed.add(peer);
+    if (isTold && (votes || ring.isMember(context.self.node))) this.#informed.add(peer);
   }
 
   /** Marks all peers as needing an update, because this node's status changed. */
@@ -72,7 +72,7 @@ export class PeerWalReports {
 
   /** Connected peers that do not know this node's current status yet. */
   get untold(): string[] {
-    const { links } = this.#deps.tools;
+    const { links } = this.#deps.context;
     return this.#peers.filter((peer) => !this.#informed.has(peer) && links.isUp(peer));
   }
 
@@ -86,7 +86,7 @@ export class PeerWalReports {
 
   /** Voting peers that have reported whether this node's WAL is intact. */
   get voters(): string[] {
-    const { links } = this.#deps.tools;
+    const { links } = this.#deps.context;
     return this.#peers.filter((peer) => this.#reports.has(peer) && links.isVoter(peer));
   }
 
@@ -101,12 +101,12 @@ export class PeerWalReports {
   }
 
   get #peers(): string[] {
-    const { ring, tools } = this.#deps;
-    return ring.othersThan(tools.self.node);
+    const { ring, context } = this.#deps;
+    return ring.othersThan(context.self.node);
   }
 
   get #nowMs(): number {
-    return this.#deps.tools.clock.monotonicMs();
+    return this.#deps.context.clock.monotonicMs();
   }
 
   #wait(): void {

@@ -21,7 +21,7 @@ import type { MembershipRegister } from './membership-register.js';
 import { PeerRoundRobin } from './round-robin.js';
 
 interface RebalancerDeps {
-  readonly tools: CoordinatorContext;
+  readonly context: CoordinatorContext;
   readonly ring: Ring;
   readonly learner: Learner;
   readonly register: MembershipRegister;
@@ -63,7 +63,7 @@ export class Rebalancer {
 
   /** Advances the rebalance, and keeps polling while one is running or planned. */
   poll(): void {
-    const { members, tools } = this.#deps;
+    const { members, context } = this.#deps;
     this.#timer?.cancel();
     const { layout, epoch } = members.seats;
     if (this.#isStopped || layout === null || (layout.goal === null && layout.move === null)) return;
@@ -72,8 +72,9 @@ export class Rebalancer {
       this.#learn();
       this.#lead();
     }
-    if (![layout, layout.goal ?? layout].every(({ nodes }) => nodes.includes(tools.self.node))) this.#pollMembership();
-    this.#timer = tools.clock.setTimer(POLL_MS, () => this.poll());
+    if (![layout, layout.goal ?? layout].every(({ nodes }) => nodes.includes(context.self.node)))
+      this.#pollMembership();
+    this.#timer = context.clock.setTimer(POLL_MS, () => this.poll());
   }
 
   /** Reports this node's progress in the rebalance step with the given epoch. */
@@ -90,11 +91,11 @@ export class Rebalancer {
 
   /** Polls peers for the configuration. Peers do not notify a removed node, so it would otherwise never shut down. */
   #pollMembership(): void {
-    const { members, ring, tools } = this.#deps;
-    const nowMs = tools.clock.monotonicMs();
+    const { members, ring, context } = this.#deps;
+    const nowMs = context.clock.monotonicMs();
     if (nowMs - this.#askedMs < MEMBERSHIP_POLL_MS) return;
     this.#askedMs = nowMs;
-    for (const peer of ring.othersThan(tools.self.node)) members.askAgain(peer);
+    for (const peer of ring.othersThan(context.self.node)) members.askAgain(peer);
   }
 
   #begin(epoch: number): void {
@@ -104,9 +105,9 @@ export class Rebalancer {
 
   /** Key ranges that this node still has to synchronize in the current step. */
   get #remainingRanges(): Arc[] {
-    const { ring, members, tools } = this.#deps;
+    const { ring, members, context } = this.#deps;
     if (members.seats.layout?.move == null) return [];
-    const { node } = tools.self;
+    const { node } = context.self;
     return ring.arcs.filter((arc) => {
       const heard = arc.homes.filter((home) => home === node || this.#learnt.has(home)).length;
       return this.#hasWorkFor(arc) && heard < this.#needed(arc);
@@ -118,9 +119,9 @@ export class Rebalancer {
    * dropped without a replacement.
    */
   #hasWorkFor(arc: Arc): boolean {
-    const { ring, members, tools } = this.#deps;
+    const { ring, members, context } = this.#deps;
     const { homes, learners } = arc;
-    const { node } = tools.self;
+    const { node } = context.self;
     if (learners.includes(node) || isLeaving(arc, node)) return true;
     const isSettling = members.seats.layout?.move?.isSettling === true;
     return isSettling && learners.length === 0 && homes.includes(node) && homes.some((home) => !ring.isMember(home));
@@ -131,8 +132,8 @@ export class Rebalancer {
    * majority in the final step before it votes.
    */
   #needed(arc: Arc): number {
-    const { members, tools } = this.#deps;
-    if (members.seats.layout?.move?.isSettling !== true || isLeaving(arc, tools.self.node)) return 1;
+    const { members, context } = this.#deps;
+    if (members.seats.layout?.move?.isSettling !== true || isLeaving(arc, context.self.node)) return 1;
     return majority(arc.homes.length);
   }
 
@@ -145,12 +146,13 @@ export class Rebalancer {
   }
 
   #learn(): void {
-    const { learner, members, tools } = this.#deps;
+    const { learner, members, context } = this.#deps;
     const left = this.#remainingRanges;
-    const { node } = tools.self;
+    const { node } = context.self;
     if (this.#isLearning) return;
     const homes = new Set(left.flatMap((arc) => arc.homes));
-    const isAsked = (home: string): boolean => home !== node && !this.#learnt.has(home) && tools.links.reachable(home);
+    const isAsked = (home: string): boolean =>
+      home !== node && !this.#learnt.has(home) && context.links.reachable(home);
     const peer = this.#turns.next([...homes].filter(isAsked));
     if (peer === undefined) return;
     this.#isLearning = true;
@@ -174,7 +176,7 @@ export class Rebalancer {
   }
 
   #syncTasksFor(peer: string): SyncTask[] {
-    const { node } = this.#deps.tools.self;
+    const { node } = this.#deps.context.self;
     const isShared = (arc: Arc): boolean => arc.homes.includes(peer) && this.#hasWorkFor(arc);
     const isSettling = this.#deps.members.seats.layout?.move?.isSettling === true;
     return [
@@ -194,8 +196,8 @@ export class Rebalancer {
    * keep a quorum.
    */
   #lead(): void {
-    const { ring, tools } = this.#deps;
-    if (ring.nodes.find((node) => this.#isReachable(node)) !== tools.self.node) return;
+    const { ring, context } = this.#deps;
+    if (ring.nodes.find((node) => this.#isReachable(node)) !== context.self.node) return;
     const epoch = this.#epoch;
     const nodes = this.#involved;
     if (!nodes.every((node) => this.#isReachable(node))) return this.#change(epoch, withVotesRestored);
@@ -220,7 +222,7 @@ export class Rebalancer {
   }
 
   #isReachable(node: string): boolean {
-    const { self, links } = this.#deps.tools;
+    const { self, links } = this.#deps.context;
     return node === self.node || links.reachable(node);
   }
 
@@ -242,15 +244,15 @@ export class Rebalancer {
    * may have crashed since.
    */
   #askAll(nodes: readonly string[], done: (areDone: boolean) => void): void {
-    const { tools } = this.#deps;
-    if (nodes.includes(tools.self.node) && this.#permille < 1_000) return done(false);
+    const { context } = this.#deps;
+    if (nodes.includes(context.self.node) && this.#permille < 1_000) return done(false);
     let areDone = true;
     const ask = (node: string, next: () => void): void =>
-      requestFromPeer(tools, node, { kind: 'moved', epoch: this.#epoch }, 'moved', (reply) => {
+      requestFromPeer(context, node, { kind: 'moved', epoch: this.#epoch }, 'moved', (reply) => {
         areDone &&= reply?.permille === 1_000;
         next();
       });
-    const others = nodes.filter((node) => node !== tools.self.node);
+    const others = nodes.filter((node) => node !== context.self.node);
     forEachLimited(others, Infinity, ask, () => done(areDone));
   }
 }

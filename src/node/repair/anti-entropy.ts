@@ -15,7 +15,7 @@ import { TreeComparison, type RepairAction } from './tree-comparison.js';
 import type { MerkleIndex } from './merkle-index.js';
 
 interface AntiEntropyDeps {
-  readonly tools: CoordinatorContext;
+  readonly context: CoordinatorContext;
   readonly trees: MerkleIndex;
   readonly keyRepair: KeyRepair;
   readonly ring: Ring;
@@ -37,7 +37,7 @@ export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
    * consensus (docs/protocol.md rule 19). `done` receives whether all succeeded, and the number of differing keys.
    */
   settleAll(peer: string, done: (whole: boolean, keys: number) => void): RunningComparison {
-    const { tools, trees, keyRepair } = this.parts;
+    const { context, trees, keyRepair } = this.parts;
     const { isComplete } = trees.forest;
     let keys = 0;
     const settlesOf = ({ push, pull }: LeafDifference): RepairAction[] => {
@@ -48,10 +48,10 @@ export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
       });
     };
     const comparison = new TreeComparison({
-      tools,
+      context,
       trees,
       peer,
-      isMeant: sharedBy(tools.self.node, peer),
+      isMeant: sharedBy(context.self.node, peer),
       youngFrom: Infinity,
       repairsOf: settlesOf,
       // If the trees were still being built, the comparison may have missed keys.
@@ -94,8 +94,8 @@ export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
   /** Queues a Merkle tree comparison with every peer and schedules the next anti-entropy run. */
   #round(): void {
     if (this.isStopped) return;
-    const { ring, tools } = this.parts;
-    for (const peer of ring.othersThan(tools.self.node)) if (!this.#waiting.includes(peer)) this.#waiting.push(peer);
+    const { ring, context } = this.parts;
+    for (const peer of ring.othersThan(context.self.node)) if (!this.#waiting.includes(peer)) this.#waiting.push(peer);
     this.#next();
     this.later(ANTI_ENTROPY_PERIOD_MS, () => this.#round());
   }
@@ -104,23 +104,23 @@ export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
     if (this.#current !== undefined || this.isStopped || !this.parts.trees.forest.isComplete) return;
     const peer = this.#waiting.shift();
     if (peer === undefined) return;
-    if (!this.parts.tools.links.reachable(peer)) {
+    if (!this.parts.context.links.reachable(peer)) {
       this.#next();
       return;
     }
-    const { tools, trees, marks } = this.parts;
-    const youngFrom = tools.clock.physicalMicros() - ANTI_ENTROPY_YOUNG_MS * 1_000;
+    const { context, trees, marks } = this.parts;
+    const youngFrom = context.clock.physicalMicros() - ANTI_ENTROPY_YOUNG_MS * 1_000;
     const onEnd = (whole: boolean): void => {
       this.#current = undefined;
       marks.comparisonEnds(peer, whole);
       if (whole) this.#onComplete(peer);
-      tools.clock.defer(() => {
+      context.clock.defer(() => {
         this.#next();
       });
     };
     const repairsOf = (difference: LeafDifference): RepairAction[] => this.#repairsOf(peer, difference);
-    const isMeant = sharedBy(tools.self.node, peer);
-    const comparison = new TreeComparison({ tools, trees, peer, isMeant, youngFrom, repairsOf, onEnd });
+    const isMeant = sharedBy(context.self.node, peer);
+    const comparison = new TreeComparison({ context, trees, peer, isMeant, youngFrom, repairsOf, onEnd });
     this.#current = { peer, comparison };
     marks.comparisonBegins(peer, youngFrom);
     comparison.begin();
@@ -142,9 +142,9 @@ export class AntiEntropy extends PeriodicTask<AntiEntropyDeps> {
   }
 
   #onComplete(peer: string): void {
-    this.parts.tools.replica.note(watermarksEntry(this.parts.marks));
+    this.parts.context.replica.note(watermarksEntry(this.parts.marks));
     this.#complete += 1;
-    this.#comparedAtMs.set(peer, Math.floor(this.parts.tools.clock.physicalMicros() / 1_000));
+    this.#comparedAtMs.set(peer, Math.floor(this.parts.context.clock.physicalMicros() / 1_000));
   }
 }
 

@@ -33,7 +33,7 @@ import { TombstoneCollector } from './tombstone-collector.js';
 import { MerkleIndex } from './merkle-index.js';
 
 interface BackgroundDeps {
-  readonly tools: CoordinatorContext;
+  readonly context: CoordinatorContext;
   readonly ring: Ring;
   readonly store: Store;
   readonly codec: MetadataCodec;
@@ -68,22 +68,22 @@ export class BackgroundTasks implements RecordWatcher, Hinting {
   readonly #tasks: readonly { start(): void; stop(): void }[];
 
   constructor(parts: BackgroundDeps) {
-    const { tools, ring, store, codec, memory, onStand } = parts;
+    const { context, ring, store, codec, memory, onStand } = parts;
     this.#deps = parts;
     this.#watermarks = new RepairWatermarks(memory.marks);
     // Building the Merkle trees is urgent, because a restarted peer needs them to catch up.
     const isUrgent = (): boolean => !ring.isCopying || !this.trees.forest.isComplete;
-    this.throttle = new TransferThrottle(tools.clock, parts.calls, isUrgent);
+    this.throttle = new TransferThrottle(context.clock, parts.calls, isUrgent);
     this.trees = new MerkleIndex({ ...parts, throttle: this.throttle });
-    this.keyRepair = new KeyRepair(tools, ring);
-    this.#hints = new HintedHandoff({ tools, store, codec, keyRepair: this.keyRepair });
-    this.#ledger = new LocalConflictLedger({ tools, store, codec });
-    this.#collector = new TombstoneCollector({ tools, ring, store, graceMs: parts.graceMs });
-    this.#sweeper = new ExpirySweeper({ tools, ring, store, execute: parts.execute });
+    this.keyRepair = new KeyRepair(context, ring);
+    this.#hints = new HintedHandoff({ context, store, codec, keyRepair: this.keyRepair });
+    this.#ledger = new LocalConflictLedger({ context, store, codec });
+    this.#collector = new TombstoneCollector({ context, ring, store, graceMs: parts.graceMs });
+    this.#sweeper = new ExpirySweeper({ context, ring, store, execute: parts.execute });
     const [trees, marks, keyRepair, hints] = [this.trees, this.#watermarks, this.keyRepair, this.#hints];
-    this.#antiEntropy = new AntiEntropy({ tools, trees, keyRepair, ring, marks });
+    this.#antiEntropy = new AntiEntropy({ context, trees, keyRepair, ring, marks });
     const antiEntropy = this.#antiEntropy;
-    this.policy = new PolicyManager({ tools, ring, stand: memory.stand, hints, antiEntropy, onStand });
+    this.policy = new PolicyManager({ context, ring, stand: memory.stand, hints, antiEntropy, onStand });
     this.#tasks = [this.#sweeper, antiEntropy, hints, this.#ledger, this.#collector, this.policy];
   }
 
@@ -101,22 +101,22 @@ export class BackgroundTasks implements RecordWatcher, Hinting {
 
   /** Called synchronously on each record change, so that derived metadata is committed with the record. */
   changed(change: RecordChange): void {
-    const { ring, tools } = this.#deps;
+    const { ring, context } = this.#deps;
     const { key, before, after } = change;
     if (before.accepted !== after.accepted)
-      this.#ledger.changed(change, this.#watermarks.until(ring.homeReplicas(key), tools.self.node));
+      this.#ledger.changed(change, this.#watermarks.until(ring.homeReplicas(key), context.self.node));
     this.trees.trackAhead(key, after);
     this.followed(change);
   }
 
   followed(step: RecordStep): void {
-    const { tools } = this.#deps;
+    const { context } = this.#deps;
     const { before, after, from } = step;
     this.trees.changed(step);
     this.#collector.changed(step);
     if (before.accepted === after.accepted) return;
-    if (this.#watermarks.accepted(after.accepted.time, from === tools.self.node ? null : from))
-      tools.replica.note(watermarksEntry(this.#watermarks));
+    if (this.#watermarks.accepted(after.accepted.time, from === context.self.node ? null : from))
+      context.replica.note(watermarksEntry(this.#watermarks));
   }
 
   /** Called when a last-writer-wins write arrives that is older than the local record. */
@@ -130,7 +130,7 @@ export class BackgroundTasks implements RecordWatcher, Hinting {
     this.#hints.drain(peer);
     // A restarted peer compares Merkle trees itself to catch up, so starting anti-entropy here too would repair each
     // key twice.
-    if (!this.#deps.tools.links.isCold(peer)) this.#antiEntropy.prioritize(peer);
+    if (!this.#deps.context.links.isCold(peer)) this.#antiEntropy.prioritize(peer);
   }
 
   /** Called when a message from a peer carries a policy or membership epoch that differs from this node's. */
@@ -172,7 +172,7 @@ export class BackgroundTasks implements RecordWatcher, Hinting {
         });
         return;
       case 'collect':
-        this.#deps.tools.replica.collect(request.key, request.accepted, request.before, (removed) => {
+        this.#deps.context.replica.collect(request.key, request.accepted, request.before, (removed) => {
           done({ kind: 'collected', removed });
         });
     }
@@ -180,12 +180,12 @@ export class BackgroundTasks implements RecordWatcher, Hinting {
 
   /** Returns the fallback nodes for hinted handoff: the next reachable nodes on the ring after the key's replicas. */
   fallbacks(key: string, count: number): string[] {
-    const { ring, tools } = this.#deps;
-    return ring.fallbacks(key, (node) => tools.links.reachable(node), count);
+    const { ring, context } = this.#deps;
+    return ring.fallbacks(key, (node) => context.links.reachable(node), count);
   }
 
   hint(keeper: string, target: string, key: string, ballot: Ballot, state: State, done: (kept: boolean) => void): void {
-    requestFromPeer(this.#deps.tools, keeper, { kind: 'hint', target, key, ballot, state }, 'hinted', (reply) => {
+    requestFromPeer(this.#deps.context, keeper, { kind: 'hint', target, key, ballot, state }, 'hinted', (reply) => {
       done(reply?.kept === true);
     });
   }

@@ -22,7 +22,7 @@ import type { CoordinatorContext } from '../requests/coordinator-context.js';
 import { PeriodicTask } from './periodic-task.js';
 
 interface ConflictLedgerDeps {
-  readonly tools: CoordinatorContext;
+  readonly context: CoordinatorContext;
   readonly store: Store;
   readonly codec: MetadataCodec;
 }
@@ -79,7 +79,7 @@ export class LocalConflictLedger extends PeriodicTask<ConflictLedgerDeps> {
   #judge(key: string, loser: Held, winner: Held, evidence: Evidence): void {
     const fate = classifyOverwrite(loser, winner, evidence);
     if (fate === 'superseded') return;
-    const { self, clock } = this.parts.tools;
+    const { self, clock } = this.parts.context;
     const seen = { key, loser, winner, certain: fate === 'certain', node: self.node, now: clock.physicalMicros() };
     this.#record(conflictOf(seen));
   }
@@ -89,16 +89,16 @@ export class LocalConflictLedger extends PeriodicTask<ConflictLedgerDeps> {
    * discarded version is merged in afterwards.
    */
   #record(conflict: Conflict): void {
-    const { tools, store, codec } = this.parts;
+    const { context, store, codec } = this.parts;
     const name = conflictName(conflict.key, conflict.discarded.version);
     this.recorded += 1;
-    tools.replica.note({ space: 'conflict', name, bytes: codec.packConflict(conflict) });
+    context.replica.note({ space: 'conflict', name, bytes: codec.packConflict(conflict) });
     store.notes('conflict', name, '', 1, (error, [known]) => {
       const other = error === null && known?.name === name ? this.#unpacked(known) : undefined;
       const isOwn = other?.seenAt === conflict.seenAt;
       if (other === undefined || isOwn) this.kept += 1;
       if (other === undefined || isOwn) return;
-      tools.replica.note({ space: 'conflict', name, bytes: codec.packConflict(mergeConflicts(other, conflict)) });
+      context.replica.note({ space: 'conflict', name, bytes: codec.packConflict(mergeConflicts(other, conflict)) });
     });
   }
 
@@ -112,14 +112,14 @@ export class LocalConflictLedger extends PeriodicTask<ConflictLedgerDeps> {
   }
 
   #sweep(after: string): void {
-    const { tools, store } = this.parts;
+    const { context, store } = this.parts;
     store.notes('conflict', '', after, PAGE, (error, notes) => {
       if (this.isStopped || error !== null) return;
-      const now = tools.clock.physicalMicros();
+      const now = context.clock.physicalMicros();
       for (const note of notes) {
         const conflict = this.#unpacked(note);
         if (conflict !== undefined && !isOutdated(conflict, now)) continue;
-        tools.replica.note({ space: 'conflict', name: note.name, bytes: null });
+        context.replica.note({ space: 'conflict', name: note.name, bytes: null });
         this.kept -= 1;
       }
       if (notes.length === PAGE) this.#sweep(notes.at(-1)!.name);
@@ -131,7 +131,7 @@ export class LocalConflictLedger extends PeriodicTask<ConflictLedgerDeps> {
       return this.parts.codec.unpackConflict(bytes);
     } catch (error) {
       const reason = messageOf(error);
-      this.parts.tools.log.error({ reason, name }, 'an entry of the conflict ledger is damaged');
+      this.parts.context.log.error({ reason, name }, 'an entry of the conflict ledger is damaged');
       return undefined;
     }
   }

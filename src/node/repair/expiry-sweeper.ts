@@ -15,7 +15,7 @@ import { PeriodicTask } from './periodic-task.js';
 import { forEachLimited } from './for-each-limited.js';
 
 interface ExpirySweeperDeps {
-  readonly tools: CoordinatorContext;
+  readonly context: CoordinatorContext;
   readonly ring: Ring;
   readonly store: Store;
   /** Executes a read or write that the node itself issues. */
@@ -34,10 +34,10 @@ export class ExpirySweeper extends PeriodicTask<ExpirySweeperDeps> {
   }
 
   #run(): void {
-    const { store, tools } = this.parts;
-    store.expiring(this.#after, tools.links.now(), SWEEP_BATCH, (error, expiries) => {
+    const { store, context } = this.parts;
+    store.expiring(this.#after, context.links.now(), SWEEP_BATCH, (error, expiries) => {
       if (this.isStopped) return;
-      if (error !== null) tools.log.warn({ error: error.message }, 'expired values cannot be listed');
+      if (error !== null) context.log.warn({ error: error.message }, 'expired values cannot be listed');
       const isFull = expiries.length === SWEEP_BATCH;
       this.#after = isFull ? expiries[SWEEP_BATCH - 1]! : null;
       const visit = (expiry: Expiry, done: () => void): void => {
@@ -52,7 +52,7 @@ export class ExpirySweeper extends PeriodicTask<ExpirySweeperDeps> {
   }
 
   #visit(expiry: Expiry, done: () => void): void {
-    this.parts.tools.replica.durable(expiry.key, (record) => {
+    this.parts.context.replica.durable(expiry.key, (record) => {
       if (!matchesExpiry(record, expiry)) {
         this.#outdated.push(expiry);
         done();
@@ -63,14 +63,14 @@ export class ExpirySweeper extends PeriodicTask<ExpirySweeperDeps> {
 
   /** Whether this node is the key's first reachable replica. */
   #isFirst(key: string): boolean {
-    const { ring, tools } = this.parts;
-    const { node } = tools.self;
-    return ring.homeReplicas(key).find((id) => id === node || tools.links.reachable(id)) === node;
+    const { ring, context } = this.parts;
+    const { node } = context.self;
+    return ring.homeReplicas(key).find((id) => id === node || context.links.reachable(id)) === node;
   }
 
   #sweep(key: string, version: Version, done: () => void): void {
-    const { tools, execute } = this.parts;
-    const operation = makeOperation(tools.mint.mint(key, tools.links.now()), 'consensus', {
+    const { context, execute } = this.parts;
+    const operation = makeOperation(context.mint.mint(key, context.links.now()), 'consensus', {
       kind: 'delete',
       expect: version,
     });
@@ -86,17 +86,17 @@ export class ExpirySweeper extends PeriodicTask<ExpirySweeperDeps> {
    * removal is queued, so the entry of a newly written value is never lost.
    */
   #forget(): void {
-    const { tools, store } = this.parts;
+    const { context, store } = this.parts;
     const outdated: Expiry[] = [];
     for (const expiry of this.#outdated.splice(0)) {
-      tools.replica.newest(expiry.key, (record) => {
+      context.replica.newest(expiry.key, (record) => {
         if (!matchesExpiry(record, expiry)) outdated.push(expiry);
       });
     }
     if (outdated.length === 0) return;
     store.forgetExpiries(outdated, (error) => {
       if (error !== null)
-        tools.log.warn({ error: error.message }, 'could not remove outdated entries from the expiry index');
+        context.log.warn({ error: error.message }, 'could not remove outdated entries from the expiry index');
     });
   }
 }

@@ -17,7 +17,7 @@ import type { KeyRepair } from './key-repair.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
 interface HintedHandoffDeps {
-  readonly tools: CoordinatorContext;
+  readonly context: CoordinatorContext;
   readonly store: Store;
   readonly codec: MetadataCodec;
   readonly keyRepair: KeyRepair;
@@ -41,7 +41,7 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
 
   /** Stores a hint. `done` receives true once it is durable, or false if the target's size limit is exceeded. */
   keep(target: string, key: string, ballot: Ballot, state: State, done: (kept: boolean) => void): void {
-    const { clock, replica } = this.parts.tools;
+    const { clock, replica } = this.parts.context;
     const storedAtMs = Math.floor(clock.physicalMicros() / 1_000);
     const bytes = this.parts.codec.packHint({ target, key, ballot, state, storedAtMs });
     switch (this.#index.add(target, { key, ballot, bytes: bytes.length, storedAtMs })) {
@@ -68,7 +68,7 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
 
   /** Drops all hints for a node, after its removal or during a policy change (docs/protocol.md rule 19). */
   forget(target: string): void {
-    for (const { key } of this.#index.forget(target)) this.parts.tools.replica.note(noteOf(target, key, null));
+    for (const { key } of this.#index.forget(target)) this.parts.context.replica.note(noteOf(target, key, null));
   }
 
   /** Returns the number and size of the hints stored for a node. */
@@ -78,7 +78,7 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
   }
 
   #step(target: string): void {
-    const { clock, links, replica } = this.parts.tools;
+    const { clock, links, replica } = this.parts.context;
     if (this.isStopped || !links.reachable(target)) {
       this.#draining.delete(target);
       return;
@@ -107,16 +107,16 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
   }
 
   #deliver(target: string, hint: Hint, done: (delivered: boolean) => void): void {
-    const { tools } = this.parts;
+    const { context } = this.parts;
     const ended = (delivered: boolean): void => {
       const isGone = this.#index.ended(target, hint.key, hint.ballot, delivered ? 'delivered' : 'failed');
-      if (isGone) tools.replica.note(noteOf(target, hint.key, null));
+      if (isGone) context.replica.note(noteOf(target, hint.key, null));
       if (delivered) this.delivered += 1;
       done(delivered);
     };
     this.#read(target, hint, (error, kept) => {
       if (error !== null) {
-        tools.log.warn({ error: error.message }, 'could not read a write stored for hinted handoff');
+        context.log.warn({ error: error.message }, 'could not read a write stored for hinted handoff');
         ended(false);
       } else if (kept === undefined) ended(true);
       else this.parts.keyRepair.handOff(target, kept.key, kept, ended);
@@ -136,7 +136,7 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
     this.parts.store.notes('hint', '', after, PAGE, (error, notes) => {
       if (this.isStopped) return;
       if (error !== null)
-        this.parts.tools.log.warn({ error: error.message }, 'could not load the writes stored for hinted handoff');
+        this.parts.context.log.warn({ error: error.message }, 'could not load the writes stored for hinted handoff');
       for (const { bytes } of notes) {
         const kept = this.#unpacked(bytes);
         if (kept !== undefined) this.#index.add(kept.target, { ...kept, bytes: bytes.length });
@@ -150,14 +150,14 @@ export class HintedHandoff extends PeriodicTask<HintedHandoffDeps> {
       return this.parts.codec.unpackHint(bytes);
     } catch (error) {
       const reason = messageOf(error);
-      this.parts.tools.log.error({ reason }, 'a stored hint is damaged; anti-entropy will repair the key instead');
+      this.parts.context.log.error({ reason }, 'a stored hint is damaged; anti-entropy will repair the key instead');
       return undefined;
     }
   }
 
   /** Drops expired hints and hints for removed nodes, and retries the delivery of all others. */
   #sweep(): void {
-    const { clock, replica, ring } = this.parts.tools;
+    const { clock, replica, ring } = this.parts.context;
     for (const { target, hint } of this.#index.expired(Math.floor(clock.physicalMicros() / 1_000))) {
       replica.note(noteOf(target, hint.key, null));
       this.expired += 1;

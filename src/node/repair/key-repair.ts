@@ -22,19 +22,19 @@ export class KeyRepair {
   readonly counts = { pushed: 0, pulled: 0, settled: 0 };
 
   constructor(
-    private readonly tools: CoordinatorContext,
+    private readonly context: CoordinatorContext,
     private readonly ring: Ring,
   ) {}
 
   /** Sends the local record to a peer. `done` receives true if the peer ends up with that record or a newer one. */
   push(peer: string, key: string, done: (isRepaired: boolean) => void): void {
-    this.tools.replica.durable(key, ({ accepted, state }) => {
+    this.context.replica.durable(key, ({ accepted, state }) => {
       if (state === null) {
         done(true);
         return;
       }
-      const message = repairAccept(this.tools.clock, key, accepted, state);
-      requestFromReplica(this.tools, peer, message, (reply) => {
+      const message = repairAccept(this.context.clock, key, accepted, state);
+      requestFromReplica(this.context, peer, message, (reply) => {
         if (reply?.kind === 'accepted') this.counts.pushed += 1;
         this.#settleIfBlocked(key, accepted, reply, done);
       });
@@ -46,12 +46,12 @@ export class KeyRepair {
    * the record as a candidate value.
    */
   handOff(peer: string, key: string, { ballot, state }: Seed, done: (isThere: boolean) => void): void {
-    const tools = this.tools;
-    requestFromReplica(tools, peer, repairAccept(tools.clock, key, ballot, state), (reply) => {
+    const context = this.context;
+    requestFromReplica(context, peer, repairAccept(context.clock, key, ballot, state), (reply) => {
       const isThere =
         reply?.kind === 'accepted' || (reply?.kind === 'nack' && compareBallots(reply.accepted, ballot) >= 0);
       if (isThere || reply?.kind !== 'nack') return done(isThere);
-      requestFromPeer(tools, peer, { kind: 'settle', key, ballot, state }, 'settled', (answer) => {
+      requestFromPeer(context, peer, { kind: 'settle', key, ballot, state }, 'settled', (answer) => {
         done(answer?.settled === true);
       });
     });
@@ -60,7 +60,7 @@ export class KeyRepair {
   /** Fetches a peer's record. `done` receives true if this node ends up with that record or a newer one. */
   pull(peer: string, key: string, done: (isRepaired: boolean) => void): void {
     const message = { kind: 'read', key, known: NO_BALLOT } as const;
-    requestFromReplica(this.tools, peer, message, (reply) => {
+    requestFromReplica(this.context, peer, message, (reply) => {
       if (reply?.kind === 'found' && reply.state !== null)
         this.#acceptLocally(peer, key, reply.accepted, reply.state, done);
       else done(reply?.kind === 'found');
@@ -86,12 +86,12 @@ export class KeyRepair {
     byAll = false,
   ): void {
     const homes = this.ring.homeReplicas(key);
-    const { self, clock } = this.tools;
+    const { self, clock } = this.context;
     if (!homes.includes(self.node)) return done(undefined);
     const promises = byAll ? homes.length : undefined;
     const deadlineMs = clock.monotonicMs() + TOTAL_TIMEOUT_MS;
     const plan = { key, homes, seed, mustHear: self.node, promises, waitForAll: true, deadlineMs };
-    new SlowPath(this.tools, plan, (proposer) => {
+    new SlowPath(this.context, plan, (proposer) => {
       if (proposer === undefined || proposer.failure !== undefined) return done(undefined);
       const { ballot, state } = proposer.chosen;
       done({ accepted: ballot, state, maxOpTime: Math.max(proposer.maxOpTime, state.opTimeMax) });
@@ -99,7 +99,7 @@ export class KeyRepair {
   }
 
   #acceptLocally(peer: string, key: string, ballot: Ballot, state: State, done: (isRepaired: boolean) => void): void {
-    const { replica, clock } = this.tools;
+    const { replica, clock } = this.context;
     const onReply = (_: number, _from: string, reply: PeerAnswer): void => {
       if (reply.kind === 'accepted') this.counts.pulled += 1;
       this.#settleIfBlocked(key, ballot, reply, done, { ballot, state });

@@ -9,7 +9,7 @@ import type { CoordinatorContext } from '../requests/coordinator-context.js';
 import { forEachLimited } from './for-each-limited.js';
 
 export interface LeafIndexDeps {
-  readonly tools: Pick<CoordinatorContext, 'clock'> & {
+  readonly context: Pick<CoordinatorContext, 'clock'> & {
     readonly replica: Pick<CoordinatorContext['replica'], 'note' | 'whenWritten'>;
   };
   readonly store: Pick<Store, 'notes'>;
@@ -64,7 +64,7 @@ export class LeafIndex {
   changed(key: string, isThere: boolean): void {
     const name = leafIndexName(key);
     this.size += isThere ? 1 : -1;
-    this.parts.tools.replica.note({ space: 'place', name, bytes: isThere ? NOTHING : null });
+    this.parts.context.replica.note({ space: 'place', name, bytes: isThere ? NOTHING : null });
     const row = this.#rows.size === 0 ? undefined : this.#rows.get(rowOf(name));
     if (row !== undefined && isThere) this.#enter(row, name);
   }
@@ -99,7 +99,7 @@ export class LeafIndex {
     this.#rows.set(prefix, row);
     // Wait for pending writes, so that the disk read finds every existing key. `changed` adds keys created later to the
     // cache.
-    this.parts.tools.replica.whenWritten(() =>
+    this.parts.context.replica.whenWritten(() =>
       this.#read(prefix, [], (names) => {
         for (const name of names) this.#enter(row, name);
         row.waiting = undefined;
@@ -134,7 +134,7 @@ export class LeafIndex {
   #forgetLater(): void {
     this.#forgetting?.cancel();
     if (this.#isStopped) return;
-    this.#forgetting = this.parts.tools.clock.setTimer(LEAF_CACHE_IDLE_MS, () => {
+    this.#forgetting = this.parts.context.clock.setTimer(LEAF_CACHE_IDLE_MS, () => {
       this.#rows.clear();
       this.#bytes = 0;
     });

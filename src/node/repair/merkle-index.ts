@@ -19,7 +19,7 @@ import type { RecordStep } from '../replica/record-watcher.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
 interface MerkleIndexDeps extends LeafIndexDeps {
-  readonly tools: CoordinatorContext;
+  readonly context: CoordinatorContext;
   readonly ring: Ring;
   readonly store: Store;
   readonly throttle: TransferThrottle;
@@ -53,7 +53,7 @@ export class MerkleIndex {
   constructor(parts: MerkleIndexDeps) {
     this.#deps = parts;
     this.#index = new LeafIndex(parts);
-    this.forest = new MerkleForest(parts.tools.self.node);
+    this.forest = new MerkleForest(parts.context.self.node);
   }
 
   get scanned(): number {
@@ -73,7 +73,7 @@ export class MerkleIndex {
    * trees can be kept or merged.
    */
   onLayoutChanged(): void {
-    const { ring, tools } = this.#deps;
+    const { ring, context } = this.#deps;
     const groups = groupsOf(ring);
     const isSame = groups === this.#groups;
     this.#groups = groups;
@@ -82,11 +82,11 @@ export class MerkleIndex {
       this.#hasForeign = true;
       return this.#maybeDrop();
     }
-    const forest = new MerkleForest(tools.self.node);
+    const forest = new MerkleForest(context.self.node);
     this.forest = forest;
     forest.setArcs(ring.arcs);
     // Wait until earlier changes are in the store. Later changes update the new trees directly.
-    tools.replica.whenWritten(() => this.#scan(forest, ''));
+    context.replica.whenWritten(() => this.#scan(forest, ''));
   }
 
   stop(): void {
@@ -144,7 +144,7 @@ export class MerkleIndex {
 
   #ballotsOf(keys: readonly string[], add: (key: string, accepted: Ballot) => void, done: () => void): void {
     const read = (key: string, isRead: () => void): void => {
-      this.#deps.tools.replica.accepted(key, (accepted) => {
+      this.#deps.context.replica.accepted(key, (accepted) => {
         if (!isNone(accepted)) add(key, accepted);
         isRead();
       });
@@ -153,7 +153,7 @@ export class MerkleIndex {
   }
 
   #scan(forest: MerkleForest, after: string): void {
-    const { store, ring, tools } = this.#deps;
+    const { store, ring, context } = this.#deps;
     if (after === '') this.#index.size = 0;
     store.scan(after, SCAN_PAGE, (error, { entries, more }) => {
       if (this.#stopped || forest !== this.forest) return;
@@ -169,13 +169,13 @@ export class MerkleIndex {
         forest.scanEnded();
         return this.#maybeDrop();
       }
-      tools.clock.defer(() => this.#deps.throttle.run(() => this.#scan(forest, entries.at(-1)!.key)));
+      context.clock.defer(() => this.#deps.throttle.run(() => this.#scan(forest, entries.at(-1)!.key)));
     });
   }
 
   #isForeign(key: string): boolean {
-    const { ring, tools } = this.#deps;
-    return !ring.isMoving && !ring.homeReplicas(key).includes(tools.self.node);
+    const { ring, context } = this.#deps;
+    return !ring.isMoving && !ring.homeReplicas(key).includes(context.self.node);
   }
 
   #maybeDrop(): void {
@@ -185,18 +185,18 @@ export class MerkleIndex {
 
   /** Deletes the keys that a completed rebalance has moved to other nodes (docs/protocol.md rule 18e). */
   #dropForeign(after: string): void {
-    const { store, tools } = this.#deps;
+    const { store, context } = this.#deps;
     if (!this.#hasForeign || this.#stopped) return;
-    const beganMs = tools.clock.monotonicMs();
+    const beganMs = context.clock.monotonicMs();
     store.scan(after, SCAN_PAGE, (error, { entries, more }) => {
       if (this.#stopped || error !== null) return;
       const foreign = entries.filter(({ key }) => this.#isForeign(key));
       const drop = ({ key }: { readonly key: string }, done: () => void): void =>
-        tools.replica.learn(key, (_, floor) => emptyRecord(floor), done);
+        context.replica.learn(key, (_, floor) => emptyRecord(floor), done);
       forEachLimited(foreign, Infinity, drop, () => {
         if (!more) return void (this.#hasForeign = false);
-        const restMs = CLEANUP_PAUSE_FACTOR * (tools.clock.monotonicMs() - beganMs);
-        this.#dropping = tools.clock.setTimer(restMs, () => this.#dropForeign(entries.at(-1)!.key));
+        const restMs = CLEANUP_PAUSE_FACTOR * (context.clock.monotonicMs() - beganMs);
+        this.#dropping = context.clock.setTimer(restMs, () => this.#dropForeign(entries.at(-1)!.key));
       });
     });
   }

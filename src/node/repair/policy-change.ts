@@ -8,7 +8,7 @@ import { requestFromPeer } from './peer-request.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
 interface PolicyChangeDeps {
-  readonly tools: CoordinatorContext;
+  readonly context: CoordinatorContext;
   readonly ring: Ring;
 }
 
@@ -46,7 +46,7 @@ export class PolicyChange {
 
   /** Announces the change once it is durable locally, so that a crash cannot lose a change that peers have seen. */
   start(): void {
-    this.#deps.tools.replica.whenWritten(() => {
+    this.#deps.context.replica.whenWritten(() => {
       this.#step();
     });
   }
@@ -68,7 +68,7 @@ export class PolicyChange {
       return;
     }
     this.#notify(this.#progress());
-    this.#timer = this.#deps.tools.clock.setTimer(POLICY_POLL_MS, this.#step);
+    this.#timer = this.#deps.context.clock.setTimer(POLICY_POLL_MS, this.#step);
   };
 
   /**
@@ -76,10 +76,10 @@ export class PolicyChange {
    * effect. Once a policy is in effect, unreachable peers are skipped, because they receive it when they reconnect.
    */
   #awaited(): string[] {
-    const { tools, ring } = this.#deps;
-    const peers = ring.othersThan(tools.self.node);
+    const { context, ring } = this.#deps;
+    const peers = ring.othersThan(context.self.node);
     const unheard = peers.filter((peer) => !this.#announced.has(peer));
-    return this.#manager.stand.settled ? unheard.filter((peer) => tools.links.reachable(peer)) : unheard;
+    return this.#manager.stand.settled ? unheard.filter((peer) => context.links.reachable(peer)) : unheard;
   }
 
   /** Ends this change, and returns true, if a concurrent change with a higher epoch has replaced it. */
@@ -95,7 +95,7 @@ export class PolicyChange {
     const { stand } = this.#manager;
     for (const peer of awaited.filter((one) => !this.#asking.has(one))) {
       this.#asking.add(peer);
-      requestFromPeer(this.#deps.tools, peer, { kind: 'policy', stand }, 'policy', (reply) => {
+      requestFromPeer(this.#deps.context, peer, { kind: 'policy', stand }, 'policy', (reply) => {
         this.#asking.delete(peer);
         if (reply === undefined) return;
         const theirs = reply.stand;
@@ -107,11 +107,11 @@ export class PolicyChange {
   }
 
   #settle(): void {
-    const { tools, ring } = this.#deps;
-    const peers = ring.othersThan(tools.self.node);
-    this.#note(tools.self.node, this.#manager.barrier(this.#epoch));
+    const { context, ring } = this.#deps;
+    const peers = ring.othersThan(context.self.node);
+    this.#note(context.self.node, this.#manager.barrier(this.#epoch));
     for (const peer of peers.filter((one) => this.#settled.get(one)?.done !== true)) {
-      requestFromPeer(tools, peer, { kind: 'barrier', epoch: this.#epoch }, 'barrier', (reply) => {
+      requestFromPeer(context, peer, { kind: 'barrier', epoch: this.#epoch }, 'barrier', (reply) => {
         if (reply !== undefined) this.#note(peer, reply);
       });
     }
@@ -122,7 +122,7 @@ export class PolicyChange {
     if (!this.isRunning || stand.epoch !== this.#epoch || stand.settled || reply.kind !== 'barrier') return;
     this.#settled.set(node, reply);
     const done = [...this.#settled.values()].filter((one) => one.done).length;
-    if (done <= this.#deps.ring.othersThan(this.#deps.tools.self.node).length) return;
+    if (done <= this.#deps.ring.othersThan(this.#deps.context.self.node).length) return;
     this.#manager.settle();
     this.#announced = new Set();
     this.start();
@@ -139,11 +139,11 @@ export class PolicyChange {
   }
 
   #progress(): PolicyStep {
-    const { tools, ring } = this.#deps;
-    const peers = ring.othersThan(tools.self.node);
+    const { context, ring } = this.#deps;
+    const peers = ring.othersThan(context.self.node);
     const { policy, epoch } = this.#manager.stand;
     const awaited = this.#awaited();
-    const unsettled = [tools.self.node, ...peers].filter((node) => this.#settled.get(node)?.done !== true);
+    const unsettled = [context.self.node, ...peers].filter((node) => this.#settled.get(node)?.done !== true);
     const states = [...this.#settled.values()];
     return {
       phase: awaited.length > 0 ? 'announcing' : 'settling',

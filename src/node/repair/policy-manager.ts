@@ -18,7 +18,7 @@ import { POLICY_POLL_MS, PolicyChange } from './policy-change.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
 interface PolicyManagerDeps {
-  readonly tools: CoordinatorContext;
+  readonly context: CoordinatorContext;
   readonly ring: Ring;
   readonly stand: PolicyState;
   readonly hints: HintedHandoff;
@@ -72,8 +72,8 @@ export class PolicyManager {
   }
 
   get #peers(): string[] {
-    const { ring, tools } = this.#deps;
-    return ring.othersThan(tools.self.node);
+    const { ring, context } = this.#deps;
+    return ring.othersThan(context.self.node);
   }
 
   /** This node's progress, 0 to 1, in the replica repair that must finish before a stronger policy takes effect. */
@@ -89,14 +89,14 @@ export class PolicyManager {
     const isSettled = stand.epoch === this.#state.epoch && stand.settled && !this.#state.settled;
     if (isNewer || isSettled) this.#adopt(stand);
     const held = this.#state;
-    this.#deps.tools.replica.whenWritten(() => {
+    this.#deps.context.replica.whenWritten(() => {
       answer(held);
     });
   }
 
   /** Starts a rate-limited policy exchange with a peer whose frame had a different epoch. */
   onEpochMismatch(peer: string): void {
-    const nowMs = this.#deps.tools.clock.monotonicMs();
+    const nowMs = this.#deps.context.clock.monotonicMs();
     if (nowMs - (this.#metAtMs.get(peer) ?? -Infinity) < POLICY_POLL_MS) return;
     this.#metAtMs.set(peer, nowMs);
     this.exchange(peer);
@@ -104,14 +104,14 @@ export class PolicyManager {
 
   /** Exchanges policy states with a peer, so that both nodes have the newer one. */
   exchange(peer: string): void {
-    requestFromPeer(this.#deps.tools, peer, { kind: 'policy', stand: this.#state }, 'policy', (reply) => {
+    requestFromPeer(this.#deps.context, peer, { kind: 'policy', stand: this.#state }, 'policy', (reply) => {
       if (reply !== undefined) this.hear(reply.stand);
     });
   }
 
   /** Starts or resumes a policy change. Calls `report` repeatedly until the phase is `done` or `refused`. */
   change(policy: Policy, report: (step: PolicyStep) => void): void {
-    const { ring, tools } = this.#deps;
+    const { ring, context } = this.#deps;
     const peers = this.#peers;
     const isResumed = policy === this.#state.policy;
     if (isResumed && this.#state.settled) {
@@ -127,12 +127,12 @@ export class PolicyManager {
       return report({ ...this.#ended('refused'), reason });
     }
     const hasBarrier = isResumed || needsBarrier(this.#state, policy);
-    const unreachable = peers.filter((peer) => !tools.links.reachable(peer));
+    const unreachable = peers.filter((peer) => !context.links.reachable(peer));
     if (hasBarrier && unreachable.length > 0) {
       report({ ...this.#ended('refused'), waitingFor: unreachable, reason: needsAll(policy, unreachable) });
       return;
     }
-    const epoch = isResumed ? this.#state.epoch : epochAfter(this.#state.epoch, tools.self.node, peers);
+    const epoch = isResumed ? this.#state.epoch : epochAfter(this.#state.epoch, context.self.node, peers);
     this.#adopt({ epoch, policy, settled: !hasBarrier });
     this.#change = new PolicyChange(this.#deps, this, report);
     this.#change.start();
@@ -185,7 +185,7 @@ export class PolicyManager {
       barrier.keys += keys;
       barrier.current = undefined;
       if (!whole) barrier.waiting.push(peer);
-      this.#deps.tools.clock.setTimer(whole ? 0 : POLICY_POLL_MS, () => {
+      this.#deps.context.clock.setTimer(whole ? 0 : POLICY_POLL_MS, () => {
         this.#compareNext(barrier);
       });
     });
@@ -196,16 +196,16 @@ export class PolicyManager {
    * new ones only once the switch is durable.
    */
   #adopt(stand: PolicyState): void {
-    const { tools, onStand } = this.#deps;
+    const { context, onStand } = this.#deps;
     this.#state = stand;
-    tools.shapes.use(stand.policy, false);
+    context.shapes.use(stand.policy, false);
     onStand(stand);
-    tools.log.info({ ...stand }, 'the policy of this node has changed');
+    context.log.info({ ...stand }, 'the policy of this node has changed');
     if (this.#isStarted) this.#write();
   }
 
   #write(): void {
-    const { replica, shapes } = this.#deps.tools;
+    const { replica, shapes } = this.#deps.context;
     const stand = this.#state;
     replica.note(policyEntry(stand));
     replica.whenWritten(() => {
@@ -218,7 +218,7 @@ export class PolicyManager {
   #askWhileUnsettled(): void {
     this.#timer?.cancel();
     if (this.#state.settled) return;
-    this.#timer = this.#deps.tools.clock.setTimer(BARRIER_POLL_MS, () => {
+    this.#timer = this.#deps.context.clock.setTimer(BARRIER_POLL_MS, () => {
       for (const peer of this.#peers) this.exchange(peer);
       this.#askWhileUnsettled();
     });

@@ -15,7 +15,7 @@ import type { RecordStep } from '../replica/record-watcher.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
 interface TombstoneCollectorDeps {
-  readonly tools: CoordinatorContext;
+  readonly context: CoordinatorContext;
   readonly ring: Ring;
   readonly store: Store;
   /** Minimum age of a tombstone before it may be purged. */
@@ -36,7 +36,7 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
   changed({ key, before, after }: RecordStep): void {
     const was = before.state?.hasValue === false;
     const is = after.state?.hasValue === false;
-    if (was !== is) this.parts.tools.replica.note({ space: 'tombstone', name: key, bytes: is ? NOTHING : null });
+    if (was !== is) this.parts.context.replica.note({ space: 'tombstone', name: key, bytes: is ? NOTHING : null });
   }
 
   /**
@@ -44,8 +44,8 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
    */
   collect(key: string, done: (collected: boolean) => void): void {
     if (this.isStopped) return done(false);
-    const { tools, ring, graceMs } = this.parts;
-    const { replica, clock, self } = tools;
+    const { context, ring, graceMs } = this.parts;
+    const { replica, clock, self } = context;
     const homes = ring.homeReplicas(key);
     const before = clock.physicalMicros() - graceMs * 1_000;
     replica.durable(key, (record) => {
@@ -64,10 +64,10 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
   }
 
   #run(after: string): void {
-    const { store, tools } = this.parts;
+    const { store, context } = this.parts;
     store.notes('tombstone', '', after, COLLECT_BATCH, (error, notes) => {
       if (this.isStopped) return;
-      if (error !== null) tools.log.warn({ error: error.message }, 'tombstones cannot be listed');
+      if (error !== null) context.log.warn({ error: error.message }, 'tombstones cannot be listed');
       const collect = ({ name }: MetadataEntry, done: () => void): void => {
         this.#collectIfFirst(name, done);
       };
@@ -80,10 +80,10 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
   }
 
   #collectIfFirst(key: string, done: () => void): void {
-    const { tools, ring } = this.parts;
+    const { context, ring } = this.parts;
     const homes = ring.homeReplicas(key);
-    const { node } = tools.self;
-    if (homes[0] !== node || !homes.every((home) => home === node || tools.links.reachable(home))) {
+    const { node } = context.self;
+    if (homes[0] !== node || !homes.every((home) => home === node || context.links.reachable(home))) {
       done();
       return;
     }
@@ -96,7 +96,7 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
   #inspectAll(key: string, others: readonly string[], done: (found: readonly Inspection[]) => void): void {
     const found: Inspection[] = [];
     const inspectAt = (peer: string, inspected: () => void): void => {
-      requestFromPeer(this.parts.tools, peer, { kind: 'inspect', key }, 'inspected', (reply) => {
+      requestFromPeer(this.parts.context, peer, { kind: 'inspect', key }, 'inspected', (reply) => {
         if (reply !== undefined) found.push(reply);
         inspected();
       });
@@ -121,10 +121,10 @@ export class TombstoneCollector extends PeriodicTask<TombstoneCollectorDeps> {
       if (left === 0) done(removed === others.length + 1);
     };
     for (const peer of others) {
-      requestFromPeer(this.parts.tools, peer, { kind: 'collect', key, accepted, before }, 'collected', (reply) => {
+      requestFromPeer(this.parts.context, peer, { kind: 'collect', key, accepted, before }, 'collected', (reply) => {
         ended(reply?.removed === true);
       });
     }
-    this.parts.tools.replica.collect(key, accepted, before, ended);
+    this.parts.context.replica.collect(key, accepted, before, ended);
   }
 }

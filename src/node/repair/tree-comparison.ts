@@ -23,7 +23,7 @@ import type { MerkleIndex } from './merkle-index.js';
 export type RepairAction = (mended: (isRepaired: boolean) => void) => void;
 
 interface TreeComparisonOptions {
-  readonly tools: CoordinatorContext;
+  readonly context: CoordinatorContext;
   readonly trees: MerkleIndex;
   readonly peer: string;
   /** Selects the key ranges to compare. The peer must have trees for them too. */
@@ -70,10 +70,10 @@ export class TreeComparison {
   }
 
   #perform(step: MerkleStep): void {
-    const { tools, peer, onEnd } = this.#options;
+    const { context, peer, onEnd } = this.#options;
     switch (step.do) {
       case 'ask':
-        requestFromPeer(tools, peer, step.request, 'digests', (reply) => {
+        requestFromPeer(context, peer, step.request, 'digests', (reply) => {
           if (reply === undefined) onEnd(false);
           else this.#perform(this.#comparison.onDigests(reply.digests));
         });
@@ -85,14 +85,14 @@ export class TreeComparison {
         onEnd(this.#failedRepairs === 0);
         return;
       case 'fail':
-        tools.log.warn({ peer, reason: step.reason }, 'a comparison of Merkle trees failed');
+        context.log.warn({ peer, reason: step.reason }, 'a comparison of Merkle trees failed');
         onEnd(false);
     }
   }
 
   #list(group: string, leaves: readonly number[]): void {
-    const { tools, trees, peer, youngFrom, repairsOf, onEnd } = this.#options;
-    requestFromPeer(tools, peer, { kind: 'leaves', group, leaves }, 'keys', (reply) => {
+    const { context, trees, peer, youngFrom, repairsOf, onEnd } = this.#options;
+    requestFromPeer(context, peer, { kind: 'leaves', group, leaves }, 'keys', (reply) => {
       if (reply === undefined) return onEnd(false);
       trees.keysOf(group, leaves, (ours) => {
         this.#repair(repairsOf(compareLeaf(ours, reply.keys, youngFrom)), () => {

@@ -54,11 +54,11 @@ export function writeResult(
 
 /** Describes the missing replicas for an error. `acknowledged` is a bitmask in ring order, or 0 if unknown. */
 export function shortfallOf(
-  tools: CoordinatorContext,
+  context: CoordinatorContext,
   { homes, level }: PendingRequest,
   acknowledged: number,
 ): Shortfall {
   const required = requiredReplicas(level, homes.length);
-  const missing = replicasIn(homes, acknowledged === 0 ? unreachableOf(tools, homes) : ~acknowledged);
+  const missing = replicasIn(homes, acknowledged === 0 ? unreachableOf(context, homes) : ~acknowledged);
   return { level, required, received: homes.length - missing.length, missing };
 }

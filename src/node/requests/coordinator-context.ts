@@ -43,7 +43,7 @@ export interface CoordinatorContext {
   /** Starts timing a write for the live statistics. Returns undefined if the write is not sampled. */
   timed: (write: WriteToTime) => SampledWrite | undefined;
   /** Returns the timeout for one attempt, which grows with this node's in-flight load. */
-  readonly patienceMs: () => number;
+  readonly attemptTimeoutMs: () => number;
   readonly counters: { ownerRounds: number; slowRounds: number };
 }
 
@@ -91,8 +91,8 @@ export function unreachableOf({ links, self }: CoordinatorContext, homes: readon
   return mask;
 }
 
-export function reachesMajority(tools: CoordinatorContext, homes: readonly string[]): boolean {
-  return homes.length - countBits(unreachableOf(tools, homes)) >= majority(homes.length);
+export function reachesMajority(context: CoordinatorContext, homes: readonly string[]): boolean {
+  return homes.length - countBits(unreachableOf(context, homes)) >= majority(homes.length);
 }
 
 /**
@@ -100,14 +100,14 @@ export function reachesMajority(tools: CoordinatorContext, homes: readonly strin
  * `unreachable` immediately. `replicas` selects some of the key's replicas, `homes`.
  */
 export function sendToReplicas(
-  tools: CoordinatorContext,
+  context: CoordinatorContext,
   homes: readonly string[],
   message: PeerMessage,
   sink: ReplySink,
   token: number,
   replicas = homes,
 ): void {
-  const { self, replica, links, ring } = tools;
+  const { self, replica, links, ring } = context;
   // A rebalance has moved the key. Fail this attempt, so that the request is retried on the new replicas.
   if (!ring.isAt(message.key, homes)) return replicas.forEach((id) => sink.onReply(token, id, UNREACHABLE));
   if (replicas.includes(self.node)) replica.handle(message, sink, token);

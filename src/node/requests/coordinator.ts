@@ -16,18 +16,18 @@ import { serverMicros, unreachableOf, type CoordinatorContext } from './coordina
 import { valueReply } from '../../core/value-reply.js';
 
 export class Coordinator {
-  readonly #tools: CoordinatorContext;
+  readonly #context: CoordinatorContext;
   readonly #policies: { readonly stand: PolicyState };
   readonly #hinting: Hinting;
   readonly #lwwWrites: CoordinatorContext['ownerWrites'];
   readonly #reads: Readonly<Record<Level, { take(pending: PendingRequest<GetRequest>): boolean }>>;
 
   /** `policies.stand` is the node's current policy. */
-  constructor(tools: CoordinatorContext, policies: { readonly stand: PolicyState }, hinting: Hinting) {
-    this.#tools = tools;
+  constructor(context: CoordinatorContext, policies: { readonly stand: PolicyState }, hinting: Hinting) {
+    this.#context = context;
     this.#policies = policies;
     this.#hinting = hinting;
-    this.#lwwWrites = new RequestBatcher((_, bulk) => new LwwBatch(tools, bulk, hinting));
+    this.#lwwWrites = new RequestBatcher((_, bulk) => new LwwBatch(context, bulk, hinting));
     this.#reads = perLevel((level) => new RequestBatcher((replicas) => this.#readRound(level, replicas)));
   }
 
@@ -62,12 +62,12 @@ export class Coordinator {
       this.#refuse(pending, Math.max(required, majority(homes.length)), reachable);
     } else if (degraded && !servesWithoutMajority(this.#policy)) this.#refuse(pending, required, reachable);
     else if (form !== 'latency' && hasMajority) {
-      if (!degraded && this.#tryBatch(pending, this.#tools.ownerWrites)) return;
-      new MutationCall(this.#tools, { pending, degraded, mayHaveApplied: false }).start();
+      if (!degraded && this.#tryBatch(pending, this.#context.ownerWrites)) return;
+      new MutationCall(this.#context, { pending, degraded, mayHaveApplied: false }).start();
     } else {
       if (!degraded && hasMajority && this.#tryBatch(pending, this.#lwwWrites)) return;
       const plan = { required: degraded ? reachable : required, degraded };
-      new LwwCall(this.#tools, pending, plan, this.#hinting).start();
+      new LwwCall(this.#context, pending, plan, this.#hinting).start();
     }
   }
 
@@ -78,7 +78,7 @@ export class Coordinator {
 
   /** Tries to add the write to the current batch. Returns false if the write must be executed individually. */
   #tryBatch(pending: PendingRequest<MutateRequest>, rounds: CoordinatorContext['ownerWrites']): boolean {
-    return !this.#tools.queue.isBusy(pending.key) && rounds.take(pending);
+    return !this.#context.queue.isBusy(pending.key) && rounds.take(pending);
   }
 
   #readRound(level: Level, replicas: number): ReadBatch {
@@ -87,24 +87,24 @@ export class Coordinator {
       consistent: isConsensus(this.#policy, level),
       degraded: false,
     };
-    return new ReadBatch(this.#tools, plan);
+    return new ReadBatch(this.#context, plan);
   }
 
   #read(pending: PendingRequest<GetRequest>, required: number, consistent: boolean, degraded: boolean): void {
     const isUsual = !degraded && consistent === isConsensus(this.#policy, pending.level);
     if (isUsual && this.#reads[pending.level].take(pending)) return;
-    new ReadCall(this.#tools, pending, { required, consistent, degraded }).start();
+    new ReadCall(this.#context, pending, { required, consistent, degraded }).start();
   }
 
   /** Serves a read from the local durable record, with the `eventual` guarantee. */
   #readLocally(pending: PendingRequest<GetRequest>): void {
-    this.#tools.replica.durable(pending.key, (record) => {
+    this.#context.replica.durable(pending.key, (record) => {
       this.#replyLocally(pending, record);
     });
   }
 
   #replyLocally(pending: PendingRequest<GetRequest>, { state, accepted }: Held): void {
-    const { clock, links, self, shapes } = this.#tools;
+    const { clock, links, self, shapes } = this.#context;
     const { homes, level, startedMs, request } = pending;
     const expired = state !== null && state.expiresAt > 0 && state.isExpired(links.now());
     const receipt = pending.receipt(shapes, {
@@ -129,7 +129,7 @@ export class Coordinator {
 
   /** Returns the number of reachable replicas, and records the unreachable ones for the receipt. */
   #countReachable(pending: PendingRequest): number {
-    pending.unreachable = unreachableOf(this.#tools, pending.homes);
+    pending.unreachable = unreachableOf(this.#context, pending.homes);
     return pending.homes.length - countBits(pending.unreachable);
   }
 }

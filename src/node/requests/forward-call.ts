@@ -7,16 +7,16 @@ import * as refusals from '../../core/refusals.js';
 import type { Ticking, CoordinatorContext } from './coordinator-context.js';
 
 export class ForwardCall implements ReplySink, Ticking {
-  readonly #tools: CoordinatorContext;
+  readonly #context: CoordinatorContext;
   readonly #pending: PendingRequest;
 
-  constructor(tools: CoordinatorContext, pending: PendingRequest) {
-    this.#tools = tools;
+  constructor(context: CoordinatorContext, pending: PendingRequest) {
+    this.#context = context;
     this.#pending = pending;
   }
 
   start(): void {
-    const { links, calls } = this.#tools;
+    const { links, calls } = this.#context;
     const { homes, level, request } = this.#pending;
     const target = homes.find((id) => links.reachable(id));
     if (target !== undefined) {
@@ -41,7 +41,7 @@ export class ForwardCall implements ReplySink, Ticking {
 
   #end(reply: Reply): void {
     this.#pending.answer(reply);
-    this.#tools.calls.ends(this);
+    this.#context.calls.ends(this);
   }
 }
 

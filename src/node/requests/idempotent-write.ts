@@ -21,7 +21,7 @@ import * as refusals from '../../core/refusals.js';
 import { serverMicros, type CoordinatorContext } from './coordinator-context.js';
 
 export class IdempotentWrite {
-  readonly #tools: CoordinatorContext;
+  readonly #context: CoordinatorContext;
   /** Executes an internal request, forwarding it if necessary. */
   readonly #run: Kv['execute'];
   readonly #pending: PendingRequest<MutateRequest>;
@@ -31,8 +31,13 @@ export class IdempotentWrite {
   #creator = false;
   #claimVersion: Version | undefined;
 
-  constructor(tools: CoordinatorContext, execute: Kv['execute'], pending: PendingRequest<MutateRequest>, name: string) {
-    this.#tools = tools;
+  constructor(
+    context: CoordinatorContext,
+    execute: Kv['execute'],
+    pending: PendingRequest<MutateRequest>,
+    name: string,
+  ) {
+    this.#context = context;
     this.#run = execute;
     this.#pending = pending;
     this.#name = name;
@@ -138,7 +143,7 @@ export class IdempotentWrite {
       );
       return;
     }
-    const { mint, clock } = this.#tools;
+    const { mint, clock } = this.#context;
     const operation: Ballot = mint.mint(this.#pending.key, clock.physicalMicros(), floor);
     const again = { ...claim, operation };
     // Store the new operation ID with a compare-and-set, which fails if a concurrent attempt has started using the old
@@ -162,7 +167,7 @@ export class IdempotentWrite {
   }
 
   #write(claim: IdempotencyRecord, expect: Expectation, done: (reply: Reply) => void): void {
-    const { mint, clock } = this.#tools;
+    const { mint, clock } = this.#context;
     const id = mint.mint(this.#claimKey, clock.physicalMicros());
     const operation = makeOperation(id, 'consensus', idempotencyRecordPut(claim, expect));
     const timeoutMs = this.#timeLeft();
@@ -174,7 +179,7 @@ export class IdempotentWrite {
 
   #recorded({ applied, existed, version, accepted, guarantee }: RecordedOutcome): Reply {
     const { homes, startedMs } = this.#pending;
-    const receipt = this.#pending.receipt(this.#tools.shapes, {
+    const receipt = this.#pending.receipt(this.#context.shapes, {
       guarantee,
       answered: 0,
       durableCopies: majority(homes.length),
@@ -182,7 +187,7 @@ export class IdempotentWrite {
       replayed: true,
       decided: true,
     });
-    const micros = serverMicros(this.#tools.clock, startedMs);
+    const micros = serverMicros(this.#context.clock, startedMs);
     if (!applied)
       return refusals.conditionFailed({ version, existed: existed === true, receipt, accepted, serverMicros: micros });
     return { kind: 'mutated', version, accepted, existed, receipt, serverMicros: micros };
@@ -195,6 +200,6 @@ export class IdempotentWrite {
   }
 
   #timeLeft(): number {
-    return Math.max(0, this.#pending.deadlineMs - this.#tools.clock.monotonicMs());
+    return Math.max(0, this.#pending.deadlineMs - this.#context.clock.monotonicMs());
   }
 }

@@ -13,7 +13,7 @@ import { valueReply } from '../../core/value-reply.js';
 
 /** The node's clock and request statistics. */
 interface FastPathNode extends NodeClock {
-  readonly live: { glanced(key: string, homes: readonly string[], reply: ValueReply): void };
+  readonly live: { readLocally(key: string, homes: readonly string[], reply: ValueReply): void };
 }
 
 export class LocalReadFastPath {
@@ -22,33 +22,33 @@ export class LocalReadFastPath {
   /** `policies.stand` is the node's current policy. */
   constructor(
     private readonly node: FastPathNode,
-    private readonly tools: CoordinatorContext,
+    private readonly context: CoordinatorContext,
     private readonly policies: { readonly stand: PolicyState },
     private readonly admission: Admission,
   ) {}
 
   /** Returns the reply, or undefined if the read needs the normal request path. */
   answer(request: GetRequest, caller: Caller | undefined): ValueReply | undefined {
-    const { node, tools, admission } = this;
+    const { node, context, admission } = this;
     const { policy } = this.policies.stand;
     if ((request.level ?? defaultLevel(policy)) !== 'ONE') return undefined;
     if (refusalOf(request, 'client', node) !== undefined) return undefined;
     if (!admission.hasRoomFor(sizeOf(request), caller?.connection)) return undefined;
-    const homes = tools.ring.homeReplicas(request.key);
-    if (!homes.includes(tools.self.node) || unreachableOf(tools, homes) !== 0) return undefined;
-    const record = tools.replica.cachedDurable(request);
+    const homes = context.ring.homeReplicas(request.key);
+    if (!homes.includes(context.self.node) || unreachableOf(context, homes) !== 0) return undefined;
+    const record = context.replica.cachedDurable(request);
     if (record === undefined) return undefined;
     const { accepted, state } = record;
     const expired = state !== null && state.expiresAt > 0 && state.isExpired(node.now());
     const known = this.#receipts.get(homes);
     const receipt = known?.policy === policy ? known : this.#receiptOf(homes);
     const reply = valueReply(request, { accepted, state, expired }, receipt, 0);
-    node.live.glanced(request.key, homes, reply);
+    node.live.readLocally(request.key, homes, reply);
     return reply;
   }
 
   #receiptOf(homes: readonly string[]): ReceiptShape {
-    const { shapes, self } = this.tools;
+    const { shapes, self } = this.context;
     const receipt = shapes.of(homes, {
       operation: 'get',
       level: 'ONE',

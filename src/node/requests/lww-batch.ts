@@ -19,15 +19,15 @@ interface LwwRow extends Row<MutateRequest> {
 
 export class LwwBatch extends RequestBatch<LwwRow> {
   constructor(
-    tools: CoordinatorContext,
+    context: CoordinatorContext,
     bulk: boolean,
     private readonly hinting: Hinting,
   ) {
-    super(tools, bulk);
+    super(context, bulk);
   }
 
   take(pending: PendingRequest<MutateRequest>): boolean {
-    const { replica, timed } = this.tools;
+    const { replica, timed } = this.context;
     const { key, homes, level, startedMs, request } = pending;
     const base = replica.applyLwwWrite(key, request.operation);
     if (base === undefined) return false;
@@ -50,15 +50,15 @@ export class LwwBatch extends RequestBatch<LwwRow> {
   }
 
   protected reply(row: LwwRow): MutateReply {
-    return lwwReply(this.tools, row.pending, this.receipt(row));
+    return lwwReply(this.context, row.pending, this.receipt(row));
   }
 
   protected receiptOf({ pending, required, holding }: LwwRow): ReceiptShape {
     const copies = { accepted: holding, acknowledged: holding, superseded: false, hinted: 0 };
-    return lwwReceipt(this.tools, pending, { required, degraded: false }, copies);
+    return lwwReceipt(this.context, pending, { required, degraded: false }, copies);
   }
 
   protected runIndividually({ pending, required }: LwwRow): void {
-    new LwwCall(this.tools, pending, { required, degraded: false }, this.hinting).start();
+    new LwwCall(this.context, pending, { required, degraded: false }, this.hinting).start();
   }
 }

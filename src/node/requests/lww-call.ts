@@ -38,7 +38,7 @@ interface LwwPlan {
 }
 
 export class LwwCall implements ReplySink, Ticking {
-  readonly #tools: CoordinatorContext;
+  readonly #context: CoordinatorContext;
   readonly #pending: PendingRequest<MutateRequest>;
   readonly #plan: LwwPlan;
   readonly #write: LwwWrite;
@@ -55,8 +55,8 @@ export class LwwCall implements ReplySink, Ticking {
   /** Whether the write is being retried with two-phase consensus. */
   #isOnSlowPath = false;
 
-  constructor(tools: CoordinatorContext, pending: PendingRequest<MutateRequest>, plan: LwwPlan, hinting: Hinting) {
-    this.#tools = tools;
+  constructor(context: CoordinatorContext, pending: PendingRequest<MutateRequest>, plan: LwwPlan, hinting: Hinting) {
+    this.#context = context;
     this.#pending = pending;
     this.#plan = plan;
     this.#hinting = hinting;
@@ -64,15 +64,15 @@ export class LwwCall implements ReplySink, Ticking {
   }
 
   start(): void {
-    this.#tools.calls.begins(this);
+    this.#context.calls.begins(this);
     const { key, homes, request } = this.#pending;
     const { operation } = request;
     const state = lwwState(operation);
-    this.#tools.replica.newest(key, ({ accepted: base }) => {
+    this.#context.replica.newest(key, ({ accepted: base }) => {
       if (this.#pending.isAnswered) return;
       const ballot = operation.id;
       const sink = this.#timed()?.around(this, 0, ballot) ?? this;
-      sendToReplicas(this.#tools, homes, { kind: 'accept', key, ballot, state, base }, sink, 0);
+      sendToReplicas(this.#context, homes, { kind: 'accept', key, ballot, state, base }, sink, 0);
     });
     if (this.#plan.degraded) this.#hint(state);
   }
@@ -95,8 +95,8 @@ export class LwwCall implements ReplySink, Ticking {
   #lostToFutureRecord(reply: PeerAnswer): boolean {
     return (
       reply.kind === 'nack' &&
-      reply.accepted.time > this.#tools.clock.physicalMicros() + CLOCK_BOUND_MS * 1_000 &&
-      reachesMajority(this.#tools, this.#pending.homes)
+      reply.accepted.time > this.#context.clock.physicalMicros() + CLOCK_BOUND_MS * 1_000 &&
+      reachesMajority(this.#context, this.#pending.homes)
     );
   }
 
@@ -110,11 +110,11 @@ export class LwwCall implements ReplySink, Ticking {
       case undefined:
         return;
       case 'finish':
-        this.#finishByMs = this.#tools.clock.monotonicMs() + HINT_WAIT_MS;
+        this.#finishByMs = this.#context.clock.monotonicMs() + HINT_WAIT_MS;
         this.#finishIfHinted();
         return;
       case 'prepare':
-        if (reachesMajority(this.#tools, this.#pending.homes)) {
+        if (reachesMajority(this.#context, this.#pending.homes)) {
           this.#prepareInstead();
         } else
           this.#end(
@@ -129,20 +129,20 @@ export class LwwCall implements ReplySink, Ticking {
   /** Retries the write with two-phase consensus, which needs a majority of replicas. */
   #prepareInstead(): void {
     this.#isOnSlowPath = true;
-    this.#tools.calls.ends(this);
+    this.#context.calls.ends(this);
     const { mayHaveApplied } = this.#write;
-    new MutationCall(this.#tools, { pending: this.#pending, degraded: false, mayHaveApplied }).start();
+    new MutationCall(this.#context, { pending: this.#pending, degraded: false, mayHaveApplied }).start();
   }
 
   #timed(): SampledWrite | undefined {
     const { homes, startedMs } = this.#pending;
-    return this.#tools.timed({ homes, required: this.#plan.required, startedMs });
+    return this.#context.timed({ homes, required: this.#plan.required, startedMs });
   }
 
   #hint(state: State): void {
     const { key, homes, request, unreachable } = this.#pending;
     // A replica that is being removed needs no hint.
-    const targets = replicasIn(homes, unreachable).filter((home) => this.#tools.ring.isMember(home));
+    const targets = replicasIn(homes, unreachable).filter((home) => this.#context.ring.isMember(home));
     const keepers = this.#hinting.fallbacks(key, targets.length);
     if (keepers.length === 0) return;
     this.#hintsAwaited = targets.length;
@@ -160,14 +160,14 @@ export class LwwCall implements ReplySink, Ticking {
   }
 
   #answer(): Reply {
-    const { shapes } = this.#tools;
+    const { shapes } = this.#context;
     if (this.#plan.degraded && !shapes.mayDegrade)
       return this.#shortfallError('the cluster policy changed during the write');
     const { acceptedMask: accepted, acknowledgedMask: acknowledged, superseded } = this.#write;
     // Do not count hints for replicas that have since acknowledged the write themselves.
     const hinted = countBits(this.#hintedMask & ~acknowledged);
     const copies = { accepted, acknowledged, superseded, hinted };
-    return lwwReply(this.#tools, this.#pending, lwwReceipt(this.#tools, this.#pending, this.#plan, copies));
+    return lwwReply(this.#context, this.#pending, lwwReceipt(this.#context, this.#pending, this.#plan, copies));
   }
 
   #shortfallError(why: string): Reply {
@@ -184,7 +184,7 @@ export class LwwCall implements ReplySink, Ticking {
 
   #end(reply: Reply): void {
     this.#pending.answer(reply);
-    this.#tools.calls.ends(this);
+    this.#context.calls.ends(this);
   }
 }
 

@@ -18,19 +18,19 @@ export class MajorityPrepare implements ReplySink {
   #isOver = false;
 
   constructor(
-    private readonly tools: CoordinatorContext,
+    private readonly context: CoordinatorContext,
     private readonly homes: readonly string[],
     private readonly quorum: readonly string[],
     private readonly message: PrepareMessage,
     private readonly sink: ReplySink,
     private readonly token: number,
   ) {
-    this.#epochs = tools.links.epochs;
-    this.#spreadAtMs = tools.clock.monotonicMs() + PREPARE_SPREAD_AFTER_MS;
+    this.#epochs = context.links.epochs;
+    this.#spreadAtMs = context.clock.monotonicMs() + PREPARE_SPREAD_AFTER_MS;
   }
 
   start(): void {
-    sendToReplicas(this.tools, this.homes, this.message, this, this.token, this.quorum);
+    sendToReplicas(this.context, this.homes, this.message, this, this.token, this.quorum);
   }
 
   /** Ends the round: nothing more is sent. */
@@ -50,12 +50,12 @@ export class MajorityPrepare implements ReplySink {
   tick(nowMs: number): void {
     if (nowMs < this.#spreadAtMs || this.#hasSpread || this.#isOver) return;
     for (const [place, id] of this.quorum.entries())
-      if ((this.#heard & (1 << place)) === 0) this.tools.prepareQuorums.wasLate(id);
+      if ((this.#heard & (1 << place)) === 0) this.context.prepareQuorums.wasLate(id);
     this.#spread();
   }
 
   get #isSameEpoch(): boolean {
-    const { policy, config } = this.tools.links.epochs;
+    const { policy, config } = this.context.links.epochs;
     return policy === this.#epochs.policy && config === this.#epochs.config;
   }
 
@@ -63,6 +63,6 @@ export class MajorityPrepare implements ReplySink {
     if (this.#hasSpread || this.#isOver) return;
     this.#hasSpread = true;
     const rest = this.homes.filter((id) => !this.quorum.includes(id));
-    sendToReplicas(this.tools, this.homes, this.message, this, this.token, rest);
+    sendToReplicas(this.context, this.homes, this.message, this, this.token, rest);
   }
 }

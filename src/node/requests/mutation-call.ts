@@ -24,15 +24,15 @@ interface Member {
 }
 
 export class MutationCall implements QueuedCall, Ticking {
-  readonly #tools: CoordinatorContext;
+  readonly #context: CoordinatorContext;
   readonly #key: string;
   readonly #homes: readonly string[];
   #members: readonly Member[];
   /** The running consensus round. Undefined while this call waits behind other operations on the key. */
   #path: SlowPath | undefined;
 
-  constructor(tools: CoordinatorContext, member: Member) {
-    this.#tools = tools;
+  constructor(context: CoordinatorContext, member: Member) {
+    this.#context = context;
     this.#key = member.pending.key;
     this.#homes = member.pending.homes;
     this.#members = [member];
@@ -44,12 +44,12 @@ export class MutationCall implements QueuedCall, Ticking {
 
   /** Queues this call behind other consensus rounds on the same key. */
   start(): void {
-    this.#tools.calls.begins(this);
-    this.#tools.queue.join(this.#key, this);
+    this.#context.calls.begins(this);
+    this.#context.queue.join(this.#key, this);
   }
 
   enter(): void {
-    const { calls, queue, replica } = this.#tools;
+    const { calls, queue, replica } = this.#context;
     replica.newest(this.#key, () => {
       this.#members = this.#members.filter((member) => !member.pending.isAnswered && !this.#tryBatch(member));
       if (!this.hasEnded) return this.#propose();
@@ -64,7 +64,7 @@ export class MutationCall implements QueuedCall, Ticking {
     if (this.#members.length + other.#members.length > COMBINED_OPERATIONS_MAX) return false;
     this.#members = [...this.#members, ...other.#members];
     other.#members = [];
-    this.#tools.calls.ends(other);
+    this.#context.calls.ends(other);
     return true;
   }
 
@@ -86,14 +86,14 @@ export class MutationCall implements QueuedCall, Ticking {
    */
   #tryBatch({ pending, degraded, mayHaveApplied }: Member): boolean {
     const isNew = !degraded && !mayHaveApplied && pending.request.operation.form !== 'latency';
-    return isNew && this.#tools.ownerWrites.take(pending);
+    return isNew && this.#context.ownerWrites.take(pending);
   }
 
   /** Fails timed-out requests and removes them, so that their operations are not proposed. */
   #failExpired(late: readonly Member[]): void {
     for (const { pending, mayHaveApplied } of late) pending.answer(refusals.late(mayHaveApplied));
     this.#members = this.#members.filter(({ pending }) => !pending.isAnswered);
-    if (this.hasEnded) this.#tools.calls.ends(this);
+    if (this.hasEnded) this.#context.calls.ends(this);
   }
 
   #propose(): void {
@@ -107,16 +107,16 @@ export class MutationCall implements QueuedCall, Ticking {
       waitForAll: members.some(({ pending, degraded }) => pending.level === 'ALL' && !degraded),
       deadlineMs: Infinity,
     };
-    this.#path = new SlowPath(this.#tools, plan, (proposer) => this.#onEnd(proposer!));
+    this.#path = new SlowPath(this.#context, plan, (proposer) => this.#onEnd(proposer!));
     this.#path.enter();
   }
 
   #onEnd(proposer: Proposer): void {
-    this.#tools.calls.ends(this);
+    this.#context.calls.ends(this);
     const waiting = this.#members.filter(({ pending }) => !pending.isAnswered);
     if (!proposer.isBlocked || waiting.length === 0) return this.#answerAll(proposer, proposer.acknowledgedMask);
     const deadlineMs = Math.min(...waiting.map(({ pending }) => pending.deadlineMs));
-    catchUp(this.#tools, { key: this.#key, homes: this.#homes, deadlineMs }, (caughtUp) => {
+    catchUp(this.#context, { key: this.#key, homes: this.#homes, deadlineMs }, (caughtUp) => {
       this.#answerAll(proposer, proposer.acknowledgedMask | caughtUp);
     });
   }
@@ -152,14 +152,14 @@ export class MutationCall implements QueuedCall, Ticking {
   }
 
   #failed({ failure, skew }: Proposer, member: Member, may: boolean): Reply {
-    const shortfall = shortfallOf(this.#tools, member.pending, 0);
+    const shortfall = shortfallOf(this.#context, member.pending, 0);
     switch (failure) {
       case 'unavailable':
         return may
           ? refusals.outcomeUnknown('the connection to a majority was lost', shortfall)
           : refusals.unavailable(shortfall);
       case 'skew': {
-        const { node } = this.#tools.self;
+        const { node } = this.#context.self;
         return may ? refusals.outcomeUnknown(refusals.skewed(node, skew!)) : refusals.clockSkew(node, skew!);
       }
       case 'alarm':
@@ -170,9 +170,9 @@ export class MutationCall implements QueuedCall, Ticking {
   }
 
   #applied(proposer: Proposer, member: Member, outcome: Decided, acknowledged: number): Reply {
-    const mayDegrade = member.degraded && this.#tools.shapes.mayDegrade;
+    const mayDegrade = member.degraded && this.#context.shapes.mayDegrade;
     if (countBits(acknowledged) < requiredReplicas(member.pending.level, this.#homes.length) && !mayDegrade)
-      return refusals.levelNotMet(shortfallOf(this.#tools, member.pending, acknowledged), outcome.version);
+      return refusals.levelNotMet(shortfallOf(this.#context, member.pending, acknowledged), outcome.version);
     const found = this.#found(proposer, member, outcome, acknowledged);
     return { kind: 'mutated', ...found, existed: outcome.superseded === true ? null : found.existed };
   }
@@ -183,7 +183,7 @@ export class MutationCall implements QueuedCall, Ticking {
     outcome: Decided,
     acknowledged: number,
   ): refusals.Found {
-    const receipt = receiptOf(this.#tools, pending, outcome, { accepted, acknowledged, rounds, degraded });
-    return writeResult(this.#tools, pending, outcome, chosen.ballot, receipt);
+    const receipt = receiptOf(this.#context, pending, outcome, { accepted, acknowledged, rounds, degraded });
+    return writeResult(this.#context, pending, outcome, chosen.ballot, receipt);
   }
 }

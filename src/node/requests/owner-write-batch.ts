@@ -32,19 +32,19 @@ const IGNORE_REPLY: ReplySink = { onReply: () => undefined };
 export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink {
   readonly #context: FollowContext;
 
-  constructor(tools: CoordinatorContext, bulk: boolean) {
-    super(tools, bulk);
+  constructor(context: CoordinatorContext, bulk: boolean) {
+    super(context, bulk);
     this.#context = {
-      now: tools.links.now(),
+      now: context.links.now(),
       windowSize: OP_WINDOW_SIZE,
       lifetime: OPERATION_LIFETIME_MS * 1_000,
     };
-    tools.replica.ownerPath.beforeCommit(() => this.close());
+    context.replica.ownerPath.beforeCommit(() => this.close());
   }
 
   /** Adds a write to the batch. Returns false if this node does not own the key or has seen the operation before. */
   take(pending: PendingRequest<MutateRequest>): boolean {
-    const { replica, self, timed } = this.tools;
+    const { replica, self, timed } = this.context;
     const { key, homes, level, startedMs, request } = pending;
     const { operation, above, name } = request;
     const write = replica.ownerPath.own(key, { self, operation, above }, this.#context);
@@ -94,7 +94,7 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
   }
 
   protected send(): void {
-    const { counters, replica } = this.tools;
+    const { counters, replica } = this.context;
     counters.ownerRounds += this.rows.length;
     const changes = this.rows.map(({ write }) => write.change);
     const logged = replica.ownerPath.sent(this.#followsOf(this.rows), changes);
@@ -129,13 +129,13 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
   /** Retries the write with two-phase consensus, under the same operation ID (docs/protocol.md rule 6d). */
   protected runIndividually({ pending, write }: OwnerRow): void {
     const mayHaveApplied = write.outcome.kind === 'applied';
-    new MutationCall(this.tools, { pending, degraded: false, mayHaveApplied }).start();
+    new MutationCall(this.context, { pending, degraded: false, mayHaveApplied }).start();
   }
 
   #catchUp(row: OwnerRow): void {
     this.leave(row);
     const { pending, holding } = row;
-    catchUp(this.tools, pending, (caughtUp) => {
+    catchUp(this.context, pending, (caughtUp) => {
       const isMet = countBits(holding | caughtUp) === pending.homes.length;
       const receipt = this.receiptOf(row, holding, holding | caughtUp);
       pending.answer(isMet ? this.#decided(row, receipt) : this.#shortfallError(row));
@@ -150,7 +150,7 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
   #shortfallError(row: OwnerRow): Reply {
     const { pending, write, required, holding } = row;
     const isApplied = write.outcome.kind === 'applied';
-    const shortfall = shortfallOf(this.tools, pending, holding);
+    const shortfall = shortfallOf(this.context, pending, holding);
     return isApplied && countBits(holding) >= required
       ? refusals.levelNotMet(shortfall, write.outcome.version)
       : refusals.late(isApplied, shortfall);
@@ -161,7 +161,7 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
   }
 
   #decided({ pending, write }: OwnerRow, receipt: ReceiptShape): Reply {
-    const found = writeResult(this.tools, pending, write.outcome, write.record.accepted, receipt);
+    const found = writeResult(this.context, pending, write.outcome, write.record.accepted, receipt);
     return write.outcome.kind === 'applied' ? found : refusals.conditionFailed(found);
   }
 
@@ -170,11 +170,11 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
     accepted = holding,
     acknowledged = accepted,
   ): ReceiptShape {
-    return receiptOf(this.tools, pending, write.outcome, { accepted, acknowledged, rounds: 1, degraded: false });
+    return receiptOf(this.context, pending, write.outcome, { accepted, acknowledged, rounds: 1, degraded: false });
   }
 
   #sendState(to: string, { pending, write }: OwnerRow, index: number): void {
-    const { clock, links } = this.tools;
+    const { clock, links } = this.context;
     const { accepted: ballot, state } = write.record;
     const precedent = precedentOf(write.parent, clock.physicalMicros());
     links.request([to], { kind: 'accept', key: pending.key, ballot, state, precedent }, this, index);
@@ -182,7 +182,7 @@ export class OwnerWriteBatch extends RequestBatch<OwnerRow> implements ReplySink
 
   /** Sends the key's latest state to a lagging replica, so that the replica can apply later writes on top of it. */
   #sendNewest(to: string, key: string, sent: Ballot): void {
-    const { clock, links, replica } = this.tools;
+    const { clock, links, replica } = this.context;
     replica.newest(key, ({ accepted, state }) => {
       if (state !== null && !sameBallot(accepted, sent))
         links.request([to], repairAccept(clock, key, accepted, state), IGNORE_REPLY, 0);

@@ -28,16 +28,16 @@ export class ReadBatch extends RequestBatch<ReadRow> {
   #second: ReadBatch | undefined;
 
   constructor(
-    tools: CoordinatorContext,
+    context: CoordinatorContext,
     private readonly plan: ReadPlan,
     private readonly asksAll = false,
   ) {
-    super(tools, false);
+    super(context, false);
   }
 
   /** Adds a read to the batch if its record is cached, durable, small and has no expiry. */
   take(pending: PendingRequest<GetRequest>): boolean {
-    const record = this.tools.replica.cachedDurable(pending.request);
+    const record = this.context.replica.cachedDurable(pending.request);
     if (record === undefined) return false;
     const { state } = record;
     if (state !== null && (state.expiresAt > 0 || state.valueLength > LARGE_VALUE_BYTES)) return false;
@@ -47,14 +47,14 @@ export class ReadBatch extends RequestBatch<ReadRow> {
     return true;
   }
 
-  protected override get patienceMs(): number {
+  protected override get attemptTimeoutMs(): number {
     return READ_SPREAD_AFTER_MS * (this.asksAll ? SECOND_BATCH_TIMEOUT_FACTOR : 1);
   }
 
   protected override slow(row: ReadRow): void {
     const { pending } = row;
-    if (this.asksAll || !this.tools.ring.isAt(pending.key, pending.homes)) return this.fallBack(row);
-    if (this.#second?.isOpen !== true) this.#second = new ReadBatch(this.tools, this.plan, true);
+    if (this.asksAll || !this.context.ring.isAt(pending.key, pending.homes)) return this.fallBack(row);
+    if (this.#second?.isOpen !== true) this.#second = new ReadBatch(this.context, this.plan, true);
     this.leave(row);
     if (!this.#second.take(pending)) this.runIndividually(row);
   }
@@ -72,7 +72,7 @@ export class ReadBatch extends RequestBatch<ReadRow> {
    * restarted peers last.
    */
   protected send(): void {
-    const { links, random, ring, self } = this.tools;
+    const { links, random, ring, self } = this.context;
     for (const row of this.rows) {
       row.holding = bitOf(row, self.node);
       row.lost = othersOf(row);
@@ -118,18 +118,18 @@ export class ReadBatch extends RequestBatch<ReadRow> {
   protected reply(row: ReadRow): ValueReply {
     const { pending, record } = row;
     const { accepted, state } = record;
-    const took = serverMicros(this.tools.clock, pending.startedMs);
+    const took = serverMicros(this.context.clock, pending.startedMs);
     return valueReply(pending.request, { accepted, state, expired: false }, this.receipt(row), took);
   }
 
   protected receiptOf({ pending, record, holding }: ReadRow): ReceiptShape {
     const read = { state: record.state, expired: false, holding, answered: holding, rounds: 1 };
-    return readReceipt(this.tools.shapes, pending, this.plan, read);
+    return readReceipt(this.context.shapes, pending, this.plan, read);
   }
 
   /** Retries the read on all replicas, because the first ones disagreed or were slow. */
   protected runIndividually({ pending }: ReadRow): void {
-    new ReadCall(this.tools, pending, this.plan).start(Infinity);
+    new ReadCall(this.context, pending, this.plan).start(Infinity);
   }
 }
 

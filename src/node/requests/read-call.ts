@@ -26,7 +26,7 @@ const READING = 1;
 const REPAIRING = 2;
 
 export class ReadCall implements ReplySink, Ticking {
-  readonly #tools: CoordinatorContext;
+  readonly #context: CoordinatorContext;
   readonly #pending: PendingRequest<GetRequest>;
   readonly #plan: ReadPlan;
   readonly #read: QuorumRead;
@@ -36,8 +36,8 @@ export class ReadCall implements ReplySink, Ticking {
   #spreadAtMs = Infinity;
   #prepareAtMs = Infinity;
 
-  constructor(tools: CoordinatorContext, pending: PendingRequest<GetRequest>, plan: ReadPlan) {
-    this.#tools = tools;
+  constructor(context: CoordinatorContext, pending: PendingRequest<GetRequest>, plan: ReadPlan) {
+    this.#context = context;
     this.#pending = pending;
     this.#plan = plan;
     this.#read = new QuorumRead({ replicas: pending.homes, required: plan.required, consistent: plan.consistent });
@@ -45,14 +45,14 @@ export class ReadCall implements ReplySink, Ticking {
 
   /** Starts the read by querying `atOnce` other replicas. The default is the minimum that the level needs. */
   start(atOnce = this.#plan.required - 1): void {
-    this.#tools.calls.begins(this);
-    this.#tools.replica.durable(this.#pending.key, (record) => {
+    this.#context.calls.begins(this);
+    this.#context.replica.durable(this.#pending.key, (record) => {
       if (this.#pending.isAnswered) return;
       const bytes = record.state?.size ?? 0;
       // Small values need no reservation, because the limit on in-flight requests bounds their total size.
       const full = bytes > LARGE_VALUE_BYTES ? this.#pending.holdMore(bytes) : undefined;
       if (full !== undefined) return this.#end(refusals.overloaded(full));
-      this.#read.begin(this.#tools.self.node, record);
+      this.#read.begin(this.#context.self.node, record);
       if (this.#plan.required === 1) this.#finish();
       else this.#ask(atOnce);
     });
@@ -75,7 +75,7 @@ export class ReadCall implements ReplySink, Ticking {
 
   /** Queries up to `count` more replicas, preferring reachable ones. */
   #ask(count: number): void {
-    const { links, clock, ring } = this.#tools;
+    const { links, clock, ring } = this.#context;
     if (!ring.isAt(this.#pending.key, this.#pending.homes)) return this.#end(refusals.unavailable(this.#shortfall()));
     const targets = this.#read.unasked
       .filter((id) => links.canSend(id))
@@ -119,9 +119,9 @@ export class ReadCall implements ReplySink, Ticking {
   }
 
   #repair(ballot: Ballot, state: State): void {
-    this.#prepareAtMs = this.#tools.clock.monotonicMs() + READ_REPAIR_WAIT_MS;
+    this.#prepareAtMs = this.#context.clock.monotonicMs() + READ_REPAIR_WAIT_MS;
     const { key, homes } = this.#pending;
-    sendToReplicas(this.#tools, homes, repairAccept(this.#tools.clock, key, ballot, state), this, REPAIRING);
+    sendToReplicas(this.#context, homes, repairAccept(this.#context.clock, key, ballot, state), this, REPAIRING);
   }
 
   #settle(): void {
@@ -130,7 +130,7 @@ export class ReadCall implements ReplySink, Ticking {
     const { key, homes, deadlineMs } = this.#pending;
     const waitForAll = this.#plan.required > majority(homes.length);
     const operations = (): Operation[] => this.#expiring();
-    this.#round = new SlowPath(this.#tools, { key, homes, operations, waitForAll, deadlineMs }, (proposer) => {
+    this.#round = new SlowPath(this.#context, { key, homes, operations, waitForAll, deadlineMs }, (proposer) => {
       this.#onSettled(proposer);
     });
     this.#round.start();
@@ -140,13 +140,13 @@ export class ReadCall implements ReplySink, Ticking {
   #expiring(): Operation[] {
     const { state } = this.#read.result;
     if (state === null || !this.#isExpired(state)) return [];
-    const { clock, mint } = this.#tools;
+    const { clock, mint } = this.#context;
     const id = mint.mint(this.#pending.key, clock.physicalMicros());
     return [makeOperation(id, 'consensus', { kind: 'delete', expect: state.version })];
   }
 
   #isExpired(state: State | null): boolean {
-    return state !== null && state.expiresAt > 0 && state.isExpired(this.#tools.links.now());
+    return state !== null && state.expiresAt > 0 && state.isExpired(this.#context.links.now());
   }
 
   #onSettled(proposer: Proposer | undefined): void {
@@ -157,7 +157,7 @@ export class ReadCall implements ReplySink, Ticking {
         proposer.failure === 'unavailable'
           ? refusals.unavailable(shortfall)
           : proposer.skew !== undefined
-            ? refusals.clockSkew(this.#tools.self.node, proposer.skew)
+            ? refusals.clockSkew(this.#context.self.node, proposer.skew)
             : refusals.timeout('the replicas did not agree on a value', shortfall),
       );
       return;
@@ -179,7 +179,7 @@ export class ReadCall implements ReplySink, Ticking {
   }
 
   #answer({ accepted, state, holding, answered }: ReadResult, rounds: number): void {
-    const { clock, shapes } = this.#tools;
+    const { clock, shapes } = this.#context;
     const { startedMs, request } = this.#pending;
     if (this.#plan.degraded && !shapes.mayDegrade) {
       this.#end(refusals.unavailable(this.#shortfall()));
@@ -195,12 +195,12 @@ export class ReadCall implements ReplySink, Ticking {
     this.#pending.answer(reply);
     this.#spreadAtMs = Infinity;
     this.#round?.stop();
-    this.#tools.calls.ends(this);
+    this.#context.calls.ends(this);
   }
 
   #shortfall(): refusals.Shortfall {
     const { homes, level } = this.#pending;
-    const missing = replicasIn(homes, unreachableOf(this.#tools, homes));
+    const missing = replicasIn(homes, unreachableOf(this.#context, homes));
     return { level, required: this.#plan.required, received: homes.length - missing.length, missing };
   }
 }

@@ -20,11 +20,11 @@ const WAITING_SHARE = 0.75;
  * client would run out of retries too early.
  */
 export function awaitsVoteTransfer(
-  tools: CoordinatorContext,
+  context: CoordinatorContext,
   { key, homes, level }: PendingRequest,
   { retryable }: ErrorDetails,
 ): boolean {
-  const { ring, links, self } = tools;
+  const { ring, links, self } = context;
   if (!retryable || !ring.isMoving || !ring.isAt(key, homes)) return false;
   const needed = Math.max(majority(homes.length), requiredReplicas(level, homes.length));
   const arc = ring.arcOf(key);
@@ -32,7 +32,9 @@ export function awaitsVoteTransfer(
     (node) => isVoterOrLeaving(arc, node) && (node === self.node || links.reachable(node)),
   );
   const voting = there.filter((node) => homes.includes(node));
-  return voting.length < needed && there.length >= needed && reachesMajority(tools, ring.homeReplicas(MEMBERSHIP_KEY));
+  return (
+    voting.length < needed && there.length >= needed && reachesMajority(context, ring.homeReplicas(MEMBERSHIP_KEY))
+  );
 }
 
 /** Calls `done` when the key's voters change or the request has waited as long as it may. */

@@ -55,11 +55,11 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
 
   /** `bulk` marks a batch of large values, which use a separate stream. */
   constructor(
-    protected readonly tools: CoordinatorContext,
+    protected readonly context: CoordinatorContext,
     readonly bulk: boolean,
   ) {
-    this.#ringVersion = tools.ring.version;
-    tools.clock.defer(() => this.close());
+    this.#ringVersion = context.ring.version;
+    context.clock.defer(() => this.close());
   }
 
   /** Adds a request to the batch. Returns false, without applying the request, if it must be executed individually. */
@@ -112,13 +112,13 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
     this.isOpen = false;
     if (this.rows.length === 0) return;
     this.#unanswered = this.rows.length;
-    this.#endsMs = this.tools.clock.monotonicMs() + this.patienceMs;
-    this.tools.calls.begins(this);
+    this.#endsMs = this.context.clock.monotonicMs() + this.attemptTimeoutMs;
+    this.context.calls.begins(this);
     this.send();
   }
 
-  protected get patienceMs(): number {
-    return this.tools.patienceMs();
+  protected get attemptTimeoutMs(): number {
+    return this.context.attemptTimeoutMs();
   }
 
   /** Returns the requests of this batch that were sent to a peer, in the order sent. */
@@ -131,7 +131,7 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
    * unreachable if its link is down or full, and all peers are if the hash ring has changed since the batch was opened.
    */
   protected ask(asked: ReadonlyMap<string, readonly R[]>, frameOf: (rows: readonly R[]) => FrameFactory): void {
-    const { links, ring } = this.tools;
+    const { links, ring } = this.context;
     const isCurrent = this.#ringVersion === ring.version;
     const forAll: string[] = [];
     for (const [peer, rows] of asked) {
@@ -146,7 +146,7 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
 
   /** Sends writes to all other replicas, and counts the local replica once its WAL is synced. */
   protected askAll(frameOf: (rows: readonly R[]) => FrameFactory): void {
-    const { replica, self } = this.tools;
+    const { replica, self } = this.context;
     const asked = new Map<string, R[]>();
     for (const row of this.rows)
       for (const home of row.pending.homes) {
@@ -227,7 +227,7 @@ export abstract class RequestBatch<R extends Row> implements FrameSink, Ticking 
   }
 
   #endIfDone(): void {
-    if (this.#unanswered === 0) this.tools.calls.ends(this);
+    if (this.#unanswered === 0) this.context.calls.ends(this);
   }
 }
 

@@ -43,7 +43,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
   /** The Paxos proposer for this round. Created by `enter`, when the round starts. */
   proposer!: Proposer;
   hasEnded = false;
-  readonly #tools: CoordinatorContext;
+  readonly #context: CoordinatorContext;
   readonly #plan: SlowPathPlan;
   readonly #onEnd: (proposer: Proposer | undefined) => void;
   #hasTurn = false;
@@ -60,20 +60,20 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
   #timed: SampledWrite | null | undefined;
 
   /** `onEnd` receives the finished proposer, or undefined if the round timed out in the key's queue. */
-  constructor(tools: CoordinatorContext, plan: SlowPathPlan, onEnd: (proposer: Proposer | undefined) => void) {
-    this.#tools = tools;
+  constructor(context: CoordinatorContext, plan: SlowPathPlan, onEnd: (proposer: Proposer | undefined) => void) {
+    this.#context = context;
     this.#plan = plan;
     this.#onEnd = onEnd;
     this.#quorum = plan.homes;
   }
 
   start(): void {
-    this.#tools.calls.begins(this);
-    this.#tools.queue.join(this.#plan.key, this);
+    this.#context.calls.begins(this);
+    this.#context.queue.join(this.#plan.key, this);
   }
 
   enter(): void {
-    const { calls, links, replica, self } = this.#tools;
+    const { calls, links, replica, self } = this.#context;
     const { key, homes: replicas, operations, mayHaveApplied, waitForAll, seed, mustHear, promises } = this.#plan;
     this.#hasTurn = true;
     this.#operations = operations?.() ?? [];
@@ -95,7 +95,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
     replica.newest(key, (record) => {
       if (proposer.isFinished) return;
       proposer.observe(record, links.now());
-      if (record.state === null && this.#needsMajorityOnly) this.#quorum = this.#tools.prepareQuorums.of(replicas);
+      if (record.state === null && this.#needsMajorityOnly) this.#quorum = this.#context.prepareQuorums.of(replicas);
       this.#prepare();
     });
   }
@@ -106,7 +106,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
 
   onReply(token: number, from: string, reply: PeerAnswer): void {
     if (reply.kind === 'forwarded' || reply.kind === 'repaired') return;
-    this.#perform(this.proposer.onReply(token, from, reply, this.#tools.links.now()));
+    this.#perform(this.proposer.onReply(token, from, reply, this.#context.links.now()));
   }
 
   tick(nowMs: number): void {
@@ -130,16 +130,16 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
   get #needsMajorityOnly(): boolean {
     const { key, homes, waitForAll } = this.#plan;
     if (this.#operations.length === 0 || waitForAll) return false;
-    return homes[0] === this.#tools.self.node || isIdempotencyRecordKey(key);
+    return homes[0] === this.#context.self.node || isIdempotencyRecordKey(key);
   }
 
   #end(proposer: Proposer | undefined): void {
     if (this.hasEnded) return;
     this.hasEnded = true;
     this.#pause?.cancel();
-    this.#tools.calls.ends(this);
+    this.#context.calls.ends(this);
     this.#onEnd(proposer);
-    if (this.#hasTurn) this.#tools.queue.leave(this.#plan.key);
+    if (this.#hasTurn) this.#context.queue.leave(this.#plan.key);
   }
 
   #perform(step: Step | undefined): void {
@@ -155,7 +155,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
         return this.#ask(message, this.#timing(step));
       }
       case 'prepare':
-        this.#tools.counters.slowRounds += 1;
+        this.#context.counters.slowRounds += 1;
         this.#askPromises({ kind: 'prepare', key, ballot: step.ballot, precedent: this.#precedent(step.above) });
         return;
       case 'retry':
@@ -170,35 +170,35 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
   }
 
   #precedent(above: Ballot): Precedent | undefined {
-    return precedentOf(above, this.#tools.clock.physicalMicros());
+    return precedentOf(above, this.#context.clock.physicalMicros());
   }
 
   #timing({ ballot }: { readonly ballot: Ballot }): ReplySink {
     const { homes, startedMs, waitForAll } = this.#plan;
     if (startedMs === undefined) return this;
     const required = waitForAll ? homes.length : majority(homes.length);
-    this.#timed ??= this.#tools.timed({ homes, required, startedMs }) ?? null;
+    this.#timed ??= this.#context.timed({ homes, required, startedMs }) ?? null;
     return this.#timed?.around(this, this.proposer.attempt, ballot) ?? this;
   }
 
   #ask(message: PeerMessage, sink: ReplySink = this): void {
-    this.#attemptEndsMs = this.#tools.clock.monotonicMs() + this.#tools.patienceMs();
-    sendToReplicas(this.#tools, this.#plan.homes, message, sink, this.proposer.attempt);
+    this.#attemptEndsMs = this.#context.clock.monotonicMs() + this.#context.attemptTimeoutMs();
+    sendToReplicas(this.#context, this.#plan.homes, message, sink, this.proposer.attempt);
   }
 
   #askPromises(message: PrepareMessage): void {
-    const tools = this.#tools;
+    const context = this.#context;
     const { homes } = this.#plan;
     const quorum = this.#quorum;
     if (quorum === homes) return this.#ask(message);
     this.#quorum = homes;
-    this.#attemptEndsMs = tools.clock.monotonicMs() + tools.patienceMs();
-    this.#majorityPrepare = new MajorityPrepare(tools, homes, quorum, message, this, this.proposer.attempt);
+    this.#attemptEndsMs = context.clock.monotonicMs() + context.attemptTimeoutMs();
+    this.#majorityPrepare = new MajorityPrepare(context, homes, quorum, message, this, this.proposer.attempt);
     this.#majorityPrepare.start();
   }
 
   #prepare(): void {
-    const { clock, mint } = this.#tools;
+    const { clock, mint } = this.#context;
     const opTime = this.#operations.reduce((time, op) => Math.max(time, op.id.time), 0);
     const { skew, above } = this.proposer;
     if (skew !== undefined && this.#wasSkewed) {
@@ -214,7 +214,7 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
   #afterPause(run: () => void): void {
     const bound = exponentialBackoffMs(this.#failures, SLOW_PATH_BACKOFF_MIN_MS, SLOW_PATH_BACKOFF_MAX_MS);
     this.#failures += 1;
-    this.#pause = this.#tools.clock.setTimer(bound * this.#tools.random.unit(), run);
+    this.#pause = this.#context.clock.setTimer(bound * this.#context.random.unit(), run);
   }
 }
 
@@ -224,11 +224,11 @@ export class SlowPath implements QueuedCall, ReplySink, Ticking {
  * bitmask of up-to-date replicas.
  */
 export function catchUp(
-  tools: CoordinatorContext,
+  context: CoordinatorContext,
   { key, homes, deadlineMs }: Pick<SlowPathPlan, 'key' | 'homes' | 'deadlineMs'>,
   done: (holding: number) => void,
 ): void {
-  new SlowPath(tools, { key, homes, waitForAll: true, deadlineMs }, (proposer) => {
+  new SlowPath(context, { key, homes, waitForAll: true, deadlineMs }, (proposer) => {
     done(proposer?.failure === undefined ? (proposer?.acknowledgedMask ?? 0) : 0);
   }).start();
 }

@@ -15,20 +15,20 @@ interface Built {
 }
 
 export class AgreedItems {
-  readonly #tools: CoordinatorContext;
+  readonly #context: CoordinatorContext;
   readonly #level: Level;
   readonly #isConsistent: boolean;
   readonly #serverMicros: number;
   readonly #built = new Map<readonly string[], Built>();
 
   constructor(
-    { tools, policy }: { readonly tools: CoordinatorContext; readonly policy: () => Policy },
+    { context, policy }: { readonly context: CoordinatorContext; readonly policy: () => Policy },
     { level, startedMs }: { readonly level: Level; readonly startedMs: number },
   ) {
-    this.#tools = tools;
+    this.#context = context;
     this.#level = level;
     this.#isConsistent = isConsensus(policy(), level);
-    this.#serverMicros = serverMicros(tools.clock, startedMs);
+    this.#serverMicros = serverMicros(context.clock, startedMs);
   }
 
   /** The row must be live and have its content. */
@@ -54,18 +54,18 @@ export class AgreedItems {
     if (built?.holding === holding && built.weak === weak) return built.receipt;
     const [level, consistent] = [this.#level, this.#isConsistent];
     const required = requiredReplicas(level, homes.length);
-    const receipt = this.#tools.shapes.of(homes, {
+    const receipt = this.#context.shapes.of(homes, {
       operation: 'get',
       level,
       required,
-      unreachable: unreachableOf(this.#tools, homes),
+      unreachable: unreachableOf(this.#context, homes),
       guarantee:
         level === 'ONE'
           ? 'eventual'
           : guaranteeOf(homes.length, { required, consistent, degraded: false }, { state: { weak }, holding }),
       answered: consistent ? holding : answered,
       durableCopies: countBits(holding),
-      rounds: answered === 2 ** homes.indexOf(this.#tools.self.node) ? 0 : 1,
+      rounds: answered === 2 ** homes.indexOf(this.#context.self.node) ? 0 : 1,
       afterLatencyWrite: consistent && weak,
     });
     this.#built.set(homes, { holding, weak, receipt });

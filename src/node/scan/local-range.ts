@@ -14,25 +14,25 @@ import { NO_ENTRIES, type RangePage } from '../../ports/store.js';
 import type { CoordinatorContext } from '../requests/coordinator-context.js';
 
 export interface LocalRangeDeps {
-  readonly tools: CoordinatorContext;
+  readonly context: CoordinatorContext;
 }
 
 export function readLocalRange(
-  { tools }: LocalRangeDeps,
+  { context }: LocalRangeDeps,
   message: RangeMessage,
   done: (reply: RangeReply | Error) => void,
 ): void {
-  const mark = { incarnation: tools.self.incarnation, position: tools.replica.created.durable };
-  const { isChecked, created } = checkCreations(tools, message.check);
+  const mark = { incarnation: context.self.incarnation, position: context.replica.created.durable };
+  const { isChecked, created } = checkCreations(context, message.check);
   const answer = (error: Error | null, page: RangePage): void => {
     if (error !== null) return done(error);
-    const { rows, through } = rowsOf(tools, page, message.valuesFrom);
+    const { rows, through } = rowsOf(context, page, message.valuesFrom);
     const digest = message.digestOnly ? digestOf(rows) : null;
     done({ kind: 'rows', rows: digest === null ? rows : [], digest, through, mark, isChecked, created });
   };
   const range = publicRange(message.range);
-  if (range === undefined) tools.clock.defer(() => answer(null, NO_ENTRIES));
-  else tools.replica.ranges.read(range, message.limit, message.valuesFrom.length > 0, answer);
+  if (range === undefined) context.clock.defer(() => answer(null, NO_ENTRIES));
+  else context.replica.ranges.read(range, message.limit, message.valuesFrom.length > 0, answer);
 }
 
 function checkCreations(

@@ -131,7 +131,7 @@ export class PageCall {
       if (!this.#isOmitted(merged) && this.#needsRead(merged, read)) wanted.push(merged);
     }
     const replies = new Map<MergedRow, Reply>();
-    const timeoutMs = this.#deadlineMs - this.deps.tools.clock.monotonicMs();
+    const timeoutMs = this.#deadlineMs - this.deps.context.clock.monotonicMs();
     for (const merged of wanted) {
       this.deps.execute({ kind: 'get', key: merged.row.key, level, allowStale: false, timeoutMs }, (reply) => {
         if (replies.set(merged, reply).size === wanted.length) this.#take(read, agreed, from, replies);
@@ -155,7 +155,7 @@ export class PageCall {
   }
 
   get #isLate(): boolean {
-    return this.deps.tools.clock.monotonicMs() >= this.#hurryMs;
+    return this.deps.context.clock.monotonicMs() >= this.#hurryMs;
   }
 
   /** Returns what was read before the failure, if anything. The caller meets the failure again on the next page. */

@@ -63,13 +63,14 @@ export class RangeReader {
 
   /** Reads about `keys` keys from the start of the range. Each call must continue where the previous one ended. */
   read(range: KeyRange, keys: number, done: Done): void {
-    const { tools, chooser, spans } = this.deps;
+    const { context, chooser, spans } = this.deps;
     const { level, asksAll, withValues, graceMs, deadlineMs } = this.options;
     const epochs = this.deps.epochs();
     if (epochs === undefined) return done(refusals.notVoting('the node stopped voting during the scan'));
-    if (tools.clock.monotonicMs() >= deadlineMs) return done(refusals.timeout('the replicas did not return the range'));
+    if (context.clock.monotonicMs() >= deadlineMs)
+      return done(refusals.timeout('the replicas did not return the range'));
     const usable = this.#usableNodes();
-    if (!usable.slice(1).every((peer) => tools.links.supports(peer, 'rangeReads')))
+    if (!usable.slice(1).every((peer) => context.links.supports(peer, 'rangeReads')))
       return done(refusals.scanUnsupported());
     const choice = chooser.choose(usable, level, asksAll);
     if (choice.short !== undefined) return done(this.#incomplete(choice.short, usable));
@@ -83,7 +84,7 @@ export class RangeReader {
 
   /** Returns this node and its usable peers. Each node prefers its successors, which spreads the load. */
   #usableNodes(): string[] {
-    const { self, ring, links } = this.deps.tools;
+    const { self, ring, links } = this.deps.context;
     const after = ring.nodes.indexOf(self.node) + 1;
     const peers = [...ring.nodes.slice(after), ...ring.nodes.slice(0, after)].filter(
       (node) => node !== self.node && links.reachable(node) && links.canSend(node),
@@ -93,14 +94,14 @@ export class RangeReader {
 
   /** Returns how many records each replica must examine to cover `keys` keys, with a margin for uneven placement. */
   #limitFor(keys: number): number {
-    const { replicas, nodes } = this.deps.tools.ring;
+    const { replicas, nodes } = this.deps.context.ring;
     return Math.min(keys, Math.ceil((1.25 * keys * replicas) / nodes.length) + 4);
   }
 
   #ended(attempt: Attempt, result: RoundResult | Error): void {
     const { range, keys, epochs, plan, done } = attempt;
     if (result instanceof Error) return done(refusals.unreadable(result.message));
-    const { clock, self } = this.deps.tools;
+    const { clock, self } = this.deps.context;
     const again = (): void => this.read(range, keys, done);
     const now = this.deps.epochs();
     if (now?.policy !== epochs.policy || now.config !== epochs.config) return again();
@@ -131,7 +132,7 @@ export class RangeReader {
   }
 
   #merge({ signature, plan }: Attempt, { replies }: RoundResult, isComplete: boolean): RangeRead {
-    const { ring } = this.deps.tools;
+    const { ring } = this.deps.context;
     const { choice, range, skipped } = plan;
     const used = isComplete ? choice.asked : [...replies.keys()];
     const listings = used.map((node) => ({ node, rows: replies.get(node)!.rows, through: replies.get(node)!.through }));

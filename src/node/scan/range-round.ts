@@ -45,12 +45,12 @@ export class RangeRound implements ReplySink, Ticking {
     private readonly plan: RoundPlan,
     private readonly done: (result: RoundResult | Error) => void,
   ) {
-    this.#spreadAtMs = deps.tools.clock.monotonicMs() + READ_SPREAD_AFTER_MS;
+    this.#spreadAtMs = deps.context.clock.monotonicMs() + READ_SPREAD_AFTER_MS;
     this.#giveUpAtMs = plan.deadlineMs;
   }
 
   start(): void {
-    const { calls, self } = this.deps.tools;
+    const { calls, self } = this.deps.context;
     const { asked, isMirrored } = this.plan.choice;
     calls.begins(this);
     for (const peer of asked.slice(1)) this.#ask(peer, isMirrored);
@@ -89,7 +89,7 @@ export class RangeRound implements ReplySink, Ticking {
   #ask(peer: string, digestOnly: boolean): void {
     if (this.#isOver) return;
     this.#waitingFor.add(peer);
-    this.deps.tools.links.repair(peer, this.#message(peer, digestOnly), this);
+    this.deps.context.links.repair(peer, this.#message(peer, digestOnly), this);
   }
 
   /** Asks the spare nodes too, at most once. */
@@ -103,7 +103,7 @@ export class RangeRound implements ReplySink, Ticking {
   #take(peer: string, reply: RangeReply): void {
     let { rows } = reply;
     if (reply.digest !== null) {
-      const local = this.#replies.get(this.deps.tools.self.node);
+      const local = this.#replies.get(this.deps.context.self.node);
       if (local === undefined) return void this.#early.set(peer, reply);
       this.#localDigest ??= digestOf(local.rows);
       if (!sameDigest(reply.digest, this.#localDigest)) return this.#ask(peer, false);
@@ -114,7 +114,7 @@ export class RangeRound implements ReplySink, Ticking {
   }
 
   #check(): void {
-    const { self, clock } = this.deps.tools;
+    const { self, clock } = this.deps.context;
     if (!this.#replies.has(self.node)) return;
     if (this.#waitingFor.size === 0) return this.#end();
     if (this.plan.choice.shortOf([...this.#replies.keys()]) !== undefined) return;
@@ -125,7 +125,7 @@ export class RangeRound implements ReplySink, Ticking {
   #end(error?: Error): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    this.deps.tools.calls.ends(this);
+    this.deps.context.calls.ends(this);
     this.done(error ?? { replies: new Map(this.#replies), wasDeclined: this.#wasDeclined });
   }
 }

@@ -19,20 +19,20 @@ export class ScanService {
   #running = 0;
 
   constructor(deps: Omit<PageCallDeps, 'chooser' | 'spans'>) {
-    this.#deps = { ...deps, chooser: new ReplicaChooser(deps.tools.ring), spans: new DeletedSpans() };
+    this.#deps = { ...deps, chooser: new ReplicaChooser(deps.context.ring), spans: new DeletedSpans() };
   }
 
   /** Coordinates one page of a scan of the whole cluster. */
   page(request: ScanRequest, done: (reply: Reply) => void): void {
-    const { tools, policy } = this.#deps;
+    const { context, policy } = this.#deps;
     const range = publicRange(request);
     if (range === undefined) return done(NO_PAGE);
     const level = request.level ?? defaultLevel(policy());
-    const plan = { request, range, level, startedMs: tools.clock.monotonicMs() };
+    const plan = { request, range, level, startedMs: context.clock.monotonicMs() };
     const finish = (reply: Reply): void => {
       const next = this.#waiting.shift();
       if (next === undefined) this.#running -= 1;
-      else tools.clock.defer(next);
+      else context.clock.defer(next);
       done(reply);
     };
     if (this.#running === RUNNING_PAGES_MAX) return void this.#waiting.push(() => this.#run(plan, finish));

@@ -49,7 +49,7 @@ function declinedMs(cold: string, { votes = true, isSettling = false } = {}): nu
   let given = 0;
   const answers = new MembershipHandler({
     ring,
-    tools: { clock: timeline.clock(), links },
+    context: { clock: timeline.clock(), links },
     members: { seats: { layout: { move } }, votes: true },
     throttle: { isBusy: true },
     epoch: () => 1,

@@ -22,7 +22,7 @@ function indexOf(keys: readonly string[]) {
     whenWritten: (run: () => void) => store.write({ records: [], notes: unwritten.splice(0) }, run),
   };
   const onFatal = (error: Error): void => void seen.failures.push(error);
-  const index = new LeafIndex({ tools: { clock: timeline.clock(), replica }, store: { notes }, onFatal });
+  const index = new LeafIndex({ context: { clock: timeline.clock(), replica }, store: { notes }, onFatal });
   for (const key of keys) index.changed(key, true);
   /** Returns the keys found, or undefined if the lookup did not complete. */
   const listed = (): string[] | undefined => {

@@ -51,7 +51,7 @@ test('a write with an opId takes two-phase consensus only to create its idempote
 
 test('a promise from a replica that was asked in a later epoch does not count', (t) => {
   const links = { epochs: { policy: 0, config: 0 }, canSend: () => true, request: () => undefined };
-  const tools = {
+  const context = {
     links,
     self: { node: 'a' },
     clock: { monotonicMs: () => 0 },
@@ -61,7 +61,7 @@ test('a promise from a replica that was asked in a later epoch does not count', 
   const kinds: string[] = [];
   const message = { kind: 'prepare', key: 'k', ballot: NO_BALLOT } as const;
   const round = new MajorityPrepare(
-    tools,
+    context,
     ['a', 'b', 'c'],
     ['a', 'b'],
     message,

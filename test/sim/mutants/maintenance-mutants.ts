@@ -59,7 +59,7 @@ export const MAINTENANCE_MUTANTS: readonly Mutant[] = [
   {
     name: 'an epoch told before it is durable',
     file: 'node/repair/policy-manager',
-    find: 'this.#deps.tools.replica.whenWritten(() => { answer(held); });',
+    find: 'this.#deps.context.replica.whenWritten(() => { answer(held); });',
     by: 'answer(held);',
   },
 ];

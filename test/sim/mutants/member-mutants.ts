@@ -23,7 +23,7 @@ const PROMISES_NOT_SETTLED: readonly Patch[] = [
 const COPIED_UNSETTLED: Patch = {
   file: 'node/members/majority-record',
   find: 'const homes = ring.homeReplicas(key);',
-  by: 'return tools.replica.durable(key, ({ accepted, state, maxOpTime }) => done({ accepted, state, maxOpTime })); const homes = [];',
+  by: 'return context.replica.durable(key, ({ accepted, state, maxOpTime }) => done({ accepted, state, maxOpTime })); const homes = [];',
 };
 
 const EPOCH_UNCHECKED: Patch = {
@@ -107,7 +107,7 @@ const REBALANCE_MUTANTS: readonly Mutant[] = [
   {
     name: 'an assignment answered in before it is durable',
     file: 'node/members/local-membership',
-    find: 'tools.replica.whenWritten(use);',
+    find: 'context.replica.whenWritten(use);',
     by: 'use();',
   },
   {

@@ -112,7 +112,7 @@ export const PATH_MUTANTS: readonly Mutant[] = [
     name: 'latency write re-minted',
     file: 'node/requests/lww-call',
     find: 'const { operation } = request;',
-    by: 'const { mint, clock } = this.#tools; const operation = { ...request.operation, id: mint.mint(key, clock.physicalMicros()) };',
+    by: 'const { mint, clock } = this.#context; const operation = { ...request.operation, id: mint.mint(key, clock.physicalMicros()) };',
   },
   {
     name: 'minted above refused ballots at once',
