@@ -54,6 +54,7 @@ const QUICK = [
 
 /** Tests that saturate two cores. They run last and one at a time, so that they do not cause timeouts. */
 const HEAVY = [
+  'test/chaos/cassandra/key-index.test.ts',
   'test/chaos/cassandra/run.test.ts',
   'test/integration/engines/cassandra.test.ts',
   'test/integration/install',

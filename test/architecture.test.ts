@@ -23,6 +23,7 @@ const programs = [
   'src/console/page/main.ts',
   'cluster/index.ts',
   'bench/run.ts',
+  'bench/cassandra-index.ts',
   'chaos/pacelc/run.ts',
   'chaos/soak.ts',
   'chaos/index.ts',

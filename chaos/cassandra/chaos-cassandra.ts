@@ -9,7 +9,7 @@ import { startFailure } from '../../cluster/processes/start-nodes.js';
 import { clientAddress, nodeNamed, type Topology } from '../../src/core/cluster-file/topology.js';
 import type { Policy } from '../../src/core/policy.js';
 import { connect, type Client } from '../../src/index.js';
-import { initKeyspace } from '../../src/adapters/cassandra/maintenance.js';
+import { initKeyspace } from '../../src/adapters/cassandra/keyspace-init.js';
 import { ChaosControls } from '../chaos-controls.js';
 import type { PathProbe, Processes, TargetNode } from '../faults/fault.js';
 import { CLIENTS, type Network, type Upstream } from '../network.js';

@@ -2,9 +2,10 @@
 import { isReserved } from '../../core/idempotency-record.js';
 import { CLOCK_BOUND_MS, CONNECT_TIMEOUT_MS } from '../../core/defaults.js';
 import { invalidArgument, type FulcrumError } from '../../core/errors.js';
+import { defaultLevel } from '../../core/policy.js';
 import { BallotGenerator } from '../../core/register/hlc.js';
 import * as refusals from '../../core/refusals.js';
-import type { Reply, Request } from '../../core/request.js';
+import type { MutateRequest, Reply, Request } from '../../core/request.js';
 import type { ChangeTransport } from '../../ports/changes.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Hello, NodeAddress, Pipe, PipeEvents, PipeTransport } from '../../ports/pipe.js';
@@ -38,7 +39,7 @@ export class Keyspace {
   constructor(
     readonly cql: Cql,
     readonly place: Pick<CassandraConnection, 'keyspace' | 'policy' | 'hosts'>,
-    buckets: number,
+    buckets: number | undefined,
     private readonly parts: KeyspaceDeps,
   ) {
     const { clock, random } = parts;
@@ -64,6 +65,11 @@ export class Keyspace {
     if (request.kind === 'scan') return Promise.resolve(refusals.scanUnsupported());
     if (isReserved(request.key)) return Promise.resolve(refusals.reservedKey());
     if (request.kind === 'get') return this.#rows.get(request);
+    const level = request.level ?? defaultLevel(this.place.policy);
+    return this.#order.confirmed(request, level, () => this.#mutate(request));
+  }
+
+  #mutate(request: MutateRequest): Promise<Reply> {
     if (request.name === null) return this.#rows.mutate(request);
     const parts = {
       ...this.parts,

@@ -52,6 +52,11 @@ export function isUnprepared(error: unknown): error is FulcrumError {
   return error instanceof FulcrumError && (error.cause as DriverError | undefined)?.code === INVALID;
 }
 
+/** Returns whether replicas failed a read, as they do above their tombstone limit. */
+export function isReadFailure(error: unknown): boolean {
+  return error instanceof FulcrumError && (error.cause as DriverError | undefined)?.code === READ_FAILURE;
+}
+
 /** Returns the underlying cause of a driver error. If every host failed, uses the first host's error. */
 function causeOf(error: unknown): { readonly told: DriverError; readonly why: string } {
   const told = error as DriverError;

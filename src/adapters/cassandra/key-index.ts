@@ -1,17 +1,31 @@
 /**
- * The ordered key index for scans, hashed into several partitions. A key is indexed before its value is written: a scan
- * can skip an entry without a value, but would never find a value without an entry.
+ * The client's side of the ordered key index. A key is indexed before its value is written: a scan can skip an entry
+ * without a value, but would never find a value without an entry.
  */
-import { hashText } from '../../core/hash.js';
+import { FulcrumError, invalidArgument, messageOf } from '../../core/errors.js';
 import type { Level } from '../../core/level.js';
-import type { ListReply, ListRequest } from '../../core/request.js';
-import { compareIn, publicRange } from '../../core/scan/key-range.js';
+import * as refusals from '../../core/refusals.js';
+import type { ListReply, ListRequest, MutateRequest, Reply } from '../../core/request.js';
+import { compareIn, publicRange, type KeyRange } from '../../core/scan/key-range.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Cql } from './cql.js';
-import { keysBetween, LIST_KEY } from './schema.js';
+import {
+  bucketOf,
+  firstStretch,
+  NO_INDEX,
+  PARTITION_KEYS_MAX,
+  SCHEMA_1,
+  segmentsFor,
+  type Directory,
+  type Segment,
+  type Stretch,
+} from './index-directory.js';
+import { DirectoryLease } from './index-lease.js';
+import { ADD_ENTRY, readEntries } from './index-tables.js';
+import { LIST_KEY } from './schema.js';
 import type { ServerClock } from './server-clock.js';
 
-/** How long a client assumes that a key it indexed is still in the index. */
+/** How long a client assumes that a key it indexed is still in the index. A schema 1 sweep relies on this limit. */
 export const LISTED_FOR_MS = 600_000;
 /** Capacity of the cache of recently indexed keys. */
 const CACHED_KEYS_MAX = 100_000;
@@ -20,62 +34,170 @@ const CACHED_KEYS_MAX = 100_000;
  * soon as one partition's keys run out.
  */
 const SPARE = 4;
+/** A writing client warns if the last sweep is older than this, and repeats the warning at the same interval. */
+const SWEEP_OVERDUE_MS = 24 * 3_600_000;
 
 const RANKS: Readonly<Record<Level, number>> = { ONE: 1, QUORUM: 2, ALL: 3 };
 
 interface KeyIndexDeps {
   readonly cql: Cql;
   readonly clock: Clock;
-  readonly time: ServerClock;
-  readonly buckets: number;
+  readonly time: Pick<ServerClock, 'now'>;
+  /** The bucket count of a schema 1 keyspace; undefined for schema 2. */
+  readonly buckets: number | undefined;
+  readonly warn?: (message: string) => void;
+}
+
+interface Listed {
+  readonly segments: readonly Segment[];
+  readonly rank: number;
+  readonly atMs: number;
 }
 
 export class KeyIndex {
-  readonly #listed = new Map<string, { readonly rank: number; readonly atMs: number }>();
+  readonly #listed = new Map<string, Listed>();
+  readonly #lease: DirectoryLease;
+  /** Entries that this client has added since the sweep at `sweptAtMs`. */
+  #added = { sweptAtMs: 0, count: 0 };
+  #warnedAtMs = -Infinity;
 
-  constructor(private readonly parts: KeyIndexDeps) {}
+  constructor(private readonly parts: KeyIndexDeps) {
+    this.#lease = new DirectoryLease(parts.cql, parts.clock, parts.buckets);
+  }
 
   /** Adds a key to the index. Await this before writing the key's value at the same level. */
-  async add(key: string, level: Level, timeoutMs: number): Promise<void> {
-    const { cql, clock, time, buckets } = this.parts;
-    const [rank, atMs] = [RANKS[level], clock.monotonicMs()];
-    const known = this.#listed.get(key);
-    if (known !== undefined && known.rank >= rank && atMs - known.atMs < LISTED_FOR_MS) return;
-    await cql.run(LIST_KEY, [bucketOf(key, buckets), key, BigInt(time.now())], level, Math.max(1, timeoutMs));
-    this.#listed.delete(key);
-    if (this.#listed.size >= CACHED_KEYS_MAX) this.#listed.delete(this.#listed.keys().next().value!);
-    this.#listed.set(key, { rank, atMs });
+  add(key: string, level: Level, timeoutMs: number): Promise<void> {
+    return this.#underLease(timeoutMs, (directory, leftMs) => this.#insert(directory, key, level, leftMs()));
   }
 
   /**
-   * Returns one page of a key scan by merging all index partitions. The page ends at the last key that every
-   * partition's results cover.
+   * Runs a write and makes sure that its key is still indexed before it is acknowledged. If the write was delayed, a
+   * rewrite may have found no value and left the key out. Normally the cache answers this without a statement.
    */
+  async confirmed(request: MutateRequest, level: Level, write: () => Promise<Reply>): Promise<Reply> {
+    const { clock } = this.parts;
+    const endMs = clock.monotonicMs() + request.timeoutMs;
+    const reply = await write();
+    if (reply.kind !== 'mutated' || request.operation.mutation.kind !== 'put') return reply;
+    try {
+      await this.add(request.key, level, endMs - clock.monotonicMs());
+      return reply;
+    } catch (error) {
+      return refusals.outcomeUnknown(`the key could not be confirmed in the key index (${messageOf(error)})`);
+    }
+  }
+
+  /** Returns one page of a key scan. It queries segments in scan order until one has a key in the range. */
   async page({ level = 'QUORUM', limit, timeoutMs, ...asked }: ListRequest): Promise<ListReply> {
-    const { cql, buckets } = this.parts;
-    const range = publicRange(asked);
-    if (range === undefined) return { kind: 'keys', keys: [], deleted: [], through: null };
-    const { from, to, reverse } = range;
-    const share = Math.ceil((2 * limit) / buckets) + SPARE;
-    const statement = keysBetween(to, reverse);
+    const whole = publicRange(asked);
+    if (whole === undefined) return { kind: 'keys', keys: [], deleted: [], through: null };
+    return this.#underLease(timeoutMs, async (directory, leftMs) => {
+      if (directory.segments[0]!.id === NO_INDEX.id) throw noIndex(directory);
+      for (let range = whole; ;) {
+        const stretch = firstStretch(directory, range);
+        const { keys, through } = await this.#read(stretch, limit, level, leftMs());
+        const rest = restOf(range, stretch.range);
+        if (keys.length > 0 || rest === undefined) {
+          const end = through ?? (rest === undefined ? null : keys.at(-1)!);
+          return { kind: 'keys', keys, deleted: [], through: end, doubtful: true };
+        }
+        range = rest;
+      }
+    });
+  }
+
+  /** Runs `work`, and repeats it if the directory may have changed without the client knowing. */
+  async #underLease<T>(
+    timeoutMs: number,
+    work: (directory: Directory, leftMs: () => number) => Promise<T>,
+  ): Promise<T> {
+    const { clock } = this.parts;
+    const endMs = clock.monotonicMs() + timeoutMs;
+    const leftMs = (): number => Math.max(1, endMs - clock.monotonicMs());
+    for (let lease = await this.#lease.current(leftMs()); ;) {
+      const result = await work(lease.directory, leftMs);
+      if (this.#lease.isValid(lease)) return result;
+      const next = await this.#lease.current(leftMs());
+      if (next.revision === lease.revision && this.#lease.isValid(next)) return result;
+      if (clock.monotonicMs() >= endMs)
+        throw new FulcrumError(refusals.timeout('the key index directory could not be read in time').error);
+      lease = next;
+    }
+  }
+
+  async #insert(directory: Directory, key: string, level: Level, timeoutMs: number): Promise<void> {
+    const { cql, clock, time } = this.parts;
+    const [rank, atMs] = [RANKS[level], clock.monotonicMs()];
+    const known = this.#listed.get(key);
+    const have = known !== undefined && known.rank >= rank && atMs - known.atMs < LISTED_FOR_MS ? known.segments : [];
+    const segments = segmentsFor(directory, key);
+    if (segments.every(({ id }) => have.some((one) => one.id === id))) return;
+    await Promise.all(
+      segments.map(({ id, buckets }) =>
+        id === SCHEMA_1
+          ? cql.run(LIST_KEY, [bucketOf(key, buckets), key, BigInt(time.now())], level, timeoutMs)
+          : cql.run(ADD_ENTRY, [id, bucketOf(key, buckets), key], level, timeoutMs),
+      ),
+    );
+    this.#listed.delete(key);
+    if (this.#listed.size >= CACHED_KEYS_MAX) this.#listed.delete(this.#listed.keys().next().value!);
+    this.#listed.set(key, { segments, rank, atMs });
+    this.#warnIfOverdue(directory);
+  }
+
+  #warnIfOverdue({ sweptAtMs, buckets, segments }: Directory): void {
+    const { time, warn = emitWarning } = this.parts;
+    if (segments[0]!.id === SCHEMA_1) return;
+    if (this.#added.sweptAtMs !== sweptAtMs) this.#added = { sweptAtMs, count: 0 };
+    this.#added.count += 1;
+    const nowMs = time.now() / 1_000;
+    const isOverdue = nowMs - sweptAtMs > SWEEP_OVERDUE_MS || this.#added.count > 2 * PARTITION_KEYS_MAX * buckets;
+    if (!isOverdue || nowMs - this.#warnedAtMs < SWEEP_OVERDUE_MS) return;
+    this.#warnedAtMs = nowMs;
+    warn(
+      `The Cassandra key index has not been swept since ${new Date(sweptAtMs).toISOString()}. No data is at risk, but its ` +
+        'partitions grow and scans slow down until it is. Keep "fulcrum cassandra sweep URL --every 600" running',
+    );
+  }
+
+  /** Merges the partitions of a stretch. The result ends at the last key that every partition's results cover. */
+  async #read(
+    { range, segments }: Stretch,
+    limit: number,
+    level: Level,
+    timeoutMs: number,
+  ): Promise<{ keys: string[]; through: string | null }> {
+    let through: string | null = null;
     const parts = await Promise.all(
-      Array.from({ length: buckets }, async (_, bucket) => {
-        const values = to === '' ? [bucket, from, share] : [bucket, from, to, share];
-        const { rows } = await cql.run(statement, values, level, timeoutMs);
-        return rows.map(({ key }) => key as string);
+      segments.flatMap(({ id, buckets }) => {
+        const share = Math.ceil((2 * limit) / buckets) + SPARE;
+        return Array.from({ length: buckets }, async (_, bucket) => {
+          const keys = await readEntries(this.parts.cql, { id, bucket }, { ...range, limit: share }, level, timeoutMs);
+          const last = keys[share - 1];
+          if (last !== undefined && (through === null || compareIn(range, last, through) < 0)) through = last;
+          return keys;
+        });
       }),
     );
-    let through: string | null = null;
-    for (const keys of parts) {
-      const last = keys[share - 1];
-      if (last !== undefined && (through === null || compareIn(range, last, through) < 0)) through = last;
-    }
-    const isRead = (key: string): boolean => through === null || compareIn(range, key, through) <= 0;
-    const keys = parts.flat().filter(isRead);
-    return { kind: 'keys', keys: keys.sort((a, b) => compareIn(range, a, b)), deleted: [], through, doubtful: true };
+    const keys = [...new Set(parts.flat())].filter((key) => through === null || compareIn(range, key, through) <= 0);
+    return { keys: keys.sort((a, b) => compareIn(range, a, b)), through };
   }
 }
 
-export function bucketOf(key: string, buckets: number): number {
-  return hashText(key) % buckets;
+function emitWarning(message: string): void {
+  process.emitWarning(message, { code: 'FULCRUM_SWEEP_OVERDUE' });
+}
+
+/** Returns what remains of `range` after its first part, or undefined if nothing does. */
+function restOf(range: KeyRange, first: KeyRange): KeyRange | undefined {
+  if (range.reverse) return first.from === range.from ? undefined : { ...range, to: first.from };
+  return first.to === range.to ? undefined : { ...range, from: first.to };
+}
+
+function noIndex({ rewrites }: Directory): FulcrumError {
+  return invalidArgument(
+    rewrites.length > 0
+      ? 'this keyspace cannot be scanned until "fulcrum cassandra migrate --rebuild" has finished building its key index'
+      : 'this keyspace cannot be scanned, because it was created with --no-index. Reads and writes by key work. To add the index, run "fulcrum cassandra migrate --rebuild"',
+  );
 }

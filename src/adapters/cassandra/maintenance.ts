@@ -1,125 +1,83 @@
-/** Keyspace maintenance: `init` creates the tables, and `sweep` removes deleted and expired keys from the key index. */
+/** Maintenance of an initialized keyspace: `sweep` keeps the key index small, and `migrate` builds a new one. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { CONNECT_TIMEOUT_MS, OPERATION_LIFETIME_MS } from '../../core/defaults.js';
-import { retryableRefusal, type FulcrumError } from '../../core/errors.js';
-import type { Micros } from '../../core/register/ballot.js';
-import { openCql, type Cql } from './cql.js';
-import { LISTED_FOR_MS } from './key-index.js';
+import { invalidArgument } from '../../core/errors.js';
+import { systemRandom } from '../system/system-random.js';
 import { parseCassandraUrl } from './connection-string.js';
-import { rowOf } from './rows.js';
-import { LISTED, READ, readSettings, READ_TTL, schemaOf, UNLIST } from './schema.js';
+import { openCql, type Cql } from './cql.js';
+import { isUnprepared } from './failures.js';
+import { buildIndex, type Built } from './index-build.js';
+import { PARTITION_KEYS_MAX } from './index-directory.js';
+import { sweepSegments, type Swept } from './index-sweep.js';
+import { changeSchema } from './keyspace-init.js';
+import { MaintenanceSession, type MaintenanceDeps } from './maintenance-session.js';
+import { readSettings, tableStatements, unprepared } from './schema.js';
+import { sweepBuckets } from './schema-1-sweep.js';
 
-/** Timeout for a schema change, and for all nodes to agree on it. */
-const SCHEMA_MS = 30_000;
-const SCHEMA_PAUSE_MS = 250;
-const READ_MS = 10_000;
-const KEYS_TOGETHER = 256;
-/**
- * Minimum age, in microseconds, at which a key index entry may be deleted. Clients cache younger entries and would not
- * insert them again.
- */
-const SETTLED = (LISTED_FOR_MS + OPERATION_LIFETIME_MS) * 1_000;
+const SETTINGS_MS = 10_000;
 
-interface InitOptions {
-  /** Replication factor per datacenter, or one number for the session's datacenter. */
-  readonly copies: ReadonlyMap<string, number> | number;
-  readonly buckets: number;
-  /** Create only the tables, in an existing keyspace. */
-  readonly tablesOnly: boolean;
+interface SweepOptions extends Partial<MaintenanceDeps> {
+  /** A new number of partitions per segment. */
+  readonly buckets?: number | undefined;
 }
 
-/** Creates any missing parts of the schema and returns the executed statements. */
-export async function initKeyspace(url: string, options: InitOptions): Promise<string[]> {
-  const place = await parseCassandraUrl(url);
-  const cql = await openCql(place, false, false);
-  try {
-    const { copies, buckets, tablesOnly } = options;
-    const everywhere = typeof copies === 'number' ? new Map([[cql.datacenter, copies]]) : copies;
-    const replication = tablesOnly ? undefined : everywhere;
-    const statements = schemaOf({ keyspace: place.keyspace, replication, buckets });
-    await changeSchema(cql, statements);
-    return statements;
-  } finally {
-    await cql.close();
-  }
+/** Removes keys without a value from the index, and in schema 2 also splits and merges its segments. */
+export function sweepKeyspace(url: string, { buckets, ...parts }: SweepOptions = {}): Promise<Swept> {
+  return maintain(url, parts, async ({ session, keyspace, oldBuckets }) => {
+    if (oldBuckets === undefined) return sweepSegments(session, buckets);
+    if (buckets === undefined) return sweepBuckets(session, oldBuckets);
+    throw invalidArgument(
+      `keyspace ${keyspace} has schema 1, whose bucket count is fixed. Nothing was changed. Run "fulcrum cassandra migrate" first`,
+    );
+  });
 }
 
-/** Executes the statements in order, waiting for schema agreement after each. Throws UNAVAILABLE if that times out. */
-export async function changeSchema(cql: Cql, statements: readonly string[]): Promise<void> {
-  for (const text of statements) {
-    await runWithRetries(cql, text);
-    await awaitSchemaAgreement(cql);
-  }
+interface MigrateOptions extends Partial<MaintenanceDeps> {
+  /** The operator confirms that no SDK without schema 2 support is still running. */
+  readonly clientsUpgraded?: boolean | undefined;
+  readonly rebuild?: boolean | undefined;
+  /** The lease of the index directory. Tests shorten it. */
+  readonly leaseMs?: number | undefined;
 }
 
-/**
- * Retries an idempotent schema statement. The coordinator may be busy, or may not yet know the table that the previous
- * statement created.
- */
-async function runWithRetries(cql: Cql, text: string): Promise<void> {
-  const untilMs = performance.now() + SCHEMA_MS;
-  for (;;) {
-    try {
-      await cql.run({ text, changes: false }, [], 'QUORUM', SCHEMA_MS);
-      return;
-    } catch (error) {
-      const { code, retryable } = error as Partial<FulcrumError>;
-      const mayPass = retryable === true || (code === 'INVALID_ARGUMENT' && text.startsWith('INSERT'));
-      if (!mayPass || performance.now() > untilMs) throw error;
-      await sleep(SCHEMA_PAUSE_MS);
-    }
-  }
-}
-
-/** Waits for schema agreement, because a node with the old schema would reject the next request. */
-async function awaitSchemaAgreement(cql: Cql): Promise<void> {
-  const untilMs = performance.now() + SCHEMA_MS;
-  while (!(await cql.agreesOnSchema())) {
-    if (performance.now() > untilMs)
-      throw retryableRefusal(
-        'UNAVAILABLE',
-        'the last schema change has not reached all Cassandra nodes yet. Run the command again',
+/** Moves a keyspace to schema 2, or continues an interrupted migration. */
+export function migrateKeyspace(url: string, options: MigrateOptions = {}): Promise<Built> {
+  const { clientsUpgraded = false, rebuild = false, leaseMs, ...parts } = options;
+  return maintain(url, parts, async ({ cql, session, keyspace, oldBuckets }) => {
+    if (oldBuckets !== undefined && !clientsUpgraded)
+      throw invalidArgument(
+        `keyspace ${keyspace} has schema 1. An older SDK cannot connect to schema 2, and scans would miss the keys that a connected one ` +
+          'writes during the migration. Nothing was changed. Upgrade every application that uses the keyspace, then add --clients-upgraded',
       );
-    await sleep(SCHEMA_PAUSE_MS);
-  }
+    if (oldBuckets !== undefined) await changeSchema(cql, tableStatements(keyspace, 2));
+    return buildIndex(session, { oldBuckets, rebuild, leaseMs });
+  });
 }
 
-interface Swept {
-  readonly examined: number;
-  readonly removed: number;
+interface Opened {
+  readonly cql: Cql;
+  readonly session: MaintenanceSession;
+  readonly keyspace: string;
+  /** The bucket count if the keyspace has schema 1. */
+  readonly oldBuckets: number | undefined;
 }
 
-/** Removes keys without a value from the index. Reads at ALL, so a value held by only one replica stays indexed. */
-export async function sweepKeyspace(url: string, tell: (examined: number) => void): Promise<Swept> {
+async function maintain<T>(
+  url: string,
+  parts: Partial<MaintenanceDeps>,
+  work: (opened: Opened) => Promise<T>,
+): Promise<T> {
   const place = await parseCassandraUrl(url);
-  const cql = await openCql(place, false);
-  const swept = { examined: 0, removed: 0 };
+  const { keyspace } = place;
+  // Changes to the directory must be serialized across all datacenters, even if the URL asks for local consistency.
+  const everywhere = { ...place, isLocal: false };
+  const cql = await openCql(everywhere, false).catch((error: unknown) => {
+    throw isUnprepared(error) ? unprepared(keyspace, error) : error;
+  });
   try {
-    const { buckets, now } = await readSettings(cql, place.keyspace, CONNECT_TIMEOUT_MS);
-    for (let bucket = 0; bucket < buckets; bucket += 1) {
-      for (let after = ''; ;) {
-        const { rows } = await cql.run(LISTED, [bucket, after, KEYS_TOGETHER], 'ALL', READ_MS);
-        const old = rows.filter(({ written }) => Number(written) < Number(now) * 1_000 - SETTLED);
-        const dead = await Promise.all(old.map(({ key }) => hasNoValue(cql, key as string, Number(now) * 1_000)));
-        const gone = old.filter((_, index) => dead[index]);
-        await Promise.all(gone.map(({ key, written }) => cql.run(UNLIST, [written, bucket, key], 'ALL', READ_MS)));
-        tell((swept.examined += rows.length));
-        swept.removed += gone.length;
-        if (rows.length < KEYS_TOGETHER) break;
-        after = rows.at(-1)!['key'] as string;
-      }
-    }
-    return swept;
+    const { buckets: oldBuckets } = await readSettings(cql, keyspace, SETTINGS_MS);
+    const defaults = { random: systemRandom, sleep, tell: () => undefined, partitionKeysMax: PARTITION_KEYS_MAX };
+    return await work({ cql, session: new MaintenanceSession(cql, { ...defaults, ...parts }), keyspace, oldBuckets });
   } finally {
     await cql.close();
   }
-}
-
-async function hasNoValue(cql: Cql, key: string, now: Micros): Promise<boolean> {
-  const { rows: found } = await cql.run(READ_TTL, [key], 'ALL', READ_MS);
-  if (found.length === 0) return true;
-  if (found[0]!['ttl'] === null) return false;
-  const { rows } = await cql.run(READ, [key], 'ALL', READ_MS);
-  const { state } = rowOf(rows[0]);
-  return state === null || !state.hasValue || state.isExpired(now);
 }

@@ -1,20 +1,19 @@
 /**
- * The Cassandra tables and all CQL statements that use them.
+ * The Cassandra tables, and the CQL statements for values and settings.
  *
  * A register is stored in one cell, `state`, so two writes with the same timestamp cannot be mixed. `revision` changes
  * on every write, which lets a conditional write compare without resending the value. Cassandra sorts only within a
- * partition, so scans use a separate key index whose partition count is in `fulcrum_settings`.
+ * partition, so scans use a separate key index, whose statements are in index-tables.ts.
  */
 import { invalidArgument } from '../../core/errors.js';
 import type { Cql, CqlAnswer, Statement } from './cql.js';
 import { isUnprepared } from './failures.js';
 
-/** The schema version. This release refuses keyspaces with any other version. */
-const FORMAT = '1';
-export const BUCKETS_DEFAULT = 16;
+/** Schema 1 has a key index of fixed hash buckets. Schema 2 has key-range segments, or no index. */
+export type SchemaVersion = 1 | 2;
 export const BUCKETS_MAX = 1_024;
 
-const reads = (text: string): Statement => ({ text, changes: false });
+export const reads = (text: string): Statement => ({ text, changes: false });
 const changes = (text: string): Statement => ({ text, changes: true });
 
 export const READ = reads(
@@ -34,48 +33,31 @@ export const LIST_KEY = reads('INSERT INTO fulcrum_keys (bucket, key, listed) VA
 export const READ_CLOCK = reads('SELECT toUnixTimestamp(now()) AS now FROM system.local');
 const SETTINGS = reads('SELECT name, value, toUnixTimestamp(now()) AS now FROM fulcrum_settings');
 
-/**
- * Reads a row's TTL, so that key index cleanup can skip permanent values without fetching them. Only deleted and
- * expiring values have a TTL.
- */
-export const READ_TTL = reads('SELECT ttl(revision) AS ttl FROM fulcrum_values WHERE key = ?');
-export const LISTED = reads(
-  'SELECT key, writetime(listed) AS written FROM fulcrum_keys WHERE bucket = ? AND key > ? LIMIT ?',
-);
-/** Deletes an index entry at its observed timestamp, so a key that was re-indexed in the meantime survives. */
-export const UNLIST = reads('DELETE FROM fulcrum_keys USING TIMESTAMP ? WHERE bucket = ? AND key = ?');
-
-/** Selects a key range from one index partition. An empty `to` means no upper bound. */
-export function keysBetween(to: string, reverse: boolean): Statement {
-  const below = to === '' ? '' : ' AND key < ?';
-  const order = reverse ? ' ORDER BY key DESC' : '';
-  return reads(`SELECT key FROM fulcrum_keys WHERE bucket = ? AND key >= ?${below}${order} LIMIT ?`);
+/** Returns the statement that creates a keyspace with a replication factor per datacenter. */
+export function keyspaceStatement(keyspace: string, replication: ReadonlyMap<string, number>): string {
+  const copies = [...replication].map(([datacenter, count]) => `'${datacenter}': ${count}`).join(', ');
+  return `CREATE KEYSPACE IF NOT EXISTS ${keyspace} WITH replication = {'class': 'NetworkTopologyStrategy', ${copies}}`;
 }
 
-interface SchemaOptions {
-  readonly keyspace: string;
-  /** Replication factor per datacenter. If undefined, the keyspace must already exist. */
-  readonly replication: ReadonlyMap<string, number> | undefined;
-  /** Number of partitions in the key index. */
-  readonly buckets: number;
-}
-
-/** Returns the statements that create the schema. They are idempotent and never alter existing objects. */
-export function schemaOf({ keyspace, replication, buckets }: SchemaOptions): string[] {
-  const copies = [...(replication ?? [])].map(([datacenter, count]) => `'${datacenter}': ${count}`).join(', ');
-  const made = `CREATE KEYSPACE IF NOT EXISTS ${keyspace} WITH replication = {'class': 'NetworkTopologyStrategy', ${copies}}`;
+/** Returns the statements that create a schema version's tables. They are idempotent and never alter existing ones. */
+export function tableStatements(keyspace: string, schema: SchemaVersion): string[] {
+  const index =
+    schema === 1
+      ? ['fulcrum_keys (bucket int, key text, listed boolean, PRIMARY KEY (bucket, key))']
+      : [
+          'fulcrum_index (segment text, bucket int, key text, PRIMARY KEY ((segment, bucket), key))',
+          'fulcrum_directory (name text PRIMARY KEY, revision int, content text)',
+        ];
   return [
-    ...(replication === undefined ? [] : [made]),
-    `CREATE TABLE IF NOT EXISTS ${keyspace}.fulcrum_values (key text PRIMARY KEY, state blob, revision text)`,
-    `CREATE TABLE IF NOT EXISTS ${keyspace}.fulcrum_keys (bucket int, key text, listed boolean, PRIMARY KEY (bucket, key))`,
-    `CREATE TABLE IF NOT EXISTS ${keyspace}.fulcrum_settings (name text PRIMARY KEY, value text)`,
-    `INSERT INTO ${keyspace}.fulcrum_settings (name, value) VALUES ('format', '${FORMAT}') IF NOT EXISTS`,
-    `INSERT INTO ${keyspace}.fulcrum_settings (name, value) VALUES ('buckets', '${buckets}') IF NOT EXISTS`,
-  ];
+    'fulcrum_values (key text PRIMARY KEY, state blob, revision text)',
+    'fulcrum_settings (name text PRIMARY KEY, value text)',
+    ...index,
+  ].map((table) => `CREATE TABLE IF NOT EXISTS ${keyspace}.${table}`);
 }
 
 interface KeyspaceSettings {
-  readonly buckets: number;
+  /** The bucket count of a schema 1 keyspace. Undefined for schema 2, whose layout is in the index directory. */
+  readonly buckets: number | undefined;
   /** The server's clock, in milliseconds since the Unix epoch. */
   readonly now: bigint;
 }
@@ -95,9 +77,10 @@ export async function readSettings(cql: Cql, keyspace: string, timeoutMs: number
   const settings = new Map(rows.map(({ name, value }) => [name as string, value as string]));
   const [format, buckets] = [settings.get('format'), Number(settings.get('buckets'))];
   if (format === undefined || !(buckets > 0)) throw unprepared(keyspace);
-  if (format === FORMAT) return { buckets, now: rows[0]!['now'] as bigint };
+  if (format === '1' || format === '2')
+    return { buckets: format === '1' ? buckets : undefined, now: rows[0]!['now'] as bigint };
   throw invalidArgument(
-    `the tables of keyspace ${keyspace} have format ${format}, but this release reads format ${FORMAT}. Upgrade fulcrum-kv`,
+    `the tables of keyspace ${keyspace} have format ${format}, but this release reads formats 1 and 2. Upgrade fulcrum-kv`,
   );
 }
 

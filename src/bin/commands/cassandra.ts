@@ -1,69 +1,137 @@
 /** `fulcrum cassandra`: creates and maintains the keyspace for the Apache Cassandra engine. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { InvalidArgumentError, type Command } from 'commander';
-import { BUCKETS_DEFAULT, BUCKETS_MAX } from '../../adapters/cassandra/schema.js';
-import { initKeyspace, sweepKeyspace } from '../../adapters/cassandra/maintenance.js';
+import { describeCopies, initKeyspace, type InitOptions } from '../../adapters/cassandra/keyspace-init.js';
+import type { Swept } from '../../adapters/cassandra/index-sweep.js';
+import type { Step } from '../../adapters/cassandra/maintenance-session.js';
+import { migrateKeyspace, sweepKeyspace } from '../../adapters/cassandra/maintenance.js';
+import { BUCKETS_MAX } from '../../adapters/cassandra/schema.js';
+import { FulcrumError } from '../../core/errors.js';
 import { addJson, wholeNumber } from '../arguments.js';
 import { example, perform } from '../program.js';
 import type { Output } from '../terminal/output.js';
-import { startProgress } from '../terminal/progress.js';
+import { startProgress, type Progress } from '../terminal/progress.js';
 
-interface InitOptions {
-  readonly copies: ReadonlyMap<string, number> | number;
-  readonly buckets: number;
-  readonly tablesOnly?: boolean;
+interface SweepOptions {
+  readonly buckets?: number;
+  readonly every?: number;
 }
 
-const COPIES_DEFAULT = 3;
+interface MigrateOptions {
+  readonly clientsUpgraded?: boolean;
+  readonly rebuild?: boolean;
+}
+
 const ADDRESS = 'cassandra://NAME:PASSWORD@HOST,HOST/KEYSPACE';
+const EVERY_S_MAX = 7 * 24 * 3_600;
+/** The interval between progress lines if standard error is not a terminal. */
+const LOG_PERIOD_MS = 10_000;
 
 export function setup(command: Command): void {
+  const examples = {
+    init: `cassandra init ${ADDRESS} --copies eu=3,us=3`,
+    sweep: `cassandra sweep ${ADDRESS} --every 600`,
+    migrate: `cassandra migrate ${ADDRESS} --clients-upgraded`,
+  };
+  const buckets = wholeNumber(1, BUCKETS_MAX);
   addJson(command.command('init <address>').description('create the keyspace and its tables if they do not exist'))
-    .option(
-      '--copies <number>',
-      'replication factor, such as 3, or per datacenter: eu=3,us=3',
-      parseCopies,
-      COPIES_DEFAULT,
-    )
-    .option(
-      '--buckets <number>',
-      'number of partitions in the key index that scans use; choose one per million keys',
-      wholeNumber(1, BUCKETS_MAX),
-      BUCKETS_DEFAULT,
-    )
+    .option('--copies <number>', 'replication factor, or one per datacenter: eu=3,us=3 (default: 3)', parseCopies)
+    .option('--buckets <number>', 'partitions per segment of the key index (default: 8)', buckets)
+    .option('--no-index', 'create no key index: writes are cheaper, and scans fail')
+    .option('--schema <version>', 'schema version; older SDKs need 1 (default: 2)', wholeNumber(1, 2))
     .option('--tables-only', 'create the tables in an existing keyspace')
-    .addHelpText('after', example(`cassandra init ${ADDRESS} --copies eu=3,us=3`))
+    .addHelpText('after', example(examples.init))
     .action(perform(init));
   addJson(
-    command.command('sweep <address>').description('remove deleted keys from the key index; every replica must be up'),
+    command.command('sweep <address>').description('split, merge and clean the key index; every replica must be up'),
   )
-    .addHelpText('after', example(`cassandra sweep ${ADDRESS}`))
+    .option('--every <seconds>', 'keep running, and pause this long between sweeps', wholeNumber(1, EVERY_S_MAX))
+    .option('--buckets <number>', 'change the number of partitions per segment', buckets)
+    .addHelpText('after', example(`cassandra sweep ${ADDRESS}`, examples.sweep))
     .action(perform(sweep));
-  command.addHelpText(
-    'after',
-    example(`cassandra init ${ADDRESS}`, `cassandra init ${ADDRESS} --copies eu=3,us=3`, `cassandra sweep ${ADDRESS}`),
-  );
+  addJson(command.command('migrate <address>').description('move a keyspace to schema 2 while it is in use; resumable'))
+    .option('--clients-upgraded', 'confirm that every application uses an SDK that supports schema 2')
+    .option('--rebuild', 'build the key index of a schema 2 keyspace again, or add one')
+    .addHelpText('after', example(examples.migrate))
+    .action(perform(migrate));
+  command.addHelpText('after', example(`cassandra init ${ADDRESS}`, ...Object.values(examples)));
 }
 
-async function init(address: string, { tablesOnly = false, ...options }: InitOptions, output: Output): Promise<void> {
-  const statements = await initKeyspace(address, { ...options, tablesOnly });
+async function init(address: string, options: InitOptions, output: Output): Promise<void> {
+  const made = await initKeyspace(address, options);
+  const { statements, schema, buckets, copies } = made;
+  const index = made.index
+    ? `a key index with ${buckets} buckets${schema === 1 ? '' : ' per segment'}`
+    : 'no key index';
   output.result(
-    { statements },
+    made,
     ...statements.map((text) => `${text};`),
+    `The keyspace ${statements.length === 0 ? 'already has' : 'has'} schema ${schema}, replication ${describeCopies(copies)} and ${index}.`,
     'The keyspace is ready: pass the same address to connect() in your application.',
+    ...(made.index && schema === 2
+      ? ['Keep "fulcrum cassandra sweep URL --every 600" running, or the key index grows without bound.']
+      : []),
+    ...(schema === 1 ? [SCHEMA_1_ADVICE] : []),
   );
 }
 
-async function sweep(address: string, _options: unknown, output: Output): Promise<void> {
-  const progress = startProgress('sweep', undefined, 'keys');
+const SCHEMA_1_ADVICE = 'The key index of schema 1 grows without bound. "fulcrum cassandra migrate" replaces it.';
+
+async function sweep(address: string, { buckets, every }: SweepOptions, output: Output): Promise<void> {
+  const once = (): Promise<Swept> => withProgress(output, (tell) => sweepKeyspace(address, { buckets, tell }));
+  if (every === undefined) {
+    const swept = await once();
+    return output.result(swept, ...describeSwept(swept));
+  }
+  for (let hasWorked = false; ; await sleep(every * 1_000)) {
+    try {
+      const swept = await once();
+      output.event(swept, ...describeSwept(swept));
+      hasWorked = true;
+    } catch (error) {
+      // A wrong address or option ends the command. An outage does not.
+      if (!(error instanceof FulcrumError) || !(error.retryable || hasWorked)) throw error;
+      output.warning(`The sweep failed and runs again in ${every} s: ${error.message}`);
+    }
+  }
+}
+
+function describeSwept({ removed, examined, rewritten, segments }: Swept): string[] {
+  if (segments === 0) return ['The keyspace has no key index, so it needs no sweep.'];
+  return [
+    `Removed ${removed} of ${examined} keys from the key index because they have no value`,
+    segments === undefined ? SCHEMA_1_ADVICE : `Segments: ${rewritten} rewritten, ${segments} in the index`,
+  ];
+}
+
+async function migrate(address: string, { clientsUpgraded, rebuild }: MigrateOptions, output: Output): Promise<void> {
+  const built = await withProgress(output, (tell) => migrateKeyspace(address, { clientsUpgraded, rebuild, tell }));
+  output.result(
+    { schema: 2, ...built },
+    `The keyspace has schema 2. Keys indexed by this run: ${built.indexed}. Segments: ${built.segments}.`,
+    built.segments === 0
+      ? 'The keyspace has no key index. To add one, run this command with --rebuild.'
+      : 'If an older SDK was still writing, stop it and run this command with --rebuild, so that scans find its keys.',
+  );
+}
+
+/** Shows one bar per phase on a terminal, and otherwise an occasional line on standard error. */
+async function withProgress<T>(output: Output, work: (tell: (step: Step) => void) => Promise<T>): Promise<T> {
+  let shown: { readonly phase: string; readonly bar: Progress } | undefined;
+  let loggedMs = performance.now();
   try {
-    const swept = await sweepKeyspace(address, (examined) => progress.update(examined));
-    progress.stop();
-    output.result(
-      swept,
-      `Removed ${swept.removed} of ${swept.examined} keys from the key index because they have no value`,
-    );
+    return await work(({ phase, done, total, unit }) => {
+      if (shown?.phase !== phase) {
+        shown?.bar.stop();
+        shown = { phase, bar: startProgress(phase, total, unit) };
+      }
+      shown.bar.update(done);
+      if (process.stderr.isTTY || performance.now() - loggedMs < LOG_PERIOD_MS) return;
+      loggedMs = performance.now();
+      output.note(`${phase}: ${done}${total === undefined ? '' : ` of ${total}`} ${unit}`);
+    });
   } finally {
-    progress.stop();
+    shown?.bar.stop();
   }
 }
 

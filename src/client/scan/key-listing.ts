@@ -225,6 +225,9 @@ function stillChanging(): FulcrumError {
 function incomplete(level: Level, homes: readonly string[], problems: ReadonlyMap<string, Error>): FulcrumError {
   const lost = homes.filter((node) => problems.has(node));
   const cause = problems.get(lost[0]!)!;
+  // If the only source of keys refuses for good, waiting for it does not help, and its error has the remedy.
+  const isRefusal = cause instanceof FulcrumError && ['INVALID_ARGUMENT', 'UNAVAILABLE'].includes(cause.code);
+  if (homes.length === 1 && isRefusal && !cause.retryable) return cause;
   const message =
     `keys cannot be listed at ${level}: ${[...problems.keys()].join(', ')} cannot be read, and keys whose ` +
     `replicas are ${homes.join(', ')} could be missing (${cause.message}). Nothing was changed; when these nodes are ` +

@@ -1,11 +1,11 @@
 import test from 'ava';
 import type { Cql } from '../../../src/adapters/cassandra/cql.js';
-import { schemaOf } from '../../../src/adapters/cassandra/schema.js';
-import { changeSchema } from '../../../src/adapters/cassandra/maintenance.js';
+import { keyspaceStatement, tableStatements } from '../../../src/adapters/cassandra/schema.js';
+import { changeSchema } from '../../../src/adapters/cassandra/keyspace-init.js';
 import { invalidArgument } from '../../../src/core/errors.js';
 
 test('each schema statement waits for schema agreement on the previous one', async (t) => {
-  const statements = schemaOf({ keyspace: 'shop', replication: new Map([['here', 3]]), buckets: 1 });
+  const statements = [keyspaceStatement('shop', new Map([['here', 3]])), ...tableStatements('shop', 2)];
   const done: string[] = [];
   let looksUntilAgreed = 0;
   const slowToHear: Cql = {

@@ -3,7 +3,7 @@ import { isDeepStrictEqual, promisify } from 'node:util';
 import test from 'ava';
 import { startCassandra } from '../../../chaos/cassandra/cassandra-cluster.js';
 import { openCql } from '../../../src/adapters/cassandra/cql.js';
-import { bucketOf } from '../../../src/adapters/cassandra/key-index.js';
+import { bucketOf } from '../../../src/adapters/cassandra/index-directory.js';
 import { parseCassandraUrl } from '../../../src/adapters/cassandra/connection-string.js';
 import { LIST_KEY, READ, readSettings, WRITE } from '../../../src/adapters/cassandra/schema.js';
 import { connect, type Level } from '../../../src/index.js';
@@ -21,10 +21,10 @@ let starting: ReturnType<typeof startCassandra> | undefined;
 test.after.always('Cassandra is stopped', async () => (await starting)?.stop());
 
 /** Creates a keyspace with `fulcrum cassandra init` and returns its URL. */
-async function keyspace(name: string): Promise<string> {
+async function keyspace(name: string, ...options: readonly string[]): Promise<string> {
   const { addresses } = await (starting ??= startCassandra());
   const url = `cassandra://${addresses.join(',')}/${name}`;
-  await promisify(execFile)(process.execPath, [CLI, 'cassandra', 'init', url]);
+  await promisify(execFile)(process.execPath, [CLI, 'cassandra', 'init', url, ...options]);
   return url;
 }
 
@@ -62,8 +62,8 @@ withCassandra('Cassandra: the CLI connects using only FULCRUM_URL', async (t) =>
   t.regex(await said('watch'), /^2 .*need Fulcrum nodes/s);
 });
 
-withCassandra('Cassandra: sweep removes only old keys without a value from the key index', async (t) => {
-  const url = await keyspace('swept');
+withCassandra('Cassandra: a schema 1 sweep removes only old keys without a value from the key index', async (t) => {
+  const url = await keyspace('swept', '--schema', '1');
   const db = await connect({ url, level: 'QUORUM' });
   t.teardown(() => db.close());
   await db.put('new', 1);
@@ -140,7 +140,7 @@ async function writtenLongAgo(url: string, key: string, like?: string): Promise<
   const cql = await openCql(await parseCassandraUrl(url), false);
   const { buckets } = await readSettings(cql, 'swept', QUERY_TIMEOUT_MS);
   const time = BigInt(Date.now() - 3_600_000) * 1_000n;
-  await cql.run(LIST_KEY, [bucketOf(key, buckets), key, time], 'ALL', QUERY_TIMEOUT_MS);
+  await cql.run(LIST_KEY, [bucketOf(key, buckets!), key, time], 'ALL', QUERY_TIMEOUT_MS);
   const { rows } = like === undefined ? { rows: [] } : await cql.run(READ, [like], 'ALL', QUERY_TIMEOUT_MS);
   for (const { state, revision } of rows)
     await cql.run(WRITE, [0, time, state, revision, key], 'ALL', QUERY_TIMEOUT_MS);

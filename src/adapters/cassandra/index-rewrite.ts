@@ -1,0 +1,144 @@
+/**
+ * Carries out rewrites of the key index while clients use it:
+ *
+ * 1. Publish the rewrite, and wait until every client writes to and scans both the old and the new segments.
+ * 2. Copy the keys that have a value. A key that gets its value later is added by its writer.
+ * 3. Publish the new segments in place of the old ones, and wait until no client uses the old ones.
+ * 4. Drop the old partitions.
+ *
+ * The directory records the step and every step is idempotent, so any process can continue, even beside another one.
+ */
+import { keyAfter } from '../../core/scan/key-range.js';
+import {
+  bucketOf,
+  isSameRewrite,
+  positionOf,
+  SCHEMA_1,
+  withRewrite,
+  withRewriteDone,
+  type Directory,
+  type Rewrite,
+  type Segment,
+} from './index-directory.js';
+import { ADD_ENTRY, DROP_PARTITION, DROP_SCHEMA_1_INDEX, RAISE_FORMAT, readEntries } from './index-tables.js';
+import { liveAmong, liveKeysFrom } from './live-keys.js';
+import type { MaintenanceSession } from './maintenance-session.js';
+
+/**
+ * How many leases to wait. One is enough for acknowledged writes. The other two are the longest that a request can
+ * take, so that a write whose client crashed has landed too.
+ */
+const LEASES_TO_WAIT = 3;
+const ENTRIES_TOGETHER = 500;
+const PARTITIONS_TOGETHER = 4;
+/** Pages of the values table between two saves of the position. */
+const CHECKPOINT_PAGES = 20;
+
+/** Lists one partition of a segment in key order. */
+export async function* entriesOf(session: MaintenanceSession, id: string, bucket: number): AsyncGenerator<string[]> {
+  for (let from = ''; ;) {
+    const range = { from, to: '', reverse: false, limit: ENTRIES_TOGETHER };
+    const keys = await readEntries(session, { id, bucket }, range, 'ALL', 0);
+    yield keys;
+    if (keys.length < ENTRIES_TOGETHER) return;
+    from = keyAfter(keys.at(-1)!);
+  }
+}
+
+export function hasWorkLeft({ rewrites, retired }: Directory): boolean {
+  return rewrites.length > 0 || retired.length > 0;
+}
+
+export class Rewriter {
+  /** Entries read from old segments, and keys written to new ones from there or from the values table. */
+  readonly counts = { read: 0, removed: 0, written: 0, rewritten: 0 };
+
+  constructor(private readonly session: MaintenanceSession) {}
+
+  /**
+   * Publishes `planned`, waits once, and advances all unfinished work. Returns the rewrites that it completed, whose
+   * old segments the next round drops.
+   */
+  async round(planned: readonly Rewrite[] = []): Promise<readonly Rewrite[]> {
+    const { session } = this;
+    const directory = await session.publish((current) => planned.reduce(withRewrite, current));
+    if (!hasWorkLeft(directory)) return [];
+    // Clients of a schema 1 keyspace read the directory only once the format has changed.
+    if (directory.segments[0]!.id === SCHEMA_1) await session.all(RAISE_FORMAT);
+    await this.#waitForClients(directory.leaseMs * LEASES_TO_WAIT);
+    await this.#drop(directory.retired);
+    for (const rewrite of directory.rewrites) {
+      if (rewrite.token === undefined) await this.#copy(rewrite, directory);
+      else await this.#fill(rewrite, BigInt(rewrite.token));
+      await session.publish((current) => withRewriteDone(current, rewrite));
+      this.counts.rewritten += rewrite.old.length;
+    }
+    return directory.rewrites;
+  }
+
+  async #waitForClients(ms: number): Promise<void> {
+    const { sleep, tell } = this.session.parts;
+    for (let waited = 0; waited < ms; waited += 1_000) {
+      tell({ phase: 'waiting for clients', done: waited / 1_000, total: Math.ceil(ms / 1_000), unit: 's' });
+      await sleep(Math.min(1_000, ms - waited));
+    }
+  }
+
+  async #drop(retired: readonly Segment[]): Promise<void> {
+    const { session } = this;
+    if (retired.length === 0) return;
+    if (retired.some(({ id }) => id === SCHEMA_1)) await session.all(DROP_SCHEMA_1_INDEX);
+    const partitions = partitionsOf(retired.filter(({ id }) => id !== SCHEMA_1));
+    await session.each(partitions, ({ id, bucket }) => session.all(DROP_PARTITION, [id, bucket]));
+    const dropped = new Set(retired.map(({ id }) => id));
+    await session.publish((current) => ({ ...current, retired: current.retired.filter(({ id }) => !dropped.has(id)) }));
+  }
+
+  async #copy({ old, into }: Rewrite, { segments }: Directory): Promise<void> {
+    const { session, counts } = this;
+    const copyPartition = async ({ id, bucket }: Partition): Promise<void> => {
+      for await (const keys of entriesOf(session, id, bucket)) {
+        const live = await liveAmong(session, keys);
+        await this.#write(into, live);
+        counts.removed += keys.length - live.length;
+        session.parts.tell({ phase: 'copying', done: (counts.read += keys.length), unit: 'keys' });
+      }
+    };
+    await session.each(partitionsOf(segments.filter(({ id }) => old.includes(id))), copyPartition, PARTITIONS_TOGETHER);
+  }
+
+  async #fill(rewrite: Rewrite, start: bigint): Promise<void> {
+    const { session } = this;
+    let pages = 0;
+    for await (const { keys, next, done } of liveKeysFrom(session, start)) {
+      await this.#write(rewrite.into, keys);
+      session.parts.tell({ phase: 'indexing values', done: Math.floor(100 * done), total: 100, unit: '%' });
+      if ((pages += 1) % CHECKPOINT_PAGES !== 0) continue;
+      const advanced = (one: Rewrite): Rewrite =>
+        isSameRewrite(one, rewrite) && BigInt(one.token!) < next ? { ...one, token: String(next) } : one;
+      await session.publish((current) => ({ ...current, rewrites: current.rewrites.map(advanced) }));
+    }
+  }
+
+  async #write(into: readonly Segment[], keys: readonly string[]): Promise<void> {
+    const partitions = new Map<string, unknown[][]>();
+    for (const key of keys) {
+      const { id, buckets } = into[positionOf(into, key)]!;
+      const bucket = bucketOf(key, buckets);
+      const name = `${id}/${bucket}`;
+      if (!partitions.has(name)) partitions.set(name, []);
+      partitions.get(name)!.push([id, bucket, key]);
+    }
+    await this.session.batches(ADD_ENTRY, [...partitions.values()]);
+    this.counts.written += keys.length;
+  }
+}
+
+interface Partition {
+  readonly id: string;
+  readonly bucket: number;
+}
+
+function partitionsOf(segments: readonly Segment[]): Partition[] {
+  return segments.flatMap(({ id, buckets }) => Array.from({ length: buckets }, (_, bucket) => ({ id, bucket })));
+}

@@ -1,0 +1,90 @@
+/** Finds out which keys have a value. Reads at ALL, so a value that only one replica holds counts. */
+import { CLOCK_BOUND_MS } from '../../core/defaults.js';
+import { FulcrumError, invalidArgument } from '../../core/errors.js';
+import { isReserved } from '../../core/idempotency-record.js';
+import type { Micros } from '../../core/register/ballot.js';
+import type { CqlAnswer } from './cql.js';
+import { isReadFailure } from './failures.js';
+import { groupsOf, type MaintenanceSession } from './maintenance-session.js';
+import { rowOf } from './rows.js';
+import { reads } from './schema.js';
+
+export const READ_TTLS = reads('SELECT key, ttl(revision) AS ttl FROM fulcrum_values WHERE key IN ?');
+export const READ_STATES = reads('SELECT key, state FROM fulcrum_values WHERE key IN ?');
+export const READ_TOKENS = reads(
+  'SELECT token(key) AS position, key, ttl(revision) AS ttl FROM fulcrum_values WHERE token(key) >= ? AND token(key) <= ? LIMIT ?',
+);
+export const READ_PARTITIONER = reads('SELECT partitioner FROM system.local');
+
+const TTLS_TOGETHER = 50;
+/** Fewer, because each state may hold a value of 1 MiB. */
+const STATES_TOGETHER = 10;
+const ROWS_TOGETHER = 500;
+/** The row of a deleted or expired value stays for an hour, so a row with a longer TTL has a value. */
+const LIVE_ABOVE_TTL_S = 3_630;
+
+export const FIRST_TOKEN = -(2n ** 63n);
+const TOKENS = 2n ** 64n;
+const LAST_TOKEN = FIRST_TOKEN + TOKENS - 1n;
+/** A token range this narrow holds at most a few hundred rows, so tombstones cannot be why it fails. */
+const SPAN_MIN = 2n ** 32n;
+
+/** Returns the keys that have a value, in their given order. */
+export async function liveAmong(session: MaintenanceSession, keys: readonly string[]): Promise<string[]> {
+  const found = await Promise.all(groupsOf(keys, TTLS_TOGETHER).map((group) => session.all(READ_TTLS, [group])));
+  const live = new Set(await liveRows(session, found.flat()));
+  return keys.filter((key) => live.has(key));
+}
+
+/** Decides by a row's TTL where it can, so that most values are not fetched. */
+async function liveRows(session: MaintenanceSession, rows: CqlAnswer['rows']): Promise<string[]> {
+  const live: string[] = [];
+  const unsure: string[] = [];
+  for (const { key, ttl } of rows)
+    (ttl === null || (ttl as number) > LIVE_ABOVE_TTL_S ? live : unsure).push(key as string);
+  if (unsure.length === 0) return live;
+  const now: Micros = ((await session.nowMs()) - CLOCK_BOUND_MS) * 1_000;
+  await session.each(groupsOf(unsure, STATES_TOGETHER), async (group) => {
+    for (const row of await session.all(READ_STATES, [group])) {
+      const { state } = rowOf(row);
+      if (state !== null && state.hasValue && !state.isExpired(now)) live.push(row['key'] as string);
+    }
+  });
+  return live;
+}
+
+interface TokenPage {
+  readonly keys: readonly string[];
+  /** The token at which to continue. */
+  readonly next: bigint;
+  /** The fraction of the token ring that lies before `next`. */
+  readonly done: number;
+}
+
+/** Lists the live keys of the values table in token order, which is unrelated to key order. */
+export async function* liveKeysFrom(session: MaintenanceSession, start: bigint): AsyncGenerator<TokenPage> {
+  const partitioner = String((await session.run(READ_PARTITIONER, [], 'ONE')).rows[0]?.['partitioner']);
+  if (!partitioner.endsWith('Murmur3Partitioner'))
+    throw invalidArgument(
+      `building the key index needs Murmur3Partitioner, but this cluster uses ${partitioner}. Nothing was changed. Use "fulcrum copy" to fill a new keyspace`,
+    );
+  for (let [from, span] = [start, TOKENS]; from <= LAST_TOKEN;) {
+    const to = from + span > LAST_TOKEN ? LAST_TOKEN : from + span;
+    let rows: CqlAnswer['rows'];
+    try {
+      rows = await session.all(READ_TOKENS, [from, to, ROWS_TOGETHER]);
+    } catch (error) {
+      // Rows whose TTL has ended are tombstones, and a narrower range has fewer of them.
+      const isTooWide = isReadFailure(error) || (error instanceof FulcrumError && error.code === 'TIMEOUT');
+      if (!isTooWide || span <= SPAN_MIN) throw error;
+      span /= 16n;
+      continue;
+    }
+    const isFull = rows.length === ROWS_TOGETHER;
+    // Two keys can share a token, so a full page's last token is read again.
+    from = isFull ? (rows.at(-1)!['position'] as bigint) : to + 1n;
+    if (!isFull && span < TOKENS) span += span / 8n;
+    const keys = (await liveRows(session, rows)).filter((key) => !isReserved(key));
+    yield { keys, next: from, done: Number(from - FIRST_TOKEN) / Number(TOKENS) };
+  }
+}

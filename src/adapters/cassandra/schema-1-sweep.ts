@@ -1,0 +1,52 @@
+/** Sweeps a schema 1 key index, whose entries can only be deleted one by one. */
+import { OPERATION_LIFETIME_MS } from '../../core/defaults.js';
+import { hashText } from '../../core/hash.js';
+import type { Swept } from './index-sweep.js';
+import { explainTombstones } from './index-tables.js';
+import { LISTED_FOR_MS } from './key-index.js';
+import { liveAmong } from './live-keys.js';
+import type { MaintenanceSession } from './maintenance-session.js';
+import { reads } from './schema.js';
+
+const LISTED = reads('SELECT key, writetime(listed) AS written FROM fulcrum_keys WHERE bucket = ? AND key > ? LIMIT ?');
+/** Deletes an index entry at its observed timestamp, so a key that was re-indexed in the meantime survives. */
+const UNLIST = reads('DELETE FROM fulcrum_keys USING TIMESTAMP ? WHERE bucket = ? AND key = ?');
+
+const KEYS_TOGETHER = 256;
+/** Minimum age at which an entry may be deleted. Clients cache younger entries and would not insert them again. */
+const SETTLED_MS = LISTED_FOR_MS + OPERATION_LIFETIME_MS;
+/**
+ * One key in this many, chosen by hash, is never deleted. A read stops after its LIMIT of entries, at most 2,004, so it
+ * crosses about 62,000 tombstones at most. Cassandra fails a read at 100,000.
+ */
+const KEPT_ONE_IN = 32;
+/** Makes the choice independent of the key's bucket. */
+const KEPT_SEED = 1;
+
+export async function sweepBuckets(session: MaintenanceSession, buckets: number): Promise<Swept> {
+  const swept = { examined: 0, removed: 0 };
+  const settled = ((await session.nowMs()) - SETTLED_MS) * 1_000;
+  for (let bucket = 0; bucket < buckets; bucket += 1) {
+    for (let after = ''; ;) {
+      const rows = await session.all(LISTED, [bucket, after, KEYS_TOGETHER]).catch((error: unknown) => {
+        throw explainTombstones(error);
+      });
+      const old = rows.filter(
+        ({ key, written }) => Number(written) < settled && hashText(key as string, KEPT_SEED) % KEPT_ONE_IN !== 0,
+      );
+      const live = new Set(
+        await liveAmong(
+          session,
+          old.map(({ key }) => key as string),
+        ),
+      );
+      const gone = old.filter(({ key }) => !live.has(key as string));
+      await session.batches(UNLIST, [gone.map(({ key, written }) => [written, bucket, key])]);
+      session.parts.tell({ phase: 'examining', done: (swept.examined += rows.length), unit: 'keys' });
+      swept.removed += gone.length;
+      if (rows.length < KEYS_TOGETHER) break;
+      after = rows.at(-1)!['key'] as string;
+    }
+  }
+  return swept;
+}

@@ -1,0 +1,169 @@
+/** The key index on one real node, with Cassandra's default limit of 100,000 tombstones per read. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import test, { type ExecutionContext } from 'ava';
+import { loadKeys, numberedKey } from '../../../chaos/cassandra/bulk-load.js';
+import { startCassandra } from '../../../chaos/cassandra/cassandra-cluster.js';
+import { parseCassandraUrl } from '../../../src/adapters/cassandra/connection-string.js';
+import { openCql, type CqlAnswer } from '../../../src/adapters/cassandra/cql.js';
+import { LEASE_MS } from '../../../src/adapters/cassandra/index-directory.js';
+import { initKeyspace, type InitOptions } from '../../../src/adapters/cassandra/keyspace-init.js';
+import { groupsOf } from '../../../src/adapters/cassandra/maintenance-session.js';
+import { migrateKeyspace, sweepKeyspace } from '../../../src/adapters/cassandra/maintenance.js';
+import { reads } from '../../../src/adapters/cassandra/schema.js';
+import { connect } from '../../../src/index.js';
+import { RunningCli, workFolder } from '../../integration/cli/run-cli.js';
+import { withCassandra } from './with-cassandra.js';
+
+type Client = Awaited<ReturnType<typeof connect>>;
+
+const OVER_THE_LIMIT = 106_000;
+const SHORT_LEASE_MS = 400;
+
+let starting: ReturnType<typeof startCassandra> | undefined;
+
+test.after.always('Cassandra is stopped', async () => (await starting)?.stop());
+
+async function keyspace(t: ExecutionContext, name: string, options?: InitOptions): Promise<string> {
+  t.timeout(240_000);
+  const url = `cassandra://${(await (starting ??= startCassandra(1))).addresses[0]}/${name}`;
+  if (options !== undefined) await initKeyspace(url, { copies: 1, ...options });
+  return url;
+}
+
+async function client(t: ExecutionContext, url: string): Promise<Client> {
+  const db = await connect({ url, level: 'QUORUM', timeoutMs: 30_000 });
+  t.teardown(() => db.close());
+  return db;
+}
+
+async function scanned(db: Client, options: Parameters<Client['scan']>[0] = {}): Promise<string[]> {
+  const keys: string[] = [];
+  for await (const { key } of db.scan(options)) keys.push(key);
+  return keys;
+}
+
+/** Runs CQL statements, and returns the rows of the last one. */
+async function execute(url: string, ...texts: readonly string[]): Promise<CqlAnswer['rows']> {
+  const cql = await openCql(await parseCassandraUrl(url), false);
+  try {
+    let rows: CqlAnswer['rows'] = [];
+    for (const text of texts) ({ rows } = await cql.run(reads(text), [], 'ALL', 30_000));
+    return rows;
+  } finally {
+    await cql.close();
+  }
+}
+
+/** Puts new keys until `work` ends, calls `check` after each, and returns the keys in order. */
+async function writeDuring(
+  db: Client,
+  work: Promise<unknown>,
+  check?: (keys: string[]) => Promise<void>,
+): Promise<string[]> {
+  const keys: string[] = [];
+  const ended = work.then(() => true);
+  do {
+    const key = `written/${String(keys.length).padStart(6, '0')}`;
+    await (keys.length % 2 === 0 ? db.put(key, 1) : db.create(key, 1));
+    keys.push(key);
+    await check?.(keys);
+  } while (!(await Promise.race([ended, sleep(50, false)])));
+  return keys;
+}
+
+withCassandra('init reports what the keyspace has, and refuses options that contradict it', async (t) => {
+  const [url, folder] = [await keyspace(t, 'told'), await workFolder(t)];
+  const run = (...args: string[]) => new RunningCli(folder, ['cassandra', ...args]).finished;
+  t.regex((await run('init', url, '--copies', '1', '--buckets', '16')).out, /CREATE TABLE.*16 buckets per segment/s);
+  const again = JSON.parse((await run('init', url, '--json')).out) as unknown;
+  t.deepEqual(again, { statements: [], copies: { datacenter1: 1 }, schema: 2, index: true, buckets: 16 });
+  const refused = await run('init', url, '--buckets', '64');
+  t.like(refused, { code: 2, out: '' });
+  t.regex(refused.err, /already has 16 buckets.*sweep --buckets 64/s);
+  await t.throwsAsync(initKeyspace(url, { copies: 3 }), { message: /already has the replication datacenter1=1/ });
+  await t.throwsAsync(initKeyspace(url, { schema: 1 }), { message: /already has schema 2/ });
+  await t.throwsAsync(initKeyspace(url, { index: false }), { message: /already has a key index/ });
+  await t.throwsAsync(initKeyspace(`${url}2`, { tablesOnly: true }), { message: /does not exist/ });
+
+  const sweeping = new RunningCli(folder, ['cassandra', 'sweep', url, '--every', '1', '--json']);
+  t.teardown(() => sweeping.child.kill());
+  await sweeping.waitForOutput(/("segments":1\}\n.*){2}/s);
+});
+
+withCassandra('a keyspace without an index refuses scans until one is built', async (t) => {
+  const url = await keyspace(t, 'bare', { index: false, leaseMs: SHORT_LEASE_MS });
+  const db = await client(t, url);
+  await db.put('a', 1);
+  await db.create('b', 2, { opId: 'once' });
+  t.is((await db.get('a')).value, 1);
+  t.deepEqual(await execute(url, 'SELECT key FROM fulcrum_index'), []);
+  t.like(await t.throwsAsync(scanned(db), { message: /--no-index/ }), { code: 'INVALID_ARGUMENT', retryable: false });
+  t.deepEqual(await migrateKeyspace(url, { rebuild: true }), { indexed: 2, segments: 1 });
+  t.deepEqual(await scanned(db), ['a', 'b']);
+});
+
+withCassandra('two sweeps split and clean the index while a client writes and scans', async (t) => {
+  const url = await keyspace(t, 'churn', { buckets: 2, leaseMs: SHORT_LEASE_MS });
+  await loadKeys(url, 4_000, (at) => (['live', 'deleted', 'expired', 'gone'] as const)[at % 4]!);
+  const live = Array.from({ length: 1_000 }, (_, at) => numberedKey(4 * at));
+  const [db, reader] = [await client(t, url), await client(t, url)];
+  await db.put('brief', 1, { ttlMs: 600_000 });
+  const sweep = () => sweepKeyspace(url, { partitionKeysMax: 100, buckets: 3 });
+  const written = await writeDuring(db, Promise.all([sweep(), sweep()]), async (keys) => {
+    t.deepEqual(await scanned(reader, { prefix: 'written/' }), keys);
+  });
+  const all = ['brief', ...live, ...written];
+  t.deepEqual(await scanned(reader), all);
+  t.deepEqual(await scanned(reader, { reverse: true }), [...all].reverse());
+  t.true((await sweep()).segments! >= 5);
+  t.is((await execute(url, 'SELECT key FROM fulcrum_index')).length, all.length);
+});
+
+withCassandra('a schema 1 sweep of more keys than the tombstone limit leaves scans and sweeps working', async (t) => {
+  const url = await keyspace(t, 'old', { schema: 1, buckets: 1 });
+  await loadKeys(url, OVER_THE_LIMIT, (at) => (at === OVER_THE_LIMIT - 1 ? 'live' : 'gone'));
+  t.true((await sweepKeyspace(url)).removed > 100_000);
+  t.deepEqual(await scanned(await client(t, url)), [numberedKey(OVER_THE_LIMIT - 1)]);
+  t.like(await sweepKeyspace(url), { removed: 0 });
+});
+
+withCassandra(
+  'an index that an older sweep broke is explained, and a migration under writes replaces it',
+  async (t) => {
+    const url = await keyspace(t, 'broken', { schema: 1, buckets: 1 });
+    // Each purged row has two tombstones, so the values table cannot be read in one range either.
+    await loadKeys(url, OVER_THE_LIMIT / 2, (at) => (at === 0 ? 'live' : 'purged'));
+    const dead = Array.from({ length: OVER_THE_LIMIT }, (_, at) => `'${numberedKey(at + 1)}'`);
+    await execute(
+      url,
+      ...groupsOf(dead, 2_000).map((keys) => `DELETE FROM fulcrum_keys WHERE bucket = 0 AND key IN (${keys.join()})`),
+    );
+    const db = await client(t, url);
+    const message = /tombstones.*retrying does not help.*fulcrum cassandra migrate/;
+    t.like(await t.throwsAsync(scanned(db), { message }), { retryable: false });
+    await t.throwsAsync(sweepKeyspace(url), { message });
+
+    // The documented remedy for a keyspace that must stay at schema 1.
+    await execute(url, 'ALTER TABLE fulcrum_keys WITH gc_grace_seconds = 0');
+    let found: string[] | undefined;
+    while (found === undefined) found = await scanned(db).catch(() => sleep(200, undefined));
+    t.deepEqual(found, [numberedKey(0)]);
+    await execute(url, 'ALTER TABLE fulcrum_keys WITH gc_grace_seconds = 864000');
+
+    await t.throwsAsync(migrateKeyspace(url), { message: /Upgrade every application.*--clients-upgraded/ });
+    // The first wait must outlast the client's schema 1 lease, which is not stored in the keyspace.
+    let extraMs = LEASE_MS;
+    const wait = async (ms: number): Promise<void> => {
+      await sleep(ms + extraMs);
+      extraMs = 0;
+    };
+    const written = await writeDuring(
+      db,
+      migrateKeyspace(url, { clientsUpgraded: true, leaseMs: SHORT_LEASE_MS, sleep: wait }),
+    );
+    t.deepEqual(await scanned(db), [numberedKey(0), ...written]);
+    t.like(await initKeyspace(url), { schema: 2, index: true, statements: [] });
+    await t.throwsAsync(execute(url, 'SELECT key FROM fulcrum_keys'), { code: 'INVALID_ARGUMENT' });
+    t.deepEqual(await migrateKeyspace(url), { indexed: 0, segments: 1 });
+  },
+);
