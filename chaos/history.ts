@@ -74,6 +74,7 @@ const TEXT: Field = [isText, 'a string'];
 const TEXT_OR_NULL: Field = [isTextOrNull, 'a string or null'];
 const FLAG: Field = [isFlag, 'true or false'];
 const AMOUNT: Field = [isAmount, 'a number, 0 or greater'];
+const OBJECT: Field = [(value) => typeof value === 'object' && value !== null && !Array.isArray(value), 'an object'];
 const NAMES: Field = [isNames, 'a list of names'];
 
 const REQUIRED: readonly (keyof HistoryEvent)[] = ['type', 'process', 'time', 'key', 'kind'];
@@ -95,11 +96,12 @@ const EVENT_FIELDS: { readonly [F in keyof Required<HistoryEvent>]: Field } = {
   session: TEXT,
   final: FLAG,
   code: TEXT,
-  receipt: [(value) => typeof value === 'object' && value !== null && !Array.isArray(value), 'an object'],
+  receipt: OBJECT,
 };
 
 const RECEIPT_FIELDS: { readonly [F in keyof Required<HistoryReceipt>]: Field } = {
   guarantee: [(value) => GUARANTEES.includes(value as Guarantee), `one of ${GUARANTEES.join(', ')}`],
+  local: OBJECT,
   operation: TEXT,
   level: TEXT,
   policy: TEXT,

@@ -56,6 +56,8 @@ const QUICK = [
 const HEAVY = [
   'test/chaos/cassandra/key-index.test.ts',
   'test/chaos/cassandra/run.test.ts',
+  'test/integration/engines/cassandra-datacenters.test.ts',
+  'test/integration/engines/cassandra-server.test.ts',
   'test/integration/engines/cassandra.test.ts',
   'test/integration/install',
   'test/integration/watch/connections.test.ts',

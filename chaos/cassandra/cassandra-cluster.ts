@@ -25,7 +25,7 @@ const CONNECT_TIMEOUT_MS = 90_000;
 /** Time allowed for the JVM to write its class data sharing (CDS) archive on exit. */
 const ARCHIVE_TIMEOUT_MS = 60_000;
 
-/** Sets up proxies before the nodes start. Returns the plan with each node's broadcast address. */
+/** Changes the plan before the nodes start, for example to put them behind proxies or in several datacenters. */
 type Rewire = (plan: CassandraPlan, janitor: Janitor) => Promise<CassandraPlan>;
 
 /** Starts the nodes and resolves once all of them serve queries. Throws UNAVAILABLE if a node cannot start. */

@@ -2,11 +2,23 @@
 import { connect } from 'node:net';
 
 const VERSION = 4;
-const HEADER_BYTES = 9;
-export const OPCODE = { startup: 1, ready: 2, options: 5, query: 7, result: 8 } as const;
+export const HEADER_BYTES = 9;
+export const OPCODE = {
+  error: 0,
+  startup: 1,
+  ready: 2,
+  authenticate: 3,
+  options: 5,
+  query: 7,
+  result: 8,
+  execute: 10,
+} as const;
 const TIMEOUT_MS = 2_000;
 
-/** Returns whether the node serves the query within 2 s at a consistency level of `replicas` (1, 2 or 3). */
+/**
+ * Returns whether the node serves the query within 2 s at a consistency level of `replicas` (1, 2 or 3), or asks for a
+ * login.
+ */
 export async function answersCql(
   address: { readonly host: string; readonly port: number },
   cql: string,
@@ -27,7 +39,7 @@ export async function answersCql(
       received = Buffer.concat([received, data]);
       if (received.length < HEADER_BYTES) return;
       const opcode = received[4];
-      if (opcode !== OPCODE.ready) return end(opcode === OPCODE.result);
+      if (opcode !== OPCODE.ready) return end(opcode === OPCODE.result || opcode === OPCODE.authenticate);
       received = received.subarray(HEADER_BYTES);
       socket.write(frame(OPCODE.query, queryOf(cql, replicas)));
     });
@@ -44,7 +56,7 @@ export function frame(opcode: number, body: Buffer): Buffer {
 
 const STARTUP = Buffer.concat([Buffer.from([0, 1]), text('CQL_VERSION'), text('3.0.0')]);
 
-function text(value: string): Buffer {
+export function text(value: string): Buffer {
   const bytes = Buffer.from(value);
   return Buffer.concat([Buffer.from([bytes.length >> 8, bytes.length & 255]), bytes]);
 }

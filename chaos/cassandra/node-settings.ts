@@ -8,6 +8,8 @@ export interface CassandraNode {
   readonly host: string;
   /** The address broadcast to peers and clients. Equals `host` unless the node is behind a proxy. */
   readonly told: string;
+  /** Default: {@link DATACENTER}. */
+  readonly datacenter?: string;
 }
 
 export interface CassandraPlan {
@@ -19,6 +21,8 @@ export interface CassandraPlan {
   readonly port: number;
   /** The internode port. */
   readonly storagePort: number;
+  /** Requires a login and checks permissions. The first role is `cassandra`, with the password `cassandra`. */
+  readonly hasRoles?: boolean;
 }
 
 export const DATACENTER = 'datacenter1';
@@ -29,12 +33,13 @@ export function settingsOf(plan: CassandraPlan, node: CassandraNode): ReadonlyMa
   return new Map([
     ['cassandra.yaml', yamlOf(plan, node)],
     ['logback.xml', LOGBACK],
-    ['rackdc.properties', `dc=${DATACENTER}\nrack=rack1\n`],
+    ['rackdc.properties', `dc=${node.datacenter ?? DATACENTER}\nrack=rack1\n`],
   ]);
 }
 
 /** Returns cassandra.yaml, written as JSON (a subset of YAML). */
-function yamlOf({ name, folder, nodes, port, storagePort }: CassandraPlan, node: CassandraNode): string {
+function yamlOf(plan: CassandraPlan, node: CassandraNode): string {
+  const { name, folder, nodes, port, storagePort, hasRoles } = plan;
   const data = (kind: string): string => join(folder, node.id, kind);
   const seeds = nodes.map(({ told }) => told).join(',');
   const settings = {
@@ -65,6 +70,7 @@ function yamlOf({ name, folder, nodes, port, storagePort }: CassandraPlan, node:
     memtable_offheap_space: '64MiB',
     concurrent_reads: 8,
     concurrent_writes: 16,
+    ...(hasRoles === true && { authenticator: 'PasswordAuthenticator', authorizer: 'CassandraAuthorizer' }),
   };
   return `${JSON.stringify(settings, null, 2)}\n`;
 }
@@ -118,6 +124,7 @@ export function javaArguments(lib: string, settings: string): string[] {
     'cassandra.skip_wait_for_gossip_to_settle': 0,
     'cassandra.ring_delay_ms': 1_000,
     'cassandra.shutdown_announce_in_ms': 0,
+    'cassandra.superuser_setup_delay_ms': 0,
     // Raised so that Cassandra's gossip does not evict a slow-starting node, which could then miss all schema changes.
     // Eviction happens after half of this delay, and the default is derived from the short ring delay above.
     'cassandra.gossip_quarantine_delay_ms': 600_000,

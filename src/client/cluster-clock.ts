@@ -1,6 +1,6 @@
 /**
  * Estimates the cluster's time and generates operation IDs from it. The estimate is the monotonic clock plus an offset
- * learned from replies, so the client machine's wall clock has no effect.
+ * learned from replies. The client machine's wall clock counts only as far as the replies confirm it.
  */
 import { BALLOT_TIME_MAX, type Ballot, type Micros, type ProcessId } from '../core/register/ballot.js';
 import { CLOCK_BOUND_MS } from '../core/defaults.js';
@@ -10,11 +10,16 @@ const CLOCK_BOUND = CLOCK_BOUND_MS * MICROS_PER_MS;
 /** The assumed maximum drift between two clocks, in microseconds per millisecond (200 ppm). */
 const DRIFT = 0.2;
 
-/** A node's clock minus our monotonic clock, in microseconds, known to within `error` when it was taken. */
+/** A node's clock minus our monotonic clock, in microseconds. */
 interface Sample {
+  /** The best estimate. */
   readonly offset: number;
-  readonly error: number;
+  /** The bounds that the replies prove, as of `takenMs`. */
+  readonly low: number;
+  readonly high: number;
   readonly takenMs: number;
+  /** The narrowest that the bounds have been. */
+  readonly narrowest: number;
 }
 
 /** One round trip to a node, timed on the monotonic clock. `clock` is the time that the node reported. */
@@ -22,6 +27,8 @@ export interface ClockExchange {
   readonly sentMs: number;
   readonly receivedMs: number;
   readonly clock: Micros;
+  /** The local wall clock at `receivedMs`. */
+  readonly wallClock?: Micros;
 }
 
 export class ClusterClock {
@@ -42,15 +49,13 @@ export class ClusterClock {
   learn(node: string, exchange: ClockExchange): void {
     const { clock, receivedMs } = exchange;
     if (!Number.isSafeInteger(clock) || clock <= 0 || clock > BALLOT_TIME_MAX) return;
-    const sample = sampleOf(exchange);
     const known = this.#samples.get(node);
-    if (known === undefined || replaces(sample, known)) {
-      this.#samples.set(node, sample);
-      const samples = [...this.#samples.values()];
-      this.#offset = lowerMedian(samples.map(({ offset }) => offset));
-      const limit = this.#offset + CLOCK_BOUND;
-      this.#latestOffset = Math.max(...samples.map(({ offset, error }) => Math.min(offset, limit) + error));
-    }
+    const sample = refined(known, exchange);
+    this.#samples.set(node, sample);
+    const samples = [...this.#samples.values()];
+    if (sample.offset !== known?.offset) this.#offset = lowerMedian(samples.map(({ offset }) => offset));
+    const limit = this.#offset + CLOCK_BOUND;
+    this.#latestOffset = Math.max(...samples.map(({ offset, high }) => Math.min(offset, limit) + (high - offset)));
     this.follow(clock, receivedMs);
   }
 
@@ -99,19 +104,38 @@ export class ClusterClock {
   }
 }
 
-function sampleOf({ sentMs, receivedMs, clock }: ClockExchange): Sample {
-  const error = ((receivedMs - sentMs) * MICROS_PER_MS) / 2;
-  return { offset: clock - receivedMs * MICROS_PER_MS + error, error, takenMs: receivedMs };
+/**
+ * Combines what is known about a node's clock with a new reply, which proves only that the node read its clock at some
+ * time during the round trip. A slow round trip moves the estimate no further than that requires. Otherwise a delayed
+ * reply would set the time back, and the client's next last-writer-wins write would lose to an earlier one.
+ */
+function refined(known: Sample | undefined, exchange: ClockExchange): Sample {
+  const { sentMs, receivedMs: takenMs, clock, wallClock = NaN } = exchange;
+  let low = clock - takenMs * MICROS_PER_MS;
+  let high = clock - sentMs * MICROS_PER_MS;
+  let kept: Sample | undefined;
+  if (known !== undefined) {
+    const drift = (takenMs - known.takenMs) * DRIFT;
+    const hasJumped = !overlaps(known.low - drift, known.high + drift, low, high);
+    if (!hasJumped) {
+      low = clamp(known.low - drift, low, high);
+      high = clamp(known.high + drift, low, high);
+      if (high - low > known.narrowest) kept = known;
+    }
+  }
+  // A synchronized wall clock is more exact than the middle of a round trip, whose two halves can differ greatly.
+  const wall = wallClock - takenMs * MICROS_PER_MS;
+  const guess = overlaps(wall, wall, low, high) ? wall : (kept?.offset ?? (low + high) / 2);
+  return { offset: clamp(guess, low, high), low, high, takenMs, narrowest: kept?.narrowest ?? high - low };
 }
 
-/**
- * Returns whether a new clock offset sample should replace the known one: it is more precise, or it shows that a clock
- * jumped.
- */
-function replaces(sample: Sample, known: Sample): boolean {
-  const drift = (sample.takenMs - known.takenMs) * DRIFT;
-  const contradicts = Math.abs(sample.offset - known.offset) > sample.error + known.error + drift + MICROS_PER_MS;
-  return contradicts || sample.error <= known.error + drift;
+/** Returns whether two intervals overlap, allowing a millisecond for cached and rounded clock readings. */
+function overlaps(from: number, to: number, low: number, high: number): boolean {
+  return from <= high + MICROS_PER_MS && to >= low - MICROS_PER_MS;
+}
+
+function clamp(value: number, low: number, high: number): number {
+  return Math.min(Math.max(value, low), high);
 }
 
 /** Using the lower median prevents one node with a fast clock from setting the time, even in a two-node cluster. */

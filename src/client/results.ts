@@ -91,7 +91,7 @@ export function toAnswerError({ error, version, existed, receipt, serverMicros =
 
 /** Copies the fields one by one, because this runs for every reply and a spread is several times slower. */
 function toReceipt(shape: ReceiptShape, version: string | undefined, serverMicros: number): Receipt {
-  return {
+  const receipt = {
     operation: shape.operation,
     level: shape.level,
     policy: shape.policy,
@@ -111,6 +111,7 @@ function toReceipt(shape: ReceiptShape, version: string | undefined, serverMicro
     version,
     serverMs: serverMicros / 1_000,
   };
+  return shape.local === undefined ? receipt : { ...receipt, local: shape.local };
 }
 
 function unreadable(key: string, cause: unknown): FulcrumError {

@@ -21,6 +21,11 @@ export interface ReceiptShape {
   readonly policy: Policy;
   /** The consistency guarantee that this reply achieved. */
   readonly guarantee: Guarantee;
+  /**
+   * Set only if the connection string has `consistency=local`: the stronger guarantee that holds among the clients that use that
+   * option in this datacenter.
+   */
+  readonly local?: { readonly datacenter: string; readonly guarantee: Guarantee };
   /** The number of replicas that had acknowledged when the reply was sent. */
   readonly acks: number;
   readonly required: number;
@@ -52,10 +57,12 @@ export interface ReceiptShape {
 
 /** Marks a write as superseded by one that the caller has already seen, and caps its guarantee at `quorum`. */
 export function supersededReceipt<R extends ReceiptShape>(receipt: R): R {
+  const { guarantee, local } = receipt;
   return {
     ...receipt,
     superseded: true,
-    guarantee: receipt.guarantee === 'linearizable' ? 'quorum' : receipt.guarantee,
+    guarantee: guarantee === 'linearizable' ? 'quorum' : guarantee,
+    ...(local?.guarantee === 'linearizable' && { local: { ...local, guarantee: 'quorum' } }),
   };
 }
 

@@ -1,6 +1,7 @@
 /** Parses a Cassandra connection string, such as `cassandra://ada:SECRET@10.0.0.1,10.0.0.2:9042/shop?datacenter=eu`. */
 import { readFile } from 'node:fs/promises';
-import type { ConnectionOptions } from 'node:tls';
+import { isIP } from 'node:net';
+import { checkServerIdentity, type ConnectionOptions, type PeerCertificate } from 'node:tls';
 import { formatAddress, parseAddress } from '../../core/cluster-file/address.js';
 import {
   decodedPart,
@@ -10,7 +11,7 @@ import {
 import type { Policy } from '../../core/policy.js';
 
 const FORM = /^cassandra:\/\/(?:([^:@/]*):([^@/]*)@)?([^@/?]+)\/([A-Za-z][A-Za-z0-9_]{0,47})\/?(?:\?(.*))?$/;
-const PARAMETERS: readonly string[] = ['datacenter', 'policy', 'tls', 'ca', 'cert', 'key', 'name'];
+const PARAMETERS: readonly string[] = ['datacenter', 'consistency', 'policy', 'tls', 'ca', 'cert', 'key', 'name'];
 const PORT = 9042;
 /**
  * The consistency policies supported on Cassandra. PA/EL (favour availability and latency) is its native behaviour.
@@ -21,9 +22,12 @@ export const KEYSPACE_POLICIES: readonly Policy[] = ['PA/EL', 'PC/EC'];
 export interface CassandraConnection {
   /** Contact points, as host:port. */
   readonly hosts: readonly string[];
+  /** In lowercase, as CQL reads a name without quotes. */
   readonly keyspace: string;
   /** The datacenter to send requests to. If undefined, all datacenters are used. */
   readonly datacenter: string | undefined;
+  /** Whether ONE, QUORUM and SERIAL count only the replicas in `datacenter`. */
+  readonly isLocal: boolean;
   readonly policy: Policy;
   readonly login: { readonly username: string; readonly password: string } | undefined;
   /** TLS options for connecting to Cassandra, or undefined for plaintext connections. */
@@ -42,14 +46,24 @@ export async function parseCassandraUrl(text: string): Promise<CassandraConnecti
   const policy = (parameters.get('policy') ?? KEYSPACE_POLICIES[0]) as Policy;
   if (!KEYSPACE_POLICIES.includes(policy))
     throw invalidConnectionString(`Cassandra does not support policy ${policy}. Use ${KEYSPACE_POLICIES.join(' or ')}`);
+  const addresses = hosts.split(',').map(addressOf);
   return {
-    hosts: hosts.split(',').map(addressOf),
-    keyspace,
+    hosts: addresses,
+    keyspace: keyspace.toLowerCase(),
     datacenter: parameters.get('datacenter') ?? undefined,
+    isLocal: isLocal(parameters),
     policy,
     login: user === undefined ? undefined : { username: decodedPart(user), password: decodedPart(password ?? '') },
-    tls: await tlsOf(parameters),
+    tls: await tlsOf(parameters, addresses),
   };
+}
+
+function isLocal(parameters: URLSearchParams): boolean {
+  const consistency = parameters.get('consistency') ?? 'global';
+  if (consistency === 'global') return false;
+  if (consistency !== 'local') throw invalidConnectionString('consistency must be "local" or "global"');
+  if (parameters.has('datacenter')) return true;
+  throw invalidConnectionString("consistency=local needs this client's datacenter, such as datacenter=eu");
 }
 
 function addressOf(host: string): string {
@@ -58,10 +72,11 @@ function addressOf(host: string): string {
   return formatAddress(address);
 }
 
-/**
- * `tls=true`, `ca`, `cert`, `key` or `name` enables TLS. Server certificates must match `name`, or else the IP address.
- */
-async function tlsOf(parameters: URLSearchParams): Promise<ConnectionOptions | undefined> {
+/** `tls=true`, `ca`, `cert`, `key` or `name` enables TLS. */
+async function tlsOf(
+  parameters: URLSearchParams,
+  addresses: readonly string[],
+): Promise<ConnectionOptions | undefined> {
   const [ca, cert, key] = await Promise.all(['ca', 'cert', 'key'].map((name) => fileIn(parameters, name)));
   const servername = parameters.get('name') ?? undefined;
   if (parameters.get('tls') !== 'true' && (ca ?? cert ?? key ?? servername) === undefined) {
@@ -69,7 +84,26 @@ async function tlsOf(parameters: URLSearchParams): Promise<ConnectionOptions | u
     return undefined;
   }
   if ((cert === undefined) !== (key === undefined)) throw invalidConnectionString('cert and key must be set together');
-  return { rejectUnauthorized: true, ca, cert, key, ...(servername !== undefined && { servername }) };
+  const hosts = addresses.map((address) => parseAddress(address)!.host);
+  const identity =
+    servername === undefined ? { checkServerIdentity: identityCheck(hosts, ca !== undefined) } : { servername };
+  return { rejectUnauthorized: true, ca, cert, key, ...identity };
+}
+
+/**
+ * The driver connects to IP addresses, so Node alone would never check a host name. This check accepts a certificate for
+ * any host name in the URL. It also accepts one for the server's IP address, except where a forged DNS answer could lead
+ * to a stranger's address with a certificate from a public CA.
+ */
+function identityCheck(hosts: readonly string[], hasOwnCa: boolean): typeof checkServerIdentity {
+  const names = hosts.filter((host) => isIP(host) === 0);
+  return (address: string, certificate: PeerCertificate) => {
+    const trustsAddress = hasOwnCa || names.length === 0 || hosts.includes(address);
+    const errors = [...names, ...(trustsAddress ? [address] : [])].map((host) =>
+      checkServerIdentity(host, certificate),
+    );
+    return errors.includes(undefined) ? undefined : errors[0];
+  };
 }
 
 async function fileIn(parameters: URLSearchParams, name: string): Promise<Buffer | undefined> {

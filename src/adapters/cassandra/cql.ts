@@ -1,14 +1,17 @@
 /** A minimal CQL session. This is the only file that imports the Cassandra driver. */
 import { lookup } from 'node:dns/promises';
 import type { Client, DseClientOptions, policies as Policies, types as Types } from 'cassandra-driver';
-import { parseAddress } from '../../core/cluster-file/address.js';
+import { formatAddress, parseAddress, type HostPort } from '../../core/cluster-file/address.js';
 import { PIPE_RECONNECT_MAX_MS, RECONNECT_BACKOFF_MIN_MS } from '../../core/defaults.js';
 import { FulcrumError, invalidArgument, messageOf } from '../../core/errors.js';
 import { timeout } from '../../core/refusals.js';
-import { serverFailure } from './failures.js';
+import { CONNECTING, serverFailure } from './failures.js';
 import type { CassandraConnection } from './connection-string.js';
 
-/** A Cassandra consistency level. A SERIAL read goes through Paxos, so it sees every completed conditional write. */
+/**
+ * A Cassandra consistency level. A SERIAL read goes through Paxos, so it sees every completed conditional write. A
+ * session with `consistency=local` sends LOCAL_ONE, LOCAL_QUORUM and LOCAL_SERIAL instead; ALL is always global.
+ */
 export type CqlLevel = 'ONE' | 'QUORUM' | 'ALL' | 'SERIAL';
 
 export interface Statement {
@@ -28,10 +31,9 @@ export interface Cql {
   readonly replicas: number;
   /** The datacenter that receives this session's requests. */
   readonly datacenter: string;
-  /**
-   * Executes a CQL statement. Rejects with a FulcrumError, marked `definite` if the statement had no effect (see
-   * failures.ts for exceptions).
-   */
+  /** Set if the session uses the LOCAL_* levels: their datacenter and its replication factor. */
+  readonly local?: { readonly datacenter: string; readonly replicas: number } | undefined;
+  /** Executes a CQL statement. Rejects with a FulcrumError, marked `definite` if no value can have changed. */
   run(statement: Statement, values: readonly unknown[], level: CqlLevel, timeoutMs: number): Promise<CqlAnswer>;
   /** Returns whether all reachable Cassandra nodes have the same schema version. */
   agreesOnSchema(): Promise<boolean>;
@@ -57,15 +59,24 @@ const STATEMENTS_MAX = 512;
  */
 export async function openCql(place: CassandraConnection, only: boolean, within = true): Promise<Cql> {
   const driver = await loadDriver();
-  const allowed = only ? await Promise.all(place.hosts.map(resolveHost)) : undefined;
-  const client = new driver.Client(optionsOf(driver, place, allowed, within));
+  const addresses = await resolveHosts(place.hosts);
+  const client = new driver.Client(optionsOf(driver, place, addresses, { only, within }));
   try {
     await client.connect();
-    return new DriverSession(client, driver, place);
+    const session = new DriverSession(client, driver, place);
+    if (within && session.local?.replicas === 0) throw noLocalReplicas(place);
+    return session;
   } catch (error) {
     await client.shutdown().catch(() => undefined);
-    throw serverFailure(error, { level: 'ONE', changes: false });
+    throw serverFailure(error, CONNECTING);
   }
+}
+
+function noLocalReplicas({ keyspace, datacenter }: CassandraConnection): FulcrumError {
+  return invalidArgument(
+    `consistency=local cannot be used, because keyspace ${keyspace} has no replication factor for datacenter ${datacenter}. ` +
+      'Nothing was done. Choose another datacenter, or add this one to the keyspace with NetworkTopologyStrategy',
+  );
 }
 
 async function loadDriver(): Promise<Driver> {
@@ -78,38 +89,44 @@ async function loadDriver(): Promise<Driver> {
   }
 }
 
-/** Resolves a host to ip:port, which is how the driver identifies nodes. */
-async function resolveHost(host: string): Promise<string> {
-  const { host: name, port } = parseAddress(host)!;
-  const { address } = await lookup(name).catch((cause: unknown) => {
-    throw serverFailure(Object.assign(cause as Error, { name: 'NoHostAvailableError' }), {
-      level: 'ONE',
-      changes: false,
-    });
-  });
-  return `${address}:${port}`;
+/**
+ * Returns every IP address of the hosts that can be resolved. The driver's own resolver would ask DNS before the hosts
+ * file, and the driver identifies nodes by address.
+ */
+async function resolveHosts(hosts: readonly string[]): Promise<HostPort[]> {
+  const lookups = await Promise.allSettled(
+    hosts.map(async (text) => {
+      const { host, port } = parseAddress(text)!;
+      return (await lookup(host, { all: true })).map(({ address }) => ({ host: address, port }));
+    }),
+  );
+  const addresses = lookups.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
+  if (addresses.length > 0) return addresses;
+  const cause = (lookups[0] as PromiseRejectedResult).reason as Error;
+  throw serverFailure(Object.assign(cause, { name: 'NoHostAvailableError' }), CONNECTING);
 }
 
 /** Builds the driver options. Driver retries are disabled because the SDK retries with the same operation ID. */
 function optionsOf(
   { policies }: Driver,
   place: CassandraConnection,
-  allowed: readonly string[] | undefined,
-  within: boolean,
+  addresses: readonly HostPort[],
+  { only, within }: { readonly only: boolean; readonly within: boolean },
 ): DseClientOptions {
-  const { hosts, keyspace, datacenter, login, tls } = place;
+  const { keyspace, datacenter, login, tls } = place;
+  const allowed = addresses.map(({ host, port }) => `${host}:${port}`);
   const { RoundRobinPolicy, DCAwareRoundRobinPolicy, TokenAwarePolicy, AllowListPolicy } = policies.loadBalancing;
+  // Only the policy gets the datacenter. With a wrong `localDataCenter` option, the driver leaves its connections open.
   const near = datacenter === undefined ? new RoundRobinPolicy() : new DCAwareRoundRobinPolicy(datacenter);
   return {
-    contactPoints: [...hosts],
+    contactPoints: addresses.map(formatAddress),
     // Discovery reports hosts without ports, so assume the first contact point's port.
-    protocolOptions: { port: parseAddress(hosts[0])!.port },
-    ...(datacenter !== undefined && { localDataCenter: datacenter }),
+    protocolOptions: { port: addresses[0]!.port },
     ...(within && { keyspace }),
     ...(login !== undefined && { credentials: login }),
     ...(tls !== undefined && { sslOptions: tls }),
     policies: {
-      loadBalancing: allowed ? new AllowListPolicy(near, [...allowed]) : new TokenAwarePolicy(near),
+      loadBalancing: only ? new AllowListPolicy(near, allowed) : new TokenAwarePolicy(near),
       retry: new policies.retry.FallthroughRetryPolicy(),
       // The driver's default reconnection delay grows to ten minutes.
       reconnection: new policies.reconnection.ExponentialReconnectionPolicy(
@@ -138,6 +155,7 @@ interface StoppableHost {
 class DriverSession implements Cql {
   readonly replicas: number;
   readonly datacenter: string;
+  readonly local: Cql['local'];
   readonly #levels: Readonly<Record<CqlLevel, number>>;
   /**
    * Hosts that left the Cassandra cluster. The driver keeps reconnecting to them even after shutdown, so `close` shuts
@@ -150,12 +168,16 @@ class DriverSession implements Cql {
   constructor(
     private readonly client: Client,
     { types: { consistencies } }: Driver,
-    { keyspace, datacenter }: CassandraConnection,
+    { keyspace, datacenter, isLocal }: CassandraConnection,
   ) {
-    const { one: ONE, quorum: QUORUM, all: ALL, serial: SERIAL } = consistencies;
-    this.#levels = { ONE, QUORUM, ALL, SERIAL };
+    const { one, quorum, all, serial, localOne, localQuorum, localSerial } = consistencies;
+    this.#levels = isLocal
+      ? { ONE: localOne, QUORUM: localQuorum, ALL: all, SERIAL: localSerial }
+      : { ONE: one, QUORUM: quorum, ALL: all, SERIAL: serial };
     this.datacenter = datacenter ?? client.hosts.values()[0]?.datacenter ?? 'cassandra';
-    this.replicas = replicasOf(client, keyspace);
+    const factors = replicationOf(client, keyspace);
+    this.replicas = [...factors.values()].reduce((sum, count) => sum + count, 0);
+    this.local = isLocal ? { datacenter: this.datacenter, replicas: factors.get(this.datacenter) ?? 0 } : undefined;
     client.on('hostRemove', (host: StoppableHost) => this.#removedHosts.push(host));
   }
 
@@ -176,7 +198,8 @@ class DriverSession implements Cql {
       const result: Partial<Types.ResultSet> = await this.client.execute(text, [...values], how);
       return { rows: result.rows ?? [], coordinator: result.info?.queriedHost ?? '' };
     } catch (error) {
-      throw serverFailure(error, { level, changes });
+      const isLocal = this.local !== undefined && level !== 'ALL';
+      throw serverFailure(error, { text, changes, level: isLocal ? `LOCAL_${level}` : level });
     } finally {
       // Pass the free slot to the oldest queued statement.
       const next = this.#waiting.shift();
@@ -197,13 +220,13 @@ class DriverSession implements Cql {
 }
 
 /**
- * Returns a keyspace's total replication factor from options such as `{ eu: '3', us: '3' }` or `{ replication_factor:
+ * Returns a keyspace's replication factors from options such as `{ eu: '3', us: '3' }` or `{ replication_factor:
  * '3' }`. `3/1` (one transient replica) counts as 3.
  */
-function replicasOf({ metadata }: Client, keyspace: string): number {
+function replicationOf({ metadata }: Client, keyspace: string): ReadonlyMap<string, number> {
   const keyspaces = metadata.keyspaces as unknown as Readonly<
     Record<string, { strategyOptions: Record<string, string> }>
   >;
-  const counts = Object.values(keyspaces[keyspace]?.strategyOptions ?? {}).map((count) => parseInt(count, 10));
-  return counts.reduce((sum, count) => sum + count, 0);
+  const options = Object.entries(keyspaces[keyspace]?.strategyOptions ?? {});
+  return new Map(options.map(([name, count]) => [name, parseInt(count, 10)]));
 }

@@ -17,7 +17,7 @@ import { IdempotentWrite } from './idempotent-write.js';
 import { parseCassandraUrl, type CassandraConnection } from './connection-string.js';
 import { Receipts } from './receipts.js';
 import { failureReply, KeyRows } from './key-rows.js';
-import { READ_CLOCK, readSettings, unprepared } from './schema.js';
+import { readSettings, unprepared } from './schema.js';
 import { ServerClock } from './server-clock.js';
 
 export interface KeyspaceDeps {
@@ -45,7 +45,7 @@ export class Keyspace {
     const { clock, random } = parts;
     const { policy } = place;
     this.time = new ServerClock(clock);
-    this.#receipts = new Receipts(policy, cql.replicas);
+    this.#receipts = new Receipts(policy, cql);
     this.#order = new KeyIndex({ cql, clock, time: this.time, buckets });
     this.#rows = new KeyRows({
       ...parts,
@@ -109,6 +109,7 @@ class KeyspacePipe implements Pipe {
   ) {}
 
   send(batch: Parameters<Pipe['send']>[0]): void {
+    this.keyspace.time.keepFresh(this.keyspace.cql);
     for (const { id, request } of batch) {
       void this.keyspace.answer(request).then((reply) => {
         if (this.#isOpen) this.events.replied([{ id, reply }], this.keyspace.time.now());
@@ -119,9 +120,8 @@ class KeyspacePipe implements Pipe {
   /** Answers a health probe if any Cassandra node responds. */
   echo(batch: Parameters<Pipe['echo']>[0]): void {
     const { cql, time } = this.keyspace;
-    cql.run(READ_CLOCK, [], 'ONE', CONNECT_TIMEOUT_MS).then(
-      ({ rows }) => {
-        time.observe(rows[0]?.['now']);
+    time.check(cql, CONNECT_TIMEOUT_MS).then(
+      () => {
         if (this.#isOpen) this.events.echoed(batch.map(({ id }) => id));
       },
       () => undefined,
@@ -185,9 +185,9 @@ export async function openKeyspace(
       throw isUnprepared(error) ? unprepared(place.keyspace, error) : error;
     });
     try {
-      const { buckets, now } = await readSettings(cql, place.keyspace, CONNECT_TIMEOUT_MS);
+      const { buckets } = await readSettings(cql, place.keyspace, CONNECT_TIMEOUT_MS);
       const keyspace = new Keyspace(cql, place, buckets, parts);
-      keyspace.time.observe(now);
+      await keyspace.time.calibrate(cql, CONNECT_TIMEOUT_MS);
       return keyspace;
     } catch (error) {
       await cql.close();

@@ -2,7 +2,7 @@
 import { causeOnly } from '../../core/nested-failure.js';
 import { FulcrumError, messageOf, withoutFinalPeriod, type ErrorCode, type ErrorDetails } from '../../core/errors.js';
 
-/** Error codes of the CQL native protocol. */
+/** Error codes of the CQL native protocol. After any other code, a write's outcome is unknown. */
 const BAD_CREDENTIALS = 0x0100;
 const UNAVAILABLE = 0x1000;
 const OVERLOADED = 0x1001;
@@ -11,19 +11,40 @@ const WRITE_TIMEOUT = 0x1100;
 const READ_TIMEOUT = 0x1200;
 const READ_FAILURE = 0x1300;
 const WRITE_FAILURE = 0x1500;
+const SYNTAX_ERROR = 0x2000;
 const UNAUTHORIZED = 0x2100;
 const INVALID = 0x2200;
+const CONFIG_ERROR = 0x2300;
+const ALREADY_EXISTS = 0x2400;
+const UNPREPARED = 0x2500;
+
+/** The errors with which Cassandra rejects a statement while it validates it. */
+const REJECTIONS: readonly number[] = [SYNTAX_ERROR, INVALID, CONFIG_ERROR, ALREADY_EXISTS];
+/** The protocol's codes for SERIAL and LOCAL_SERIAL. */
+const SERIAL_LEVELS: readonly unknown[] = [0x08, 0x09];
+/** Cassandra denies access with this message if it cannot read its own tables of roles and permissions. */
+const ROLES_UNREADABLE = /Unable to perform auth(entication|orization)/;
+/** Matches the codes of Node's certificate verification errors. */
+const BAD_CERTIFICATE = /CERT|UNABLE_TO_VERIFY_LEAF_SIGNATURE/;
+
+const LOWER_LEVEL = 'retry, or use a lower consistency level';
+const SEE_LOGS = "if this repeats, look in the Cassandra nodes' logs for the cause";
 
 /** The driver error fields that this module reads. */
 interface DriverError {
   readonly name?: string;
-  readonly code?: number;
+  /** A protocol error code, or the name of a Node.js error. */
+  readonly code?: number | string;
+  /** The consistency level that could not be met. */
+  readonly consistencies?: number;
   /** The number of replicas that the consistency level requires. Set on UNAVAILABLE errors. */
   readonly required?: number;
   readonly alive?: number;
   /** The number of replica responses that Cassandra waited for. Set on read and write timeouts and failures. */
   readonly blockFor?: number;
   readonly received?: number;
+  /** The number of replicas that answered with an error. */
+  readonly failures?: number;
   readonly isSocketError?: boolean;
   readonly requestNotWritten?: boolean;
   /** Set on NoHostAvailableError: the error for each host:port. */
@@ -31,15 +52,18 @@ interface DriverError {
 }
 
 interface StatementInfo {
+  readonly text: string;
   readonly level: string;
   /** Whether the statement can change a key's value. If so, a missing response means an unknown outcome. */
   readonly changes: boolean;
 }
 
+/** Describes the opening of a session to {@link serverFailure}. */
+export const CONNECTING: StatementInfo = { text: '', level: 'ONE', changes: false };
+
 /**
- * Converts a Cassandra driver error to a FulcrumError. A write's error is marked `definite` (not applied) if Cassandra
- * rejected the request or the driver never sent it. docs/cassandra.md, "Known limits", lists two rejections after which
- * the write may still be stored.
+ * Converts a Cassandra driver error to a FulcrumError. A write's error is marked `definite` (not applied) only if the
+ * driver never sent it, or Cassandra raises that error only before it contacts a replica with the new value.
  */
 export function serverFailure(error: unknown, asked: StatementInfo): FulcrumError {
   if (error instanceof FulcrumError) return error;
@@ -63,15 +87,20 @@ function causeOf(error: unknown): { readonly told: DriverError; readonly why: st
   const [host, reason] = Object.entries(told.innerErrors ?? {})[0] ?? [];
   if (host === undefined || reason === undefined) return { told, why: messageOf(error) };
   if (reason.name === 'AuthenticationError') return { told: reason, why: reason.message };
-  return { told, why: `${host}: ${reason.message}` };
+  return { told: isBadCertificate(reason) ? reason : told, why: `${host}: ${reason.message}` };
 }
 
 function detailsOf(told: DriverError, why: string, asked: StatementInfo): ErrorDetails {
+  if (ROLES_UNREADABLE.test(why)) return notDone('UNAVAILABLE', why, 'retry when more Cassandra nodes are up');
+  if (typeof told.code !== 'number') return withoutCode(told, why, asked);
+  if (REJECTIONS.includes(told.code)) return never('INVALID_ARGUMENT', `Cassandra rejected the statement: ${why}`);
   switch (told.code) {
     case UNAVAILABLE:
-      return notDone('UNAVAILABLE', tooFew(told, asked), { required: told.required, received: told.alive });
+      return unavailable(told, asked);
     case BOOTSTRAPPING:
-      return notDone('UNAVAILABLE', 'the Cassandra coordinator is still starting', {});
+      return notDone('UNAVAILABLE', 'the Cassandra coordinator is still starting');
+    case UNPREPARED:
+      return notDone('UNAVAILABLE', `the Cassandra coordinator has not prepared the statement: ${why}`);
     case BAD_CREDENTIALS:
       return never('UNAUTHENTICATED', `Cassandra rejected the user name or password: ${why}`);
     case UNAUTHORIZED:
@@ -80,43 +109,72 @@ function detailsOf(told: DriverError, why: string, asked: StatementInfo): ErrorD
         `Cassandra denied access: ${why}. docs/cassandra.md lists the required permissions`,
       );
     case OVERLOADED:
-      return asked.changes ? unknownOutcome(why) : notDone('OVERLOADED', `Cassandra is overloaded: ${why}`, {});
+      return asked.changes ? unknownOutcome(why) : notDone('OVERLOADED', `Cassandra is overloaded: ${why}`);
     case READ_TIMEOUT:
-    case READ_FAILURE:
     case WRITE_TIMEOUT:
-    case WRITE_FAILURE:
       return unanswered(told, asked);
-    default:
-      return withoutCode(told, why, asked);
+    case READ_FAILURE:
+    case WRITE_FAILURE:
+      return replicasFailed(told, asked);
+    default: {
+      const failed = `Cassandra failed with error 0x${told.code.toString(16).padStart(4, '0')} (${why})`;
+      return asked.changes ? unknownOutcome(failed) : notDone('UNAVAILABLE', failed, SEE_LOGS);
+    }
   }
 }
 
 function withoutCode(told: DriverError, why: string, asked: StatementInfo): ErrorDetails {
-  if (told.name === 'AuthenticationError') return never('UNAUTHENTICATED', withoutFinalPeriod(why));
-  if (told.name === 'NoHostAvailableError' || told.requestNotWritten === true) {
-    return notDone('UNAVAILABLE', `no Cassandra node is reachable: ${withoutFinalPeriod(why)}`, {});
+  if (told.name === 'AuthenticationError') {
+    const refused = `Cassandra refused the login: ${withoutFinalPeriod(why)}`;
+    return never('UNAUTHENTICATED', `${refused}. Check NAME:PASSWORD@ in the connection string`);
   }
-  if (told.name === 'BusyConnectionError') return notDone('OVERLOADED', withoutFinalPeriod(why), {});
-  const isLost = told.isSocketError === true || told.name === 'OperationTimedOutError';
-  if (!isLost && told.code !== undefined) return never('INVALID_ARGUMENT', `Cassandra rejected the statement: ${why}`);
+  if (isBadCertificate(told)) {
+    const refused = `Cassandra's certificate was not accepted: ${withoutFinalPeriod(why)}`;
+    return never('UNAUTHENTICATED', `${refused}. Check the host names, ca and name in the connection string`);
+  }
+  // The driver checks its arguments, such as the datacenter, before it sends anything.
+  if (told.name === 'ArgumentError')
+    return never('INVALID_ARGUMENT', `${withoutFinalPeriod(why)}. Correct the connection string`);
+  if (told.name === 'NoHostAvailableError' || told.requestNotWritten === true)
+    return notDone('UNAVAILABLE', `no Cassandra node is reachable: ${why}`);
+  if (told.name === 'BusyConnectionError') return notDone('OVERLOADED', why);
   if (asked.changes) return unknownOutcome(why);
-  return notDone(told.isSocketError === true ? 'UNAVAILABLE' : 'TIMEOUT', withoutFinalPeriod(why), {});
+  return notDone(told.isSocketError === true ? 'UNAVAILABLE' : 'TIMEOUT', why);
+}
+
+function isBadCertificate({ code }: DriverError): boolean {
+  return typeof code === 'string' && BAD_CERTIFICATE.test(code);
+}
+
+/**
+ * Cassandra counts the live replicas before it sends a write. A transaction counts them again for its commit, when Paxos
+ * has already accepted the value, so only a shortage at the serial level proves that a transaction had no effect.
+ */
+function unavailable(told: DriverError, asked: StatementInfo): ErrorDetails {
+  const counts = { required: told.required, received: told.alive };
+  const mayBeAccepted = asked.changes && /\sIF\s/.test(asked.text) && !SERIAL_LEVELS.includes(told.consistencies);
+  const why = tooFew(told, asked);
+  return { ...(mayBeAccepted ? unknownOutcome(why) : notDone('UNAVAILABLE', why, LOWER_LEVEL)), ...counts };
 }
 
 function unanswered({ blockFor: required, received }: DriverError, { level, changes }: StatementInfo): ErrorDetails {
   const why = `${received ?? 0} of the ${required ?? 0} replicas that ${level} requires responded in time`;
-  return changes ? { ...unknownOutcome(why), required, received } : notDone('TIMEOUT', why, { required, received });
+  return { ...(changes ? unknownOutcome(why) : notDone('TIMEOUT', why, LOWER_LEVEL)), required, received };
+}
+
+function replicasFailed(told: DriverError, { level, changes }: StatementInfo): ErrorDetails {
+  const { blockFor: required, received, failures = 1 } = told;
+  const why = `the statement failed on ${failures} of the replicas, so ${level} was not met`;
+  const remedy = `${SEE_LOGS}, such as too many tombstones or a damaged file`;
+  return { ...(changes ? unknownOutcome(why) : notDone('UNAVAILABLE', why, remedy)), required, received };
 }
 
 function tooFew({ required, alive }: DriverError, { level }: StatementInfo): string {
   return `${level} needs ${required} replicas of this key and ${alive} can be reached`;
 }
 
-type Counts = Pick<ErrorDetails, 'required' | 'received'>;
-
-function notDone(code: ErrorCode, why: string, counts: Counts): ErrorDetails {
-  const message = `${why}. Nothing was done; retry, or use a lower consistency level`;
-  return { code, message, definite: true, retryable: true, ...counts };
+function notDone(code: ErrorCode, why: string, remedy = 'retry'): ErrorDetails {
+  return { code, message: `${withoutFinalPeriod(why)}. Nothing was done; ${remedy}`, definite: true, retryable: true };
 }
 
 function never(code: ErrorCode, message: string): ErrorDetails {

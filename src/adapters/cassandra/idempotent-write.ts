@@ -143,6 +143,7 @@ export class IdempotentWrite {
       operation: operation.mutation.kind,
       level: level ?? 'QUORUM',
       guarantee,
+      isTransaction: true,
       coordinator: '',
       rounds: 1,
       replayed: true,

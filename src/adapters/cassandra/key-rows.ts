@@ -43,9 +43,10 @@ export class KeyRows {
       work.isDegraded = true;
       return work.read(request.key, 'ONE');
     };
-    const row = await work.read(request.key, asked).catch(stale);
+    const first = await work.read(request.key, asked).catch(stale);
+    const row = first.state === null && expectsRow(request) ? await readMissedRow(work, request.key) : first;
     const expired = row.state?.isExpired(time.now()) === true;
-    const isWeak = isDecided && row.state?.weak === true;
+    const isWeak = isDecided && (row.state?.weak === true || (row !== first && row.state !== null));
     const receipt = this.parts.receipts.of({
       ...work.receiptFields('get'),
       guarantee:
@@ -73,6 +74,20 @@ export class KeyRows {
   #work({ level, timeoutMs }: GetRequest | MutateRequest): RequestContext {
     return new RequestContext(this.parts, level ?? defaultLevel(this.parts.policy), timeoutMs);
   }
+}
+
+/** Returns whether the caller's session has seen a value of the key. */
+function expectsRow({ after }: GetRequest): boolean {
+  return after !== undefined && after.absent !== true;
+}
+
+/**
+ * Looks on more replicas for a row that a session has seen. A session takes a reply without a row as proof that the key
+ * was deleted long ago, which only a read at ALL can show.
+ */
+async function readMissedRow(work: RequestContext, key: string): Promise<StoredRow> {
+  const row = work.level === 'ONE' ? await work.read(key, 'QUORUM') : undefined;
+  return row?.state == null ? work.read(key, 'ALL') : row;
 }
 
 /** Converts an error to a reply. Anything other than a FulcrumError is reported as an unreadable row. */

@@ -6,8 +6,9 @@
 import { exponentialBackoffMs } from '../../core/backoff.js';
 import { isReserved } from '../../core/idempotency-record.js';
 import { CLOCK_BOUND_MS, OP_WINDOW_SIZE, OPERATION_LIFETIME_MS } from '../../core/defaults.js';
-import { FulcrumError } from '../../core/errors.js';
+import { FulcrumError, messageOf } from '../../core/errors.js';
 import { requiredReplicas } from '../../core/level.js';
+import { causeOnly } from '../../core/nested-failure.js';
 import type { Guarantee } from '../../core/receipt.js';
 import * as refusals from '../../core/refusals.js';
 import type { Ballot, Micros } from '../../core/register/ballot.js';
@@ -42,7 +43,7 @@ const PAUSE_MAX_MS = 200;
 
 export class LwtWrite {
   /**
-   * Set if a write attempt got no response from Cassandra, so the write may have been applied or may be applied later.
+   * Set if a write attempt ended without a definite result, so the write may have been applied or may be applied later.
    */
   #isOutcomeUnknown = false;
 
@@ -67,8 +68,8 @@ export class LwtWrite {
         );
       }
     } catch (error) {
-      if (!this.#isOutcomeUnknown || !(error instanceof FulcrumError) || !error.definite) throw error;
-      return refusals.outcomeUnknown(`Cassandra did not confirm the write in time (${error.message})`);
+      if (!this.#isOutcomeUnknown || (error instanceof FulcrumError && !error.definite)) throw error;
+      return refusals.outcomeUnknown(`Cassandra did not confirm the write (${causeOnly(messageOf(error))})`);
     }
   }
 
@@ -141,7 +142,7 @@ export class LwtWrite {
     // index, and cleanup does not remove it.
     const isListed = row.state?.hasValue === true && row.state.expiresAt === 0 && !row.state.weak;
     if (state.hasValue && !isListed && !isReserved(key)) await parts.order.add(key, 'QUORUM', work.leftMs);
-    const revision = revisionOf(operation);
+    const revision = revisionOf(operation, parts.cql.local?.datacenter);
     const values = [secondsToKeep(state, parts.time.now()), stateCell(state), revision, key, row.revision];
     try {
       const { rows } = await work.run(COMPARE_AND_SET, values, 'QUORUM');
@@ -176,6 +177,7 @@ export class LwtWrite {
     const facts = {
       ...work.receiptFields(request.operation.mutation.kind),
       guarantee,
+      isTransaction: true,
       replayed,
       afterLatencyWrite: weak,
     };
@@ -190,12 +192,12 @@ export class LwtWrite {
    */
   async #replicateToAll(): Promise<refusals.Shortfall | undefined> {
     const { work, parts, request } = this;
-    const { replicas } = parts.cql;
+    const { replicas, local } = parts.cql;
     try {
       await work.read(request.key, 'ALL');
       return undefined;
     } catch (error) {
-      const { received = requiredReplicas('QUORUM', replicas) } = error as Partial<FulcrumError>;
+      const { received = requiredReplicas('QUORUM', local?.replicas ?? replicas) } = error as Partial<FulcrumError>;
       return { level: 'ALL', required: replicas, received, missing: [] };
     }
   }

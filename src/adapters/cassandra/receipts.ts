@@ -5,11 +5,14 @@
 import { requiredReplicas, type Level } from '../../core/level.js';
 import type { Policy } from '../../core/policy.js';
 import type { Guarantee, OperationKind, ReceiptShape } from '../../core/receipt.js';
+import type { Cql } from './cql.js';
 
 interface ReceiptInput {
   readonly operation: OperationKind;
   readonly level: Level;
+  /** The guarantee among the replicas that the session's levels count. */
   readonly guarantee: Guarantee;
+  readonly isTransaction?: boolean;
   readonly coordinator: string;
   /** Number of sequential statements. Each takes at least one round trip between replicas. */
   readonly rounds: number;
@@ -21,15 +24,18 @@ interface ReceiptInput {
 export class Receipts {
   constructor(
     private readonly policy: Policy,
-    private readonly replicas: number,
+    private readonly cql: Pick<Cql, 'replicas' | 'local'>,
   ) {}
 
-  of({ level, degraded = false, replayed = false, afterLatencyWrite = false, ...given }: ReceiptInput): ReceiptShape {
-    const required = requiredReplicas(level, this.replicas);
+  of(input: ReceiptInput): ReceiptShape {
+    const { operation, level, coordinator, rounds, degraded = false } = input;
+    const { replicas, local } = this.cql;
+    const required = requiredReplicas(level, level === 'ALL' ? replicas : (local?.replicas ?? replicas));
     return {
-      ...given,
+      operation,
       level,
       policy: this.policy,
+      ...this.#claims(input),
       acks: degraded ? 1 : required,
       required,
       replicas: [],
@@ -37,9 +43,22 @@ export class Receipts {
       hinted: 0,
       degraded,
       durableCopies: 0,
-      replayed,
+      rounds,
+      coordinator,
+      replayed: input.replayed ?? false,
       superseded: false,
-      afterLatencyWrite,
+      afterLatencyWrite: input.afterLatencyWrite ?? false,
     };
+  }
+
+  /**
+   * Quorums of different datacenters do not overlap, so a LOCAL_* level guarantees only `eventual` for the keyspace as a
+   * whole. ALL reaches every datacenter, but a transaction at ALL still checks its condition in one.
+   */
+  #claims({ guarantee, level, isTransaction }: ReceiptInput): Pick<ReceiptShape, 'guarantee' | 'local'> {
+    const { local } = this.cql;
+    if (local === undefined || guarantee === 'eventual') return { guarantee };
+    if (level === 'ALL' && isTransaction !== true) return { guarantee };
+    return { guarantee: 'eventual', local: { datacenter: local.datacenter, guarantee } };
   }
 }

@@ -6,7 +6,7 @@ import type { OperationKind } from '../../core/receipt.js';
 import * as refusals from '../../core/refusals.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Cql, CqlAnswer, CqlLevel, Statement } from './cql.js';
-import { rowOf, type StoredRow } from './rows.js';
+import { rowOf, seenFrom, type StoredRow } from './rows.js';
 import { READ } from './schema.js';
 import type { ServerClock } from './server-clock.js';
 
@@ -50,9 +50,11 @@ export class RequestContext {
   }
 
   async read(key: string, level: CqlLevel): Promise<StoredRow> {
+    const { cql, clock, time } = this.parts;
+    const sentMs = clock.monotonicMs();
     const { rows } = await this.run(READ, [key], level);
-    this.parts.time.observe(rows[0]?.['now']);
-    return rowOf(rows[0]);
+    time.observe(rows[0]?.['now'], sentMs);
+    return seenFrom(cql.local?.datacenter, rowOf(rows[0]));
   }
 
   /** Sleeps for `ms`. Throws TIMEOUT instead if the sleep would end after the request's deadline. */

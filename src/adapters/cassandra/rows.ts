@@ -7,8 +7,17 @@ import { decodeState, encodeState } from '../wire/state-codec.js';
 
 /** Seconds to retain a deleted or expired value's row. This is much longer than an operation can be retried. */
 const DELETED_FOR_S = 3_600;
-/** Cassandra's maximum TTL. A longer-lived value gets no row TTL; readers check the expiry time in its state. */
-const TTL_S_MAX = 20 * 365 * 24 * 3_600;
+const DAY_S = 24 * 3_600;
+/** Cassandra's maximum TTL. */
+const TTL_S_MAX = 20 * 365 * DAY_S;
+/**
+ * Cassandra rejects a TTL that ends after January 2038, unless its storage compatibility mode is turned off. This time,
+ * in seconds since 1970, is a day earlier to allow for clock differences.
+ */
+const EXPIRY_S_MAX = 2 ** 31 - DAY_S;
+
+/** Separates the operation from the datacenter in a revision. */
+const IN_DATACENTER = ' in ';
 
 /** The decoded row of one key. */
 export interface StoredRow {
@@ -39,14 +48,34 @@ export function stateCell(state: State): Buffer {
   return Buffer.from(buffer, byteOffset, length);
 }
 
-/** Returns the row TTL in seconds for a state written at `now`, or 0 for no TTL. */
+/**
+ * Returns the row TTL in seconds for a state written at `now`, or 0 for no TTL. A value that outlives Cassandra's limits
+ * gets no row TTL, but still expires, because readers check the expiry time in its state.
+ */
 export function secondsToKeep({ hasValue, expiresAt }: State, now: Micros): number {
   if (hasValue && expiresAt === 0) return 0;
   const livesS = hasValue ? Math.max(0, Math.ceil((expiresAt - now) / 1e6)) : 0;
-  return livesS + DELETED_FOR_S > TTL_S_MAX ? 0 : livesS + DELETED_FOR_S;
+  const keptS = livesS + DELETED_FOR_S;
+  return keptS > TTL_S_MAX || now / 1e6 + keptS > EXPIRY_S_MAX ? 0 : keptS;
 }
 
-/** Returns the unique value that an operation stores in the row's `revision` column, which compare-and-set checks. */
-export function revisionOf({ id }: Pick<Operation, 'id'>): string {
-  return formatVersion(versionOf(id, 0));
+/**
+ * Returns the unique value that an operation stores in the row's `revision` column, which compare-and-set checks. A
+ * transaction at LOCAL_SERIAL appends its datacenter.
+ */
+export function revisionOf({ id }: Pick<Operation, 'id'>, datacenter?: string): string {
+  const revision = formatVersion(versionOf(id, 0));
+  return datacenter === undefined ? revision : `${revision}${IN_DATACENTER}${datacenter}`;
+}
+
+/**
+ * Returns the row as it counts for a client whose transactions run in `datacenter`, or in all datacenters if undefined.
+ * Paxos does not order transactions of different scopes, so a write from another scope counts as last-writer-wins.
+ */
+export function seenFrom(datacenter: string | undefined, row: StoredRow): StoredRow {
+  const { state, revision } = row;
+  if (state === null || state.weak || revision === null) return row;
+  const at = revision.indexOf(IN_DATACENTER);
+  const scope = at < 0 ? undefined : revision.slice(at + IN_DATACENTER.length);
+  return scope === datacenter ? row : { ...row, state: state.with({ weak: true }) };
 }

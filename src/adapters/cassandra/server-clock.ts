@@ -1,18 +1,62 @@
-/** Estimates Cassandra's clock as the last reported server time plus the local time elapsed since. */
+/**
+ * Estimates Cassandra's clock, from which last-writer-wins writes take their timestamps.
+ *
+ * A response proves only that the server read its clock between the request and the response. The estimate starts at
+ * this machine's wall clock and moves only as far as a response requires, so a delayed response cannot set it back.
+ */
 import type { Micros } from '../../core/register/ballot.js';
 import type { Clock } from '../../ports/clock.js';
+import type { Cql } from './cql.js';
+import { READ_CLOCK } from './schema.js';
+
+const MICROS_PER_MS = 1_000;
+/** The age at which the estimate is checked again, which limits drift for a client that only writes. */
+const FRESH_FOR_MS = 1_000;
+/** A new session takes several readings, because the first responses are slow and each is rounded to a millisecond. */
+const CALIBRATION = { readingsMin: 2, readingsMax: 8, budgetMs: 50 };
 
 export class ServerClock {
-  #ahead: Micros = 0;
+  /** The server's clock minus the local monotonic clock. */
+  #offset: number;
+  #checkedMs = -Infinity;
 
-  constructor(private readonly clock: Clock) {}
+  constructor(private readonly clock: Clock) {
+    this.#offset = clock.physicalMicros() - clock.monotonicMs() * MICROS_PER_MS;
+  }
 
-  /** Records a server time in milliseconds. The estimate lags by however long the response was delayed. */
-  observe(now: unknown): void {
-    if (typeof now === 'bigint') this.#ahead = Number(now) * 1_000 - this.clock.physicalMicros();
+  /** Records `now`, the server's time in whole milliseconds, from the response to a request sent at `sentMs`. */
+  observe(now: unknown, sentMs: number): void {
+    if (typeof now !== 'bigint') return;
+    this.#checkedMs = this.clock.monotonicMs();
+    const lowest = (Number(now) - this.#checkedMs) * MICROS_PER_MS;
+    const highest = (Number(now) + 1 - sentMs) * MICROS_PER_MS;
+    this.#offset = Math.min(Math.max(this.#offset, lowest), highest);
   }
 
   now(): Micros {
-    return this.clock.physicalMicros() + this.#ahead;
+    return Math.round(this.clock.monotonicMs() * MICROS_PER_MS + this.#offset);
+  }
+
+  /** Reads the server's clock once. Rejects if no Cassandra node responds. */
+  async check(cql: Cql, timeoutMs: number): Promise<void> {
+    const sentMs = (this.#checkedMs = this.clock.monotonicMs());
+    const { rows } = await cql.run(READ_CLOCK, [], 'ONE', timeoutMs);
+    this.observe(rows[0]?.['now'], sentMs);
+  }
+
+  /** Starts a background check if there has been no recent one. */
+  keepFresh(cql: Cql): void {
+    if (this.clock.monotonicMs() - this.#checkedMs < FRESH_FOR_MS) return;
+    this.check(cql, FRESH_FOR_MS).catch(() => undefined);
+  }
+
+  /** Corrects the estimate before the first write. */
+  async calibrate(cql: Cql, timeoutMs: number): Promise<void> {
+    const { readingsMin, readingsMax, budgetMs } = CALIBRATION;
+    const untilMs = this.clock.monotonicMs() + budgetMs;
+    for (let taken = 0; taken < readingsMax; taken += 1) {
+      if (taken >= readingsMin && this.clock.monotonicMs() > untilMs) return;
+      await this.check(cql, timeoutMs);
+    }
   }
 }

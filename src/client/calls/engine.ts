@@ -172,7 +172,8 @@ export class Engine implements AttemptSink, AdmissionHandler {
   }
 
   #attempt(call: Call): void {
-    const now = this.now();
+    // A write takes its timestamp from this reading. The cached one may date from before the caller blocked the thread.
+    const now = call.mutates ? this.exactNow() : this.now();
     const carrier = this.nodes.route(call, now);
     call.tries += 1;
     if (carrier !== undefined && !call.isSupportedBy(carrier))

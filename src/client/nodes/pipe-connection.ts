@@ -118,8 +118,7 @@ export class PipeConnection implements PipeEvents {
     if (this.#phase !== 'opening') return;
     this.#phase = 'open';
     this.#connectTimer?.cancel();
-    const receivedMs = this.parts.clock.monotonicMs();
-    this.owner.opened(hello, { sentMs: this.#startedMs, receivedMs, clock: hello.clock });
+    this.owner.opened(hello, this.#exchange(this.#startedMs, hello.clock));
   }
 
   changed(hello: Hello): void {
@@ -190,7 +189,12 @@ export class PipeConnection implements PipeEvents {
   #sampleClock(batch: readonly PipeReply[], clock: Micros): void {
     const attempt = this.#unanswered.get(batch[batch.length - 1]?.id ?? 0);
     if (attempt === undefined) return;
-    this.owner.timed({ sentMs: attempt.sentMs, receivedMs: this.parts.clock.monotonicMs(), clock });
+    this.owner.timed(this.#exchange(attempt.sentMs, clock));
+  }
+
+  #exchange(sentMs: number, clock: Micros): ClockExchange {
+    const local = this.parts.clock;
+    return { sentMs, receivedMs: local.monotonicMs(), wallClock: local.physicalMicros(), clock };
   }
 
   #noteHeard(): void {

@@ -16,6 +16,8 @@ export interface SeenState {
   readonly accepted: Ballot;
   /** The version that the session saw; NO_VERSION if the reply had none. */
   readonly version: Version;
+  /** Whether the key had no value. Not sent to Fulcrum nodes. */
+  readonly absent?: boolean;
 }
 
 /** Whether the record is at least as recent as the state that the session saw. */

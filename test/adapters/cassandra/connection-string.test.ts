@@ -1,3 +1,4 @@
+import type { PeerCertificate } from 'node:tls';
 import test from 'ava';
 import { parseCassandraUrl } from '../../../src/adapters/cassandra/connection-string.js';
 import { connect, FulcrumError } from '../../../src/index.js';
@@ -19,6 +20,7 @@ test('an invalid Cassandra URL is rejected before connecting, without revealing 
     'cassandra://ada:SECRET@db/shop?dc=eu',
   ];
   wrong.push('cassandra://ada:SECRET@db/shop?policy=CP', 'cassandra://ada:SECRET@db/shop?ca=/nowhere/ca.pem');
+  wrong.push('cassandra://ada:SECRET@db/shop?consistency=local', 'cassandra://db/shop?datacenter=eu&consistency=near');
   for (const url of wrong) {
     const error = await t.throwsAsync(connect(url), { instanceOf: FulcrumError, code: 'INVALID_ARGUMENT' });
     t.notRegex(error.message, /SECRET/);
@@ -33,4 +35,17 @@ test('connect rejects watch, token and nodes options with a Cassandra URL', asyn
     message: /with the options nodes, cluster, tls or token/,
   });
   await t.throwsAsync(connect({ url, nodes: ['127.0.0.1:7401'] }), { message: /only one of the options/ });
+});
+
+test('with public CAs, a certificate must be for a host in the URL', async (t) => {
+  const accepts = async (hosts: string, address: string, subjectaltname: string): Promise<boolean> => {
+    const { tls } = await parseCassandraUrl(`cassandra://${hosts}/shop?tls=true`);
+    return tls!.checkServerIdentity!(address, { subject: {}, subjectaltname } as PeerCertificate) === undefined;
+  };
+  t.true(await accepts('a.db.test,b.db.test', '10.0.0.2', 'DNS:b.db.test'));
+  t.true(await accepts('a.db.test', '10.0.0.3', 'DNS:*.db.test'));
+  t.true(await accepts('10.0.0.1', '10.0.0.3', 'IP Address:10.0.0.3'));
+  t.false(await accepts('a.db.test', '10.0.0.1', 'DNS:other.test'));
+  t.false(await accepts('a.db.test', '10.0.0.1', 'IP Address:10.0.0.1'));
+  t.false(await accepts('10.0.0.1', '10.0.0.1', 'IP Address:10.0.0.3'));
 });

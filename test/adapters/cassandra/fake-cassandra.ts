@@ -51,6 +51,7 @@ interface Fault {
 export class FakeCassandra implements Cql {
   readonly replicas = 3;
   readonly datacenter = 'here';
+  local: Cql['local'];
   readonly clock = new InstantClock();
   readonly rows = new Map<string, StoredCells>();
   readonly listed = new Set<string>();
@@ -66,7 +67,7 @@ export class FakeCassandra implements Cql {
     this.statements.push(`${statement.text.split(' ', 1)[0]} ${level}`);
     const fault = this.fault(statement, level);
     const rows = fault === undefined || fault.isDone === true ? this.#do(statement, values) : [];
-    if (fault !== undefined) throw serverFailure(fault.error, { level, changes: statement.changes });
+    if (fault !== undefined) throw serverFailure(fault.error, { ...statement, level });
     return { rows, coordinator: '10.0.0.1:9042' };
   }
 

@@ -2,6 +2,7 @@
 import test from 'ava';
 import { COMPARE_AND_SET, READ, WRITE } from '../../../src/adapters/cassandra/schema.js';
 import { Caller, putOf, FakeCassandra } from './fake-cassandra.js';
+import { PROTOCOL_ERRORS } from './protocol-errors.js';
 
 const LOST = { code: 0x1100, received: 1, blockFor: 2, writeType: 'CAS' };
 const AWAY = { code: 0x1000, required: 3, alive: 2 };
@@ -117,4 +118,43 @@ test('a failed condition is confirmed by a SERIAL read and leaves the row unchan
   t.like(await caller.put('k', 'two', 'absent'), { error: { code: 'CONDITION_FAILED' }, existed: true });
   t.deepEqual(servers.statements, ['SELECT QUORUM', 'SELECT SERIAL']);
   t.is(servers.rows.get('k'), before);
+});
+
+for (const { name, code, fields, write, transaction = write } of PROTOCOL_ERRORS) {
+  if (transaction !== 'OUTCOME_UNKNOWN') continue;
+  test(`a stored conditional write that ends in ${name} succeeds, or else is OUTCOME_UNKNOWN`, async (t) => {
+    const servers = new FakeCassandra();
+    const caller = new Caller(servers);
+    const fault = { error: { code, ...fields }, isDone: true };
+    servers.fault = (statement) => (statement === COMPARE_AND_SET ? fault : undefined);
+    t.like(await caller.put('a', 'one', 'absent'), { kind: 'mutated', receipt: { replayed: true } });
+
+    servers.fault = (statement, level) =>
+      statement === COMPARE_AND_SET ? fault : level === 'SERIAL' ? { error: AWAY } : undefined;
+    const reply = await caller.put('b', 'two', 'absent');
+    t.like(reply, { error: { code: 'OUTCOME_UNKNOWN', definite: false } });
+    t.notRegex(JSON.stringify(reply), /Nothing was done/);
+    t.is(await caller.read('b'), 'two');
+  });
+}
+
+test('a session read does not report a value as deleted because one replica lacks its row', async (t) => {
+  const servers = new FakeCassandra();
+  const caller = new Caller(servers);
+  const written = await caller.put('k', 'one');
+  if (written.kind !== 'mutated') return t.fail();
+  const after = { accepted: written.accepted, version: written.version };
+  const row = servers.rows.get('k')!;
+  servers.fault = (_, level) => {
+    if (level === 'ALL') servers.rows.set('k', row);
+    else servers.rows.delete('k');
+    return undefined;
+  };
+  t.is(await caller.read('k', { level: 'ONE' }), undefined);
+  t.is(await caller.read('k', { level: 'ONE', after }), 'one');
+
+  servers.rows.delete('k');
+  servers.fault = (_, level) => (level === 'ALL' ? { error: AWAY } : undefined);
+  t.like(await caller.get('k', { level: 'ONE', after }), { error: { code: 'UNAVAILABLE' } });
+  t.is(await caller.read('k', { level: 'ONE', after: { ...after, absent: true } }), undefined);
 });

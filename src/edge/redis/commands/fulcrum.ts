@@ -45,5 +45,6 @@ function receipt({ session }: CommandCall): RespReply {
 
 function told(value: Receipt[keyof Receipt]): RespReply {
   if (typeof value === 'number' && Number.isSafeInteger(value)) return value;
-  return typeof value === 'object' ? value : String(value ?? '');
+  if (typeof value !== 'object') return String(value ?? '');
+  return 'datacenter' in value ? new MapReply(Object.entries(value)) : value;
 }
