@@ -48,8 +48,7 @@ export async function initKeyspace(url: string, options: InitOptions = {}): Prom
     throw invalidArgument('--no-index cannot be combined with --buckets or --schema 1. Nothing was changed');
   const place = await parseCassandraUrl(url);
   const { keyspace } = place;
-  const everywhere = { ...place, isLocal: false };
-  const cql = await openCql(everywhere, false, false);
+  const cql = await openCql({ ...place, isLocal: false }, false, false);
   try {
     const [copiesBefore, before] = [await copiesOf(cql, keyspace), await layoutOf(cql, keyspace)];
     if (copiesBefore === undefined && options.tablesOnly === true)

@@ -69,8 +69,7 @@ async function maintain<T>(
   const place = await parseCassandraUrl(url);
   const { keyspace } = place;
   // Changes to the directory must be serialized across all datacenters, even if the URL asks for local consistency.
-  const everywhere = { ...place, isLocal: false };
-  const cql = await openCql(everywhere, false).catch((error: unknown) => {
+  const cql = await openCql({ ...place, isLocal: false }, false).catch((error: unknown) => {
     throw isUnprepared(error) ? unprepared(keyspace, error) : error;
   });
   try {

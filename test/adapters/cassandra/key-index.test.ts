@@ -2,7 +2,10 @@ import test, { type ExecutionContext } from 'ava';
 import { buildIndex } from '../../../src/adapters/cassandra/index-build.js';
 import { LEASE_MS as SCHEMA_1_LEASE_MS, NO_INDEX } from '../../../src/adapters/cassandra/index-directory.js';
 import { sweepSegments } from '../../../src/adapters/cassandra/index-sweep.js';
+import { LISTED_FOR_MS } from '../../../src/adapters/cassandra/key-index.js';
+import { WRITE } from '../../../src/adapters/cassandra/schema.js';
 import { compareIn, compareKeys, isInRange } from '../../../src/core/scan/key-range.js';
+import { Caller, FakeCassandra } from './fake-cassandra.js';
 import { Crash, EVERYTHING, FakeIndex, LEASE_MS, unlessRetryable } from './fake-index.js';
 
 const FIRST = { id: 'first', from: '', buckets: 2 };
@@ -157,6 +160,19 @@ test.serial('a put that stalls through a whole sweep is indexed before it is ack
   t.is(swept.removed, 1);
   t.deepEqual(await servers.play(servers.client().list()), ['slow']);
   t.true(isAcknowledged);
+});
+
+test.serial('the engine indexes a key again if its entry was swept while the write was delayed', async (t) => {
+  const servers = new FakeCassandra();
+  servers.fault = (statement) => {
+    if (statement !== WRITE) return undefined;
+    servers.clock.ms += 2 * LISTED_FOR_MS;
+    servers.listed.clear();
+    return undefined;
+  };
+  await new Caller(servers).put('slow', 'value');
+  t.true(servers.rows.has('slow'));
+  t.true(servers.listed.has('slow'));
 });
 
 test.serial('an interrupted migration continues from its last checkpoint', async (t) => {
