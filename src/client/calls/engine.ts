@@ -172,8 +172,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
   }
 
   #attempt(call: Call): void {
-    // A write takes its timestamp from this reading. The cached one may date from before the caller blocked the thread.
-    const now = call.mutates ? this.exactNow() : this.now();
+    const now = this.now();
     const carrier = this.nodes.route(call, now);
     call.tries += 1;
     if (carrier !== undefined && !call.isSupportedBy(carrier))
