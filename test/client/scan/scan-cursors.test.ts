@@ -67,7 +67,7 @@ test('a cursor from a newer SDK is refused with a remedy', async (t) => {
   const bytes = Buffer.from(await cursorOf(here), 'base64url');
   bytes[0] = 2;
   const { message } = await fails(t, here.client.page({ cursor: bytes.toString('base64url') }), 'INVALID_ARGUMENT');
-  t.regex(message, /later version of the SDK.*update/);
+  t.regex(message, /later version of the SDK.*upgrade this SDK/);
 });
 
 test('a cursor is refused with another range or direction', async (t) => {

@@ -206,7 +206,7 @@ const wrong: readonly (readonly [PageOptions, RegExp])[] = [
   [{ limit: 1001 }, /limit/],
   [{ limit: 1.5 }, /limit/],
   [{ offset: -1 }, /offset/],
-  [{ offset: 100_001 }, /offset must be .* to go further, use a cursor/],
+  [{ offset: 100_001 }, /offset must be .* to reach later items, pass a cursor/],
   [{ offset: 1, cursor: 'x' }, /at a cursor or at an offset/],
   [{ prefix: 7 as unknown as string }, /prefix must be a string/],
   [{ from: '\ud800' }, /from must be valid Unicode/],
