@@ -225,7 +225,7 @@ function stillChanging(): FulcrumError {
 function incomplete(level: Level, homes: readonly string[], problems: ReadonlyMap<string, Error>): FulcrumError {
   const lost = homes.filter((node) => problems.has(node));
   const cause = problems.get(lost[0]!)!;
-  // If the only source of keys refuses for good, waiting for it does not help, and its error has the remedy.
+  // If the only source of keys refuses permanently, waiting for it does not help, and its error has the remedy.
   const isRefusal = cause instanceof FulcrumError && ['INVALID_ARGUMENT', 'UNAVAILABLE'].includes(cause.code);
   if (homes.length === 1 && isRefusal && !cause.retryable) return cause;
   const message =
