@@ -30,6 +30,7 @@ const wire = [
   'cassandra-driver',
 ];
 const terminal = ['commander', 'cli-progress', 'cli-table3'];
+const dataSources = ['csv-parse', '@streamparser', '@redis'];
 
 /** The layers of docs/architecture.md. chaos/, bench/ and test/ may import anything. */
 const layers: Readonly<Record<string, Layer>> = {
@@ -40,7 +41,7 @@ const layers: Readonly<Record<string, Layer>> = {
   'src/adapters': { layers: foundation, packages: wire, builtins: true },
   'src/edge': { layers: [...foundation, 'src/client'], types: ['src/node'], builtins: true },
   'src/console': { layers: [...foundation, 'src/edge'], packages: ['uplot'], builtins: true },
-  'src/bin': { layers: [...composed, 'cluster', 'chaos'], packages: terminal, builtins: true },
+  'src/bin': { layers: [...composed, 'cluster', 'chaos'], packages: [...terminal, ...dataSources], builtins: true },
   'src/index.ts': { layers: composed, builtins: true },
   // Examples import Fulcrum by its package name, as users do. The other packages are for the Express example.
   examples: {
