@@ -8,6 +8,7 @@ import { root } from './root.mjs';
 
 /** Tests that are slow, or that need the npm registry or a program other than Node. */
 const EXTENDED = [
+  'test/adapters/cluster-file/certificate-folder.test.ts',
   'test/adapters/disk/data-folder.test.ts',
   'test/adapters/disk/level-compactor.test.ts',
   'test/adapters/disk/level-store.test.ts',

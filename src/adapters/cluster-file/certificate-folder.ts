@@ -4,7 +4,7 @@ import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { invalidArgument } from '../../core/errors.js';
 import { PRIVATE_FOLDER, writeFileAtomic } from '../disk/private-files.js';
-import { newAuthority, newCertificate, renewed, type Certificate } from '../system/certificates.js';
+import { newAuthority, newCertificate, renewed, upgradedAuthority, type Certificate } from '../system/certificates.js';
 
 const AUTHORITY = 'ca';
 const AUTHORITY_DAYS = 3_650;
@@ -38,9 +38,15 @@ export class CertificateFolder {
     await this.#write(name, await newCertificate(await this.#authority(), name, [], days));
   }
 
-  /** Reissues every certificate except the CA's, keeping the private keys. Returns the renewed names. */
+  /**
+   * Reissues every node and client certificate, keeping the private keys. Reissues the CA's certificate only if an
+   * earlier release created it without a key identifier. Returns the renewed names.
+   */
   async renew(days: number): Promise<readonly string[]> {
-    const authority = await this.#authority();
+    const stored = await this.#authority();
+    const upgraded = upgradedAuthority(stored);
+    if (upgraded !== undefined) await writeFileAtomic(this.#file(AUTHORITY, 'pem'), upgraded);
+    const authority = { ...stored, cert: upgraded ?? stored.cert };
     const files = await readdir(this.path);
     const names = files.filter((file) => file.endsWith('.pem')).map((file) => file.slice(0, -'.pem'.length));
     const leaves = names.filter((name) => name !== AUTHORITY).sort();
@@ -48,7 +54,7 @@ export class CertificateFolder {
       const cert = await readFile(this.#file(name, 'pem'), 'utf8');
       await writeFileAtomic(this.#file(name, 'pem'), renewed(authority, cert, days));
     }
-    return leaves;
+    return upgraded === undefined ? leaves : [AUTHORITY, ...leaves];
   }
 
   async #authority(): Promise<Certificate> {

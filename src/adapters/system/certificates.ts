@@ -1,8 +1,8 @@
 /**
- * Creates a certificate authority (CA) and issues certificates in PEM format. Keys come from node:crypto. Node cannot
- * create certificates, so node-forge, which has no dependencies, does that.
+ * Creates a certificate authority (CA) and issues RFC 5280 certificates in PEM format. Keys come from node:crypto. Node
+ * cannot create certificates, so node-forge, which has no dependencies, does that.
  */
-import { generateKeyPair } from 'node:crypto';
+import { generateKeyPair, randomBytes } from 'node:crypto';
 import { isIP } from 'node:net';
 import { promisify } from 'node:util';
 import forge from 'node-forge';
@@ -12,21 +12,48 @@ const DAY_MS = 86_400_000;
 /** Certificates are backdated by this much to tolerate clock skew. */
 const BEFORE_MS = DAY_MS;
 const COMMON_NAME = 'commonName';
+/** ub-common-name in RFC 5280, appendix A. */
+const COMMON_NAME_LENGTH_MAX = 64;
+const { PRINTABLESTRING, UTF8 } = forge.asn1.Type;
+const PRINTABLE = /^[A-Za-z0-9 '()+,./:=?-]*$/;
+const KEY_IDENTIFIERS = ['subjectKeyIdentifier', 'authorityKeyIdentifier'];
 
 export interface Certificate {
   readonly cert: string;
   readonly key: string;
 }
 
+interface Extension {
+  readonly name?: string;
+  readonly [field: string]: unknown;
+}
+
+/** An attribute of a distinguished name. node-forge keeps the ASN.1 string type in `valueTagClass`. */
+interface Attribute {
+  readonly name?: string;
+  readonly value: string;
+  readonly valueTagClass: forge.asn1.Type;
+}
+
 export async function newAuthority(name: string, days: number): Promise<Certificate> {
   const keys = await newKeys();
-  const certificate = unsigned(name, keys.public, days);
-  certificate.setExtensions([
-    { name: 'basicConstraints', cA: true, critical: true },
-    { name: 'keyUsage', keyCertSign: true, cRLSign: true, critical: true },
-  ]);
-  certificate.setIssuer(certificate.subject.attributes);
-  return { cert: signed(certificate, keys.pem), key: keys.pem };
+  const certificate = unsigned(name.slice(0, COMMON_NAME_LENGTH_MAX), keys.public, days);
+  return { cert: selfSigned(certificate, keys.pem), key: keys.pem };
+}
+
+/**
+ * Reissues the certificate of a CA that an earlier release created without a key identifier, which strict verifiers
+ * require. The key, name and validity stay the same, so every issued certificate chains to both CA certificates.
+ * Returns undefined for any other CA.
+ */
+export function upgradedAuthority({ cert, key }: Certificate): string | undefined {
+  const certificate = forge.pki.certificateFromPem(cert);
+  const extensions = (certificate.extensions as Extension[]).map(({ name }) => name).join();
+  const subject = subjectOf(certificate);
+  const isOwn = subject.length === 1 && subject[0]!.value.endsWith(' authority') && forge.pem.decode(cert).length === 1;
+  if (!isOwn || extensions !== 'basicConstraints,keyUsage' || !certificate.isIssuer(certificate)) return undefined;
+  certificate.setSubject(fields(subject.map(wellEncoded)));
+  return selfSigned(certificate, key);
 }
 
 /** Issues a node certificate for `hosts`, or a client certificate if `hosts` is empty. */
@@ -48,9 +75,10 @@ export async function newCertificate(
   return { cert: issued(certificate, authority), key: keys.pem };
 }
 
-/** Reissues a certificate with the same key and a new validity period. */
+/** Reissues a certificate with the same key and a new validity period. Adds whatever RFC 5280 requires and it lacks. */
 export function renewed(authority: Certificate, cert: string, days: number): string {
   const certificate = forge.pki.certificateFromPem(cert);
+  certificate.setSubject(fields(subjectOf(certificate).map(wellEncoded)));
   date(certificate, days);
   return issued(certificate, authority);
 }
@@ -58,24 +86,70 @@ export function renewed(authority: Certificate, cert: string, days: number): str
 function unsigned(name: string, key: forge.pki.rsa.PublicKey, days: number): forge.pki.Certificate {
   const certificate = forge.pki.createCertificate();
   certificate.publicKey = key;
-  certificate.setSubject([{ name: COMMON_NAME, value: name }]);
+  certificate.setSubject(fields([{ name: COMMON_NAME, value: name, valueTagClass: UTF8 }]));
   date(certificate, days);
   return certificate;
 }
 
 function date(certificate: forge.pki.Certificate, days: number): void {
-  // A first byte below 0x80 keeps the serial number positive.
-  certificate.serialNumber = `01${forge.util.bytesToHex(forge.random.getBytesSync(15))}`;
   certificate.validity.notBefore = new Date(Date.now() - BEFORE_MS);
   certificate.validity.notAfter = new Date(Date.now() + days * DAY_MS);
 }
 
+function selfSigned(certificate: forge.pki.Certificate, key: string): string {
+  certificate.setExtensions([
+    { name: 'basicConstraints', cA: true, critical: true },
+    { name: 'keyUsage', keyCertSign: true, cRLSign: true, critical: true },
+    { name: 'subjectKeyIdentifier' },
+  ]);
+  certificate.setIssuer(certificate.subject.attributes);
+  return signed(certificate, key);
+}
+
 function issued(certificate: forge.pki.Certificate, authority: Certificate): string {
-  certificate.setIssuer(forge.pki.certificateFromPem(authority.cert).subject.attributes);
+  const issuer = forge.pki.certificateFromPem(authority.cert);
+  const kept = (certificate.extensions as Extension[]).filter(({ name = '' }) => !KEY_IDENTIFIERS.includes(name));
+  const usage = { name: 'keyUsage', digitalSignature: true, keyEncipherment: true, critical: true };
+  certificate.setExtensions([
+    ...kept,
+    ...(kept.some(({ name }) => name === usage.name) ? [] : [usage]),
+    { name: 'subjectKeyIdentifier' },
+    { name: 'authorityKeyIdentifier', keyIdentifier: keyIdentifierOf(issuer) },
+  ]);
+  // Some verifiers compare names byte for byte, so the issuer keeps the string types of the CA's subject.
+  certificate.setIssuer(fields(subjectOf(issuer)));
   return signed(certificate, authority.key);
 }
 
+/** Returns the CA's key identifier or, if it has none, the one that {@link upgradedAuthority} will give it. */
+function keyIdentifierOf(authority: forge.pki.Certificate): string {
+  const stated = authority.getExtension('subjectKeyIdentifier') as { subjectKeyIdentifier: string } | null;
+  return stated
+    ? forge.util.hexToBytes(stated.subjectKeyIdentifier)
+    : forge.pki.getPublicKeyFingerprint(authority.publicKey).getBytes();
+}
+
+/** Returns the subject of a parsed certificate. node-forge encodes a UTF8String on writing but does not decode it. */
+function subjectOf({ subject }: forge.pki.Certificate): Attribute[] {
+  return (subject.attributes as unknown as Attribute[]).map((one) =>
+    one.valueTagClass === UTF8 ? { ...one, value: forge.util.decodeUtf8(one.value) } : one,
+  );
+}
+
+/** Turns a PrintableString that holds other characters, such as `_` or `@`, into a UTF8String. */
+function wellEncoded(attribute: Attribute): Attribute {
+  const isInvalid = attribute.valueTagClass === PRINTABLESTRING && !PRINTABLE.test(attribute.value);
+  return isInvalid ? { ...attribute, valueTagClass: UTF8 } : attribute;
+}
+
+/** The type declarations of node-forge give `valueTagClass` the wrong enum. */
+function fields(attributes: readonly Attribute[]): forge.pki.CertificateField[] {
+  return attributes as unknown as forge.pki.CertificateField[];
+}
+
 function signed(certificate: forge.pki.Certificate, key: string): string {
+  // A first byte below 0x80 keeps the serial number positive.
+  certificate.serialNumber = `01${randomBytes(15).toString('hex')}`;
   certificate.sign(forge.pki.privateKeyFromPem(key), forge.md.sha256.create());
   return forge.pki.certificateToPem(certificate).replaceAll('\r', '');
 }

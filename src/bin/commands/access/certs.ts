@@ -1,4 +1,5 @@
 /** `fulcrum certs`: creates and renews a cluster's CA, node and client certificates. */
+import { isIP } from 'node:net';
 import { relative } from 'node:path';
 import type { Command } from 'commander';
 import { CERTIFICATE_FILES } from '../../../adapters/cluster-file/certificate-files.js';
@@ -24,6 +25,7 @@ interface CreateOptions extends CertsOptions {
 
 const DAYS_DEFAULT = 365;
 const DAYS_MAX = 3_650;
+const DNS_NAME = /^(\*\.)?[\w-]+(\.[\w-]+)*\.?$/;
 const HELP_DETAILS = `
 Certificates are written to certs/ next to the cluster file, which is updated to
 use them. Each machine needs ca.pem and the certificates and keys of its own
@@ -119,6 +121,11 @@ function hostsOf(topology: Topology | undefined, given: readonly string[] | unde
         ? "There is no cluster file here. List the nodes' hosts, such as --for 10.0.0.1,10.0.0.2,10.0.0.3."
         : `The cluster file has ${ids.length} nodes (${ids.join(', ')}), but --for lists ${given!.length} hosts.`;
     throw invalidArgument(`${message} Nothing was changed.`);
+  }
+  const invalid = given?.find((host) => isIP(host) === 0 && !DNS_NAME.test(host));
+  if (invalid !== undefined) {
+    const remedy = 'List IP addresses or ASCII host names, without ports.';
+    throw invalidArgument(`${JSON.stringify(invalid)} in --for is not a host. Nothing was changed. ${remedy}`);
   }
   return new Map(ids.map((id, index) => [id, [...(given ? [given[index]!] : []), ...inFile(topology, id)]]));
 }
