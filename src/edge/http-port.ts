@@ -4,7 +4,7 @@
  */
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerOptions } from 'node:http';
 import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
-import { createServer as createFront, type Server as TcpServer } from 'node:net';
+import { createServer as createFront, type Server as TcpServer, type Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { isLoopback } from '../core/insecure-bind.js';
 import type { Tls } from '../ports/tls.js';
@@ -29,15 +29,22 @@ export async function openHttpPort(
     return { port, close: (graceMs) => close(plain, graceMs) };
   }
   const { tls } = where;
-  const secure = createSecureServer({ ...options, ...certificateOf(tls) }, answer);
-  const front = createFront((socket) => routeByFirstByte(socket, plain, secure, plain.headersTimeout));
+  const { headersTimeout } = plain;
+  const secure = createSecureServer({ ...options, ...certificateOf(tls), handshakeTimeout: headersTimeout }, answer);
+  const sockets = new Set<Socket>();
+  const front = createFront({ noDelay: true }, (socket) => {
+    sockets.add(socket.once('close', () => sockets.delete(socket)));
+    routeByFirstByte(socket, plain, secure, headersTimeout);
+  });
   const port = await listen(front, where.port, where.host);
+  // An HTTP server tracks its connections and enforces its timeouts only after this event, and these two never listen.
+  for (const server of [plain, secure]) server.emit('listening');
   const timer = startCertificateReload(secure, tls);
   return {
     port,
     close: (graceMs) => {
       clearInterval(timer);
-      return closeBoth(front, [plain, secure], graceMs);
+      return closeBoth(front, [plain, secure], sockets, graceMs);
     },
   };
 }
@@ -54,15 +61,22 @@ export function connectionSecurityOf({ socket }: IncomingMessage): ConnectionSec
   return { isLocal: isLoopback(from), isEncrypted: (socket as Partial<TLSSocket>).encrypted === true };
 }
 
-function closeBoth(front: TcpServer, servers: readonly (Server | SecureServer)[], graceMs = 0): Promise<void> {
+/** `sockets` includes the connections that no HTTP server knows yet: silent ones, and those in a TLS handshake. */
+function closeBoth(
+  front: TcpServer,
+  servers: readonly (Server | SecureServer)[],
+  sockets: ReadonlySet<Socket>,
+  graceMs = 0,
+): Promise<void> {
   return new Promise((resolve) => {
     const timer = setTimeout(() => {
-      for (const server of servers) server.closeAllConnections();
+      for (const socket of sockets) socket.destroy();
     }, graceMs);
     front.close(() => {
       clearTimeout(timer);
       resolve();
     });
-    for (const server of servers) server.closeIdleConnections();
+    // Closes the idle connections and stops the timer that checks for timeouts.
+    for (const server of servers) server.close();
   });
 }
