@@ -26,6 +26,8 @@ type Phase = 'new' | 'throttled' | 'inLine' | 'refused' | 'asked' | 'pausing' | 
 /** A channel that sends attempts to one node, with the client's view of that node's health. */
 export interface AttemptChannel {
   readonly name: string;
+  /** The address that the client dials, as host:port. */
+  readonly address: string;
   readonly ready: boolean;
   /** True if the node has stopped responding to heartbeats. */
   readonly isSilent: boolean;

@@ -9,7 +9,7 @@ export interface CallStart {
   readonly name: string;
   /** The key, or an empty string for a key listing. It is not an attribute, because of its high cardinality. */
   readonly key: string;
-  /** The attributes `db.system.name`, `db.operation.name` and, if the call has a level, `fulcrum.level`. */
+  /** `db.system.name`, `db.namespace` (the cluster's name), `db.operation.name` and, if any, `fulcrum.level`. */
   readonly attributes: Attributes;
 }
 
@@ -18,7 +18,10 @@ export interface CallEnd {
   readonly durationMs: number;
   /** The call's error, or undefined if it succeeded. */
   readonly error: FulcrumError | undefined;
-  /** `fulcrum.attempts`, `fulcrum.hedges`, `fulcrum.node` (the last node tried) and, on failure, `error.type`. */
+  /**
+   * `fulcrum.attempts`, `fulcrum.hedges` and, on failure, `error.type`. If the call was sent, `fulcrum.node`,
+   * `server.address` and `server.port` identify the last node tried.
+   */
   readonly attributes: Attributes;
 }
 

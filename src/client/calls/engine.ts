@@ -66,7 +66,7 @@ export class Engine implements AttemptSink, AdmissionHandler {
     this.#attemptTimeoutMs = options.attemptTimeoutMs;
     this.events = new Events(parts.clock);
     this.#clock = new CachedClock(parts.clock);
-    this.#observers = new Observers(options, parts.clock);
+    this.#observers = new Observers(options, parts.clock, () => this.nodes.clusterName);
     this.#time = new ClusterClock(parts.client, () => parts.random.hex64());
     this.#deadlines = new TimerWheel<Call | Straggler>(parts.clock, (entry) => this.#expired(entry));
     this.#admission = new AdmissionQueue(options, parts.clock, this.events, this);

@@ -1,4 +1,5 @@
 /** Reports the start and end of each call to the client's metrics and to the `onCall` hook. */
+import { parseAddress } from '../../core/cluster-file/address.js';
 import type { ErrorCode, FulcrumError } from '../../core/errors.js';
 import { LatencyCounts } from '../../core/live/latency-counts.js';
 import type { Level } from '../../core/level.js';
@@ -17,10 +18,13 @@ export class Observers {
   readonly meters = new Meters();
   readonly #counts: boolean;
   readonly #hook: CallHook | undefined;
+  /** A cache with one entry per combination of operation and level. */
+  readonly #kinds: Kind[] = [];
 
   constructor(
     { metrics, onCall }: ObserverOptions,
     private readonly clock: Clock,
+    private readonly clusterName: () => string | undefined,
   ) {
     this.#counts = metrics;
     this.#hook = onCall;
@@ -30,7 +34,7 @@ export class Observers {
     call.startedMs = nowMs;
     if (this.#hook === undefined) return;
     try {
-      call.observer = this.#hook(startOf(call)) ?? null;
+      call.observer = this.#hook(this.#startOf(call)) ?? null;
     } catch (error) {
       this.#throwOutside(error);
     }
@@ -48,6 +52,13 @@ export class Observers {
     }
   }
 
+  #startOf({ operation, level, key }: Call): CallStart {
+    const cluster = this.clusterName();
+    let kind = this.#kinds.find((one) => one.operation === operation && one.level === level && one.cluster === cluster);
+    if (kind === undefined) this.#kinds.push((kind = new Kind(operation, level, cluster)));
+    return { name: kind.name, key, attributes: kind.attributes };
+  }
+
   #throwOutside(error: unknown): void {
     this.clock.defer(() => {
       throw error;
@@ -63,20 +74,14 @@ class Kind {
   constructor(
     readonly operation: string,
     readonly level: Level | null,
+    readonly cluster: string | undefined,
   ) {
     this.name = `fulcrum ${operation}`;
-    const base = { 'db.system.name': 'fulcrum', 'db.operation.name': operation };
-    this.attributes = Object.freeze(level === null ? base : { ...base, 'fulcrum.level': level });
+    const attributes: Record<string, string> = { 'db.system.name': 'fulcrum', 'db.operation.name': operation };
+    if (cluster !== undefined) attributes['db.namespace'] = cluster;
+    if (level !== null) attributes['fulcrum.level'] = level;
+    this.attributes = Object.freeze(attributes);
   }
-}
-
-/** A cache with one entry per combination of operation and level. */
-const kinds: Kind[] = [];
-
-function startOf({ operation, level, key }: Call): CallStart {
-  let kind = kinds.find((one) => one.operation === operation && one.level === level);
-  if (kind === undefined) kinds.push((kind = new Kind(operation, level)));
-  return { name: kind.name, key, attributes: kind.attributes };
 }
 
 /**
@@ -94,6 +99,11 @@ class Ended implements CallEnd {
     const { tries, hedges, last } = this.call;
     const attributes: Record<string, string | number> = { 'fulcrum.attempts': tries, 'fulcrum.hedges': hedges };
     if (last !== null) attributes['fulcrum.node'] = last.carrier.name;
+    const server = parseAddress(last?.carrier.address);
+    if (server !== undefined) {
+      attributes['server.address'] = server.host;
+      attributes['server.port'] = server.port;
+    }
     if (this.error !== undefined) attributes['error.type'] = this.error.code;
     return attributes;
   }

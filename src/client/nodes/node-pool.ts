@@ -90,6 +90,11 @@ export class NodePool implements NodeChannelOwner {
     return viewOf(this.#known(), (id) => this.#byId.get(id));
   }
 
+  /** Undefined until a node has responded. */
+  get clusterName(): string | undefined {
+    return this.#hello?.cluster;
+  }
+
   get policy(): Policy {
     return this.#known().policy;
   }

@@ -79,7 +79,12 @@ test('the onCall hook receives a span name and attributes for every call', async
   await fails(t, settled(here, client.create(KEY, 1)), 'INVALID_ARGUMENT');
   await fails(t, client.delete(KEY, { signal: AbortSignal.abort() }), 'ABORTED');
   const [got, gotEnd, created, createdEnd, , deletedEnd, ...more] = seen;
-  const attributes = { 'db.system.name': 'fulcrum', 'db.operation.name': 'get', 'fulcrum.level': 'QUORUM' };
+  const attributes = {
+    'db.system.name': 'fulcrum',
+    'db.namespace': 'test',
+    'db.operation.name': 'get',
+    'fulcrum.level': 'QUORUM',
+  };
   t.deepEqual(got, { name: 'fulcrum get', key: KEY, attributes });
   t.like(gotEnd, {
     error: undefined,

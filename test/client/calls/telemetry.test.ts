@@ -29,6 +29,9 @@ test('the onCall hook creates an OpenTelemetry span for each call, with its attr
   t.like(got, { name: 'fulcrum get', kind: SpanKind.CLIENT, status: { code: SpanStatusCode.UNSET } });
   t.deepEqual(got?.attributes, {
     'db.system.name': 'fulcrum',
+    'db.namespace': 'test',
+    'server.address': 'n1',
+    'server.port': 7401,
     'db.operation.name': 'get',
     'fulcrum.level': 'ONE',
     'fulcrum.attempts': 1,
