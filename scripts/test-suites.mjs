@@ -41,6 +41,7 @@ const QUICK = [
   'test/integration/calls/values.test.ts',
   'test/integration/cli/backup.test.ts',
   'test/integration/cli/scan-cli.test.ts',
+  'test/integration/edge/gateway-preconditions.test.ts',
   'test/integration/edge/gateway.test.ts',
   'test/integration/edge/redis.test.ts',
   'test/integration/faults/catch-up.test.ts',

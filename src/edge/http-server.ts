@@ -34,8 +34,8 @@ export function send(
   headers: Readonly<Record<string, string>>,
   body: string | Uint8Array,
 ): void {
-  // On a 304, Content-Length would have to describe the omitted body, so leave it out.
-  const length = status === 304 ? {} : { 'content-length': Buffer.byteLength(body) };
+  // On a 304, Content-Length would have to describe the omitted body, so leave it out. A 204 must not have it.
+  const length = status === 304 || status === 204 ? {} : { 'content-length': Buffer.byteLength(body) };
   response.writeHead(status, { ...headers, ...length });
   response.end(body);
 }

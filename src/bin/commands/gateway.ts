@@ -1,5 +1,5 @@
 /** `fulcrum gateway`: connects to the cluster and runs the HTTP gateway until a stop signal. */
-import { Option, type Command } from 'commander';
+import { InvalidArgumentError, Option, type Command } from 'commander';
 import { nextFreePort } from '../../../cluster/processes/ports.js';
 import { hostsIn } from '../../adapters/cluster-file/certificate-files.js';
 import { createLogger } from '../../adapters/system/logger.js';
@@ -8,6 +8,7 @@ import { systemClock } from '../../adapters/system/system-clock.js';
 import { GATEWAY_PORT_FIRST } from '../../core/defaults.js';
 import { formatAddress } from '../../core/cluster-file/address.js';
 import { isLoopback } from '../../core/insecure-bind.js';
+import { parseOrigin } from '../../edge/gateway/cors.js';
 import { startGateway, type Gateway } from '../../edge/gateway/gateway.js';
 import { connectAnonymously, UserClients } from '../../edge/gateway/user-clients.js';
 import { connect, type Client } from '../../index.js';
@@ -24,6 +25,7 @@ interface GatewayOptions extends ClientFlags {
   readonly host: string;
   readonly insecure?: boolean;
   readonly allowHost?: readonly string[] | undefined;
+  readonly allowOrigin?: readonly string[] | undefined;
   /** How long a cached value is served as fresh. This and the next two durations are in milliseconds. */
   readonly maxAge: number;
   readonly staleWhileRevalidate: number;
@@ -53,6 +55,11 @@ export function setup(command: Command): void {
       "additional Host header to accept, such as a reverse proxy's name (repeatable)",
       collect,
     )
+    .option(
+      '--allow-origin <origin>',
+      'origin whose web pages may read and write keys (CORS; repeatable)',
+      collectOrigin,
+    )
     .addOption(age('--max-age', 'how long a cached value is served as fresh').default(1_000, '1s'))
     .addOption(
       age(
@@ -70,6 +77,7 @@ export function setup(command: Command): void {
       example(
         'gateway',
         'gateway --port 8080 --max-age 10s --stale-while-revalidate 30s --stale-if-error 1h',
+        'gateway --allow-origin http://localhost:5173',
         'gateway --cluster cluster.json --host 0.0.0.0 --allow-host kv.example --json',
       ),
     )
@@ -87,6 +95,12 @@ function age(name: string, what: string): Option {
 
 function collect(name: string, names: readonly string[] = []): readonly string[] {
   return [...names, name];
+}
+
+function collectOrigin(text: string, origins: readonly string[] = []): readonly string[] {
+  const origin = parseOrigin(text);
+  if (origin !== undefined) return [...origins, origin];
+  throw new InvalidArgumentError('Name one origin without a path or wildcard, such as https://app.example.');
 }
 
 async function gateway(options: GatewayOptions, output: Output): Promise<void> {
@@ -131,6 +145,7 @@ async function gateway(options: GatewayOptions, output: Output): Promise<void> {
         host: options.host,
         port,
         allowedHosts: [...(options.allowHost ?? []), ...(tls === undefined ? [] : hostsIn(tls.cert))],
+        allowedOrigins: options.allowOrigin,
         clock: systemClock,
         log: createLogger({ fields: { gateway: address } }),
         metrics: createMetrics,

@@ -36,14 +36,14 @@ export function directivesOf(cacheControl: string | undefined, pragma?: string):
 
 /**
  * Returns the maximum age of a cached value that the request accepts, given the freshness lifetime `freshMs`. Returns
- * undefined if the request sets no limit.
+ * undefined if the request sets no limit. max-stale extends the lifetime, but never the request's own max-age.
  */
 export function ageAllowedMs(directives: CacheDirectives, freshMs: number): number | undefined {
   const { noCache, maxAgeMs, minFreshMs, maxStaleMs } = directives;
   if (noCache) return 0;
   if (maxAgeMs === undefined && minFreshMs === undefined && maxStaleMs === undefined) return undefined;
   const lasting = Math.max(0, freshMs + (maxStaleMs ?? 0) - (minFreshMs ?? 0));
-  return Math.min(lasting, maxAgeMs === undefined ? Infinity : maxAgeMs + (maxStaleMs ?? 0));
+  return Math.min(lasting, maxAgeMs ?? Infinity);
 }
 
 function millisecondsOf(seconds: string | undefined): number | undefined {

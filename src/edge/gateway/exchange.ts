@@ -8,7 +8,7 @@ export interface GatewayRequest {
   readonly path: string;
   readonly query: URLSearchParams;
   readonly headers: IncomingHttpHeaders;
-  /** Reads the body; call it only once. Rejects with {@link TooLarge} if the body exceeds the size limit. */
+  /** Reads and decompresses the body; call it only once. Rejects with {@link TooLarge} beyond the size limit. */
   body(): Promise<Buffer>;
   /** Aborted when the client disconnects. */
   readonly signal: AbortSignal;
@@ -24,7 +24,24 @@ export interface GatewayResponse {
 
 /** The request body exceeded `limit` bytes. */
 export class TooLarge extends Error {
-  constructor(readonly limit: number) {
-    super(`The request body exceeds the limit of ${limit} bytes. Nothing was done. Split it over several keys.`);
+  constructor(
+    readonly limit: number,
+    isDecompressed = false,
+  ) {
+    super(
+      `The ${isDecompressed ? 'decompressed ' : ''}request body exceeds the limit of ${limit} bytes. Nothing was done. Split it over several keys.`,
+    );
+  }
+}
+
+/** The request body has a coding that the gateway cannot decode. */
+export class UnsupportedCoding extends Error {
+  constructor(
+    readonly header: 'Content-Encoding' | 'Transfer-Encoding',
+    coding: string,
+  ) {
+    super(
+      `${header}: ${coding} is not supported. Nothing was done. Send the body uncompressed, or with Content-Encoding: gzip.`,
+    );
   }
 }

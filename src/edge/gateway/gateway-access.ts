@@ -14,6 +14,7 @@ export function accessRefusal(
   names: HostNames,
   method: string,
   headers: IncomingHttpHeaders,
+  isOriginAllowed = false,
 ): AccessRefusal | undefined {
   const host = headers.host?.toLowerCase() ?? '';
   if (isForeign(names, host)) {
@@ -23,8 +24,12 @@ export function accessRefusal(
   const { origin, 'sec-fetch-site': site } = headers;
   const isOwn = origin === undefined || originHost(origin) === host;
   const isFromElsewhere = !isOwn || site === 'cross-site' || site === 'same-site';
-  if (method === 'GET' || !isFromElsewhere) return undefined;
-  return { status: 403, reason: 'Cross-site writes are not allowed. Nothing was done.' };
+  if (method === 'GET' || !isFromElsewhere || isOriginAllowed) return undefined;
+  return {
+    status: 403,
+    reason:
+      'Cross-site writes are not allowed. Nothing was done. To allow a site, start the gateway with --allow-origin.',
+  };
 }
 
 function originHost(origin: string): string {

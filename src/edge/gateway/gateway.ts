@@ -18,7 +18,8 @@ import type { Log } from '../../ports/log.js';
 import type { MetricFamily, MetricsPage } from '../../ports/metrics.js';
 import { CacheAnalytics } from './cache/cache-analytics.js';
 import { cachePage, PAGE_HEADERS } from './cache/cache-page.js';
-import { TooLarge, type GatewayResponse, type GatewayRequest } from './exchange.js';
+import { Cors } from './cors.js';
+import { TooLarge, UnsupportedCoding, type GatewayResponse, type GatewayRequest } from './exchange.js';
 import { freshnessOf, type Freshness, type FreshnessOptions } from './cache-directives.js';
 import { accessRefusal } from './gateway-access.js';
 import { gatewayMetrics } from './gateway-metrics.js';
@@ -30,6 +31,7 @@ import { listUnder } from './kv-listing.js';
 import { readKey } from './kv-read.js';
 import { watchUnder } from './kv-watch.js';
 import { deleteKey, postUnder, putKey } from './kv-write.js';
+import { conditionalRead, preconditionsOf } from './preconditions.js';
 import { AUTH_CHALLENGE, problem, problemOf } from './problem-details.js';
 import type { UserClients } from './user-clients.js';
 import { RequestBodies } from './request-bodies.js';
@@ -55,6 +57,8 @@ interface GatewayOptions extends FreshnessOptions {
   readonly port: number;
   /** Additional accepted Host names, such as that of a reverse proxy. */
   readonly allowedHosts?: readonly string[] | undefined;
+  /** Origins whose pages may use the routes under /kv/, such as `https://app.example`. */
+  readonly allowedOrigins?: readonly string[] | undefined;
   readonly clock: Clock;
   readonly log: Log;
   /** Creates the /metrics page from a collector function. */
@@ -101,6 +105,7 @@ class GatewayHandler {
   readonly #cache: NearCache;
   readonly #freshness: Freshness;
   readonly #hosts: HostNames;
+  readonly #cors: Cors;
   readonly #analytics = new CacheAnalytics();
   readonly #metrics: MetricsPage;
   readonly #bodies = new RequestBodies();
@@ -116,6 +121,7 @@ class GatewayHandler {
       if (kind === 'unauthenticated') this.#requiresAuth = this.#isAnonymousRejected = true;
     });
     this.#hosts = hostNames(options.host, options.allowedHosts ?? []);
+    this.#cors = new Cors(options.allowedOrigins ?? []);
     this.#metrics = options.metrics(() => gatewayMetrics(this.#analyse(), cache.stats, this.#answers));
   }
 
@@ -126,11 +132,16 @@ class GatewayHandler {
       // costly, because it captures a stack trace.
       if (!response.writableFinished) gone.abort();
     });
-    const { status, headers, body, pieces } = this.#isPrivate(request)
-      ? await this.#answer(exchangeOf(request, this.#bodies, gone.signal))
+    const exchange = exchangeOf(request, this.#bodies, gone.signal);
+    const answer = this.#isPrivate(request)
+      ? await this.#answer(exchange)
       : problem(403, 'Remote access to this gateway requires HTTPS. Nothing was done.', {
           definite: true,
         });
+    const checked = this.#checked(exchange, answer);
+    const { status, headers, body, pieces } = exchange.path.startsWith(KEYS_AT)
+      ? this.#cors.share(request.headers, checked)
+      : checked;
     this.#answers.set(status, (this.#answers.get(status) ?? 0) + 1);
     if (response.destroyed) return;
     // Disable keep-alive during shutdown, or if the request body is unread and would otherwise have to be drained.
@@ -143,9 +154,16 @@ class GatewayHandler {
       this.#options.log.error({ error, path: request.url }, 'Failed to send a response');
       response.destroy();
     }
-    // Stop the source of a streamed response. A HEAD request never reads the stream, so its subscription to key changes
-    // would otherwise leak.
-    if (pieces !== undefined) gone.abort();
+    // Stop the source of a streamed response. A HEAD request or a failed precondition never reads the stream, so its
+    // subscription to key changes would otherwise leak.
+    if (answer.pieces !== undefined) gone.abort();
+  }
+
+  /** Applies a read's preconditions to a response without validators: a listing, a stream or a status page. */
+  #checked(exchange: GatewayRequest, answer: GatewayResponse): GatewayResponse {
+    if (exchange.method !== 'GET' || answer.status !== 200 || 'etag' in answer.headers) return answer;
+    const nowMs = this.#options.clock.physicalMicros() / 1_000;
+    return conditionalRead(preconditionsOf(exchange, nowMs), undefined, answer.headers, nowMs) ?? answer;
   }
 
   #isPrivate(request: IncomingMessage): boolean {
@@ -161,11 +179,18 @@ class GatewayHandler {
 
   async #answer(exchange: GatewayRequest): Promise<GatewayResponse> {
     try {
-      const refusal = accessRefusal(this.#hosts, exchange.method, exchange.headers);
+      const refusal = accessRefusal(
+        this.#hosts,
+        exchange.method,
+        exchange.headers,
+        this.#cors.allows(exchange.headers),
+      );
       if (refusal !== undefined) return problem(refusal.status, refusal.reason, { definite: true });
-      return exchange.path.startsWith(KEYS_AT) ? await this.#asUser(exchange) : await this.#statusRoutes(exchange);
+      if (!exchange.path.startsWith(KEYS_AT)) return await this.#statusRoutes(exchange);
+      return this.#cors.preflight(exchange) ?? (await this.#asUser(exchange));
     } catch (error) {
-      const isExpected = error instanceof FulcrumError || error instanceof TooLarge || exchange.signal.aborted;
+      const isExpected =
+        [FulcrumError, TooLarge, UnsupportedCoding].some((type) => error instanceof type) || exchange.signal.aborted;
       if (!isExpected) {
         this.#options.log.error({ error, path: exchange.path }, 'Failed to handle a request');
       }
@@ -193,10 +218,10 @@ class GatewayHandler {
     if (path.endsWith('/')) {
       if (method === 'GET')
         return exchange.query.has('watch') ? watchUnder(client, key, exchange) : listUnder(client, key, exchange);
-      return method === 'POST' ? postUnder(client, key, exchange) : wrongMethod('GET, HEAD, POST');
+      return method === 'POST' ? postUnder({ client, clock }, key, exchange) : wrongMethod('GET, HEAD, POST');
     }
-    if (method === 'PUT') return putKey(client, key, exchange);
-    if (method === 'DELETE') return deleteKey(client, key, exchange);
+    if (method === 'PUT') return putKey({ client, clock }, key, exchange);
+    if (method === 'DELETE') return deleteKey({ client, clock }, key, exchange);
     if (method !== 'GET') return wrongMethod('GET, HEAD, PUT, DELETE');
     const parts = { client, cache, clock, freshness: this.#freshness, analytics: this.#analytics };
     return readKey(parts, key, exchange);
@@ -249,7 +274,7 @@ function exchangeOf(request: IncomingMessage, bodies: RequestBodies, signal: Abo
     path: queryAt < 0 ? url : url.slice(0, queryAt),
     query: new URLSearchParams(queryAt < 0 ? '' : url.slice(queryAt)),
     headers,
-    body: () => bodies.read(request),
+    body: () => bodies.read(request, headers),
     signal,
   };
 }

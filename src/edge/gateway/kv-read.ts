@@ -16,9 +16,10 @@ import {
 import { cacheStatus, lookupOutcome, type ServedOutcome, type LookupOutcome } from './cache/cache-lookup.js';
 import type { GatewayResponse, GatewayRequest } from './exchange.js';
 import { checkNames, levelOf } from './kv-query.js';
+import { conditionalRead, preconditionsOf, type Preconditions } from './preconditions.js';
 import { problem } from './problem-details.js';
 import { receiptHeaders, representationOf } from './representation.js';
-import { entityTag, isNotModified, lastModifiedMs } from './validators.js';
+import { entityTag, lastModifiedMs } from './validators.js';
 
 interface ReadDeps {
   readonly client: Pick<Client, 'get'>;
@@ -49,7 +50,10 @@ export async function readKey(parts: ReadDeps, key: string, exchange: GatewayReq
   };
   // A read that specifies a consistency level must query the cluster (maximum age 0), because cached values are only
   // eventually consistent.
-  const asked = level === undefined ? ageAllowedMs(directives, freshness.freshMs) : 0;
+  // The same goes for If-Match and If-Unmodified-Since, which a cache must not evaluate (RFC 9111, 4.3.2).
+  const conditions = preconditionsOf(exchange, clock.physicalMicros() / 1_000);
+  const needsCluster = (level ?? conditions?.match ?? conditions?.unmodifiedSinceMs) !== undefined;
+  const asked = needsCluster ? 0 : ageAllowedMs(directives, freshness.freshMs);
   // An only-if-cached request must not contact the cluster. Always pass it a maximum age, because the cache then skips
   // its background refresh.
   const allowedMs = directives.onlyIfCached ? (asked ?? freshness.freshMs + freshness.refreshMs) : asked;
@@ -62,7 +66,7 @@ export async function readKey(parts: ReadDeps, key: string, exchange: GatewayReq
   }
   try {
     const looked = await lookUp(parts, key, { level, directives, allowedMs, heldAgeMs, exchange });
-    const answer = answerOf(parts, exchange, level, looked);
+    const answer = answerOf(parts, exchange, level, conditions, looked);
     record(looked.outcome, Buffer.byteLength(answer.body));
     return answer;
   } catch (error) {
@@ -93,6 +97,7 @@ function answerOf(
   parts: ReadDeps,
   exchange: GatewayRequest,
   level: Level | undefined,
+  conditions: Preconditions | undefined,
   looked: LookupResult,
 ): GatewayResponse {
   const { result, outcome, ageMs, heldAgeMs } = looked;
@@ -113,7 +118,8 @@ function answerOf(
   }
   if (tag !== undefined) headers['etag'] = tag;
   if (modifiedMs !== undefined) headers['last-modified'] = new Date(modifiedMs).toUTCString();
-  if (isNotModified(exchange.headers, tag, modifiedMs)) return { status: 304, headers, body: '' };
+  const instead = conditionalRead(conditions, version, headers, nowMs);
+  if (instead !== undefined) return instead;
   const { type, body } = representationOf(result.value);
   return { status: 200, headers: { 'content-type': type, ...headers }, body };
 }

@@ -1,35 +1,53 @@
 /** Handlers for PUT, DELETE and POST, with support for conditional writes and idempotency keys. */
 import { createHash, randomUUID } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
-import type { Client } from '../../client/client.js';
 import type { MutateOptions, PutOptions } from '../../client/calls/options.js';
 import type { MutateResult } from '../../client/results.js';
 import { FulcrumError, invalidArgument } from '../../core/errors.js';
+import { writeIf, type WriteDeps } from './conditional-write.js';
 import type { GatewayResponse, GatewayRequest } from './exchange.js';
 import { JSON_TYPE } from '../http-server.js';
 import { checkNames, levelOf, numberOf } from './kv-query.js';
+import { failedHeader, preconditionFailed, preconditionsOf } from './preconditions.js';
 import { problem } from './problem-details.js';
 import { receiptHeaders, valueOf } from './representation.js';
-import { entityTag, expectedVersion } from './validators.js';
+import { entityTag } from './validators.js';
 
-type Writing = Pick<Client, 'put' | 'create' | 'compareAndSet' | 'delete'>;
-
-export async function putKey(client: Writing, key: string, exchange: GatewayRequest): Promise<GatewayResponse> {
-  const expect = expectedVersion(exchange.headers);
+export async function putKey(parts: WriteDeps, key: string, exchange: GatewayRequest): Promise<GatewayResponse> {
+  const { client, clock } = parts;
+  const { 'content-type': type, 'content-range': range } = exchange.headers;
+  if (range !== undefined) {
+    throw invalidArgument('A PUT with Content-Range is not supported. Nothing was changed. Send the whole value.');
+  }
+  const conditions = preconditionsOf(exchange, clock.physicalMicros() / 1_000);
   const options = putOptionsOf(exchange);
-  const value = valueOf(await exchange.body(), exchange.headers['content-type']);
-  const result = await (expect === undefined
+  const body = await exchange.body();
+  const value = valueOf(body, type);
+  const result = await (conditions === undefined
     ? client.put(key, value, options)
-    : client.compareAndSet(key, value, { ...options, expect }));
-  return written(result.existed === false ? 201 : 200, result);
+    : writeIf(parts, conditions, {
+        key,
+        options,
+        content: ['PUT', String(options.ttlMs), body],
+        send: (expect, opId) => client.compareAndSet(key, value, { ...options, expect, opId }),
+      }));
+  return 'status' in result ? result : written(result.existed === false ? 201 : 200, result);
 }
 
-export async function deleteKey(client: Writing, key: string, exchange: GatewayRequest): Promise<GatewayResponse> {
-  const expect = expectedVersion(exchange.headers);
-  if (expect === 'absent') throw invalidArgument('If-None-Match: * cannot be used with DELETE.');
-  const { query, headers } = exchange;
-  checkNames(query, ['level']);
-  return written(200, await client.delete(key, { ...mutateOptionsOf(query, headers), expect }));
+export async function deleteKey(parts: WriteDeps, key: string, exchange: GatewayRequest): Promise<GatewayResponse> {
+  const { client, clock } = parts;
+  const conditions = preconditionsOf(exchange, clock.physicalMicros() / 1_000);
+  checkNames(exchange.query, ['level']);
+  const options = mutateOptionsOf(exchange.query, exchange.headers);
+  const result = await (conditions === undefined
+    ? client.delete(key, options)
+    : writeIf(parts, conditions, {
+        key,
+        options,
+        content: ['DELETE'],
+        send: (expect, opId) => client.delete(key, { ...options, expect, opId }),
+      }));
+  return 'status' in result ? result : written(200, result);
 }
 
 /**
@@ -37,8 +55,17 @@ export async function deleteKey(client: Writing, key: string, exchange: GatewayR
  * `opId`, so a retry through any gateway within 24 hours returns the original result. Reusing the key with a different
  * body returns 422 (draft-ietf-httpapi-idempotency-key-header).
  */
-export async function postUnder(client: Writing, prefix: string, exchange: GatewayRequest): Promise<GatewayResponse> {
+export async function postUnder(
+  { client, clock }: WriteDeps,
+  prefix: string,
+  exchange: GatewayRequest,
+): Promise<GatewayResponse> {
   const options = putOptionsOf(exchange);
+  const nowMs = clock.physicalMicros() / 1_000;
+  const conditions = preconditionsOf(exchange, nowMs);
+  // Preconditions refer to the listing at this path, which always exists and has no validators.
+  const failed = conditions && failedHeader(conditions, { exists: true }, nowMs);
+  if (failed !== undefined) return preconditionFailed(failed);
   const key = prefix + (options.opId === undefined ? randomUUID() : nameFrom(prefix, options.opId));
   const value = valueOf(await exchange.body(), exchange.headers['content-type']);
   try {

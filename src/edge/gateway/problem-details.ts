@@ -1,6 +1,6 @@
 /** Converts errors to HTTP problem details (RFC 9457), including the fields of FulcrumError. */
 import { FulcrumError, type ErrorCode } from '../../core/errors.js';
-import { TooLarge, type GatewayResponse } from './exchange.js';
+import { TooLarge, UnsupportedCoding, type GatewayResponse } from './exchange.js';
 
 /**
  * HTTP status for each error code. A 5xx does not imply that a write had no effect: after LEVEL_NOT_MET (503) it was
@@ -35,6 +35,11 @@ export const AUTH_CHALLENGE = { 'www-authenticate': 'Basic realm="fulcrum", Bear
 
 export function problemOf(error: unknown): GatewayResponse {
   if (error instanceof TooLarge) return problem(413, error.message, { code: 'INVALID_ARGUMENT', definite: true });
+  if (error instanceof UnsupportedCoding) {
+    const more = { code: 'INVALID_ARGUMENT', definite: true };
+    if (error.header === 'Transfer-Encoding') return problem(501, error.message, more);
+    return problem(415, error.message, more, { 'accept-encoding': 'gzip, deflate' });
+  }
   if (!(error instanceof FulcrumError)) {
     return problem(500, 'Internal gateway error. See the gateway log.', { code: 'FAILED', definite: false });
   }

@@ -27,7 +27,9 @@ test('min-fresh lowers the allowed age, and max-stale raises or removes the limi
   t.is(allowed('min-fresh=40'), 0);
   t.is(allowed('max-stale=5'), 15_000);
   t.is(allowed('max-stale'), Infinity);
-  t.is(allowed('max-age=2, max-stale=5'), 7_000);
+  t.is(allowed('max-age=2, max-stale=5'), 2_000);
+  t.is(allowed('max-age=12, max-stale'), 12_000);
+  t.is(allowed('max-age=60, max-stale=5'), 15_000);
 });
 
 test('parsing ignores case, quotes, duplicates and malformed directives', (t) => {

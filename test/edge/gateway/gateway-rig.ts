@@ -23,7 +23,11 @@ export interface Served extends Connected {
 
 const AGES = { freshMs: 10_000, refreshMs: 0, fallbackMs: 0 };
 
-export async function served(t: ExecutionContext, given: Partial<FreshnessOptions> = {}): Promise<Served> {
+export async function served(
+  t: ExecutionContext,
+  given: Partial<FreshnessOptions> = {},
+  allowedOrigins: readonly string[] = [],
+): Promise<Served> {
   const ages = { ...AGES, ...given };
   const nearCache = {
     maxAgeMs: ages.freshMs,
@@ -39,6 +43,7 @@ export async function served(t: ExecutionContext, given: Partial<FreshnessOption
     client: here.client,
     host: '127.0.0.1',
     port: 0,
+    allowedOrigins,
     clock: here.clock,
     log,
     metrics: (families) => {

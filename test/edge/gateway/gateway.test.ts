@@ -37,7 +37,8 @@ test('invalid requests return problem details and write nothing', async (t) => {
   };
   await refused('/kv/k', { method: 'PUT', body: '{', headers: { 'content-type': 'application/json' } }, 400);
   await refused('/kv/k', { method: 'PUT', body: Buffer.from([0xff]), headers: { 'content-type': 'text/plain' } }, 400);
-  await refused('/kv/k', { method: 'PUT', body: 'v', headers: { 'if-match': '*' } }, 400);
+  await refused('/kv/k', { method: 'PUT', body: 'v', headers: { 'if-match': 'unquoted' } }, 400);
+  await refused('/kv/k', { method: 'PUT', body: 'v', headers: { 'content-range': 'bytes 0-0/9' } }, 400);
   await refused('/kv/k?ttlMs=soon', { method: 'PUT', body: 'v' }, 400);
   await refused('/kv/k?ttl=60', { method: 'PUT', body: 'v' }, 400);
   await refused('/kv/k?ttlMs=60', { method: 'DELETE' }, 400);

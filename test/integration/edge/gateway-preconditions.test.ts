@@ -1,0 +1,119 @@
+/** Conditional writes through `fulcrum gateway` against a real cluster. */
+import test from 'ava';
+import { startCluster, type LocalCluster } from '../../../cluster/index.js';
+import { until } from '../calls/client-helpers.js';
+import { startGatewayProcess } from './gateway-process.js';
+
+type Headers = Record<string, string>;
+
+const PAST = 'Sun, 06 Nov 1994 08:49:37 GMT';
+const FUTURE = 'Fri, 01 Jan 2100 00:00:00 GMT';
+const APP = 'https://app.example';
+const teardowns: (() => void)[] = [];
+let cluster: LocalCluster;
+let url: string;
+
+test.before(async () => {
+  cluster = await startCluster();
+  ({ url } = await startGatewayProcess({ teardown: (run) => teardowns.push(run) }, cluster, '--allow-origin', APP));
+});
+
+test.after.always(async () => {
+  for (const run of teardowns) run();
+  await cluster.stop();
+});
+
+function send(method: string, key: string, headers: Headers = {}, body = 'v'): Promise<Response> {
+  return fetch(`${url}/kv/${key}`, { method, headers, ...(method === 'PUT' || method === 'POST' ? { body } : {}) });
+}
+
+const status = async (...request: Parameters<typeof send>): Promise<number> => (await send(...request)).status;
+const read = (key: string): Promise<Response> => send('GET', `${key}?level=QUORUM`);
+
+test.serial('PUT and DELETE honour every precondition, and a refused write changes nothing', async (t) => {
+  /** Headers, in which TAG stands for the ETag, and whether they hold with and without a value. */
+  const cases: [Headers, boolean, boolean][] = [
+    [{ 'if-match': '*' }, true, false],
+    [{ 'if-match': 'TAG' }, true, false],
+    [{ 'if-match': '"other", TAG' }, true, false],
+    [{ 'if-match': 'W/TAG' }, false, false],
+    [{ 'if-match': '"absent"' }, false, false],
+    [{ 'if-none-match': '*' }, false, true],
+    [{ 'if-none-match': 'W/TAG' }, false, true],
+    [{ 'if-none-match': '"other"' }, true, true],
+    [{ 'if-match': 'TAG', 'if-none-match': '*' }, false, false],
+    [{ 'if-unmodified-since': PAST }, false, true],
+    [{ 'if-unmodified-since': FUTURE }, true, true],
+    [{ 'if-unmodified-since': PAST, 'if-match': '*' }, true, false],
+    [{ 'if-modified-since': FUTURE }, true, true],
+  ];
+  for (const method of ['PUT', 'DELETE']) {
+    for (const [index, [given, ...holds]] of cases.entries()) {
+      for (const exists of [true, false]) {
+        const key = `${method}-${index}-${exists}`;
+        const tag = (await send('PUT', key, {}, 'old')).headers.get('etag')!;
+        if (!exists) await send('DELETE', key);
+        const headers = Object.fromEntries(
+          Object.entries(given).map(([name, text]) => [name, text.replace('TAG', tag)]),
+        );
+        const answer = await status(method, key, headers, 'new');
+        const after = await read(key);
+        const [before, written] = [exists ? 'old' : 404, method === 'PUT' ? 'new' : 404];
+        const expected = holds[exists ? 0 : 1] ? [method === 'PUT' && !exists ? 201 : 200, written] : [412, before];
+        t.deepEqual([answer, after.ok ? await after.json() : after.status], expected, key);
+      }
+    }
+  }
+});
+
+test.serial('a date from before an overwrite neither permits a write nor validates a copy', async (t) => {
+  await send('PUT', 'dated', {}, 'old');
+  await until(async () => (await read('dated')).headers.has('last-modified'));
+  const date = (await read('dated')).headers.get('last-modified')!;
+  t.is(await status('GET', 'dated', { 'if-modified-since': date }), 304);
+  const writes = Array.from({ length: 8 }, () => status('PUT', 'dated', { 'if-unmodified-since': date }));
+  t.deepEqual((await Promise.all(writes)).sort(), [200, 412, 412, 412, 412, 412, 412, 412]);
+  t.is(await status('GET', 'dated?level=QUORUM', { 'if-modified-since': date }), 200);
+});
+
+test.serial('concurrent writes with If-Match: * all apply, but only one such delete does', async (t) => {
+  await send('PUT', 'raced');
+  const race = async (method: string): Promise<number[]> =>
+    (await Promise.all(Array.from({ length: 4 }, () => status(method, 'raced', { 'if-match': '*' })))).sort();
+  t.deepEqual(await race('PUT'), [200, 200, 200, 200]);
+  t.deepEqual(await race('DELETE'), [200, 412, 412, 412]);
+});
+
+test.serial('a conditional write with an Idempotency-Key applies once and repeats its result', async (t) => {
+  const refused = { 'if-match': '*', 'idempotency-key': 'refused' };
+  t.is(await status('PUT', 'once', refused), 412);
+  await send('PUT', 'once');
+  t.is(await status('PUT', 'once', refused), 412);
+
+  const write = async (id: number): Promise<string | null> =>
+    (await send('PUT', 'once', { 'if-match': '*', 'idempotency-key': `id-${id}` })).headers.get('etag');
+  const tags = await Promise.all([0, 1, 2, 0, 1, 2].map(write));
+  t.deepEqual(tags.slice(3), tags.slice(0, 3));
+  t.is(new Set(tags).size, 3);
+  await send('DELETE', 'once');
+  t.deepEqual(await Promise.all([0, 1, 2].map(write)), tags.slice(0, 3));
+  t.is((await read('once')).status, 404);
+  t.is(await status('PUT', 'once', { 'if-match': '*', 'idempotency-key': 'id-0' }, 'other'), 422);
+  t.is(await status('PUT', 'once', { 'idempotency-key': 'id-0' }), 422);
+});
+
+test.serial('listings, streams and POST targets exist and match no ETag', async (t) => {
+  for (const path of ['list/', 'list/?watch']) {
+    t.is(await status('GET', path, { 'if-match': '"other"' }), 412);
+    t.is(await status('GET', path, { 'if-none-match': '*' }), 304);
+  }
+  t.is(await status('POST', 'list/', { 'if-match': '"other"' }), 412);
+  t.is(await status('POST', 'list/', { 'if-match': '*', origin: APP }), 201);
+});
+
+test.serial('without a majority, a conditional PUT fails and its error does not speak of a delete', async (t) => {
+  await Promise.all([cluster.kill('n2'), cluster.kill('n3')]);
+  const answer = await send('PUT', 'once', { 'if-match': '*' });
+  t.true(answer.status >= 500);
+  t.notRegex(((await answer.json()) as { detail: string }).detail, /delete/);
+});
