@@ -131,12 +131,19 @@ export function parseHistory(text: string | Iterable<string>): HistoryEvent[] {
   let number = 0;
   for (const line of linesIn(text)) {
     number += 1;
-    if (line.trim() === '') continue;
-    const event = parseLine(line);
-    if (typeof event === 'string') throw invalidArgument(`line ${number} of the history: ${event}`);
-    events.push(event);
+    const event = parseHistoryLine(line, number);
+    if (event !== undefined) events.push(event);
   }
   return events;
+}
+
+/** Parses one line of a history. Returns undefined if it is blank, and throws INVALID_ARGUMENT if it is malformed. */
+export function parseHistoryLine(line: string, number: number): HistoryEvent | undefined {
+  const text = line.trim();
+  if (text === '') return undefined;
+  const event = parseLine(text);
+  if (typeof event === 'string') throw invalidArgument(`line ${number} of the history: ${event}`);
+  return event;
 }
 
 /** Returns the lines of the input. Iterables are accepted because a string is limited to 512 MiB. */
@@ -151,7 +158,24 @@ export function serializeHistory(events: Iterable<HistoryEvent>): string {
   return text;
 }
 
+const NESTING_MAX = 32;
+
+/** Checks the depth before parsing, because deeply nested JSON takes far more memory than its text. */
+function isNestedTooDeeply(json: string): boolean {
+  let depth = 0;
+  let isInString = false;
+  for (let at = 0; at < json.length && depth <= NESTING_MAX; at += 1) {
+    const character = json[at];
+    if (character === '"') isInString = !isInString;
+    else if (isInString) at += character === '\\' ? 1 : 0;
+    else if (character === '{' || character === '[') depth += 1;
+    else if (character === '}' || character === ']') depth -= 1;
+  }
+  return depth > NESTING_MAX;
+}
+
 function parseLine(line: string): HistoryEvent | string {
+  if (isNestedTooDeeply(line)) return `the event is nested more than ${NESTING_MAX} levels deep`;
   let event: unknown;
   try {
     event = JSON.parse(line);

@@ -12,7 +12,7 @@ import { invalidArgument } from '../src/core/errors.js';
 import { linesIn, type EventType, type HistoryEvent, type HistoryKind } from './history.js';
 
 const KEY = 'register';
-const LINE = /^INFO\s+jepsen\.util\s+-\s+(\S+)\s+:(invoke|ok|fail|info)\s+:(read|write|cas)\s+(.*)$/;
+const LINE = /^INFO\s+jepsen\.util\s+-\s+(\S+)\s+:(invoke|ok|fail|info)\s+:(read|write|cas)\s+(.*)$/s;
 const LINEARIZABLE = { receipt: { guarantee: 'linearizable' } } as const;
 
 /** Parses a Jepsen log, skipping nemesis and other unrelated lines. Throws INVALID_ARGUMENT for malformed operands. */

@@ -6,7 +6,7 @@ import { GRPC_PORT_FIRST, HTTP_PORT_FIRST, NODES_MAX } from '../src/core/default
 import type { MemberChange } from '../src/core/members/rebalance-plan.js';
 import type { Policy } from '../src/core/policy.js';
 import { invalidArgument } from '../src/core/errors.js';
-import { hostOf } from '../src/core/cluster-file/address.js';
+import { formatAddress, hostOf, parseAddress } from '../src/core/cluster-file/address.js';
 import { isLoopback } from '../src/core/insecure-bind.js';
 
 export const LOOPBACK = '127.0.0.1';
@@ -83,8 +83,25 @@ export function plannedTopology(
   });
   if (existing === undefined) return plan;
   refuseChange(existing, plan);
-  const nodes = existing.nodes.map((node, i) => ({ ...plan.nodes[i]!, id: node.id, folder: node.folder }));
-  return { ...plan, nodes, ...(existing.$schema === undefined ? {} : { $schema: existing.$schema }) };
+  const kept = withoutFaultProxies(existing);
+  const nodes = kept.nodes.map((node, i) => ({
+    ...node,
+    address: withPortOf(node.address, plan.nodes[i]!.address),
+    http: withPortOf(node.http, plan.nodes[i]!.http),
+  }));
+  return { ...kept, ...plan, nodes };
+}
+
+function withPortOf(address: string, planned: string): string {
+  return formatAddress({ host: hostOf(address), port: parseAddress(planned)!.port });
+}
+
+/** Removes what a run with fault injection added to the cluster file, because its proxies have ended with it. */
+function withoutFaultProxies(topology: Topology): Topology {
+  const { chaos, ...rest } = topology;
+  const isProxied = ({ advertise, dial }: NodeTopology): boolean => advertise !== undefined && dial !== undefined;
+  if (chaos !== true || !topology.nodes.some(isProxied)) return topology;
+  return { ...rest, nodes: rest.nodes.map(({ advertise: _advertise, dial: _dial, ...node }) => node) };
 }
 
 /** Returns a copy of the topology with one more loopback node, and that node. `id` defaults to {@link nextId}. */

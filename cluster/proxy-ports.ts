@@ -4,6 +4,7 @@
  */
 import { parseAddress } from '../src/core/cluster-file/address.js';
 import { clientAddress, type NodeTopology, type Topology } from '../src/core/cluster-file/topology.js';
+import { invalidArgument } from '../src/core/errors.js';
 import { LOOPBACK } from './planned-topology.js';
 import { isInRandomRange, randomPortRange } from './processes/ports.js';
 
@@ -19,6 +20,16 @@ export async function withNodesBehindProxies(topology: Topology): Promise<Topolo
     return planned.has(address) ? moved(node) : { ...node, address, advertise: node.address };
   };
   return { ...topology, nodes: await Promise.all(topology.nodes.map(moved)) };
+}
+
+/** Throws INVALID_ARGUMENT if fault injection proxies would replace proxies that the user has configured. */
+export function refuseOwnProxies({ nodes }: Topology): void {
+  const node = nodes.find(({ advertise, dial }) => advertise !== undefined || dial !== undefined);
+  if (node === undefined) return;
+  throw invalidArgument(
+    `Node ${node.id} has "advertise" or "dial" in the cluster file, which --chaos would overwrite. Nothing was ` +
+      'changed. Add --direct, or remove these fields.',
+  );
 }
 
 /** Undoes {@link withNodesBehindProxies}: sets each node's address back to the one that clients connect to. */

@@ -11,6 +11,7 @@ import {
   writeClusterFile,
   type ClusterFile,
 } from '../src/adapters/cluster-file/cluster-file.js';
+import { requireNodePlatform } from '../src/adapters/system/platform.js';
 import { randomFreePorts } from './processes/ports.js';
 import { Janitor } from './processes/orphan-cleanup.js';
 import { LocalCluster, type LaunchedCluster } from './local-cluster.js';
@@ -83,6 +84,7 @@ interface RewireContext {
 
 /** Writes the cluster file, spawns the node processes and waits until they are ready. */
 export async function launchCluster(options: StartClusterOptions, rewire?: Rewire): Promise<LaunchedCluster> {
+  requireNodePlatform();
   const folder = await dataFolder(options.folder);
   const janitor = new Janitor(options.folder === undefined ? folder : undefined);
   try {

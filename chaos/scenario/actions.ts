@@ -1,5 +1,5 @@
 /** The actions of the scenario language and their syntax. */
-import { isPolicy, POLICIES, type Policy } from '../../src/core/policy.js';
+import { capAdvice, POLICIES, policyNamed, type Policy } from '../../src/core/policy.js';
 
 export type Action =
   | { readonly kind: 'partition'; readonly expression: string }
@@ -38,7 +38,7 @@ const offset: Field = (word) => {
 const amount =
   (pattern: RegExp, unit: number): Field =>
   (word) =>
-    pattern.test(word) ? parseFloat(word) * unit : undefined;
+    pattern.test(word) && Number.isFinite(parseFloat(word) * unit) ? parseFloat(word) * unit : undefined;
 
 interface Word {
   readonly usage: string;
@@ -67,7 +67,7 @@ const WORDS: Readonly<Record<Action['kind'], Word>> = {
   'slow-disk': { usage: 'slow-disk n1 200ms', fields: { node, ms: time } },
   skew: { usage: 'skew n1 +1h', fields: { node, offsetMs: offset } },
   drift: { usage: 'drift n1 +5%', fields: { node, ppm: amount(/^[+-]\d+(?:\.\d+)?%$/, 10_000) } },
-  policy: { usage: 'policy PA/EC', fields: { policy: (word) => (isPolicy(word) ? word : undefined) } },
+  policy: { usage: 'policy PA/EC', fields: { policy: policyNamed } },
   heal: { usage: 'heal', fields: {} },
 };
 
@@ -107,6 +107,8 @@ export function readAction(words: readonly string[]): Action | string {
   const fits = given.length === fields.length && values.every(([, value]) => value !== undefined);
   if (fits && !(action.kind === 'latency' && action.jitterMs > action.ms)) return action;
   const known = first === 'policy' ? `, one of ${POLICIES.join(', ')}` : '';
+  const advice = first === 'policy' ? capAdvice(rest.join(' ')) : undefined;
+  if (advice !== undefined) return advice;
   return `invalid action "${words.join(' ')}". Usage: ${word.usage}${known}`;
 }
 
@@ -115,5 +117,6 @@ const MS_OF: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h:
 /** Parses a duration such as `500ms`, `10s`, `2m` or `1h`. Returns undefined if it is invalid. */
 export function durationMs(text: string | undefined): number | undefined {
   const [, amount, unit] = /^(\d+(?:\.\d+)?)(ms|s|m|h)$/.exec(text ?? '') ?? [];
-  return unit === undefined ? undefined : Math.round(Number(amount) * MS_OF[unit]!);
+  const ms = unit === undefined ? undefined : Math.round(Number(amount) * MS_OF[unit]!);
+  return Number.isSafeInteger(ms) ? ms : undefined;
 }

@@ -1,7 +1,8 @@
 /** Loads built-in and user-written scenario files. */
-import { readdir, readFile } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { readText } from '../../src/adapters/disk/text-files.js';
 import { invalidArgument } from '../../src/core/errors.js';
 import { parseScenario } from './parse.js';
 import type { Scenario } from './scenario.js';
@@ -35,7 +36,7 @@ export async function findScenario(nameOrPath: string): Promise<Required<Scenari
 async function readScenario(path: string): Promise<Required<Scenario>> {
   let text: string;
   try {
-    text = await readFile(path, 'utf8');
+    text = await readText(path);
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
     throw invalidArgument(`The scenario cannot be read: ${reason}`, cause);

@@ -1,6 +1,6 @@
 /** Parses scenario files, which have one directive per line. See "Scenario files" in docs/chaos.md for the format. */
 import { type FulcrumError, invalidArgument } from '../../src/core/errors.js';
-import { isPolicy, POLICIES, POLICY_DEFAULT, type Policy } from '../../src/core/policy.js';
+import { capAdvice, POLICIES, POLICY_DEFAULT, policyNamed, type Policy } from '../../src/core/policy.js';
 import { parsePartition } from '../faults/partition-expression.js';
 import { isWorkload, WORKLOADS, type WorkloadName } from '../workloads.js';
 import { durationMs, isInstant, readAction, type Action } from './actions.js';
@@ -9,6 +9,9 @@ import type { Scenario, Step } from './scenario.js';
 const NODES_MAX = 9;
 const SECONDS_MAX = 3_600;
 const REPEATS_MAX = 1_000;
+const STEPS_MAX = 100_000;
+const ADDED_MAX = 100;
+const LINE_LENGTH_MAX = 4_096;
 
 interface Draft {
   title: string;
@@ -47,7 +50,9 @@ const HEADS: Readonly<Record<string, Read>> = {
   replicas: number('replicas', NODES_MAX),
   seconds: number('seconds', SECONDS_MAX),
   policy: (draft, words) => {
-    draft.policies = words.includes('each') ? [...POLICIES] : words.filter(isPolicy);
+    draft.policies = words.includes('each') ? [...POLICIES] : words.flatMap((word) => policyNamed(word) ?? []);
+    const advice = words.map(capAdvice).find((one) => one !== undefined);
+    if (advice !== undefined) return advice;
     const fits = words.length > 0 && (words.join() === 'each' || draft.policies.length === words.length);
     return fits ? undefined : `"policy" takes one or more of ${POLICIES.join(', ')}, or "each"`;
   },
@@ -91,6 +96,7 @@ function addStep(draft: Draft, line: number, times: readonly number[], words: re
   const action = readAction(rest);
   if (typeof action === 'string') return action;
   if (forMs !== undefined && isInstant(action)) return `"${action.kind}" has no duration: remove "for"`;
+  if (draft.steps.length + times.length > STEPS_MAX) return `the scenario has more than ${STEPS_MAX} steps`;
   draft.steps.push(...times.map((atMs) => ({ line, atMs, forMs, action })));
   return undefined;
 }
@@ -118,6 +124,8 @@ export function parseScenario(name: string, text: string, file = name): Required
     steps: [],
   };
   text.split(/\r\n?|\n/).forEach((written, index) => {
+    if (written.length > LINE_LENGTH_MAX)
+      throw refusal(file, index + 1, `the line is longer than ${LINE_LENGTH_MAX} characters`);
     const [word, ...rest] = written
       .replace(/(^|\s)#.*$/, '')
       .split(/\s+/)
@@ -142,13 +150,15 @@ function finished(name: string, draft: Draft, file: string): Required<Scenario> 
   if (replicas > nodes)
     throw refusal(file, 1, `the scenario asks for ${replicas} replicas but has only ${nodes} nodes`);
   const added = steps.filter(({ action }) => action.kind === 'add').length;
+  if (added > ADDED_MAX) throw refusal(file, 1, `the scenario adds more than ${ADDED_MAX} nodes`);
   const names = Array.from({ length: nodes + added }, (_, index) => `n${index + 1}`);
   const late = draft.late.nodes;
   const unknown = late.find((one) => !names.includes(one));
   if (unknown !== undefined)
     throw refusal(file, draft.late.line, `there is no node ${unknown}, only ${names.join(', ')}`);
-  for (const { line, atMs, action } of steps) {
-    const problem = actionProblem(action, names) ?? timeProblem(atMs, seconds);
+  for (const [index, { line, atMs, action }] of steps.entries()) {
+    const isRepeat = action === steps[index - 1]?.action;
+    const problem = (isRepeat ? undefined : actionProblem(action, names)) ?? timeProblem(atMs, seconds);
     if (problem !== undefined) throw refusal(file, line, problem);
   }
   const ordered = [...steps].sort((a, b) => a.atMs - b.atMs);

@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { closeSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { folderOf, type ClusterFile } from '../../src/adapters/cluster-file/cluster-file.js';
+import { requireNodePlatform } from '../../src/adapters/system/platform.js';
 import type { Exit } from './node-exit.js';
 import { openLog } from './node-log.js';
 import type { NodeTopology } from '../../src/core/cluster-file/topology.js';
@@ -37,6 +38,7 @@ export interface SpawnOptions {
  * only the parent, which then shuts the nodes down gracefully.
  */
 export function spawnNode(cluster: ClusterFile, node: NodeTopology, options: SpawnOptions): NodeChild {
+  requireNodePlatform();
   const folder = folderOf(cluster, node);
   const log = openLog(folder);
   try {

@@ -21,6 +21,8 @@ interface Readiness {
   readonly pid: number;
   readonly ready: boolean;
   readonly reason?: string | undefined;
+  /** Present until the node has opened its store and its gRPC port. */
+  readonly startup?: object | undefined;
   readonly learnt: number;
   readonly peers: readonly { readonly id: string; readonly reachable: boolean }[];
   readonly repair: { readonly mended: number; readonly keysScanned: number };
@@ -31,13 +33,18 @@ export async function readinessAt<Said extends Readiness = Readiness>(http: stri
   return (await getJson(http, '/readyz'))?.body as Said | undefined;
 }
 
-/** Returns a string that changes as a node scans or recovers keys, so that callers can extend their timeout. */
+/** Returns a string that changes as a node starts, scans or recovers keys, so that callers can extend their timeout. */
 export function progressOf(said: Readiness | undefined): string {
+  if (said?.startup !== undefined) return JSON.stringify(said.startup);
   return said === undefined ? '' : `${said.repair.keysScanned} scanned, ${said.repair.mended} repaired`;
 }
 
-/** The node state to wait for. `listening` means that the node responds over HTTP but may not reach a majority. */
+/** The node state to wait for. `listening` means that the node serves gRPC but may not reach a majority. */
 export type StartupStage = 'ready' | 'listening';
+
+export function hasReached(said: Readiness, stage: StartupStage): boolean {
+  return said.ready || (stage === 'listening' && said.startup === undefined);
+}
 
 /**
  * Waits until the node reaches the `until` state. Returns undefined on success, or the problem if the node exits or
@@ -56,7 +63,7 @@ export async function awaitReady(
       const said = await readinessAt(child.node.http);
       // Check the pid, because another process may hold the port.
       if (said?.pid !== child.pid) return undefined;
-      if (said.ready || until === 'listening') return 'ready';
+      if (hasReached(said, until)) return 'ready';
       reason = String(said.reason);
       progress = progressOf(said);
       return undefined;
@@ -116,6 +123,6 @@ export async function awaitLinks(
 async function reachablePeers(node: LinkedNode): Promise<ReadonlySet<string> | undefined> {
   const said = await readinessAt(node.http);
   // Another program may have taken the port of a node that is down.
-  if (said?.node !== node.id) return undefined;
+  if (said?.node !== node.id || said.startup !== undefined) return undefined;
   return new Set(said.peers.filter((peer) => peer.reachable).map((peer) => peer.id));
 }

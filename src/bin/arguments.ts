@@ -3,7 +3,7 @@ import { InvalidArgumentError, Option, type Command } from 'commander';
 import { parseAddress } from '../core/cluster-file/address.js';
 import type { ClientLimit } from '../core/limits/token-bucket.js';
 import { LEVELS, type Level } from '../core/level.js';
-import { POLICIES } from '../core/policy.js';
+import { capAdvice, POLICIES, policyNamed, type Policy } from '../core/policy.js';
 
 /** Options of commands that use a cluster file. */
 export interface ClusterOptions {
@@ -132,7 +132,11 @@ export function oneOf<Word extends string>(words: readonly Word[]): (text: strin
   };
 }
 
-export const parsePolicy = oneOf(POLICIES);
+export function parsePolicy(text: string): Policy {
+  const policy = policyNamed(text);
+  if (policy !== undefined) return policy;
+  throw new InvalidArgumentError(`${capAdvice(text) ?? `The value must be one of ${POLICIES.join(', ')}`}.`);
+}
 
 export function parseAddresses(text: string): readonly string[] {
   const addresses = text.split(',').map((one) => one.trim());

@@ -16,7 +16,7 @@ type Program = (require: NodeJS.Require, filename: string) => void;
 export function runCompiled(file: string, exitCodeMax: number): void {
   const source = readFileSync(file, 'utf8');
   const cache = `${file}.${createHash('sha1').update(source).digest('hex').slice(0, 16)}.cache`;
-  const cachedData = readIfThere(cache);
+  const cachedData = readIntact(cache);
   const script = new Script(`(function (require, __filename) {${source}\n})`, { filename: file, cachedData });
   if (cachedData === undefined || script.cachedDataRejected === true)
     process.once('exit', (code) => {
@@ -25,9 +25,18 @@ export function runCompiled(file: string, exitCodeMax: number): void {
   (script.runInThisContext() as Program)(createRequire(file), file);
 }
 
-function readIfThere(file: string): Buffer | undefined {
+const DIGEST_BYTES = 20;
+
+function digestOf(data: Uint8Array): Buffer {
+  return createHash('sha1').update(data).digest();
+}
+
+/** Reads a cache file: a digest, then V8's data. V8 verifies only its own header, and crashes on damage behind it. */
+function readIntact(file: string): Buffer | undefined {
   try {
-    return readFileSync(file);
+    const bytes = readFileSync(file);
+    const data = bytes.subarray(DIGEST_BYTES);
+    return digestOf(data).equals(bytes.subarray(0, DIGEST_BYTES)) ? data : undefined;
   } catch {
     return undefined;
   }
@@ -38,7 +47,8 @@ function keep(file: string, script: Script): void {
   const own = `${file}.${process.pid}`;
   try {
     accessSync(dirname(file), constants.W_OK);
-    writeFileSync(own, script.createCachedData());
+    const data = script.createCachedData();
+    writeFileSync(own, Buffer.concat([digestOf(data), data]));
     renameSync(own, file);
   } catch {
     return;

@@ -13,6 +13,9 @@ interface CommandFile {
   readonly setup: (command: Command) => void;
 }
 
+/** Other names of commands, which the help does not list. */
+const ALIASES = new Map([['set', 'put']]);
+
 /** Loads and runs only the requested command, and sets the exit code. Prints the help if `argv` is empty. */
 export async function runProgram(commands: readonly ListedCommand[], argv: readonly string[]): Promise<void> {
   // A reader such as `head` may close the pipe early, which is not an error.
@@ -20,8 +23,9 @@ export async function runProgram(commands: readonly ListedCommand[], argv: reado
     process.exit(error.code === 'EPIPE' ? EXIT.done : EXIT.failed),
   );
   const program = createProgram(commands).hook('preSubcommand', (_, command) => complete(command, commands));
+  const [name = '--help', ...rest] = argv;
   try {
-    await program.parseAsync(argv.length === 0 ? ['--help'] : [...argv], { from: 'user' });
+    await program.parseAsync([ALIASES.get(name) ?? name, ...rest], { from: 'user' });
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
     // Commander also throws after printing --help or --version.

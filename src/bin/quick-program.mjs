@@ -2,7 +2,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
-const COMMANDS = ['put', 'get', 'del', 'scan'];
+const COMMANDS = ['put', 'set', 'get', 'del', 'scan'];
 /** The highest exit code after which the V8 code cache is saved. Code 1 (key not found) is a normal outcome. */
 const EXIT_ANSWERED_MAX = 1;
 const root = new URL('../../', import.meta.url);

@@ -166,12 +166,15 @@ export const RETRY_BACKOFF_MIN_MS = 50;
 export const RETRY_BACKOFF_MAX_MS = 1_000;
 
 /**
- * The record cache uses this fraction of system memory, within the bounds below. Three nodes may share a machine, and a
+ * The record cache uses this fraction of system memory, up to the limit below. Three nodes may share a machine, and a
  * quarter of the cache is on the V8 heap, which is limited to a few GiB.
  */
 export const CACHE_SHARE = 1 / 16;
-export const CACHE_BYTES_MIN = 128 * 1024 * 1024;
 export const CACHE_BYTES_MAX = 4 * 1024 * 1024 * 1024;
+/** With less memory than this, a node shrinks its other caches and buffers in proportion. */
+export const MEMORY_BYTES_FULL = 2 * 1024 * 1024 * 1024;
+/** The least memory that a node is sized for. */
+export const MEMORY_BYTES_MIN = 512 * 1024 * 1024;
 /** Load shedding: above this many requests or bytes in flight, a node replies OVERLOADED. */
 export const IN_FLIGHT_REQUESTS_MAX = 20_000;
 export const IN_FLIGHT_BYTES_MAX = 256 * 1024 * 1024;

@@ -65,3 +65,20 @@ export function formOf(policy: Policy, level: Level): Form {
 export function isConsensus(policy: Policy, level: Level): boolean {
   return prefersConsistency(policy) && level !== 'ONE';
 }
+
+/** Returns the policy that a person typed, in any case and with `/`, `-`, `_` or nothing between its halves. */
+export function policyNamed(text: string): Policy | undefined {
+  const name = text.toUpperCase().replace(/^(P[CA])[-_]?(E[CL])$/, '$1/$2');
+  return isPolicy(name) ? name : undefined;
+}
+
+/** Explains which two policies match the CAP term `AP` or `CP`. Returns undefined for any other text. */
+export function capAdvice(text: string): string | undefined {
+  const name = text.toUpperCase();
+  const half = ['AP', 'PA'].includes(name) ? 'PA' : ['CP', 'PC'].includes(name) ? 'PC' : undefined;
+  if (half === undefined) return undefined;
+  return (
+    `${name} only says what happens during a partition. Choose ${half}/EC for consistency in normal operation, ` +
+    `or ${half}/EL for low latency`
+  );
+}

@@ -28,6 +28,8 @@ export interface NodeOptions {
   readonly transport: PeerTransport;
   readonly log: Log;
   readonly cacheBytesMax: number;
+  /** Shrinks the leaf index cache and the limits on requests in flight, for a small container. Default: 1. */
+  readonly memoryScale?: number | undefined;
   /** How many created keys the replica remembers for scans. Only tests set it. */
   readonly createdKeysMax?: number | undefined;
   readonly noteCodec: MetadataCodec;

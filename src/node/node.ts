@@ -1,6 +1,6 @@
 /** One cluster node. It coordinates requests for the keys that it replicates and forwards all others. */
 import type { Ballot, Micros } from '../core/register/ballot.js';
-import { TOMBSTONE_GRACE_MS } from '../core/defaults.js';
+import { IN_FLIGHT_BYTES_MAX, IN_FLIGHT_REQUESTS_MAX, TOMBSTONE_GRACE_MS } from '../core/defaults.js';
 import { majority, type Level } from '../core/level.js';
 import type { MemberStatus } from '../core/members/member-status.js';
 import type { NodeState, NodeStats } from '../core/live/node-stats.js';
@@ -60,7 +60,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
   readonly #localReads: LocalReadFastPath;
   readonly #scans: ScanService;
   readonly #context: CoordinatorContext;
-  readonly #admission = new Admission();
+  readonly #admission: Admission;
   readonly #executeInternal: Kv['execute'] = (request, done) => this.#execute(request, done, SELF);
   #users = NO_USER_REGISTRY;
   #forwarded = 0;
@@ -69,6 +69,11 @@ export class Node implements Kv, NodeClock, RequestOwner {
 
   /** Creates the components in dependency order. Later components subscribe to the events of earlier ones. */
   constructor(options: NodeOptions) {
+    const { memoryScale = 1 } = options;
+    this.#admission = new Admission(
+      Math.floor(IN_FLIGHT_REQUESTS_MAX * memoryScale),
+      Math.floor(IN_FLIGHT_BYTES_MAX * memoryScale),
+    );
     this.#options = options;
     const { self, cluster, store, memory } = options;
     this.#ring = new Ring({ ...(memory.seats.layout ?? cluster), lost: lostIn(memory.seats) });
@@ -85,6 +90,7 @@ export class Node implements Kv, NodeClock, RequestOwner {
       ring: this.#ring,
       store,
       codec: options.noteCodec,
+      memoryScale,
       memory,
       onStand: options.onStand ?? (() => undefined),
       acknowledgedOf: (key) => this.live.acknowledgedOf(key),

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { cp, mkdir, mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -61,4 +61,18 @@ test('the V8 code cache is saved, and a corrupt or stale cache is ignored', asyn
   await writeFile(join(folder, 'quick.cjs'), `console.log('other', ...process.argv.slice(2));`);
   t.deepEqual(await fulcrum(root, 'get', 'k'), ['other get k']);
   t.is((await caches()).length, 2);
+});
+
+test('a code cache that is damaged behind an intact header is replaced', async (t) => {
+  const root = await checkout(t);
+  const folder = join(root, 'dist/src/bin');
+  await fulcrum(root, 'get', 'k');
+  const file = join(
+    folder,
+    (await readdir(folder)).find((name) => name.endsWith('.cache'))!,
+  );
+  const damaged = (await readFile(file)).fill(0xff, 64);
+  await writeFile(file, damaged);
+  t.deepEqual(await fulcrum(root, 'get', 'k'), ['quick get k']);
+  t.notDeepEqual(await readFile(file), damaged);
 });

@@ -1,5 +1,8 @@
 import test from 'ava';
 import { isLocal, plannedTopology, localTopology } from '../../cluster/planned-topology.js';
+import { refuseOwnProxies } from '../../cluster/proxy-ports.js';
+import { withSettingsOf } from '../../src/bin/cluster/join-cluster-file.js';
+import { formatTopology, parseClusterFile } from '../../src/core/cluster-file/topology.js';
 
 const noPorts = { grpc: [], http: [] };
 
@@ -42,4 +45,52 @@ test('a multi-machine cluster cannot be started locally', (t) => {
   t.true(isLocal(local));
   t.false(isLocal(wide));
   t.throws(() => plannedTopology('any', wide, {}, noPorts), { message: /spans several machines.*fulcrum node/ });
+});
+
+const WRITTEN = {
+  comment: 'ours',
+  nodes: [
+    { id: 'a', address: 'localhost:1', http: '[::1]:3', redis: '127.0.0.1:5', listen: '0.0.0.0', folder: 'x', rack: 1 },
+    {
+      id: 'b',
+      address: '127.0.0.1:2',
+      http: '127.0.0.1:4',
+      advertise: 'proxy:6',
+      dial: { a: 'tunnel:7' },
+      folder: 'y',
+    },
+  ],
+  name: 'kept',
+  replicas: 2,
+  policy: 'PA/EL',
+  insecure: true,
+  chaos: false,
+  counterfactuals: 0,
+  clientLimit: { ratePerSecond: 5 },
+};
+const WRITTEN_TEXT = `${JSON.stringify(WRITTEN, null, 2)}\n`;
+const written = parseClusterFile(WRITTEN_TEXT, 'cluster.json');
+
+test('restarting a cluster keeps every field of its file, in order', (t) => {
+  const plan = plannedTopology('other', written, {}, { grpc: [1, 2], http: [3, 4] });
+  t.is(formatTopology(plan, WRITTEN_TEXT), WRITTEN_TEXT);
+  t.throws(() => refuseOwnProxies(plan), { message: /Node b has "advertise" or "dial".*--direct/ });
+});
+
+test('the proxies of an earlier run with faults are not kept', (t) => {
+  const plain = localTopology({ name: 'kept', nodes: 1 });
+  const nodes = plain.nodes.map((node) => ({ ...node, advertise: '127.0.0.1:9', dial: {} }));
+  t.deepEqual(plannedTopology('other', { ...plain, nodes, chaos: true }, {}, noPorts), plain);
+  t.true(plannedTopology('other', { ...plain, chaos: true }, {}, noPorts).chaos);
+});
+
+test('joining keeps the settings of an existing file, and refuses the file of another cluster', (t) => {
+  const members = written.nodes.map(({ id, address, http }) => ({ id, address, http, folder: id }));
+  const added = { id: 'c', address: 'c:1', http: 'c:2', folder: 'c' };
+  const joined = { name: 'kept', policy: 'PC/EC', replicas: 2, nodes: [...members, added] } as const;
+  const before = { file: 'cluster.json', topology: written };
+  t.deepEqual(withSettingsOf(before, joined), { ...written, policy: 'PC/EC', nodes: [...written.nodes, added] });
+  t.throws(() => withSettingsOf(before, { ...joined, name: 'other' }), {
+    message: /describes cluster kept, not other/,
+  });
 });

@@ -1,6 +1,6 @@
 /** Reads and writes the cluster file, which describes the topology in JSON. */
 import { readFileSync } from 'node:fs';
-import { mkdir } from 'node:fs/promises';
+import { mkdir, realpath } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import {
   formatTopology,
@@ -9,7 +9,8 @@ import {
   type Topology,
 } from '../../core/cluster-file/topology.js';
 import { invalidArgument, messageOf } from '../../core/errors.js';
-import { readIfExists, writeFileAtomic } from '../disk/private-files.js';
+import { writeFileAtomic } from '../disk/private-files.js';
+import { decodeText, readText } from '../disk/text-files.js';
 import { clusterSecret } from './cluster-secret.js';
 
 export const CLUSTER_FILE = 'cluster.json';
@@ -23,10 +24,15 @@ export interface ClusterFile {
 /** Returns undefined if the file does not exist. Throws INVALID_ARGUMENT if it is unreadable or invalid. */
 export async function readClusterFile(path: string): Promise<ClusterFile | undefined> {
   const file = resolve(path);
-  const text = await readIfExists(file).catch((error: unknown) => {
+  const text = await textOf(file);
+  return text === undefined ? undefined : { file, topology: parseClusterFile(text, file, warnOnce) };
+}
+
+function textOf(file: string): Promise<string | undefined> {
+  return readText(file).catch((error: unknown) => {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw invalidArgument(`The cluster file ${file} cannot be read: ${messageOf(error)}`, error);
   });
-  return text === undefined ? undefined : { file, topology: parseClusterFile(text.toString(), file, warnOnce) };
 }
 
 /** Warnings already emitted. A process may read the same file many times. */
@@ -41,7 +47,7 @@ function warnOnce(warning: string): void {
 /** Rereads the cluster file. Returns the previous topology if the file is unreadable or invalid. */
 export function reloadTopology({ file, topology }: ClusterFile): Topology {
   try {
-    return parseClusterFile(readFileSync(file, 'utf8'), file);
+    return parseClusterFile(decodeText(readFileSync(file)), file);
   } catch {
     return topology;
   }
@@ -51,7 +57,9 @@ export function reloadTopology({ file, topology }: ClusterFile): Topology {
 export async function writeClusterFile(path: string, topology: Topology): Promise<ClusterFile> {
   const file = resolve(path);
   await mkdir(dirname(file), { recursive: true, mode: 0o700 });
-  await writeFileAtomic(file, formatTopology(topology, (await readIfExists(file))?.toString()));
+  const previous = await textOf(file);
+  // If the file is a symbolic link, replace its target.
+  await writeFileAtomic(previous === undefined ? file : await realpath(file), formatTopology(topology, previous));
   await clusterSecret(file);
   return { file, topology };
 }

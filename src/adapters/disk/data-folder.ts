@@ -5,11 +5,12 @@
  * time, which no longer matches in a copy (rule 2e).
  */
 import { createHash } from 'node:crypto';
-import { existsSync, writeFileSync, type BigIntStats } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { mkdir, rename, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { FulcrumError, invalidArgument } from '../../core/errors.js';
+import { requireNodePlatform } from '../system/platform.js';
 import {
   makePrivate,
   PRIVATE_FILE,
@@ -18,6 +19,7 @@ import {
   syncFolder,
   writeFileAtomic,
 } from './private-files.js';
+import { createStampFile, hasStampFiles, removeOldStampFiles, stampFileTime } from './stamp-files.js';
 import { DAMAGED_FOLDER_ADVICE, openFailure } from './store-failures.js';
 
 interface DataFolderOptions {
@@ -66,6 +68,7 @@ export interface DataFolder {
 
 /** Throws {@link FulcrumError} if the folder belongs to another node or cluster, or is not writable. */
 export async function openDataFolder(options: DataFolderOptions): Promise<DataFolder> {
+  requireNodePlatform();
   const folder = resolve(options.folder);
   try {
     await mkdir(folder, { recursive: true, mode: PRIVATE_FOLDER });
@@ -87,6 +90,7 @@ export async function openDataFolder(options: DataFolderOptions): Promise<DataFo
         throw new Error(`${file} was changed by another process`);
       known = await writeIdentity(file, options);
       await syncFolder(folder);
+      await removeOldStampFiles(folder, BigInt(known.inode));
     };
     return { isOriginal: known !== undefined && isOriginal(known, options), stamp };
   } catch (error) {
@@ -127,13 +131,26 @@ export async function setAside(folder: string): Promise<string> {
 
 async function readIdentity(file: string): Promise<IdentityFile | undefined> {
   const text = (await readIfExists(file))?.toString();
-  return text === undefined ? undefined : { text, ...stampOf(await stat(file, { bigint: true })) };
+  if (text === undefined) return undefined;
+  const { ino, birthtimeNs } = await stat(file, { bigint: true });
+  return { text, ...stampOf(ino, (await stampFileTime(dirname(file), ino)) ?? birthtimeNs) };
 }
 
-async function writeIdentity(file: string, owner: Identity): Promise<IdentityFile | undefined> {
-  let written: IdentityFile | undefined;
-  await writeFileAtomic(file, (created) => {
-    const { inode, stamp } = stampOf(created);
+async function writeIdentity(file: string, owner: Identity): Promise<IdentityFile> {
+  if (!(await hasStampFiles(dirname(file)))) {
+    const written = await replaceIdentity(file, owner, false);
+    const { ino, birthtimeNs } = await stat(file, { bigint: true });
+    // A birth time that has changed since the file was created is really its ctime.
+    const isBirthTime = String(ino) !== written.inode || stampOf(ino, birthtimeNs).stamp === written.stamp;
+    if (isBirthTime) return written;
+  }
+  return replaceIdentity(file, owner, true);
+}
+
+async function replaceIdentity(file: string, owner: Identity, withStampFile: boolean): Promise<IdentityFile> {
+  let written!: IdentityFile;
+  await writeFileAtomic(file, async ({ ino, birthtimeNs }) => {
+    const { inode, stamp } = stampOf(ino, withStampFile ? await createStampFile(dirname(file), ino) : birthtimeNs);
     written = { text: formatIdentity(owner, inode, stamp), inode, stamp };
     return written.text;
   });
@@ -144,7 +161,7 @@ async function writeIdentity(file: string, owner: Identity): Promise<IdentityFil
  * Returns a file's stamp: a hash of its inode and creation time. The inode alone is not unique, because ext4 reuses it
  * after a deletion. Hashing keeps one flipped bit from turning one file's stamp into another's.
  */
-function stampOf({ ino, birthtimeNs }: BigIntStats): Omit<IdentityFile, 'text'> {
+function stampOf(ino: bigint, birthtimeNs: bigint): Omit<IdentityFile, 'text'> {
   return { inode: String(ino), stamp: hashOf([String(ino), String(birthtimeNs)]) };
 }
 

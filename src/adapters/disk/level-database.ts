@@ -31,8 +31,12 @@ const FORMAT = '3';
 const FORMAT_BEFORE = '2';
 
 const MEBIBYTE = 1024 * 1024;
+export const BLOCK_CACHE_BYTES = 64 * MEBIBYTE;
+export const WRITE_BUFFER_BYTES = 16 * MEBIBYTE;
 
 export interface LevelTuning {
+  /** Reports how many tables have been verified while the database opens. */
+  readonly onVerified?: ((done: number, total: number) => void) | undefined;
   /** LevelDB block cache size; default 64 MiB. The node has a separate cache for frequently used records. */
   readonly cacheBytes?: number | undefined;
   /** Memtable size; default 16 MiB. */
@@ -55,7 +59,7 @@ export type LevelDatabase = Level<string, Uint8Array> & {
 export async function openLevelDatabase(folder: string, tuning: LevelTuning): Promise<LevelDatabase> {
   let database: LevelDatabase | undefined;
   try {
-    await checkIntegrity(folder);
+    await checkIntegrity(folder, tuning);
     database = levelAt(folder, tuning);
     await database.open();
     await checkFormat(database, folder);
@@ -72,8 +76,8 @@ function levelAt(folder: string, tuning: LevelTuning): LevelDatabase {
     keyEncoding: 'utf8',
     valueEncoding: 'view',
     compression: tuning.compression ?? true,
-    cacheSize: tuning.cacheBytes ?? 64 * MEBIBYTE,
-    writeBufferSize: tuning.writeBufferBytes ?? 16 * MEBIBYTE,
+    cacheSize: tuning.cacheBytes ?? BLOCK_CACHE_BYTES,
+    writeBufferSize: tuning.writeBufferBytes ?? WRITE_BUFFER_BYTES,
     maxFileSize: 16 * MEBIBYTE,
     maxOpenFiles: 1000,
   }) as LevelDatabase;
@@ -82,13 +86,13 @@ function levelAt(folder: string, tuning: LevelTuning): LevelDatabase {
 /**
  * Detects damage that LevelDB would silently turn into data loss: a missing CURRENT file, or a corrupt log or table.
  */
-async function checkIntegrity(folder: string): Promise<void> {
+async function checkIntegrity(folder: string, { onVerified }: LevelTuning): Promise<void> {
   await mkdir(folder, { recursive: true });
   const files = await readdir(folder);
   if (!files.includes('CURRENT') && files.some((file) => /^\d+\.(log|ldb|sst)$/.test(file)))
     throw new Error('corruption: the file CURRENT is missing');
   await checkLogs(folder);
-  await checkTables(folder);
+  await checkTables(folder, onVerified);
 }
 
 async function checkFormat(database: LevelDatabase, folder: string): Promise<void> {

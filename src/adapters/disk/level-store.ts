@@ -31,6 +31,7 @@ import {
 } from './level-database.js';
 import { LevelCompactor, type CompactionOptions } from './level-compactor.js';
 import { LevelReader } from './level-reader.js';
+import { syncFolder } from './private-files.js';
 import { decodeRecord, encodeRecord, viewRecord } from './record-codec.js';
 import { readFailure, writeFailure } from './store-failures.js';
 import { LISTED_BYTES_MAX } from '../../core/defaults.js';
@@ -51,6 +52,12 @@ export async function openLevelStore(options: LevelStoreOptions): Promise<Store>
 type Change =
   | { readonly key: string; readonly value: Uint8Array | null }
   | { readonly key: Buffer; readonly value: null };
+
+/**
+ * On macOS, LevelDB 1.20 syncs with plain fsync, which leaves the data in the drive's cache. Node's fsync uses
+ * F_FULLFSYNC, which flushes that whole cache, so a checkpoint is durable before its log segment is reused.
+ */
+const NEEDS_DRIVE_FLUSH = process.platform === 'darwin';
 
 const NO_RECORDS: RecordPage = { entries: [], more: false };
 
@@ -146,6 +153,7 @@ class LevelStore implements Store {
         else batch.put(key, value);
       }
       await batch.write({ sync: true });
+      if (NEEDS_DRIVE_FLUSH) await syncFolder(this.#folder);
       return null;
     } catch (error) {
       this.#failure = writeFailure(this.#folder, error);

@@ -24,14 +24,17 @@ const TRAILER_BYTES = 5;
 const SNAPPY = 1;
 
 /** Reads every live table in `folder` and throws if one is corrupt. */
-export async function checkTables(folder: string): Promise<void> {
-  for (const number of await tablesOf(folder)) {
+export async function checkTables(folder: string, onProgress?: (done: number, total: number) => void): Promise<void> {
+  const tables = [...(await tablesOf(folder))];
+  for (const [done, number] of tables.entries()) {
+    onProgress?.(done, tables.length);
     const file = `${String(number).padStart(6, '0')}.ldb`;
     // Skip a missing table file: another process may have just compacted it away, and LevelDB reports real losses
     // itself.
     const table = await readIfExists(join(folder, file));
     if (table !== undefined && !isIntact(table)) throw new Error(`corruption: ${file} does not match its checksums`);
   }
+  onProgress?.(tables.length, tables.length);
 }
 
 /** Returns the table numbers in the manifest. Other table files may be partial leftovers of a crash. */

@@ -1,6 +1,6 @@
 /** File helpers that restrict data to the owning user: mode 0700 for folders and 0600 for files. */
 import { randomInt } from 'node:crypto';
-import type { BigIntStats, Dirent } from 'node:fs';
+import type { BigIntStats } from 'node:fs';
 import { chmod, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
@@ -8,16 +8,21 @@ export const PRIVATE_FOLDER = 0o700;
 export const PRIVATE_FILE = 0o600;
 const OTHERS = 0o077;
 
-/** Recursively removes group and other permissions. Owner permissions are unchanged. */
+/**
+ * Recursively removes group and other permissions. Owner permissions are unchanged. Skips symbolic links, whose targets
+ * may be outside the folder, and subfolders that this user cannot read, such as a volume's `lost+found`.
+ */
 export async function makePrivate(folder: string): Promise<void> {
   await restrictToOwner(folder);
-  const inside = await readdir(folder, { recursive: true, withFileTypes: true });
-  for (const entry of inside.filter(isOwn)) await restrictToOwner(join(entry.parentPath, entry.name));
+  for (const entry of await readdir(folder, { withFileTypes: true })) {
+    const path = join(folder, entry.name);
+    if (entry.isFile()) await restrictToOwner(path);
+    else if (entry.isDirectory()) await makePrivate(path).catch(ignoreUnreadable);
+  }
 }
 
-/** Excludes symbolic links, whose targets may be outside the folder. */
-function isOwn(entry: Dirent): boolean {
-  return entry.isFile() || entry.isDirectory();
+function ignoreUnreadable(error: unknown): void {
+  if (!['EACCES', 'EPERM', 'ENOENT'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
 }
 
 /** Removes group and other permissions from a file or folder. */
@@ -46,14 +51,16 @@ export function readIfExists(file: string): Promise<Buffer | undefined> {
  */
 export async function writeFileAtomic(
   file: string,
-  content: string | Uint8Array | ((created: BigIntStats) => string),
+  content: string | Uint8Array | ((created: BigIntStats) => string | Promise<string>),
 ): Promise<void> {
   // Use a random suffix instead of the PID, because one process may write the same file concurrently.
   const beside = `${file}.${randomInt(2 ** 47)}.tmp`;
   try {
     const handle = await open(beside, 'w', PRIVATE_FILE);
     try {
-      await handle.writeFile(typeof content === 'function' ? content(await handle.stat({ bigint: true })) : content);
+      await handle.writeFile(
+        typeof content === 'function' ? await content(await handle.stat({ bigint: true })) : content,
+      );
       await handle.sync();
     } finally {
       await handle.close();

@@ -31,6 +31,8 @@ export interface GrpcServerOptions extends AdminHandlerDeps {
   /** Enables mutual TLS, which requires a client certificate signed by the CA. Undefined for plaintext. */
   readonly tls?: Tls | undefined;
   readonly kv: Kv;
+  /** Shrinks the limit on unread replies, for a small container. Default: 1. */
+  readonly memoryScale?: number | undefined;
   /** The node's change feed, which serves watches. */
   readonly changes: ChangeSource;
   /** Access control. If undefined, every caller has full access. */
@@ -83,7 +85,7 @@ class RunningServer implements GrpcServer {
     this.#address = options.address;
     const guard = new AuthGuard(options.access ?? OPEN);
     this.#guard = guard;
-    const shared = { turns: new FairScheduler(options.clock), unread: new UnreadReplies(), guard };
+    const shared = { turns: new FairScheduler(options.clock), unread: new UnreadReplies(options.memoryScale), guard };
     this.#pipes = new PipeServer({ ...options, ...shared, log: new RateLimitedLog(options.log, options.clock) });
     const { kv, hello, mint } = options;
     const unary = new UnaryServer({ kv, policy: () => hello().policy, mint, ...shared });

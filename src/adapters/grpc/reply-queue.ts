@@ -110,11 +110,16 @@ export const REPLY_DROPPED: ErrorDetails = {
 export class UnreadReplies {
   #bytes = 0;
   readonly #held = new Map<string, { bytes: number }>();
+  readonly #bytesMax: number;
+
+  constructor(memoryScale = 1) {
+    this.#bytesMax = UNREAD_BYTES_MAX * memoryScale;
+  }
 
   hasRoomFor(connection: string): boolean {
     // Fast path: if even a connection that held all the bytes would be admitted, skip the lookup.
-    if (mayTakeMore(this.#bytes, this.#bytes, UNREAD_BYTES_MAX)) return true;
-    return mayTakeMore(this.#held.get(connection)?.bytes ?? 0, this.#bytes, UNREAD_BYTES_MAX);
+    if (mayTakeMore(this.#bytes, this.#bytes, this.#bytesMax)) return true;
+    return mayTakeMore(this.#held.get(connection)?.bytes ?? 0, this.#bytes, this.#bytesMax);
   }
 
   /** Adds to a connection's unread bytes. Pass a negative number when replies are sent or discarded. */

@@ -1,6 +1,6 @@
 import { pino } from 'pino';
 import type { Log } from '../../ports/log.js';
-import { chmodSync, copyFileSync, fstatSync, ftruncateSync, statSync } from 'node:fs';
+import { chmodSync, copyFileSync, fstatSync, ftruncateSync, statSync, writeSync } from 'node:fs';
 import { LOG_BYTES_MAX } from '../../core/defaults.js';
 
 const STDERR = 2;
@@ -14,12 +14,21 @@ interface LoggerOptions {
   readonly descriptor?: number | undefined;
   /** The path of the log file that `descriptor` refers to. Setting it enables log rotation. */
   readonly file?: string | undefined;
+  /** An open descriptor of `file`. It receives a copy of each line, unless `descriptor` refers to the same file. */
+  readonly copyTo?: number | undefined;
 }
 
 /** Creates a JSON lines logger. Writes are synchronous, so a crash does not lose the last lines. */
 export function createLogger(options: LoggerOptions): Log {
   const { descriptor = STDERR, file } = options;
-  const destination = pino.destination({ dest: descriptor, sync: true });
+  const main = pino.destination({ dest: descriptor, sync: true });
+  const copy = options.copyTo === undefined || isSameFile(options.copyTo, descriptor) ? undefined : options.copyTo;
+  const destination = {
+    write: (line: string): void => {
+      if (copy !== undefined) writeCopy(copy, line);
+      main.write(line);
+    },
+  };
   const logger = pino(
     {
       base: options.fields,
@@ -33,10 +42,23 @@ export function createLogger(options: LoggerOptions): Log {
   const at =
     (level: keyof Log): Log[keyof Log] =>
     (fields, message) => {
-      if (file !== undefined) rotateIfOversized(descriptor, file);
+      if (file !== undefined) rotateIfOversized(copy ?? descriptor, file);
       logger[level](fields, message);
     };
   return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') };
+}
+
+function isSameFile(a: number, b: number): boolean {
+  const [one, other] = [fstatSync(a), fstatSync(b)];
+  return one.ino === other.ino && one.dev === other.dev;
+}
+
+function writeCopy(descriptor: number, line: string): void {
+  try {
+    writeSync(descriptor, line);
+  } catch {
+    // If the disk is full, the line still reaches standard error.
+  }
 }
 
 /**

@@ -1,7 +1,18 @@
+/** Sizes a node's caches and buffers from the memory of its machine or container. */
 import { totalmem } from 'node:os';
-import { CACHE_BYTES_MAX, CACHE_BYTES_MIN, CACHE_SHARE } from '../../core/defaults.js';
+import { CACHE_BYTES_MAX, CACHE_SHARE, MEMORY_BYTES_FULL, MEMORY_BYTES_MIN } from '../../core/defaults.js';
 
-/** Returns the record cache size: a bounded share of the machine's or container's memory. */
-export function cacheBytesHere(machineBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity)): number {
-  return Math.min(Math.max(CACHE_BYTES_MIN, machineBytes * CACHE_SHARE), CACHE_BYTES_MAX);
+/** Returns the container's memory limit, or the machine's memory if that is less. */
+export function memoryBytesHere(): number {
+  return Math.min(totalmem(), process.constrainedMemory() || Infinity);
+}
+
+/** Returns the record cache size: a bounded share of the memory. */
+export function cacheBytesHere(memoryBytes = memoryBytesHere()): number {
+  return Math.floor(Math.min(Math.max(memoryBytes, MEMORY_BYTES_MIN) * CACHE_SHARE, CACHE_BYTES_MAX));
+}
+
+/** Returns the factor, at most 1, by which the caches and buffers of fixed size shrink to fit the memory. */
+export function memoryScale(memoryBytes = memoryBytesHere()): number {
+  return Math.min(Math.max(memoryBytes, MEMORY_BYTES_MIN) / MEMORY_BYTES_FULL, 1);
 }

@@ -32,7 +32,8 @@ export async function clusterFileForJoin({ at, id, host, file }: JoinOptions): P
   const path = resolve(file);
   const before = await readClusterFile(path);
   if (before?.topology.nodes.some((node) => node.id === id) === true) return before;
-  const tls = existsSync(join(dirname(path), CERTIFICATE_FILES.ca)) ? CERTIFICATE_FILES : undefined;
+  const hasCertificates = existsSync(join(dirname(path), CERTIFICATE_FILES.ca));
+  const tls = before?.topology.tls ?? (hasCertificates ? CERTIFICATE_FILES : undefined);
   if (tls === undefined && (await readSecret(path)) === undefined) throw secretMissing(path);
   const draft = { file: path, topology: { tls } as Topology };
   const admin = await connectAdmin({ nodes: [formatAddress(at)], ...(await clientCredentials(draft)) });
@@ -40,10 +41,26 @@ export async function clusterFileForJoin({ at, id, host, file }: JoinOptions): P
     const { cluster: name, policy, replicas, members } = latestReport(await admin.status())!;
     const others = othersIn(members);
     const node = await newNode(id, host ?? (await addressTowards(at)), others);
-    return await writeClusterFile(path, parseTopology({ name, policy, replicas, tls, nodes: [...others, node] }));
+    const joined = parseTopology({ name, policy, replicas, tls, nodes: [...others, node] });
+    return await writeClusterFile(path, before === undefined ? joined : withSettingsOf(before, joined));
   } finally {
     admin.close();
   }
+}
+
+/** Adds the settings that only the existing file knows. The running cluster decides the members and their addresses. */
+export function withSettingsOf({ file, topology: before }: ClusterFile, joined: Topology): Topology {
+  if (before.name !== joined.name)
+    throw invalidArgument(
+      `${file} describes cluster ${before.name}, not ${joined.name}. Nothing was changed. Choose another file with --config.`,
+    );
+  const isMember = ([id]: [string, string]): boolean => joined.nodes.some((node) => node.id === id);
+  const nodes = joined.nodes.map((node) => {
+    const known = before.nodes.find(({ id }) => id === node.id);
+    const dial = known?.dial && Object.fromEntries(Object.entries(known.dial).filter(isMember));
+    return { ...known, ...node, dial, folder: known?.folder ?? node.folder };
+  });
+  return parseTopology({ ...before, ...joined, nodes });
 }
 
 function othersIn({ addresses }: MemberReport): NodeTopology[] {

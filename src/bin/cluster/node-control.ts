@@ -3,6 +3,7 @@ import { spawnNode } from '../../../cluster/processes/node-child.js';
 import {
   awaitReady,
   progressOf,
+  hasReached,
   readinessAt,
   START_TIMEOUT_MS,
   withLogTail,
@@ -69,7 +70,7 @@ export async function awaitNode(
       const said = await readinessAt(node.http);
       progress = progressOf(said);
       if (said !== undefined) onLearnt?.(said.learnt);
-      return said?.pid === run.pid && (said.ready || until === 'listening') ? run.pid : undefined;
+      return said?.pid === run.pid && hasReached(said, until) ? run.pid : undefined;
     },
     START_TIMEOUT_MS,
     () => progress,

@@ -5,10 +5,13 @@ import { runningNode } from '../../../cluster/processes/run-file.js';
 import { folderOf, type ClusterFile } from '../../adapters/cluster-file/cluster-file.js';
 import { clientAddress, type NodeTopology } from '../../core/cluster-file/topology.js';
 import type { MemberPhase } from '../../core/members/member-status.js';
-import type { NodeReadiness } from '../../edge/status/readiness.js';
+import type { NodeReadiness, StartingReadiness } from '../../edge/status/readiness.js';
 
-/** `paused`: the process is stopped by a signal. `silent`: it runs but does not answer over HTTP. */
-type NodeState = 'up' | 'paused' | 'silent' | 'down';
+/**
+ * `starting`: the node is opening its store. `paused`: the process is stopped by a signal. `silent`: it runs but does
+ * not answer over HTTP.
+ */
+type NodeState = 'up' | 'starting' | 'paused' | 'silent' | 'down';
 
 export interface ProcessStatus {
   readonly id: string;
@@ -36,12 +39,23 @@ export async function nodeStatus(cluster: ClusterFile, node: NodeTopology): Prom
   if (pid !== null && processState(pid) === 'stopped') {
     return { id, address, http, pid, state: 'paused', ready: false, reason: 'paused by a signal', peers: [] };
   }
-  const readiness = await readinessAt<NodeReadiness>(http);
+  const readiness = await readinessAt<NodeReadiness | StartingReadiness>(http);
   // Check the node and cluster names, because another process may hold the port.
   if (readiness?.node !== id || readiness.cluster !== cluster.topology.name) {
     const state = pid === null ? 'down' : 'silent';
     return { id, address, http, pid, state, ready: false, reason: `no answer from ${http}`, peers: [] };
   }
+  if ('startup' in readiness)
+    return {
+      id,
+      address,
+      http,
+      pid: readiness.pid,
+      state: 'starting',
+      ready: false,
+      reason: readiness.reason,
+      peers: [],
+    };
   const { ready, reason, phase, joining, peers, stand: policy, repair } = readiness;
   return { id, address, http, pid: readiness.pid, state: 'up', ready, phase, joining, reason, peers, policy, repair };
 }

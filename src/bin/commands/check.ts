@@ -1,13 +1,10 @@
-import { createReadStream } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { check, renderVerdicts, type CheckResult, type Outcome } from '../../../chaos/check.js';
-import { parseHistory, type HistoryEvent } from '../../../chaos/history.js';
-import { parseJepsenRegisterLog } from '../../../chaos/jepsen-log.js';
 import { timelineHtml, timelineText } from '../../../chaos/report/timeline.js';
 import { FulcrumError, invalidArgument, messageOf } from '../../core/errors.js';
 import { addJson, wholeNumber } from '../arguments.js';
-import { linesOf } from '../ndjson.js';
+import { readHistoryFile } from '../history-file.js';
 import { example, perform } from '../program.js';
 import { EXIT, type ExitCode } from '../terminal/exit-codes.js';
 import type { Output } from '../terminal/output.js';
@@ -72,7 +69,7 @@ async function checkFile(file: string, options: CheckOptions, output: Output): P
 
 async function judge(file: string, options: CheckOptions, output: Output): Promise<ExitCode> {
   const { replicas, budget, html } = options;
-  const events = parse(await readLines(file), file);
+  const events = await readHistoryFile(file);
   const result = check(events, { replicas, budget });
   const counterexample = firstCounterexample(result);
   output.result(
@@ -89,21 +86,4 @@ async function judge(file: string, options: CheckOptions, output: Output): Promi
 
 function firstCounterexample({ verdicts }: CheckResult) {
   return verdicts.flatMap(({ violations }) => violations).find(({ counterexample }) => counterexample)?.counterexample;
-}
-
-async function readLines(file: string): Promise<string[]> {
-  const lines: string[] = [];
-  for await (const { number, text } of linesOf(file === '-' ? process.stdin : createReadStream(file))) {
-    if (text === undefined) throw invalidArgument(`line ${number} of ${file} is not UTF-8`);
-    lines.push(text);
-  }
-  return lines;
-}
-
-/** Parses NDJSON or Jepsen log lines into history events. Throws INVALID_ARGUMENT if there are no operations. */
-function parse(lines: readonly string[], file: string): HistoryEvent[] {
-  const isLog = lines.some((line) => /^INFO\s+jepsen/.test(line));
-  const events = isLog ? parseJepsenRegisterLog(lines) : parseHistory(lines);
-  if (events.length > 0) return events;
-  throw invalidArgument(`${file === '-' ? 'Standard input' : file} contains no operations`);
 }

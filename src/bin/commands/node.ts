@@ -1,5 +1,6 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { readClusterFile } from '../../adapters/cluster-file/cluster-file.js';
+import { requireNodePlatform } from '../../adapters/system/platform.js';
 import { parseAddress, type HostPort } from '../../core/cluster-file/address.js';
 import { memberAddress, nodeNamed } from '../../core/cluster-file/topology.js';
 import { addJson } from '../arguments.js';
@@ -13,9 +14,10 @@ import { memberTable } from './members/members.js';
 const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 
 const JOINING = `
-The node logs to standard error. Before using --join, copy cluster.secret from
-another node, or certs/, into the folder of --config. The cluster file is then
-written there. Use the same command to restart the node later.`;
+The node logs to standard error and to node.log in its data folder. Before using
+--join, copy cluster.secret from another node, or certs/, into the folder of
+--config. The cluster file is then written there. Use the same command to
+restart the node later.`;
 
 interface NodeOptions {
   readonly config: string;
@@ -43,6 +45,7 @@ export function setup(command: Command): void {
 }
 
 async function node(options: NodeOptions, output: Output): Promise<void> {
+  requireNodePlatform();
   const { config: configFile, join: at, host, id, logLevel, insecure } = options;
   if (at !== undefined) await clusterFileForJoin({ at, host, id, file: configFile });
   const running = await runNode({ configFile, id, logLevel, insecure });

@@ -47,6 +47,7 @@ export function setup(command: Command): void {
         'put order 7 --op-id order-123',
       ),
     )
+    .addHelpText('after', '\n"fulcrum set" is the same command.')
     .action(perform(put));
 }
 

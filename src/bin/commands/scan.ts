@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import type { Command } from 'commander';
 import { PAGE_ITEMS, PAGE_ITEMS_MAX, PAGE_OFFSET_MAX } from '../../core/defaults.js';
+import { invalidArgument } from '../../core/errors.js';
 import { toJson } from '../../core/json-value.js';
 import type { Client, Page, PageOptions, ScanItem } from '../../index.js';
 import { addClient, wholeNumber, type ClientFlags } from '../arguments.js';
@@ -27,9 +28,9 @@ interface ScanOptions extends ClientFlags {
 }
 
 export function setup(command: Command): void {
-  addClient(command)
+  addClient(command.argument('[prefix]', 'list only keys with this prefix'))
     .option('--keys-only', 'print one key per line, without values')
-    .option('--prefix <text>', 'list only keys with this prefix')
+    .option('--prefix <text>', 'the same as the prefix argument')
     .option('--from <key>', 'start of the key range (inclusive)')
     .option('--to <key>', 'end of the key range (exclusive)')
     .option('--reverse', 'list keys in descending order')
@@ -43,7 +44,7 @@ export function setup(command: Command): void {
     .addHelpText(
       'after',
       example(
-        'scan --prefix user/ --limit 100',
+        'scan user/ --limit 100',
         'scan --prefix user/ --keys-only | wc -l',
         'scan --prefix user/ --limit 100 --cursor AQEAAAAA…',
         'scan --from 2024 --to 2025 --reverse --json',
@@ -56,7 +57,10 @@ export function setup(command: Command): void {
     .action(perform(scan));
 }
 
-async function scan(options: ScanOptions, output: Output): Promise<void> {
+async function scan(prefix: string | undefined, flags: ScanOptions, output: Output): Promise<void> {
+  const options = { ...flags, prefix: prefix ?? flags.prefix };
+  if (flags.prefix !== undefined && flags.prefix !== options.prefix)
+    throw invalidArgument('The prefix argument and --prefix differ. Give only one of them.');
   const { items, pagination } = await withClient(options, (client) => readItems(client, options));
   if (output.json) {
     const shown = options.keysOnly === true ? { keys: items.map(({ key }) => key) } : { items: items.map(documentOf) };

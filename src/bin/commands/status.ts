@@ -35,6 +35,7 @@ async function status(options: ClusterOptions, output: Output): Promise<ExitCode
     table(nodes, output.style),
   );
   for (const warning of expiryWarnings(await expiries(cluster), Date.now())) output.warning(warning);
+  for (const { id, state, reason } of nodes) if (state === 'starting') output.note(`${id}: ${reason}`);
   const ready = nodes.filter((node) => node.ready).length;
   if (nodes.every(({ state }) => state === 'down'))
     output.note('No node is running. Start the cluster with: npx fulcrum up');
@@ -60,6 +61,7 @@ function table(nodes: readonly ProcessStatus[], style: Style): string {
 
 function colour(node: ProcessStatus, style: Style): string {
   if (node.ready) return style.good('ready');
+  if (node.state === 'starting') return style.warning(node.state);
   if (node.state !== 'up') return style.bad(node.state);
   return style.warning(node.phase === undefined || node.phase === 'voting' ? 'not ready' : node.phase);
 }

@@ -3,6 +3,7 @@ import { mkdir } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { endProxies, readChaosFile, writeChaosFile } from '../../../chaos/chaos-file.js';
+import { requireNodePlatform } from '../../adapters/system/platform.js';
 import { ProxiedLinks } from '../../../chaos/proxied-links.js';
 import { plannedTopology } from '../../../cluster/planned-topology.js';
 import { Janitor } from '../../../cluster/processes/orphan-cleanup.js';
@@ -10,7 +11,7 @@ import type { NodeChild } from '../../../cluster/processes/node-child.js';
 import type { MovedPort } from '../../../cluster/processes/ports.js';
 import { runningNode } from '../../../cluster/processes/run-file.js';
 import { startAll, startFailure, startMissing, type StartedCluster } from '../../../cluster/processes/start-nodes.js';
-import { withNodesBehindProxies } from '../../../cluster/proxy-ports.js';
+import { refuseOwnProxies, withNodesBehindProxies } from '../../../cluster/proxy-ports.js';
 import {
   folderOf,
   readClusterFile,
@@ -95,6 +96,7 @@ export function setup(command: Command): void {
 }
 
 async function up(asked: UpOptions, output: Output): Promise<void> {
+  requireNodePlatform();
   const options = asked.direct === true ? { ...asked, chaos: false } : asked;
   const file = clusterPath(options.folder ?? options.cluster ?? FOLDER_DEFAULT);
   const existing = await readClusterFile(file);
@@ -213,6 +215,7 @@ async function start(file: string, options: UpOptions, output: Output, parent?: 
       await links?.releasePorts();
       const { topology, moved } = await planCluster(file, options);
       for (const one of moved) output.note(describeMove(topology, one));
+      if (options.chaos === true) refuseOwnProxies(topology);
       links ??= await linksFor(file, options, parent);
       const proxied = await links?.rewire(await withNodesBehindProxies(topology));
       const cluster = await writeClusterFile(file, proxied ?? topology);

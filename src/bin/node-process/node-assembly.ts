@@ -1,11 +1,12 @@
 /** Starts a node's components in dependency order and stops them in reverse order. */
-import { removeRunFile, writeRunFile } from '../../../cluster/processes/run-file.js';
+import { removeRunFile, runningNode, writeRunFile } from '../../../cluster/processes/run-file.js';
 import { nodeNamed, type Topology } from '../../core/cluster-file/topology.js';
 import { formatAddress, hostOf, parseAddress } from '../../core/cluster-file/address.js';
 import { certificateExpiryMs } from '../../adapters/cluster-file/certificate-files.js';
 import { readDamageMarker, markDamaged, openDataFolder, setAside } from '../../adapters/disk/data-folder.js';
 import { DiskMonitor } from '../../adapters/disk/disk-monitor.js';
 import { FolderStamper } from '../../adapters/disk/folder-stamper.js';
+import { BLOCK_CACHE_BYTES, WRITE_BUFFER_BYTES } from '../../adapters/disk/level-database.js';
 import { CodecError } from '../../adapters/wire/codec-error.js';
 import { damagedBefore, DamagedStore } from '../../adapters/disk/store-failures.js';
 import type { WalStore } from '../../node/log/wal-store.js';
@@ -16,14 +17,14 @@ import { recordCodec } from '../../adapters/disk/record-codec.js';
 import { replicationCodec } from '../../adapters/wire/replication-codec.js';
 import { createMetrics } from '../../adapters/system/metrics.js';
 import { systemClock } from '../../adapters/system/system-clock.js';
-import { cacheBytesHere } from '../../adapters/system/machine-memory.js';
+import { cacheBytesHere, memoryScale } from '../../adapters/system/machine-memory.js';
 import { systemRandom } from '../../adapters/system/system-random.js';
 import type { Ballot, ProcessId } from '../../core/register/ballot.js';
 import { isLoopback } from '../../core/insecure-bind.js';
 import { COUNTERFACTUAL_SHARE } from '../../core/defaults.js';
 import { certificateExpiry, nodeMetrics, throttledRequests } from '../../edge/status/node-metrics.js';
 import { tokenIn } from '../../edge/http-authorization.js';
-import { readinessOf, type NodeIdentity } from '../../edge/status/readiness.js';
+import { readinessOf, startingReadiness, type NodeIdentity } from '../../edge/status/readiness.js';
 import { startStatusServer, type StatusServer } from '../../edge/status/status-server.js';
 import { LimitedKv } from '../../node/requests/client-admission.js';
 import { AuthorizedKv } from '../../node/users/authorized-kv.js';
@@ -42,6 +43,7 @@ import { createPlatform, type NodePlatform } from './node-chaos.js';
 import { replayOf } from '../../node/replica/owner-path.js';
 import { localNodeVersion } from './node-version.js';
 import { openNodeStore, readNodeMetadata, type NodeStoreOptions } from './node-store.js';
+import { StartupReporter } from './startup-reporter.js';
 import { WIRE_VERSION_MAX } from '../../core/wire-version.js';
 import { clusterOf, dialledBy, helloOf, type Cluster } from './initial-membership.js';
 import { listening, opened } from '../cluster/start-failure.js';
@@ -99,6 +101,8 @@ export class NodeAssembly {
   /** Log of recent key changes, streamed to clients that watch keys. */
   readonly #changes: ChangeLog;
   readonly #disk: DiskMonitor;
+  readonly #startup: StartupReporter;
+  readonly #memoryScale = memoryScale();
   #stopping = false;
   #stamper: FolderStamper | undefined;
   #isIntact = false;
@@ -113,6 +117,7 @@ export class NodeAssembly {
     this.#platform = createPlatform(self.node, topology.chaos === true);
     this.#changes = new ChangeLog(self, systemClock);
     this.#disk = new DiskMonitor(options.folder, options.log);
+    this.#startup = new StartupReporter(systemClock, options.log);
     this.#identity = { cluster: topology.name, node: self.node, pid: process.pid, incarnation: self.incarnation };
   }
 
@@ -134,7 +139,14 @@ export class NodeAssembly {
 
   async #start(): Promise<{ readonly address: string; readonly http: string }> {
     const { self, topology, folder } = this.#options;
+    // Liveness comes first: verifying a large store takes longer than an orchestrator waits for an answer.
+    const http = await this.#startHttp().catch(async (error: unknown) => {
+      // If this node already runs, its locked store explains the failure better than its port does.
+      if (runningNode(folder) !== undefined) await this.#openStore();
+      throw error;
+    });
     const store = await this.#openStore();
+    this.#startup.reached({ step: 'opening the gRPC port' });
     const memory = await opened(this.#loadMetadata(store));
     const cluster = clusterOf(topology, memory, folder);
     const links: GrpcLinks = this.#links(() => node);
@@ -145,7 +157,6 @@ export class NodeAssembly {
     const { clock } = this.#platform;
     const users = await opened(this.#users(node, () => usersChanged()));
     const kv = new LimitedKv(new AuthorizedKv(node, users), clock, topology.clientLimit);
-    const http = await this.#startHttp(node, kv, users);
     const hello = (): Hello => helloOf(node, self, topology);
     const grpc = await this.#startGrpc(node, { kv, hello, users, links });
     const pipes = (this.pipes = new InProcessTransport({
@@ -168,6 +179,7 @@ export class NodeAssembly {
     const real = { address: grpc.address, http: `${hostOf(nodeNamed(topology, self.node).http)}:${http.port}` };
     await writeRunFile(folder, { node: self.node, incarnation: self.incarnation, ...real });
     this.#undo.push(() => removeRunFile(folder));
+    this.#reportStatus(http, node, kv, users);
     return real;
   }
 
@@ -175,7 +187,12 @@ export class NodeAssembly {
     const { self, topology, folder, log } = this.#options;
     const dataFolder = await opened(openDataFolder({ folder, cluster: topology.name, node: self.node }));
     const system = { clock: systemClock, random: systemRandom, compaction: { listener: this.#disk } };
-    const options = { ...system, folder, log, frames: replayOf(replicationCodec), took: this.#changes.took };
+    const tuning = {
+      cacheBytes: Math.floor(BLOCK_CACHE_BYTES * this.#memoryScale),
+      writeBufferBytes: Math.floor(WRITE_BUFFER_BYTES * this.#memoryScale),
+      onVerified: (done: number, total: number) => this.#startup.verified(done, total),
+    };
+    const options = { ...system, tuning, folder, log, frames: replayOf(replicationCodec), took: this.#changes.took };
     const damage = topology.nodes.length === 1 ? undefined : await readDamageMarker(folder);
     const opening = damage === undefined ? openNodeStore(options) : Promise.reject(damagedBefore(damage));
     const real = await opened(opening.catch((error: unknown) => this.#replaceCorruptStore(options, error)));
@@ -239,6 +256,7 @@ export class NodeAssembly {
       store,
       diskStats: () => this.#disk.stats,
       cacheBytesMax: cacheBytesHere(),
+      memoryScale: this.#memoryScale,
       transport: links,
       log,
       isWhole: this.#isIntact,
@@ -264,7 +282,7 @@ export class NodeAssembly {
     return loadUsers(folder, secret, { own: node.own, mint, isExposed, changed, clock: this.#platform.clock, log });
   }
 
-  async #startHttp(node: Node, kv: LimitedKv, users: UserRegistry): Promise<StatusServer> {
+  async #startHttp(): Promise<StatusServer> {
     const { self, topology, tls, log } = this.#options;
     const { listen, http: address, address: grpc, advertise = grpc } = nodeNamed(topology, self.node);
     const { host, port } = parseAddress(address)!;
@@ -273,9 +291,20 @@ export class NodeAssembly {
       allowedHosts: [address, grpc, advertise].map(hostOf),
       port,
       health: () => ({ ...this.#identity, uptimeSeconds: Math.round(process.uptime()) }),
+      readiness: () => startingReadiness(this.#identity, this.#startup.progress),
+      tls,
+      log,
+    });
+    const http = await listening('HTTP', address, server);
+    this.#undo.push(() => http.close());
+    return http;
+  }
+
+  #reportStatus(http: StatusServer, node: Node, kv: LimitedKv, users: UserRegistry): void {
+    const { tls } = this.#options;
+    http.report({
       readiness: () => readinessOf(this.#identity, node.stats(), this.#stopping, this.#refusals()),
       live: node.live,
-      tls,
       refusal: (headers) => {
         const who = users.identify({ token: tokenIn(headers), certificate: undefined });
         if ('code' in who) return who;
@@ -288,11 +317,7 @@ export class NodeAssembly {
           tls === undefined ? {} : { node: certificateExpiryMs(tls.cert), authority: certificateExpiryMs(tls.ca) },
         ),
       ]),
-      log,
     });
-    const http = await listening('HTTP', address, server);
-    this.#undo.push(() => http.close());
-    return http;
   }
 
   async #startGrpc(node: Node, { kv, hello, users, links }: GrpcServiceDeps): Promise<GrpcServer> {
@@ -311,6 +336,7 @@ export class NodeAssembly {
       admin: node,
       live: node.live,
       changes: this.#changes,
+      memoryScale: this.#memoryScale,
       chaos: this.#platform.chaos,
       mint: (key) => node.mint(key),
       link: (call) => links.accept(call),

@@ -1,6 +1,7 @@
 /** Opens a node's storage: a write-ahead log (WAL) in front of LevelDB. */
 import { join } from 'node:path';
 import type { CompactionOptions } from '../../adapters/disk/level-compactor.js';
+import type { LevelTuning } from '../../adapters/disk/level-database.js';
 import { openLevelStore } from '../../adapters/disk/level-store.js';
 import { openLogFiles } from '../../adapters/disk/wal-files.js';
 import { recordCodec } from '../../adapters/disk/record-codec.js';
@@ -23,14 +24,15 @@ export interface NodeStoreOptions extends Pick<
   readonly folder: string;
   /** Enables background compaction of the LevelDB store. */
   readonly compaction?: CompactionOptions | undefined;
+  readonly tuning?: LevelTuning | undefined;
 }
 
 /**
  * Opens a node's store. Throws {@link FulcrumError} if the folder is locked, not writable, corrupt or in a newer
  * format.
  */
-export async function openNodeStore({ folder, compaction, ...options }: NodeStoreOptions): Promise<WalStore> {
-  const store = await openLevelStore({ folder: join(folder, 'store'), compaction });
+export async function openNodeStore({ folder, compaction, tuning, ...options }: NodeStoreOptions): Promise<WalStore> {
+  const store = await openLevelStore({ ...tuning, folder: join(folder, 'store'), compaction });
   const logFolder = join(folder, 'log');
   try {
     const disk = await openLogFiles(logFolder);

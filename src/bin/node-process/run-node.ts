@@ -1,6 +1,6 @@
 /** Runs one node: loads its configuration, starts its components and handles signals and crashes. */
 import { NODE_EXIT } from '../../../cluster/processes/node-exit.js';
-import { logFileOf } from '../../../cluster/processes/node-log.js';
+import { logFileOf, openLog } from '../../../cluster/processes/node-log.js';
 import {
   folderOf,
   reloadTopology,
@@ -10,10 +10,12 @@ import {
 import { clusterSecret } from '../../adapters/cluster-file/cluster-secret.js';
 import { nodeTls } from '../../adapters/cluster-file/tls-files.js';
 import { createLogger } from '../../adapters/system/logger.js';
+import { memoryBytesHere, memoryScale } from '../../adapters/system/machine-memory.js';
 import { interned } from '../../adapters/wire/packed-fields.js';
 import { systemRandom } from '../../adapters/system/system-random.js';
 import { hostOf } from '../../core/cluster-file/address.js';
 import { nodeNamed, type NodeTopology } from '../../core/cluster-file/topology.js';
+import { MEMORY_BYTES_MIN } from '../../core/defaults.js';
 import { invalidArgument } from '../../core/errors.js';
 import { exposureProblem, exposureWarning } from '../../core/insecure-bind.js';
 import type { Log } from '../../ports/log.js';
@@ -99,7 +101,9 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
   log.info({ address, http, incarnation, release: packageVersion() }, 'The node listens');
   for (const warning of exposed(node, tls !== undefined)) log.warn({}, warning);
   const closeRedis = openNodeRedisEndpoint(cluster, node, () => assembly.pipes, tls, log);
-  letHeapGrow();
+  warnOfLittleMemory(log);
+  // With little memory, keep V8's own heap growth, which follows the container's limit.
+  if (memoryScale() === 1) letHeapGrow();
   const ended = Promise.race([told, orphaned, removed]).then(async (reason) => {
     log.info({ reason }, 'The node is stopping');
     await closeRedis();
@@ -112,7 +116,22 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
 
 function logOf(cluster: ClusterFile, node: NodeTopology, level: RunNodeOptions['logLevel']): Log {
   const fields = { cluster: cluster.topology.name, node: node.id, pid: process.pid };
-  return createLogger({ fields, level, file: logFileOf(folderOf(cluster, node)) });
+  const folder = folderOf(cluster, node);
+  try {
+    return createLogger({ fields, level, file: logFileOf(folder), copyTo: openLog(folder) });
+  } catch {
+    // Opening the store reports an unusable folder, with the right exit code.
+    return createLogger({ fields, level });
+  }
+}
+
+function warnOfLittleMemory(log: Log): void {
+  const memoryBytes = memoryBytesHere();
+  if (memoryBytes < MEMORY_BYTES_MIN)
+    log.warn(
+      { memoryBytes, neededBytes: MEMORY_BYTES_MIN },
+      'The node has too little memory and may be killed under load',
+    );
 }
 
 function crash(log: Log, message: string, error: unknown): never {

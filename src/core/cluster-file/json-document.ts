@@ -18,37 +18,52 @@ export class JsonProblem extends Error {
 
 /** Throws {@link JsonProblem} at the first syntax error. */
 export function readJson(text: string): JsonDocument {
-  const lines = new Map<string, number>();
-  const value = new Reader(text, lines).document();
-  return { value, lineOf: (path) => lines.get(keyOf(path)) ?? 1 };
+  const root: Place = { line: 1, inside: undefined };
+  const value = new Reader(text).document(root);
+  const lineOf = (path: Path): number =>
+    path.reduce<Place | undefined>((place, step) => place?.inside?.get(step), root)?.line ?? 1;
+  return { value, lineOf };
+}
+
+/** The line on which a value starts, and the places of its fields or items. */
+interface Place {
+  line: number;
+  inside: Map<Path[number], Place> | undefined;
+}
+
+function placeIn(parent: Place, step: Path[number]): Place {
+  const place: Place = { line: parent.line, inside: undefined };
+  (parent.inside ??= new Map()).set(step, place);
+  return place;
 }
 
 const NESTING_MAX = 32;
+/** The most characters of the input that an error repeats. */
+const QUOTED_MAX = 80;
+const BAD_STRING = 'in a string, write a backslash as \\\\ and a tab as \\t';
 const SPACE = /[ \t\r\n]*/y;
 const SCALAR = /"(?:[^"\\\n]|\\.)*"|[-+.\w]+/y;
 
 class Reader {
   #at = 0;
+  #line = 1;
 
-  constructor(
-    private readonly text: string,
-    private readonly lines: Map<string, number>,
-  ) {}
+  constructor(private readonly text: string) {}
 
-  document(): unknown {
-    const value = this.#value([]);
+  document(root: Place): unknown {
+    const value = this.#value(root, 0);
     if (this.#next() !== '') throw this.#problem('nothing may follow the end of the document');
     return value;
   }
 
-  #value(path: Path): unknown {
+  #value(place: Place, depth: number): unknown {
     const first = this.#next();
-    this.lines.set(keyOf(path), this.#line());
-    if (path.length > NESTING_MAX) throw this.#problem('the document is nested too deeply');
-    return first === '{' ? this.#object(path) : first === '[' ? this.#list(path) : this.#scalar();
+    place.line = this.#line;
+    if (depth > NESTING_MAX) throw this.#problem(`the document is nested too deeply, beyond ${NESTING_MAX} levels`);
+    return first === '{' ? this.#object(place, depth) : first === '[' ? this.#list(place, depth) : this.#scalar();
   }
 
-  #object(path: Path): unknown {
+  #object(place: Place, depth: number): unknown {
     const fields = new Map<string, unknown>();
     this.#items('}', () => {
       if (this.#next() !== '"') throw this.#problem('expected a field name in double quotes');
@@ -56,14 +71,14 @@ class Reader {
       if (fields.has(name)) throw this.#problem(`"${name}" is given twice`);
       if (this.#next() !== ':') throw this.#problem(`a colon is missing after "${name}"`);
       this.#at += 1;
-      fields.set(name, this.#value([...path, name]));
+      fields.set(name, this.#value(placeIn(place, name), depth + 1));
     });
     return Object.fromEntries(fields);
   }
 
-  #list(path: Path): unknown[] {
+  #list(place: Place, depth: number): unknown[] {
     const items: unknown[] = [];
-    this.#items(']', () => items.push(this.#value([...path, items.length])));
+    this.#items(']', () => items.push(this.#value(placeIn(place, items.length), depth + 1)));
     return items;
   }
 
@@ -73,7 +88,7 @@ class Reader {
     if (this.#next() !== end) {
       for (;;) {
         read();
-        const line = this.#line();
+        const line = this.#line;
         const next = this.#next();
         if (next === end) break;
         if (next === '') throw this.#problem(`the JSON input ends without a closing ${end}`);
@@ -95,29 +110,27 @@ class Reader {
       this.#at += word.length;
       return value;
     } catch {
-      throw this.#problem(`${word} is not valid JSON: strings need double quotes`);
+      throw this.#problem(
+        `${word.slice(0, QUOTED_MAX)} is not valid JSON: ${word.startsWith('"') ? BAD_STRING : 'strings need double quotes'}`,
+      );
     }
   }
 
   /** Skips whitespace and peeks at the next character. Returns '' at the end of the input. */
   #next(): string {
     SPACE.lastIndex = this.#at;
-    this.#at += SPACE.exec(this.text)![0].length;
+    const space = SPACE.exec(this.text)![0];
+    this.#at += space.length;
+    this.#line += space.split('\n').length - 1;
     const next = this.text[this.#at] ?? '';
     if (next === '/' || next === '#') throw this.#problem('JSON does not allow comments');
+    if (next === '\u00a0') throw this.#problem('a no-break space (U+00A0) is not allowed; use ordinary spaces');
+    if (next === '“' || next === '”') throw this.#problem('strings need straight double quotes, not curly ones');
     if (next === "'") throw this.#problem('strings need double quotes');
     return next;
   }
 
   #problem(message: string): JsonProblem {
-    return new JsonProblem(this.#line(), message);
+    return new JsonProblem(this.#line, message);
   }
-
-  #line(): number {
-    return this.text.slice(0, this.#at).split('\n').length;
-  }
-}
-
-function keyOf(path: Path): string {
-  return JSON.stringify(path);
 }

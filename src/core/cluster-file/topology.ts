@@ -95,7 +95,8 @@ export function parseClusterFile(text: string, source: string, warn?: (warning: 
   const problems = topologyProblems(document.value);
   const lines = problems.map(({ path, text: problem }) => `line ${document.lineOf(path)}: ${problem}`);
   if (problems.some(isFatal)) throw refusal(source, lines);
-  for (const line of lines) warn?.(`${source}, ${line}. The field is ignored.`);
+  for (const line of lines.slice(0, PROBLEMS_MAX)) warn?.(`${source}, ${line}. The field is ignored.`);
+  if (lines.length > PROBLEMS_MAX) warn?.(`${source} has ${lines.length - PROBLEMS_MAX} more unknown fields.`);
   return applyDefaults(withoutUnknownFields(document.value, CLUSTER_SCHEMA) as RawTopology);
 }
 

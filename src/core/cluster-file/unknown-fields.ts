@@ -11,7 +11,10 @@ export function withoutUnknownFields(value: unknown, { items, properties }: Sche
   return Object.fromEntries(known.map(([name, field]) => [name, withoutUnknownFields(field, properties[name]!)]));
 }
 
-/** Returns `value` plus the unknown fields of `previous`. Array items (the nodes) are matched by `id`. */
+/**
+ * Returns `value` plus the unknown fields of `previous`, in the field order of `previous`. Array items (the nodes) are
+ * matched by `id`.
+ */
 export function withUnknownFields(value: unknown, previous: unknown, { items, properties }: Schema): unknown {
   if (items !== undefined && Array.isArray(value) && Array.isArray(previous)) {
     const byId = new Map(previous.filter(isObject).map((item) => [item['id'], item]));
@@ -23,7 +26,9 @@ export function withUnknownFields(value: unknown, previous: unknown, { items, pr
     Object.hasOwn(properties, name) ? withUnknownFields(field, previous[name], properties[name]!) : field,
   ]);
   const unknown = Object.entries(previous).filter(([name]) => !Object.hasOwn(properties, name));
-  return Object.fromEntries([...merged, ...unknown]);
+  const fields = new Map([...merged, ...unknown]);
+  const names = new Set([...Object.keys(previous).filter((name) => fields.has(name)), ...fields.keys()]);
+  return Object.fromEntries([...names].map((name) => [name, fields.get(name)]));
 }
 
 function isObject(value: unknown): value is Fields {

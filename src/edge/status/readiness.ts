@@ -63,6 +63,32 @@ export function readinessOf(
   };
 }
 
+/** A step of a node's startup. `done` and `total` count the tables of its store. */
+export interface StartupProgress {
+  readonly step: string;
+  readonly done?: number;
+  readonly total?: number;
+}
+
+/** The body of /readyz before the node runs. It keeps the fields that callers read without checking. */
+export interface StartingReadiness extends Omit<NodeReadiness, 'phase' | 'stand'> {
+  readonly startup: StartupProgress;
+}
+
+export function startingReadiness(identity: NodeIdentity, startup: StartupProgress): StartingReadiness {
+  const count = startup.total === undefined ? '' : ` (${startup.done} of ${startup.total} tables)`;
+  return {
+    ready: false,
+    reason: `the node is starting: ${startup.step}${count}`,
+    ...identity,
+    startup,
+    learnt: 0,
+    joining: false,
+    peers: [],
+    repair: { hints: {}, treesComplete: false, keysScanned: 0, comparing: null, progress: 0, mended: 0, conflicts: 0 },
+  };
+}
+
 function unreadyReason(
   { reason }: MemberStatus,
   peers: readonly PeerStats[],

@@ -10,7 +10,17 @@ import { openHttpPort, connectionSecurityOf, type HttpPort, type ConnectionSecur
 import { JSON_TYPE, send } from '../http-server.js';
 import { LiveEvents } from './live-events.js';
 
-interface StatusServerOptions {
+/** What the server reports about a node. /metrics and /live answer 503 while their source is missing. */
+interface StatusSources {
+  readonly readiness: () => ReadyAnswer;
+  readonly metrics?: MetricsPage | undefined;
+  /** Source of the per-second statistics for /live. */
+  readonly live?: LiveSource | undefined;
+  /** Authenticates remote requests for /metrics and /live. Returns undefined if access is allowed. */
+  readonly refusal?: ((headers: IncomingHttpHeaders) => ErrorDetails | undefined) | undefined;
+}
+
+interface StatusServerOptions extends StatusSources {
   readonly host: string;
   /** Additional accepted Host names. */
   readonly allowedHosts?: readonly string[] | undefined;
@@ -18,14 +28,8 @@ interface StatusServerOptions {
   readonly port: number;
   /** Returns extra fields for /healthz, which succeeds whenever the process can respond. */
   readonly health: () => object;
-  readonly readiness: () => ReadyAnswer;
-  readonly metrics: MetricsPage;
-  /** Source of the per-second statistics for /live. */
-  readonly live: LiveSource;
   /** TLS certificates for HTTPS. If omitted, only plain HTTP is served. */
   readonly tls?: Tls | undefined;
-  /** Authenticates remote requests for /metrics and /live. Returns undefined if access is allowed. */
-  readonly refusal?: ((headers: IncomingHttpHeaders) => ErrorDetails | undefined) | undefined;
   readonly log: Log;
 }
 
@@ -35,25 +39,38 @@ export interface ReadyAnswer {
   readonly reason?: string | undefined;
 }
 
-export type StatusServer = HttpPort;
+export interface StatusServer extends HttpPort {
+  /** Replaces the sources. A node listens before it opens its store, and calls this once it runs. */
+  report(sources: Required<StatusSources>): void;
+}
+
+const STARTING = { error: 'The node is starting; /readyz shows its progress.' };
 
 const REQUEST_TIMEOUT_MS = 5_000;
 
 /** Starts the status server. Rejects with the socket error, such as EADDRINUSE, if it cannot listen. */
-export async function startStatusServer(options: StatusServerOptions): Promise<StatusServer> {
-  const events = new LiveEvents(options.live);
-  return openHttpPort(options, { requestTimeout: REQUEST_TIMEOUT_MS }, (request, response) => {
+export async function startStatusServer(initial: StatusServerOptions): Promise<StatusServer> {
+  let options = initial;
+  let events = options.live && new LiveEvents(options.live);
+  const port = await openHttpPort(options, { requestTimeout: REQUEST_TIMEOUT_MS }, (request, response) => {
     answer(options, events, request, response).catch((error: unknown) => {
       options.log.error({ error, path: request.url }, 'Failed to handle an HTTP request');
       if (response.headersSent) response.destroy();
       else answerJson(response, 500, { error: 'Internal error; see the log.' });
     });
   });
+  return {
+    ...port,
+    report: (sources) => {
+      options = { ...initial, ...sources };
+      events = sources.live && new LiveEvents(sources.live);
+    },
+  };
 }
 
 async function answer(
   options: StatusServerOptions,
-  events: LiveEvents,
+  events: LiveEvents | undefined,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
@@ -72,10 +89,12 @@ async function answer(
       return answerJson(response, readiness.ready ? 200 : 503, readiness);
     }
     case '/metrics': {
+      if (options.metrics === undefined) return answerJson(response, 503, STARTING);
       const { contentType, text } = await options.metrics.scrape();
       return answerWith(response, 200, contentType, text);
     }
     case '/live':
+      if (events === undefined) return answerJson(response, 503, STARTING);
       if (method === 'GET')
         return events.serve(
           response,

@@ -38,6 +38,8 @@ interface BackgroundDeps {
   readonly store: Store;
   readonly codec: MetadataCodec;
   readonly memory: PersistentMetadata;
+  /** The fraction of the leaf index cache to use. */
+  readonly memoryScale?: number | undefined;
   /** Minimum age of a tombstone before it may be purged. */
   readonly graceMs: number;
   /** Returns the recent writes of a key that this node acknowledged. */

@@ -13,6 +13,8 @@ export interface LeafIndexDeps {
     readonly replica: Pick<CoordinatorContext['replica'], 'note' | 'whenWritten'>;
   };
   readonly store: Pick<Store, 'notes'>;
+  /** The fraction of {@link LEAF_CACHE_BYTES_MAX} to use. Default: 1. */
+  readonly memoryScale?: number | undefined;
   /** Called if the store cannot be read. That is fatal, because catch-up and repair depend on the Merkle trees. */
   readonly onFatal: (error: Error) => void;
 }
@@ -114,7 +116,7 @@ export class LeafIndex {
     const bytes = name.length + KEY_OVERHEAD_BYTES;
     row.bytes += bytes;
     this.#bytes += bytes;
-    if (this.#bytes <= LEAF_CACHE_BYTES_MAX) return;
+    if (this.#bytes <= LEAF_CACHE_BYTES_MAX * (this.parts.memoryScale ?? 1)) return;
     // The cache is full. Evict the block being filled, not the oldest: anti-entropy reads all blocks in order, so an
     // LRU cache would never hit.
     this.#rows.delete(rowOf(name));

@@ -1,11 +1,19 @@
 import test from 'ava';
-import { cacheBytesHere } from '../../../src/adapters/system/machine-memory.js';
+import { cacheBytesHere, memoryScale } from '../../../src/adapters/system/machine-memory.js';
 
 const GIB = 1024 ** 3;
 
 test("the cache size scales with the machine's memory, within bounds", (t) => {
   t.is(cacheBytesHere(8 * GIB), GIB / 2);
-  t.is(cacheBytesHere(GIB), GIB / 8);
+  t.is(cacheBytesHere(GIB), GIB / 16);
+  t.is(cacheBytesHere(GIB / 8), GIB / 32);
   t.is(cacheBytesHere(512 * GIB), 4 * GIB);
-  t.true(cacheBytesHere() >= GIB / 8 && cacheBytesHere() <= 4 * GIB);
+  t.true(cacheBytesHere() >= GIB / 32 && cacheBytesHere() <= 4 * GIB);
+});
+
+test('the other caches and buffers shrink in proportion below 2 GiB, down to a quarter', (t) => {
+  t.deepEqual(
+    [64, 2, 1, 0.5, 0.1].map((size) => memoryScale(size * GIB)),
+    [1, 1, 0.5, 0.25, 0.25],
+  );
 });

@@ -1,0 +1,71 @@
+/** Reads the input of `fulcrum check`: an NDJSON history or a Jepsen register log, in UTF-8 or UTF-16. */
+import { createReadStream } from 'node:fs';
+import { stat } from 'node:fs/promises';
+import { getHeapStatistics } from 'node:v8';
+import { parseHistory, parseHistoryLine, type HistoryEvent } from '../../chaos/history.js';
+import { parseJepsenRegisterLog } from '../../chaos/jepsen-log.js';
+import { utf16In } from '../adapters/disk/text-files.js';
+import { type FulcrumError, invalidArgument } from '../core/errors.js';
+import { linesOf } from './ndjson.js';
+
+/** The parsed events and the checkers take several times the size of the text. */
+const HEAP_SHARE = 1 / 4;
+const MEBIBYTE = 1024 * 1024;
+
+/** Reads a file, or standard input for `-`. Throws INVALID_ARGUMENT if it is malformed, empty or too large. */
+export async function readHistoryFile(
+  file: string,
+  bytesMax = getHeapStatistics().heap_size_limit * HEAP_SHARE,
+): Promise<HistoryEvent[]> {
+  const name = file === '-' ? 'Standard input' : file;
+  if (file !== '-' && (await stat(file)).size > bytesMax) throw tooLarge(name, bytesMax);
+  const events: HistoryEvent[] = [];
+  const lines: string[] = [];
+  let isNdjson: boolean | undefined;
+  for await (const { number, end, text } of linesOf(
+    asUtf8(file === '-' ? process.stdin : createReadStream(file), name),
+  )) {
+    if (end > bytesMax) throw tooLarge(name, bytesMax);
+    if (text === undefined) throw invalidArgument(`line ${number} of ${file} is not UTF-8`);
+    if (text.trim() !== '') isNdjson ??= text.trimStart().startsWith('{');
+    // NDJSON is parsed as it arrives, so that a bad line is refused at once. A log may begin with unrelated lines.
+    if (isNdjson !== true) lines.push(text);
+    const event = isNdjson === true ? parseHistoryLine(text, number) : undefined;
+    if (event !== undefined) events.push(event);
+  }
+  const found = isNdjson === true ? events : parseLog(lines, name);
+  if (found.length > 0) return found;
+  throw invalidArgument(`${name} contains no operations`);
+}
+
+function parseLog(lines: readonly string[], name: string): HistoryEvent[] {
+  if (lines.some((line) => /^\s*INFO\s+jepsen/.test(line))) return parseJepsenRegisterLog(lines);
+  if (/^\s*\[\s*(\{|$)/.test(lines.find((line) => line.trim() !== '') ?? ''))
+    throw invalidArgument(
+      `${name} is a JSON array, but a history has one event per line. Convert it with: jq -c '.[]'`,
+    );
+  // The history parser names the first line that is not an event.
+  return parseHistory(lines);
+}
+
+/** Converts UTF-16, which Windows PowerShell writes, to UTF-8. */
+async function* asUtf8(input: AsyncIterable<Uint8Array>, name: string): AsyncGenerator<Uint8Array> {
+  let decoder: InstanceType<typeof TextDecoder> | undefined;
+  let isFirst = true;
+  for await (const chunk of input) {
+    if (isFirst && chunk[0] === 0x1f && chunk[1] === 0x8b)
+      throw invalidArgument(`${name} is compressed with gzip. Pipe it in: gzip -dc FILE | npx fulcrum check -`);
+    const encoding = isFirst ? utf16In(chunk) : undefined;
+    if (encoding !== undefined) decoder = new TextDecoder(encoding, { fatal: true });
+    isFirst = false;
+    yield decoder === undefined ? chunk : Buffer.from(decoder.decode(chunk, { stream: true }));
+  }
+  if (decoder !== undefined) yield Buffer.from(decoder.decode());
+}
+
+function tooLarge(name: string, bytesMax: number): FulcrumError {
+  return invalidArgument(
+    `${name} is larger than ${Math.floor(bytesMax / MEBIBYTE)} MiB, a quarter of the heap, and was not checked. ` +
+      'Raise the heap limit, for example with NODE_OPTIONS=--max-old-space-size=16384.',
+  );
+}

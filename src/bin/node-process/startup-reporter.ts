@@ -1,0 +1,31 @@
+/** Tracks a node's startup for /readyz, and logs its progress if it takes long. */
+import type { StartupProgress } from '../../edge/status/readiness.js';
+import type { Clock } from '../../ports/clock.js';
+import type { Log } from '../../ports/log.js';
+
+const LOG_PERIOD_MS = 5_000;
+
+export class StartupReporter {
+  progress: StartupProgress = { step: 'opening the data folder' };
+  #loggedMs: number;
+
+  constructor(
+    private readonly clock: Pick<Clock, 'monotonicMs'>,
+    private readonly log: Pick<Log, 'info'>,
+  ) {
+    this.#loggedMs = clock.monotonicMs();
+  }
+
+  /** Records the number of verified tables. The write-ahead log is replayed after the last one. */
+  verified(done: number, total: number): void {
+    this.reached(done < total ? { step: 'verifying the store', done, total } : { step: 'replaying the log' });
+  }
+
+  reached(progress: StartupProgress): void {
+    this.progress = progress;
+    const nowMs = this.clock.monotonicMs();
+    if (nowMs - this.#loggedMs < LOG_PERIOD_MS) return;
+    this.#loggedMs = nowMs;
+    this.log.info(progress, 'The node is starting');
+  }
+}
