@@ -38,7 +38,14 @@ spec:
     spec:
       # Time to flush accepted writes.
       terminationGracePeriodSeconds: 60
-      securityContext: { runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000 }
+      automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        # Do not change the mode of every data file at each start.
+        fsGroupChangePolicy: OnRootMismatch
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -47,28 +54,42 @@ spec:
                 matchLabels: { app: fulcrum }
       containers:
         - name: node
-          image: fulcrum
+          image: fulcrum:0.2.0
           workingDir: /data
           command: [sh, -c]
+          # Link the files instead of copying them, so that the node sees renewed certificates.
           args:
             - |
-              mkdir -p certs && cp /files/cluster.* . && cp /files/*.pem /files/*.key certs/ &&
+              rm -rf certs && ln -s /files certs && ln -sf /files/cluster.json /files/cluster.secret . &&
               exec fulcrum node --config cluster.json --id n$((${HOSTNAME##*-} + 1))
           ports:
             - { name: grpc, containerPort: 7401 }
             - { name: http, containerPort: 7501 }
+          # The node sizes its caches and its heap from the memory limit.
+          resources:
+            requests: { cpu: '1', memory: 2Gi }
+            limits: { memory: 2Gi }
+          # /healthz answers while the store is still being verified; /readyz shows the progress.
+          startupProbe:
+            httpGet: { path: /healthz, port: http }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 60
           readinessProbe:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 2
           livenessProbe:
             httpGet: { path: /healthz, port: http }
             periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
           volumeMounts:
             - { name: data, mountPath: /data }
+            # A mount with subPath would not receive updates of the secret.
             - { name: files, mountPath: /files, readOnly: true }
       volumes:
         - name: files
-          secret: { secretName: fulcrum-files }
+          secret: { secretName: fulcrum-files, defaultMode: 0440 }
   volumeClaimTemplates:
     - metadata:
         name: data

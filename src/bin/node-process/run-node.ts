@@ -101,9 +101,7 @@ export async function runNode(options: RunNodeOptions): Promise<RunningNode> {
   log.info({ address, http, incarnation, release: packageVersion() }, 'The node listens');
   for (const warning of exposed(node, tls !== undefined)) log.warn({}, warning);
   const closeRedis = openNodeRedisEndpoint(cluster, node, () => assembly.pipes, tls, log);
-  warnOfLittleMemory(log);
-  // With little memory, keep V8's own heap growth, which follows the container's limit.
-  if (memoryScale() === 1) letHeapGrow();
+  fitToMemory(log);
   const ended = Promise.race([told, orphaned, removed]).then(async (reason) => {
     log.info({ reason }, 'The node is stopping');
     await closeRedis();
@@ -125,8 +123,10 @@ function logOf(cluster: ClusterFile, node: NodeTopology, level: RunNodeOptions['
   }
 }
 
-function warnOfLittleMemory(log: Log): void {
+function fitToMemory(log: Log): void {
   const memoryBytes = memoryBytesHere();
+  // With little memory, keep V8's own heap growth, which follows the container's limit.
+  if (memoryScale(memoryBytes) === 1) letHeapGrow();
   if (memoryBytes < MEMORY_BYTES_MIN)
     log.warn(
       { memoryBytes, neededBytes: MEMORY_BYTES_MIN },

@@ -63,7 +63,7 @@ export async function startStatusServer(initial: StatusServerOptions): Promise<S
     ...port,
     report: (sources) => {
       options = { ...initial, ...sources };
-      events = sources.live && new LiveEvents(sources.live);
+      events = new LiveEvents(sources.live);
     },
   };
 }

@@ -90,7 +90,7 @@ test('a scenario parse error names the file, the line and the problem', (t) => {
     [`${HEAD}at 1s for ever kill n1`, /:3: "for" takes a time such as 10s, not "ever"/],
     [`${HEAD}at 1s for 2s heal`, /:3: "heal" has no duration/],
     [`${HEAD}at 1s skew n1 1h`, /:3: invalid action "skew n1 1h"\. Usage: skew n1 \+1h/],
-    [`${HEAD}at 1s policy CP`, /:3: .*policy PA\/EC, one of PC\/EC/],
+    [`${HEAD}at 1s policy strong`, /:3: .*policy PA\/EC, one of PC\/EC/],
     [`${HEAD}at 61s heal`, /:3: the step begins after the end of the run, which is at 60s/],
     [`${HEAD}from 1s every 2s pause n1`, /:3: invalid "from" line\. Usage: from 10s to 50s every 4s for 2s ACTION/],
     [`${HEAD}from 1s to 60s every 1ms pause n1`, /:3: the step repeats more than 1000 times/],
@@ -113,7 +113,7 @@ test('the shipped scenarios can be read, and cover every policy', async (t) => {
 });
 
 test('an unknown scenario name is rejected with the list of built-in scenarios', async (t) => {
-  await t.throwsAsync(findScenario('splitbrain'), { code: 'INVALID_ARGUMENT', message: /only bridge, clock-ahead/ });
+  await t.throwsAsync(findScenario('splitbrain'), { code: 'INVALID_ARGUMENT', message: /one of: bridge, clock-ahead/ });
   await t.throwsAsync(findScenario('./none.scenario'), { code: 'INVALID_ARGUMENT', message: /cannot be read/ });
 });
 
